@@ -74,7 +74,7 @@ for (const { path, text } of outputFiles) {
   const build = createHash("sha256").update(text).digest("hex").slice(0, 16);
   writeFileSync(
     path,
-    `// ${build}\n(function ({ require, module, path: __filename, folder: __dirname, importModule }) {\n${text}\n})`,
+    `// ${build}\n"use strict";\n(function ({ require, module, path: __filename, folder: __dirname, importModule }) {\n${text}\n})`,
   );
 }
 writeFileSync(join(folder, "licenses.txt"), licensesOf(Object.keys(metafile.inputs)));
