@@ -64,6 +64,7 @@ const noMessages: Message[] = Object.freeze([]) as unknown as Message[];
 
 /** Builds a message of the full shape, every other field zero. */
 export function newMessage(type: MessageType, to: bigint): Message {
+  // In the order of the wire, as decoders make them: messages of one shape are read quickly.
   return {
     type,
     to,
@@ -73,12 +74,34 @@ export function newMessage(type: MessageType, to: bigint): Message {
     index: 0,
     entries: noEntries,
     commit: 0,
-    vote: 0n,
     snapshot: undefined,
     reject: false,
     rejectHint: 0,
     context: noBytes,
+    vote: 0n,
     responses: noMessages,
+  };
+}
+
+/** Returns a copy of a message for another node; unlike a spread it has the shape of all others. */
+export function readdressed(message: Message, to: bigint): Message {
+  const { type, from, term, logTerm, index, entries, commit, snapshot, reject, rejectHint, context, vote, responses } =
+    message;
+  return {
+    type,
+    to,
+    from,
+    term,
+    logTerm,
+    index,
+    entries,
+    commit,
+    snapshot,
+    reject,
+    rejectHint,
+    context,
+    vote,
+    responses,
   };
 }
 

@@ -55,6 +55,8 @@ export interface BootstrapPeer {
 export class RawNode {
   readonly #raft: Raft;
   readonly #config: CheckedConfig;
+  /** Without asynchronous writes an entry is stored before the same Ready's committed entries are applied. */
+  readonly #appliesUnstable: boolean;
   #leader: bigint;
   #role: Role;
   #hardState: HardState;
@@ -65,6 +67,7 @@ export class RawNode {
   /** Throws a RangeError for a wrong configuration; resumes from what the storage holds. */
   constructor(config: RaftConfig) {
     this.#config = checkConfig(config);
+    this.#appliesUnstable = !this.#config.asyncStorageWrites;
     this.#raft = createRaft(this.#config);
     this.#leader = this.#raft.leader;
     this.#role = this.#raft.role;
@@ -225,11 +228,6 @@ export class RawNode {
   /** Fixes the present election timeout; the next change of role or term draws a new one. For tests and simulations. */
   pinElectionTimeout(ticks: number): void {
     this.#raft.electionTimeout = ticks;
-  }
-
-  /** Without asynchronous writes an entry is stored before the same Ready's committed entries are applied. */
-  get #appliesUnstable(): boolean {
-    return !this.#config.asyncStorageWrites;
   }
 
   #propose(entries: Entry[]): ProposeResult {

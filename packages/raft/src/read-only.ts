@@ -39,15 +39,17 @@ export class ReadOnlyQueue {
   heartbeatContext(): Uint8Array {
     if (this.#waiting.length === 0) return noBytes;
     const context = new Uint8Array(8);
-    new DataView(context.buffer).setBigUint64(0, BigInt(this.#confirmed + this.#waiting.length), true);
+    // A DataView would make V8 give these few bytes memory of their own.
+    for (let i = 0, rest = this.#confirmed + this.#waiting.length; rest > 0; i++, rest = Math.floor(rest / 256))
+      context[i] = rest % 256;
     return context;
   }
 
   /** Takes a voter's echo of a heartbeat context. Anything that is not a number of ours is ignored. */
   acknowledge(from: bigint, context: Uint8Array): void {
     if (context.length !== 8) return;
-    const view = new DataView(context.buffer, context.byteOffset, 8);
-    const number = Number(view.getBigUint64(0, true));
+    let number = 0;
+    for (let i = 7; i >= 0; i--) number = number * 256 + context[i]!;
     if (number > this.#confirmed + this.#waiting.length) return;
     this.#acks.set(from, Math.max(this.#acks.get(from) ?? 0, number));
   }

@@ -10,7 +10,7 @@ import type { Raft } from "./raft.ts";
 
 /** Builds an entry that has no place in the log yet. */
 export function newEntry(type: EntryType = EntryType.normal, data: Uint8Array = noBytes): Entry {
-  return { term: 0, index: 0, type, data };
+  return { type, term: 0, index: 0, data };
 }
 
 /** Gives entries their places at the end of the log and takes them over; false when too much is uncommitted already. */

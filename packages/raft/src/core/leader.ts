@@ -16,7 +16,7 @@ import { takeTransfer } from "./transfer.ts";
 export function stepLeader(raft: Raft, message: Message): StepOutcome {
   if (message.type === MessageType.prop) {
     // The message's entries are the sender's; the log's own get their places in it.
-    const entries = message.entries.map((entry) => ({ ...entry }));
+    const entries = message.entries.map(({ type, term, index, data }) => ({ type, term, index, data }));
     return proposeOnLeader(raft, entries) === "accepted" ? "ok" : "dropped";
   }
   if (message.type === MessageType.readIndex) takeRead(raft, message);

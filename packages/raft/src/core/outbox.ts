@@ -3,7 +3,7 @@
 // the local disk has the same entries.
 
 import { fail } from "../invariant.ts";
-import { type Message, MessageType } from "../message.ts";
+import { type Message, MessageType, readdressed } from "../message.ts";
 import { noNode } from "../types.ts";
 import type { Raft } from "./raft.ts";
 
@@ -38,5 +38,5 @@ export function send(raft: Raft, message: Message): void {
 
 /** Passes a request on to the leader, unchanged but for its addressee. */
 export function forward(raft: Raft, message: Message): void {
-  send(raft, { ...message, to: raft.leader });
+  send(raft, readdressed(message, raft.leader));
 }

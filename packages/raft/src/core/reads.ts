@@ -71,7 +71,7 @@ function answerRead(raft: Raft, request: Message, index: number): void {
  */
 function isProvenByRequest(raft: Raft, { from, logTerm }: Message): boolean {
   if (logTerm !== raft.term) return false;
-  return raft.tracker.agreedOn(new Map([raft.id, from].map((id) => [id, 1]))) === 1;
+  return raft.tracker.agreedOn(new Map<bigint, number>().set(raft.id, 1).set(from, 1)) === 1;
 }
 
 /** A leader that was removed may be alone with one voter and still not be that voter. */

@@ -106,5 +106,5 @@ export class MemoryStorage implements Storage {
 }
 
 function standIn(term: number, index: number): Entry {
-  return { term, index, type: EntryType.normal, data: noBytes };
+  return { type: EntryType.normal, term, index, data: noBytes };
 }

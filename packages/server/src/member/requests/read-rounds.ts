@@ -17,6 +17,9 @@ import { type ReadDone, ReadQueue } from "./read-queue.ts";
 const retryMs = 500;
 /** Reads that come so soon after a question wait for its answer. */
 const holdMsMax = 2;
+/** Contexts (the nonce, then the round) are written and read here: a view of each would make V8 give its few bytes memory of their own. */
+const scratch = new Uint8Array(16);
+const scratchView = new DataView(scratch.buffer);
 
 /** Collaborators of the read rounds: a clock, and the driver of the consensus core that confirms them. */
 export interface ReadRoundsParts {
@@ -68,9 +71,9 @@ export class ReadRounds {
   /** Takes the read indexes that the consensus core has confirmed. */
   confirm(states: readonly ReadState[]): void {
     for (const { context, index } of states) {
-      const view = new DataView(context.buffer, context.byteOffset, context.byteLength);
-      if (view.byteLength !== 16 || view.getBigUint64(0) !== this.#parts.nonce) continue;
-      this.#queue.confirm(view.getFloat64(8), index);
+      if (context.length !== scratch.length) continue;
+      scratch.set(context);
+      if (scratchView.getBigUint64(0) === this.#parts.nonce) this.#queue.confirm(scratchView.getFloat64(8), index);
     }
     this.#begin();
   }
@@ -101,10 +104,9 @@ export class ReadRounds {
 
   #ask(round: number, nowMs: number): void {
     this.#lastAskMs = nowMs;
-    const context = new Uint8Array(16);
-    const view = new DataView(context.buffer);
-    view.setBigUint64(0, this.#parts.nonce);
-    view.setFloat64(8, round);
+    scratchView.setBigUint64(0, this.#parts.nonce);
+    scratchView.setFloat64(8, round);
+    const context = new Uint8Array(scratch);
     this.#parts.driver.run((node) => node.readIndex(context));
   }
 }
