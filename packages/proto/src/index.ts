@@ -6,6 +6,7 @@
 // For whoever puts a message together from encoded parts. They write from the back to the front: each ends before `end` and
 // returns where it starts.
 export {
+  allocateBytes,
   DecodeError,
   type DecodeLimits,
   depthMax,

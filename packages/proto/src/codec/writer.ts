@@ -17,8 +17,8 @@ const loopSizeMax = 24;
 const slabSizeBytes = 16_384;
 /** Up to here the engine keeps the content of an array on its own heap, which is cheaper still. */
 const heapSizeMax = 64;
-let slab = new Uint8Array(0);
-let slabUsed = 0;
+let slab = new ArrayBuffer(0);
+let slabUsed = slabSizeBytes;
 
 /**
  * Makes zeroed bytes to write to. Up to a quarter of a slab they share its memory with others (no byte is ever handed out
@@ -26,13 +26,13 @@ let slabUsed = 0;
  */
 export function allocateBytes(size: number): Uint8Array {
   if (size <= heapSizeMax || size > slabSizeBytes / 4) return new Uint8Array(size);
-  if (slabUsed + size > slab.length) {
-    slab = new Uint8Array(slabSizeBytes);
+  if (slabUsed + size > slabSizeBytes) {
+    slab = new ArrayBuffer(slabSizeBytes);
     slabUsed = 0;
   }
   const start = slabUsed;
   slabUsed += size;
-  return new Uint8Array(slab.buffer, start, size);
+  return new Uint8Array(slab, start, size);
 }
 
 /** Returns the size of an unsigned 32-bit varint. */

@@ -15,7 +15,7 @@ export interface ClientListenerOptions {
   readonly where: { readonly host: string; readonly port: number } | { readonly path: string };
   /** Absent where connections are plain. */
   readonly tls: TlsMaterial | undefined;
-  readonly targets: Omit<PortMuxTargets, "sniffDeadlineMs">;
+  readonly targets: Pick<PortMuxTargets, "onHttp1" | "onHttp2">;
   /** Receivers of plain connections, where an address that has TLS takes them too; absent: they are refused. */
   readonly plainTargets?: ClientListenerOptions["targets"] | undefined;
   /** Shared by all listeners for clients. */
@@ -86,6 +86,7 @@ export class ClientListener {
   #targets(socket: Socket, { onHttp1, onHttp2 }: ClientListenerOptions["targets"]): PortMuxTargets {
     return {
       sniffDeadlineMs,
+      isDirect: true,
       onHttp1: (plain) => {
         this.#pending.delete(socket);
         onHttp1(plain);

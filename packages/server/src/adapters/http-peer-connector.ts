@@ -1,5 +1,5 @@
 /**
- * Connections to other members over `node:http` and `node:https`; streams without TLS are read by themselves (`plain-stream.ts`). Requests
+ * Connections to other members over `node:http` and `node:https`; streams are read by themselves (`plain-stream.ts`). Requests
  * reuse idle connections, long-lived streams have one each. Every wait has a deadline: connecting, silence on a stream, the answer to a request.
  */
 import { type ClientRequest, Agent as HttpAgent, request as httpRequest, type IncomingMessage } from "node:http";
@@ -43,6 +43,7 @@ const pooled: AgentOptions = { keepAlive: true, timeout: idleTimeoutMs, maxSocke
 
 export class HttpPeerConnector implements PeerConnector {
   readonly #connecting: Omit<HttpPeerConnectorOptions, "tls">;
+  readonly #tls: PeerTlsMaterial | undefined;
   readonly #http = new HttpAgent(pooled);
   readonly #https: HttpsAgent;
   /** For streams, which have a connection each. */
@@ -53,6 +54,7 @@ export class HttpPeerConnector implements PeerConnector {
 
   constructor({ tls, ...connecting }: HttpPeerConnectorOptions) {
     this.#connecting = connecting;
+    this.#tls = tls;
     const agent = (options: AgentOptions) => (tls ? new PeerTlsAgent(tls, options) : new HttpsAgent(options));
     this.#https = agent(pooled);
     this.#httpsAlone = agent({});
@@ -60,13 +62,15 @@ export class HttpPeerConnector implements PeerConnector {
 
   openStream(url: string, request: StreamRequest, events: StreamEvents): OpenedStream {
     const parsed = parseUrl(url);
-    if (!parsed.ok || isSecure(parsed.value)) return this.#requestStream(url, request, events);
+    if (!parsed.ok || (isSecure(parsed.value) && this.#tls === undefined))
+      return this.#requestStream(url, request, events);
     const { address } = parsed.value;
+    const tls = isSecure(parsed.value) ? this.#tls : undefined;
     let stream: OpenedStream;
     const close = () => stream.close();
     try {
       stream = openPlainStream(
-        { ...request, where: this.#placeOf(parsed.value), host: address },
+        { ...request, where: this.#placeOf(parsed.value), host: address, tls },
         {
           onOpen: (headers) => events.onOpen(headers),
           onData: (chunk) => events.onData(chunk),

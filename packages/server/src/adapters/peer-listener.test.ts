@@ -105,7 +105,7 @@ test("what is written to a stream is on its way before the writer goes on", asyn
   // The head goes out by itself.
   await once(socket, "data");
   for (const text of ["one", "two"]) {
-    sink.write(new TextEncoder().encode(text));
+    sink.write([text.slice(0, 1), text.slice(1)].map((piece) => new TextEncoder().encode(piece)));
     assert.equal(sink.queuedBytes, 0);
   }
   let heard = "";

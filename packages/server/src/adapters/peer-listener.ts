@@ -10,17 +10,10 @@ import {
 } from "node:http";
 import { createServer, type Server, type Socket } from "node:net";
 import { remoteAddressOf } from "@etcd-ts/wire/node";
-import type {
-  ArrivedRequest,
-  Clock,
-  LinkAnswer,
-  LinkHeaders,
-  Logger,
-  PeerEndpoint,
-  StreamSink,
-} from "../ports/index.ts";
+import type { ArrivedRequest, Clock, LinkAnswer, LinkHeaders, Logger, PeerEndpoint } from "../ports/index.ts";
 import { boundAddress, listenOn } from "./bound-address.ts";
 import { readBody } from "./http1-body.ts";
+import { ResponseSink } from "./response-sink.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "./tls-acceptor.ts";
 import type { TlsMaterial } from "./tls-material.ts";
 
@@ -168,41 +161,6 @@ export class PeerListener {
     response.on("close", gone);
     response.on("error", () => {});
   }
-}
-
-/**
- * A stream that a peer asked for, whose answer has begun. Its chunks are framed here: Node hands the length, the bytes and the end of each to
- * the socket one by one, and not before the turn is over; but the turn may go on with a sync of the log, which is to run beside the peer's.
- */
-class ResponseSink implements StreamSink {
-  readonly #response: ServerResponse;
-
-  constructor(response: ServerResponse) {
-    this.#response = response;
-  }
-
-  get queuedBytes(): number {
-    return this.#response.socket?.writableLength ?? 0;
-  }
-
-  write(bytes: Uint8Array): void {
-    if (!this.#response.destroyed) this.#response.socket?.write(chunkOf(bytes));
-  }
-
-  close(): void {
-    this.#response.destroy();
-  }
-}
-
-/** Frames bytes as a chunk of HTTP/1.1: their number in hexadecimal, a line's end, they themselves, a line's end. */
-function chunkOf(bytes: Uint8Array): Buffer {
-  const head = `${bytes.length.toString(16)}\r\n`;
-  const chunk = Buffer.allocUnsafe(head.length + bytes.length + 2);
-  chunk.write(head, 0, "latin1");
-  chunk.set(bytes, head.length);
-  chunk[chunk.length - 2] = 0x0d;
-  chunk[chunk.length - 1] = 0x0a;
-  return chunk;
 }
 
 const text = (status: number, reason: string): LinkAnswer => ({

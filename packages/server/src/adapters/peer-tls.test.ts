@@ -222,3 +222,30 @@ test("--tls-min-version and --cipher-suites hold between members", async () => {
   for (const reason of await asks(aes, chacha)) assert.match(reason, refused);
   assert.deepEqual(await asks(aes, old), reached);
 });
+
+test("a stream is heard whole, and a member that has a name is asked for by it", async () => {
+  const body = Buffer.alloc(300_000, "many records of TLS");
+  const names: unknown[] = [];
+  const server = createServer(await authority.issue("CN=named", { hosts: ["localhost", "127.0.0.1"] }), (socket) => {
+    names.push(socket.servername);
+    socket.on("error", () => {}).resume();
+    socket.end(
+      `HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n${body.length.toString(16)}\r\n${body}\r\n0\r\n\r\n`,
+    );
+  });
+  closing.push(() => server.close());
+  await new Promise<void>((done) => server.listen(0, "127.0.0.1", done));
+  await issue("m1");
+  const { connector } = await member(mutual("m1"));
+  for (const host of ["localhost", "127.0.0.1"]) {
+    const url = `https://${host}:${(server.address() as AddressInfo).port}`;
+    const heard: Uint8Array[] = [];
+    const end = await new Promise((onEnd) => {
+      const events = { onOpen() {}, onData: (piece: Uint8Array) => void heard.push(piece), onEnd };
+      connector.openStream(url, { path: "/raft/stream/message/1", headers: {}, silenceMs: 10_000 }, events);
+    });
+    assert.deepEqual(end, {});
+    assert.ok(body.equals(Buffer.concat(heard)));
+  }
+  assert.deepEqual(names, ["localhost", false]);
+});

@@ -1,10 +1,17 @@
 /**
- * A long answer over plain HTTP/1.1, read without `node:http`: what members tell each other arrives in small pieces, thousands a second, and each
+ * A long answer over HTTP/1.1, with or without TLS, read without `node:http`: what members tell each other arrives in small pieces, thousands a second, and each
  * would go through a parser, a stream and a buffer of its own. Only the usual answers are read here: status 200 with a body in chunks, and a
  * refusal that tells its length.
  */
 import { validateHeaderName, validateHeaderValue } from "node:http";
-import { connect, type IpcNetConnectOpts, type NetConnectOpts, type Socket, type TcpNetConnectOpts } from "node:net";
+import {
+  connect,
+  type IpcNetConnectOpts,
+  isIP,
+  type NetConnectOpts,
+  type Socket,
+  type TcpNetConnectOpts,
+} from "node:net";
 import { joined } from "../lib/bytes.ts";
 import {
   type LinkAnswer,
@@ -15,6 +22,7 @@ import {
 } from "../ports/index.ts";
 import { ChunkedReader } from "./chunked-reader.ts";
 import { readHeaderLines } from "./http1-header-lines.ts";
+import type { PeerTlsMaterial } from "./peer-tls-material.ts";
 
 const headBytesMax = 64 * 1024;
 /** Memory that arrived bytes share; whoever keeps some of them keeps all. */
@@ -25,6 +33,8 @@ const roomBytesMin = 16 * 1024;
 /** The question that a stream answers. */
 export interface PlainStreamRequest {
   readonly where: Partial<TcpNetConnectOpts & IpcNetConnectOpts>;
+  /** Connects over TLS, and ends a connection to a wrong server before anything is written; absent: no TLS. */
+  readonly tls?: Pick<PeerTlsMaterial, "connect"> | undefined;
   /** The host as the request names it. */
   readonly host: string;
   readonly path: string;
@@ -61,7 +71,11 @@ class PlainStream implements OpenedStream {
     const question = questionOf(request);
     this.#events = events;
     const onread = { buffer: () => this.#room, callback: (count: number) => this.#take(count) };
-    this.#socket = connect({ ...request.where, onread } as NetConnectOpts);
+    const where = { ...request.where, onread };
+    const { host = "localhost" } = where;
+    // An address is no name of a server (RFC 6066, section 3).
+    const servername = isIP(host) === 0 ? host : "";
+    this.#socket = request.tls?.connect({ ...where, servername }) ?? connect(where as NetConnectOpts);
     this.#socket.setNoDelay(true);
     this.#socket.setTimeout(request.silenceMs, () => this.#end({ error: new Error(silenceReason) }));
     this.#socket.on("error", (error: NodeJS.ErrnoException) =>

@@ -22,24 +22,31 @@ export class FrameBuffer {
 
   /** Takes the next byte; there must be one. */
   byte(): number {
-    return this.take(1)![0]!;
+    const first = this.#chunks[0]!;
+    const byte = first[this.#at]!;
+    this.#pass(first, 1);
+    return byte;
+  }
+
+  /** Takes a number of eight bytes, big endian, which is exact up to 2^53; undefined while fewer have arrived. */
+  uint64(): number | undefined {
+    if (this.#length < 8) return undefined;
+    let value = 0;
+    for (let i = 0; i < 8; i++) value = value * 256 + this.byte();
+    return value;
   }
 
   /** Takes `size` bytes, undefined while fewer have arrived. */
   take(size: number): Uint8Array | undefined {
     if (size > this.#length) return undefined;
-    this.#length -= size;
     const first = this.#chunks[0];
     if (first === undefined) return new Uint8Array(0);
     if (size <= first.length - this.#at) {
       const piece = first.subarray(this.#at, this.#at + size);
-      this.#at += size;
-      if (this.#at === first.length) {
-        this.#chunks.shift();
-        this.#at = 0;
-      }
+      this.#pass(first, size);
       return piece;
     }
+    this.#length -= size;
     const joined = new Uint8Array(size);
     let used = 0;
     for (let filled = 0; filled < size; ) {
@@ -55,5 +62,14 @@ export class FrameBuffer {
     }
     this.#chunks.splice(0, used);
     return joined;
+  }
+
+  /** Moves on by bytes that the first chunk has. */
+  #pass(first: Uint8Array, count: number): void {
+    this.#length -= count;
+    this.#at += count;
+    if (this.#at < first.length) return;
+    this.#chunks.shift();
+    this.#at = 0;
   }
 }

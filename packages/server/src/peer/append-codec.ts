@@ -16,10 +16,10 @@ import type { EntriesEncoder } from "./entries-encoder.ts";
 import {
   decodeMessage,
   frameBytesMax,
-  readUint64,
   type StreamDecoder,
   type StreamEncoder,
   StreamFormatError,
+  takeUint64,
   writeUint64,
 } from "./stream-codec.ts";
 
@@ -106,7 +106,7 @@ export class AppendDecoder implements StreamDecoder {
   }
 
   #readMessage(): Message | undefined {
-    this.#messageSize ??= this.#number(frameBytesMax);
+    this.#messageSize ??= takeUint64(this.#buffer, frameBytesMax);
     if (this.#messageSize === undefined) return undefined;
     const bytes = this.#buffer.take(this.#messageSize);
     if (bytes === undefined) return undefined;
@@ -119,19 +119,19 @@ export class AppendDecoder implements StreamDecoder {
 
   #readEntries(): Message | undefined {
     if (this.#partial === undefined) {
-      const count = this.#number(entryCountMax);
+      const count = takeUint64(this.#buffer, entryCountMax);
       if (count === undefined) return undefined;
       this.#partial = { count, entries: [], size: undefined };
     }
     const partial = this.#partial;
     while (partial.entries.length < partial.count) {
-      partial.size ??= this.#number(frameBytesMax);
+      partial.size ??= takeUint64(this.#buffer, frameBytesMax);
       const bytes = partial.size === undefined ? undefined : this.#buffer.take(partial.size);
       if (bytes === undefined) return undefined;
       partial.size = undefined;
       partial.entries.push(raftpb.Entry.decode(bytes));
     }
-    const commit = this.#number(Number.MAX_SAFE_INTEGER);
+    const commit = takeUint64(this.#buffer, Number.MAX_SAFE_INTEGER);
     if (commit === undefined) return undefined;
     this.#partial = undefined;
     const message = newMessage(MessageType.app, this.#ends.local);
@@ -143,10 +143,5 @@ export class AppendDecoder implements StreamDecoder {
     message.commit = commit;
     this.#index += partial.entries.length;
     return message;
-  }
-
-  #number(max: number): number | undefined {
-    const bytes = this.#buffer.take(8);
-    return bytes === undefined ? undefined : readUint64(bytes, max);
   }
 }

@@ -3,7 +3,7 @@
  * the same entries one after the other, so the last runs are kept: entries never change, and a run is known by its first
  * entry and its length.
  */
-import { raftpb } from "@etcd-ts/proto";
+import { allocateBytes, raftpb } from "@etcd-ts/proto";
 import type { Entry } from "@etcd-ts/raft";
 import { writeUint64 } from "./stream-codec.ts";
 
@@ -40,7 +40,7 @@ export class EntriesEncoder {
 function encodeRun(entries: readonly Entry[]): Uint8Array {
   let size = 9;
   for (let i = 0; i < entries.length; i++) size += 8 + raftpb.Entry.sizeOf(entries[i]!);
-  const bytes = new Uint8Array(size);
+  const bytes = allocateBytes(size);
   bytes[0] = entriesFrame;
   writeUint64(bytes, 1, entries.length);
   let at = 9;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Entry, EntryType, type Message, MessageType, newMessage } from "@etcd-ts/raft";
+import { joined } from "../lib/bytes.ts";
 import {
   type LinkHeaders,
   type LogFields,
@@ -35,7 +36,11 @@ function fixture(connector = nobody) {
     const answer = network.endpoint.onStream(request);
     assert.ok("attach" in answer);
     const [decoder, read]: [AppendDecoder, Message[]] = [new AppendDecoder({ local: 2n, remote: 1n }), []];
-    const disconnect = answer.attach({ write: (bytes) => decoder.push(bytes, read), queuedBytes: 0, close() {} });
+    const disconnect = answer.attach({
+      write: (pieces) => decoder.push(joined(pieces), read),
+      queuedBytes: 0,
+      close() {},
+    });
     return { read, disconnect };
   };
   const send = (...entries: Entry[]) => {

@@ -21,7 +21,7 @@ import { type Peer, type StreamKind, streamKinds } from "./peer.ts";
 import { answerHeaders, emptyAnswer, incompatibility, refusals, textAnswer } from "./peer-headers.ts";
 import type { PeerStats } from "./peer-stats.ts";
 import { carriesTree, probeHeaders, snapshotFormat, snapshotFormatHeader } from "./snapshot-sender.ts";
-import { decodeMessage, frameBytesMax, readUint64, StreamFormatError } from "./stream-codec.ts";
+import { decodeMessage, frameBytesMax, StreamFormatError, takeUint64 } from "./stream-codec.ts";
 
 /** Why a snapshot is refused whose message does not go with its content; nothing more of it is read. */
 const unknownForm = "the snapshot is in no form that this member knows";
@@ -230,7 +230,7 @@ async function readAnnouncement(content: AsyncIterator<Uint8Array>): Promise<{ m
   const buffer = new FrameBuffer();
   let size: number | undefined;
   for (;;) {
-    if (size === undefined && buffer.length >= 8) size = readUint64(buffer.take(8)!, frameBytesMax);
+    size ??= takeUint64(buffer, frameBytesMax);
     const frame = size === undefined ? undefined : buffer.take(size);
     if (frame !== undefined) {
       const message = decodeMessage(frame);

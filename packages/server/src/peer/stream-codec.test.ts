@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { raftpb } from "@etcd-ts/proto";
 import { appendThread, applyThread, type Entry, type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import fc from "fast-check";
+import { FrameBuffer } from "../lib/frame-buffer.ts";
 import { AppendDecoder, AppendEncoder } from "./append-codec.ts";
 import { EntriesEncoder } from "./entries-encoder.ts";
 import {
@@ -10,10 +11,10 @@ import {
   encodeFrame,
   MessageDecoder,
   MessageEncoder,
-  readUint64,
   type StreamDecoder,
   type StreamEncoder,
   StreamFormatError,
+  takeUint64,
   writeUint64,
 } from "./stream-codec.ts";
 
@@ -152,7 +153,9 @@ test("eight-byte numbers go up to the largest safe integer", () => {
   for (const value of [0, 1, 255, 2 ** 32 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER]) {
     const bytes = new Uint8Array(8);
     writeUint64(bytes, 0, value);
-    assert.equal(readUint64(bytes, Number.MAX_SAFE_INTEGER), value);
+    const buffer = new FrameBuffer();
+    buffer.push(bytes);
+    assert.equal(takeUint64(buffer, Number.MAX_SAFE_INTEGER), value);
   }
 });
 

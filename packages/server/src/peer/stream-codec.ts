@@ -4,7 +4,7 @@
  * A message of type heartbeat from and to nobody keeps a silent stream alive; it is not for the consensus core.
  * Source: etcd's rafthttp, as seen on the wire.
  */
-import { raftpb } from "@etcd-ts/proto";
+import { allocateBytes, raftpb } from "@etcd-ts/proto";
 import { isStorageThread, type Message, MessageType, noBytes } from "@etcd-ts/raft";
 import { FrameBuffer } from "../lib/frame-buffer.ts";
 
@@ -33,7 +33,7 @@ export interface StreamDecoder {
 /** A message behind its length. */
 export function encodeFrame(message: Message): Uint8Array {
   const size = raftpb.Message.sizeOf(message);
-  const bytes = new Uint8Array(8 + size);
+  const bytes = allocateBytes(8 + size);
   writeUint64(bytes, 0, size);
   raftpb.Message.encodeInto(message, bytes, 8);
   return bytes;
@@ -58,11 +58,11 @@ export function writeUint64(bytes: Uint8Array, at: number, value: number): void 
   }
 }
 
-/** Reads a length or index of at most `max`. */
-export function readUint64(bytes: Uint8Array, max: number): number {
-  let value = 0;
-  for (let i = 0; i < 8; i++) value = value * 256 + bytes[i]!;
-  if (value > max) throw new StreamFormatError(`number ${value} in a stream, at most ${max} expected`);
+/** Takes a length or index of at most `max`; undefined until all of it has arrived. */
+export function takeUint64(buffer: FrameBuffer, max: number): number | undefined {
+  const value = buffer.uint64();
+  if (value !== undefined && value > max)
+    throw new StreamFormatError(`number ${value} in a stream, at most ${max} expected`);
   return value;
 }
 
@@ -93,11 +93,8 @@ export class MessageDecoder implements StreamDecoder {
   push(chunk: Uint8Array, into: Message[]): void {
     this.#buffer.push(chunk);
     for (;;) {
-      if (this.#size === undefined) {
-        const length = this.#buffer.take(8);
-        if (length === undefined) return;
-        this.#size = readUint64(length, frameBytesMax);
-      }
+      this.#size ??= takeUint64(this.#buffer, frameBytesMax);
+      if (this.#size === undefined) return;
       const frame = this.#buffer.take(this.#size);
       if (frame === undefined) return;
       this.#size = undefined;

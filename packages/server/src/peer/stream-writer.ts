@@ -5,7 +5,6 @@
  * Bound: at most `queuedBytesMax` wait; a message beyond is refused and the sender told, which makes the consensus core slow down.
  */
 import type { Message } from "@etcd-ts/raft";
-import { joined } from "../lib/bytes.ts";
 import type { StreamSink } from "../ports/index.ts";
 import type { StreamEncoder } from "./stream-codec.ts";
 
@@ -64,18 +63,18 @@ export class StreamWriter {
   /** Writes all queued frames in one piece. */
   flush(): void {
     if (this.#pending.length === 0) return;
-    const bytes = this.#pending.length === 1 ? this.#pending[0]! : joined(this.#pending);
+    const pieces = this.#pending;
     this.#events.onSent(this.#pendingBytes);
     this.#pending = [];
     this.#pendingBytes = 0;
-    this.#sink?.write(bytes);
+    this.#sink?.write(pieces);
   }
 
   /** Keeps a silent stream alive. */
   keepAlive(): void {
     if (this.#sink === undefined || this.#sink.queuedBytes > 0) return;
     this.flush();
-    this.#sink.write(this.#encoder!.keepAlive);
+    this.#sink.write([this.#encoder!.keepAlive]);
   }
 
   close(reason: string): void {

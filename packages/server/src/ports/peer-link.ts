@@ -64,8 +64,8 @@ export interface PeerConnector {
 
 /** A stream that another member asked for, to be written to. */
 export interface StreamSink {
-  /** Queues bytes, which must not change afterwards. */
-  write(bytes: Uint8Array): void;
+  /** Queues a copy of these pieces, one behind the other; together they are not empty. */
+  write(pieces: readonly Uint8Array[]): void;
   /** Bytes queued and not yet taken by the system. */
   readonly queuedBytes: number;
   close(): void;

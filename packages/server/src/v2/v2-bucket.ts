@@ -96,7 +96,7 @@ export class V2Bucket implements TreeObserver {
     }
     this.#seenIndex = history.lastIndex;
     const excessChars = this.#nodeChars - nodeCharsMax;
-    if (excessChars > 0 || this.#waitingCount > waitingNodesMax) this.#stageNodes(Math.max(excessChars, sliceChars));
+    if (excessChars > 0 || this.#waitingCount() > waitingNodesMax) this.#stageNodes(Math.max(excessChars, sliceChars));
     if (this.#eventChars > eventCharsMax) this.#stageEvents(history);
   }
 
@@ -106,7 +106,7 @@ export class V2Bucket implements TreeObserver {
    */
   stageForCommit(history: EventHistory): boolean {
     this.#stageNodes(++this.#slices < slicesMax ? sliceChars : Number.POSITIVE_INFINITY);
-    if (this.#waitingCount > 0) return false;
+    if (this.#waitingCount() > 0) return false;
     this.#slices = 0;
     if (this.#restoredIndex !== undefined) {
       this.#backend.put(buckets.v2, indexKey, this.#bytes.of(JSON.stringify(this.#restoredIndex)));
@@ -116,7 +116,7 @@ export class V2Bucket implements TreeObserver {
     return true;
   }
 
-  get #waitingCount(): number {
+  #waitingCount(): number {
     return this.#changed.length + this.#leaving.length + this.#removed.size;
   }
 
@@ -142,7 +142,7 @@ export class V2Bucket implements TreeObserver {
       this.#backend.put(buckets.v2, nodeKey(node.id), this.#bytes.of(nodeRecord(node)));
       left -= charsOf(node);
     }
-    this.#nodeChars = this.#waitingCount === 0 ? 0 : Math.max(0, this.#nodeChars - (chars - left));
+    this.#nodeChars = this.#waitingCount() === 0 ? 0 : Math.max(0, this.#nodeChars - (chars - left));
   }
 
   #list(node: TreeNode): void {

@@ -1,4 +1,5 @@
 export { type ConnectOptions, connect } from "./connect.ts";
+export { DirectWriter } from "./direct-socket.ts";
 export { gzipCodec } from "./gzip-codec.ts";
 export { type ListenOptions, listen, type WireListener } from "./listen.ts";
 export { NodeByteStream, remoteAddressOf } from "./node-byte-stream.ts";

@@ -6,7 +6,7 @@ import { createServer as createTlsServer, type TlsOptions } from "node:tls";
 import { type PortMuxTargets, routeSocket } from "./port-mux.ts";
 
 /** The address to listen on, and the receivers of connections. */
-export interface ListenOptions extends Omit<PortMuxTargets, "sniffDeadlineMs"> {
+export interface ListenOptions extends Omit<PortMuxTargets, "sniffDeadlineMs" | "isDirect"> {
   readonly host?: string;
   /** 0 lets the system choose. */
   readonly port?: number;

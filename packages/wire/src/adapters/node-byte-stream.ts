@@ -4,15 +4,20 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { ByteListener, ByteStream, PeerCertificate, PeerInfo, TlsPeer } from "../http2/index.ts";
+import { DirectWriter, readDirectly, writeToStream } from "./direct-socket.ts";
 
 /** Wraps a connected socket; it takes over the socket's events with `attach`. */
 export class NodeByteStream implements ByteStream {
   readonly #socket: Socket;
+  readonly #direct: DirectWriter | undefined;
+  #isPaused = false;
   #peer: PeerInfo | undefined;
   #error: Error | undefined;
 
-  constructor(socket: Socket) {
+  /** With `isDirect` bytes go past Node's streams, which is quicker: for sockets whose events and counts nobody else looks at. */
+  constructor(socket: Socket, { isDirect = false }: { readonly isDirect?: boolean } = {}) {
     this.#socket = socket;
+    this.#direct = isDirect ? new DirectWriter(socket) : undefined;
     socket.setNoDelay(true);
     // From here on an error is a closed connection, also while nobody is attached.
     socket.on("error", (error) => {
@@ -34,10 +39,7 @@ export class NodeByteStream implements ByteStream {
   }
 
   write(bytes: Uint8Array): boolean {
-    const socket = this.#socket;
-    if (!socket.writable) return true;
-    // Node counts the chunk itself against the high-water mark even when the kernel took all of it at once.
-    return socket.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)) || socket.writableLength === 0;
+    return this.#direct === undefined ? writeToStream(this.#socket, bytes) : this.#direct.write(bytes);
   }
 
   end(): void {
@@ -51,10 +53,12 @@ export class NodeByteStream implements ByteStream {
   }
 
   pause(): void {
+    this.#isPaused = true;
     this.#socket.pause();
   }
 
   resume(): void {
+    this.#isPaused = false;
     this.#socket.resume();
   }
 
@@ -62,7 +66,12 @@ export class NodeByteStream implements ByteStream {
     const socket = this.#socket;
     // Asked now, because a socket forgets its address when it closes.
     void this.peer;
-    socket.on("data", (chunk: Buffer) => listener.onBytes(chunk));
+    const onChunk = (chunk: Uint8Array) => {
+      listener.onBytes(chunk);
+      return !this.#isPaused;
+    };
+    if (this.#direct === undefined) socket.on("data", onChunk);
+    else readDirectly(socket, onChunk);
     socket.on("drain", () => listener.onDrain());
     socket.on("end", () => listener.onEnd());
     if (socket.closed) process.nextTick(() => listener.onClose(this.#error));

@@ -15,12 +15,14 @@ export interface PortMuxTargets {
   readonly onHttp1: (socket: Socket) => void;
   /** How long a client may take to say what it speaks. */
   readonly sniffDeadlineMs: number;
+  /** Whether HTTP/2 goes past Node's streams: see `NodeByteStream`. */
+  readonly isDirect?: boolean;
 }
 
 /** Hands an accepted socket to one of the targets. */
 export function routeSocket(socket: Socket, targets: PortMuxTargets): void {
   const agreed = socket instanceof TLSSocket ? socket.alpnProtocol : null;
-  if (agreed === "h2") targets.onHttp2(new NodeByteStream(socket));
+  if (agreed === "h2") targets.onHttp2(new NodeByteStream(socket, targets));
   else if (agreed === "http/1.1") targets.onHttp1(socket);
   else sniffSocket(socket, targets);
 }
@@ -42,7 +44,7 @@ function sniffSocket(socket: Socket, targets: PortMuxTargets): void {
     leave();
     socket.pause();
     socket.unshift(seen);
-    if (protocol === "http2") targets.onHttp2(new NodeByteStream(socket));
+    if (protocol === "http2") targets.onHttp2(new NodeByteStream(socket, targets));
     else targets.onHttp1(socket);
     // The new owner has its listeners; the bytes put back come to them first.
     socket.resume();

@@ -37,13 +37,13 @@ export class MessageGate {
 
   /** Counts payload that will wait here. */
   beforeData(sizeBytes: number): void {
-    if (this.#waits && !this.#isShut) this.#stream.connection.inbound.hold(this.#stream, sizeBytes);
+    if (this.#waits() && !this.#isShut) this.#stream.connection.inbound.hold(this.#stream, sizeBytes);
   }
 
   /** A message came; false when too many wait already. */
   push(message: Uint8Array): boolean {
     if (this.#isShut) return true;
-    if (this.#waits || this.#isDelivering) return this.#hold(message);
+    if (this.#waits() || this.#isDelivering) return this.#hold(message);
     this.#isDelivering = true;
     this.#messageListener!(message);
     this.#isDelivering = false;
@@ -81,7 +81,7 @@ export class MessageGate {
     this.#stream.connection.inbound.release(this.#stream, this.#stream.heldBytes);
   }
 
-  get #waits(): boolean {
+  #waits(): boolean {
     return this.#isPaused || this.#held.length > 0 || this.#messageListener === undefined;
   }
 
@@ -92,7 +92,7 @@ export class MessageGate {
       this.#messageListener(this.#held.shift()!);
     }
     this.#isDelivering = false;
-    if (this.#waits || this.#isShut) return;
+    if (this.#waits() || this.#isShut) return;
     this.#stream.connection.inbound.release(this.#stream, this.#stream.heldBytes);
     const listener = this.#endListener;
     if (!this.#hasEnd || listener === undefined) return;

@@ -44,7 +44,7 @@ export class PieceReply implements ReplyPieces {
     if (this.#missingBytes === 0) this.#complete();
   }
 
-  get #waitingBytes(): number {
+  #waitingBytes(): number {
     return this.#stream.queue === undefined ? 0 : this.#stream.queuedBytes;
   }
 
@@ -58,7 +58,7 @@ export class PieceReply implements ReplyPieces {
       return true;
     }
     this.#patience.onQueueChange();
-    const hasRoom = this.#waitingBytes <= this.#stream.connection.limits.sendHighWaterSize;
+    const hasRoom = this.#waitingBytes() <= this.#stream.connection.limits.sendHighWaterSize;
     this.#wantsRoom ||= !hasRoom;
     return hasRoom;
   }
@@ -77,7 +77,7 @@ export class PieceReply implements ReplyPieces {
   onSent(): void {
     if (this.#isShut) return;
     this.#patience.onQueueChange();
-    if (!this.#wantsRoom || this.#waitingBytes * 2 > this.#stream.connection.limits.sendHighWaterSize) return;
+    if (!this.#wantsRoom || this.#waitingBytes() * 2 > this.#stream.connection.limits.sendHighWaterSize) return;
     this.#wantsRoom = false;
     this.#writableListener?.();
   }

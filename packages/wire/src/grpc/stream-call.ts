@@ -63,7 +63,7 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
     this.sendHeaders();
     this.owner.observer.onMessageSent(this.path);
     sendEncoded(this, sizeBytes, encode);
-    return this.#noteRoom(this.#hasRoom);
+    return this.#noteRoom(this.#hasRoom());
   }
 
   sendFramed(frames: Uint8Array, count: number): boolean {
@@ -72,10 +72,10 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
     for (let sent = 0; sent < count; sent++) this.owner.observer.onMessageSent(this.path);
     sendBytes(this, frames, { areLent: false });
     const isHeld = frames.length < count * joinedSizeBytes && this.#unread?.holds() === true;
-    return this.#noteRoom(this.#hasRoom && !isHeld);
+    return this.#noteRoom(this.#hasRoom() && !isHeld);
   }
 
-  get #hasRoom(): boolean {
+  #hasRoom(): boolean {
     return this.queue === undefined || this.queuedBytes <= this.connection.limits.sendHighWaterSize;
   }
 

@@ -26,14 +26,14 @@ export class UnreadLimit {
 
   /** Returns whether to wait with what comes next. */
   holds(): boolean {
-    if (!this.#isReached) return false;
+    if (!this.#isReached()) return false;
     this.#timer ??= this.#stream.connection.clock.setTimer(holdMaxMs, () => this.#end());
     return true;
   }
 
   /** To be called after the peer made the stream's window larger. */
   onCredit(): void {
-    if (this.isHolding && !this.#isReached) this.#end();
+    if (this.isHolding && !this.#isReached()) this.#end();
   }
 
   /** Forgets the wait: the stream is over. */
@@ -42,7 +42,7 @@ export class UnreadLimit {
     this.#timer = undefined;
   }
 
-  get #isReached(): boolean {
+  #isReached(): boolean {
     const { connection, sendWindow } = this.#stream;
     const { initialWindowSize } = connection.peerSettings;
     return (initialWindowSize - sendWindow) * 2 > initialWindowSize;

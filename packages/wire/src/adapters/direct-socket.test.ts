@@ -1,0 +1,119 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { type TestContext, test } from "node:test";
+import { connect as connectTls, createServer as createTlsServer } from "node:tls";
+import { DirectWriter, readDirectly } from "./direct-socket.ts";
+
+const file = (name: string) => readFileSync(new URL(`../../src/adapters/testdata/${name}`, import.meta.url));
+/** More than the kernel keeps for a connection. */
+const much = Buffer.alloc(32 * 1024 * 1024, "a text of a length that divides nothing..");
+
+/** Both ends of a new connection; `ours` was accepted. */
+async function connected(t: TestContext, kind: string): Promise<{ ours: Socket; theirs: Socket }> {
+  const isTls = kind === "TLS";
+  const server = isTls ? createTlsServer({ key: file("server.key"), cert: file("server.crt") }) : createServer();
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const where = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
+  const theirs = isTls ? connectTls({ ...where, ca: file("authority.crt") }) : connect(where);
+  const [ours] = (await once(server, isTls ? "secureConnection" : "connection")) as [Socket];
+  server.close();
+  t.after(() => {
+    for (const end of [ours, theirs]) end.on("error", () => {}).destroy();
+  });
+  return { ours, theirs };
+}
+
+/** Reads directly into `chunks`; `next` resolves behind the next one. */
+function reading(socket: Socket) {
+  const chunks: Uint8Array[] = [];
+  readDirectly(socket, (chunk) => {
+    chunks.push(chunk);
+    socket.emit("chunk");
+    return !socket.isPaused();
+  });
+  return { chunks, next: () => once(socket, "chunk") };
+}
+
+for (const kind of ["TCP", "TLS"]) {
+  test(`${kind}: what was put back is read first, the rest past the stream, and every chunk stays as it came`, async (t) => {
+    const { ours, theirs } = await connected(t, kind);
+    const sent = [Buffer.from("put back")];
+    ours.unshift(sent[0]);
+    const { chunks, next } = reading(ours);
+    await next();
+    let streamed = 0;
+    ours.on("data", () => streamed++);
+    for (const size of [1, 4_096, 4_095, 1, 4_097, 300, 3_000_000]) {
+      sent.push(much.subarray(sent.length, sent.length + size));
+      theirs.write(sent.at(-1)!);
+      await next();
+    }
+    theirs.end();
+    await once(ours, "end");
+    assert.ok(Buffer.concat(chunks).equals(Buffer.concat(sent)));
+    assert.equal(streamed, 0, "this release of Node builds its sockets in another way");
+  });
+
+  test(`${kind}: a paused socket reads nothing, and all of it when it is resumed`, async (t) => {
+    const { ours, theirs } = await connected(t, kind);
+    const { chunks, next } = reading(ours);
+    theirs.write("a");
+    await next();
+    ours.once("chunk", () => ours.pause());
+    theirs.write("b");
+    await next();
+    await new Promise((written) => theirs.write("c", written));
+    // The loop looks at both ends for this.
+    ours.write("?");
+    await once(theirs, "data");
+    assert.equal(String(Buffer.concat(chunks)), "ab");
+    ours.resume();
+    await next();
+    assert.equal(String(Buffer.concat(chunks)), "abc");
+  });
+
+  for (const pieceBytes of [1_000, much.length / 2]) {
+    test(`${kind}: writes of ${pieceBytes} bytes keep their order when the kernel takes no more`, async (t) => {
+      const { ours, theirs } = await connected(t, kind);
+      const writer = new DirectWriter(ours);
+      const heard = theirs.toArray();
+      let waits = 0;
+      for (let at = 0; at < much.length; at += pieceBytes) {
+        if (writer.write(much.subarray(at, at + pieceBytes))) continue;
+        waits++;
+        await once(ours, "drain");
+      }
+      ours.end();
+      assert.ok(Buffer.concat(await heard).equals(much));
+      assert.ok(waits > 0);
+    });
+  }
+}
+
+test("a short write goes past the stream", async (t) => {
+  const { ours, theirs } = await connected(t, "TCP");
+  assert.equal(new DirectWriter(ours).write(Buffer.from("word")), true);
+  assert.equal(String(await once(theirs, "data")), "word");
+  assert.equal(ours.bytesWritten, 0);
+});
+
+test("a write to a broken connection is the socket's error", async (t) => {
+  const { ours, theirs } = await connected(t, "TCP");
+  const writer = new DirectWriter(ours);
+  theirs.resetAndDestroy();
+  writer.write(much);
+  const [error] = await once(ours, "error");
+  assert.match(error.code, /^(EPIPE|ECONNRESET)$/);
+});
+
+test("nothing is written for a closed socket, whose descriptor others may have", async (t) => {
+  const closed = await connected(t, "TCP");
+  const stale = new DirectWriter(closed.ours);
+  await Promise.all([closed.ours, closed.theirs].map((end) => once(end.destroy(), "close")));
+  const { ours, theirs } = await connected(t, "TCP");
+  stale.write(Buffer.from("stale"));
+  const heard = await Promise.all([ours, theirs].map((end) => end.end("own").toArray()));
+  assert.deepEqual(heard.map(String), ["own", "own"]);
+});
