@@ -37,6 +37,11 @@ export class ProcessClock implements Clock {
     this.#wallOffsetMs += byMs;
   }
 
+  /** Every other second, so that schedules meet leaders of both kinds, and the change between them. */
+  isBusy(): boolean {
+    return this.nowMs() % 2_000 < 1_000;
+  }
+
   setTimer(delayMs: number, run: () => void): Timer {
     return this.#world.setTimer(delayMs, () => this.enter(run));
   }

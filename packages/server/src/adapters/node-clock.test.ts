@@ -29,7 +29,7 @@ test("a cancelled timer does not run, and a delay of years is not cut short", as
   assert.equal(ran, 0);
 });
 
-test("end-of-turn work runs in order, after the current turn, with one immediate for all", async () => {
+test("end-of-turn work runs in order, after the current turn, with two immediates for all", async () => {
   const clock = new NodeClock();
   const order: string[] = [];
   const real = globalThis.setImmediate;
@@ -45,7 +45,7 @@ test("end-of-turn work runs in order, after the current turn, with one immediate
     globalThis.setImmediate = real;
   }
   await settle(clock);
-  assert.equal(immediates, 1);
+  assert.equal(immediates, 2);
   assert.deepEqual(order, ["turn", ...Array.from({ length: 100 }, (_, i) => `${i}`)]);
 });
 

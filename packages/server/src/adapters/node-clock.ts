@@ -2,15 +2,16 @@
  * Time of the real machine: `performance.now`, `Date.now`, Node's timers. All work handed to `endOfTurn` in one turn
  * shares one `setImmediate`, so that a thousand requests read from the sockets cost one flush:
  *
- *     input ─▶ … ─▶ setImmediate: work of endOfTurn ─▶ promises that it settled ─▶ nextTick: work of afterTurn ─▶ input
+ *     input ─▶ … ─▶ setImmediate: work of endOfTurn ─▶ promises that it settled ─▶ setImmediate: work of afterTurn ─▶ input
  */
+import { performance } from "node:perf_hooks";
 import type { Clock, Timer } from "../ports/index.ts";
+import { LoopLoad } from "./loop-load.ts";
 import { starvedMs } from "./starved-thread.ts";
 import { WakefulLoop } from "./wakeful-loop.ts";
 
 /** Node runs longer delays at once; they are waited for in pieces. */
 const delayMsMax = 2 ** 31 - 1;
-const settled = Promise.resolve();
 
 /** The `Clock` of a running member. */
 export class NodeClock implements Clock {
@@ -20,16 +21,14 @@ export class NodeClock implements Clock {
   /** The end of a turn is under way, promises included. */
   #isEnding = false;
   readonly #loop: WakefulLoop;
+  readonly #load = new LoopLoad({ nowMs: () => this.nowMs(), idleMs: () => this.idleMs(), starvedMs });
   readonly #end = (): void => {
     this.#isScheduled = false;
     this.#isEnding = true;
-    void settled.then(this.#finishLater);
     const batch = this.#batch;
     this.#batch = [];
     runAll(batch, (run) => this.endOfTurn(run));
   };
-  /** Node runs a tick before promises, and one that a promise asked for after all of them. */
-  readonly #finishLater = (): void => process.nextTick(this.#finish);
   readonly #finish = (): void => {
     this.#isEnding = false;
     const last = this.#last;
@@ -59,6 +58,10 @@ export class NodeClock implements Clock {
     return performance.eventLoopUtilization().idle + this.#loop.awakeMs;
   }
 
+  isBusy(): boolean {
+    return this.#load.isBusy();
+  }
+
   setTimer(delayMs: number, run: () => void): Timer {
     return new NodeTimer(delayMs, run);
   }
@@ -77,7 +80,9 @@ export class NodeClock implements Clock {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     if (!this.#isEnding) this.#loop.turnBegan();
+    // Both run in one round of the loop, and between the two Node runs all ticks and promises.
     setImmediate(this.#end);
+    setImmediate(this.#finish);
   }
 }
 

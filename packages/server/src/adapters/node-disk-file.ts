@@ -157,7 +157,7 @@ export class NodeDiskFile implements DiskFile {
 
 function byteLength(chunks: readonly Uint8Array[]): number {
   let sum = 0;
-  for (const chunk of chunks) sum += chunk.byteLength;
+  for (const chunk of chunks) sum += chunk.length;
   return sum;
 }
 

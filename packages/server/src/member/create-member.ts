@@ -155,12 +155,8 @@ function createCore(basic: BasicParts, later: Later): CoreParts {
   const pace = new HeartbeatPace({ clock, log, heartbeatMs, failures: counters.heartbeatSendFailures });
   const driver = new RaftDriver({
     ...{ node, memberId, raftLog, wal, network, pace, clock, leader, stalls },
-    get applier() {
-      return later.inner.applier;
-    },
-    get snapshots() {
-      return later.inner.snapshots;
-    },
+    applier: () => later.inner.applier,
+    snapshots: () => later.inner.snapshots,
     onReadStates: (states) => {
       later.inner.reads.confirm(states);
       later.inner.reads.release(later.inner.applier.appliedIndex);

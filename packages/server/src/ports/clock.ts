@@ -10,6 +10,8 @@ export interface Clock {
   wallMs(): number;
   /** Milliseconds that the event loop has waited for input so far; absent where time is simulated. */
   idleMs?(): number;
+  /** Whether the event loop has lately been short of time, so that saving work is worth a short wait. */
+  isBusy(): boolean;
   /** Calls `run` once after at least `delayMs`; the returned handle cancels it. */
   setTimer(delayMs: number, run: () => void): Timer;
   /** Calls `run` once when the current event-loop turn has handled all its input: the moment to flush a batch. */

@@ -24,6 +24,8 @@ const timersMax = 10_000_000;
 
 /** A `Clock` whose time stands still until the test moves it. */
 export class FakeClock implements Clock {
+  /** The answer of `isBusy`: nothing takes time here, so the test says it. */
+  seemsBusy = false;
   #nowMs = 0;
   #wallOffsetMs: number;
   #sequence = 0;
@@ -48,6 +50,10 @@ export class FakeClock implements Clock {
   /** Moves the calendar and nothing else, as an operator or NTP does. */
   jumpWall(byMs: number): void {
     this.#wallOffsetMs += byMs;
+  }
+
+  isBusy(): boolean {
+    return this.seemsBusy;
   }
 
   setTimer(delayMs: number, run: () => void): Timer {

@@ -135,6 +135,16 @@ export class LogWriter {
     this.#enqueue({ hardState, entries, snapshot: undefined, mustSync, mustWrite, done });
   }
 
+  /**
+   * Lets what is appended from now on wait, as if the disk were busy, until the returned function is called, once. Returns undefined
+   * where it waits anyway.
+   */
+  hold(): (() => void) | undefined {
+    if (this.#busy) return undefined;
+    this.#busy = true;
+    return () => this.#drain();
+  }
+
   /** Records a snapshot and makes the record durable. `confState` must be there, except for index 0. */
   saveSnapshot(snapshot: walpb.Snapshot): Promise<void> {
     assert(!this.isClosed, "append to a closed log");

@@ -52,7 +52,7 @@ export class RecordEncoder {
   /** Forgets the bytes, not the checksum. */
   clear(): void {
     this.#length = 0;
-    if (this.#buffer.byteLength > bufferBytesKept) this.#buffer = new Uint8Array(bufferBytes);
+    if (this.#buffer.length > bufferBytesKept) this.#buffer = new Uint8Array(bufferBytes);
   }
 
   entry(entry: raftpb.Entry): void {
@@ -77,9 +77,9 @@ export class RecordEncoder {
   }
 
   metadata(metadata: Uint8Array): void {
-    const at = this.#begin(metadata.byteLength);
+    const at = this.#begin(metadata.length);
     this.#buffer.set(metadata, at);
-    this.#end(recordTypes.metadata, at, metadata.byteLength);
+    this.#end(recordTypes.metadata, at, metadata.length);
   }
 
   /** The record that opens a segment: the checksum so far, and no data. */
@@ -91,7 +91,7 @@ export class RecordEncoder {
   #begin(dataBytes: number): number {
     assert(dataBytes <= recordBytesMax, "a record is larger than any reader accepts");
     const start = this.#length;
-    if (start + dataBytes + overheadBytesMax > this.#buffer.byteLength) this.#grow(dataBytes);
+    if (start + dataBytes + overheadBytesMax > this.#buffer.length) this.#grow(dataBytes);
     const sizeField = dataBytes === 0 ? 0 : 1 + sizeOfVarint32(dataBytes);
     return start + frameHeaderBytes + typeFieldBytes + crcFieldBytes + sizeField;
   }
@@ -121,7 +121,7 @@ export class RecordEncoder {
 
   #grow(dataBytes: number): void {
     const needed = this.#length + dataBytes + overheadBytesMax;
-    const grown = new Uint8Array(Math.max(needed, 2 * this.#buffer.byteLength));
+    const grown = new Uint8Array(Math.max(needed, 2 * this.#buffer.length));
     grown.set(this.bytes());
     this.#buffer = grown;
   }

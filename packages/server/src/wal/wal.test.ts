@@ -353,3 +353,19 @@ test("open() refuses a segment without its head: what is written behind it could
   fakes.disk.place(last, new Uint8Array(4096));
   await assert.rejects(openWal(fakes), WalCorruptionError);
 });
+
+test("what is appended to a held log is acknowledged after the release, and close() waits for it", async () => {
+  const fakes = walFakes();
+  const wal = await createWal(fakes);
+  const release = wal.hold()!;
+  const acknowledged: number[] = [];
+  for (const index of [1, 2])
+    wal.append({ entries: [entryOf(index)], mustSync: index > 1 }, () => acknowledged.push(index));
+  assert.equal(wal.hold(), undefined);
+  const closed = wal.close();
+  assert.equal(acknowledged.length, 0);
+  release();
+  await closed;
+  assert.deepEqual(acknowledged, [1, 2]);
+  assert.deepEqual(indexesOf((await openWal(fakes)).entries), [1, 2]);
+});

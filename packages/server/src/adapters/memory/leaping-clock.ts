@@ -43,6 +43,10 @@ export class LeapingClock implements Clock {
     };
   }
 
+  isBusy(): boolean {
+    return this.#real.isBusy();
+  }
+
   endOfTurn(run: () => void): void {
     this.#real.endOfTurn(run);
   }

@@ -31,6 +31,7 @@ test("a member that is removed after it was published and before clients are lis
     nowMs: () => real.nowMs(),
     wallMs: () => real.wallMs(),
     endOfTurn: (run) => real.endOfTurn(run),
+    isBusy: () => real.isBusy(),
     afterTurn: (run) => real.afterTurn(run),
     setTimer(delayMs, run) {
       if (isWaiting) return real.setTimer(delayMs, run);

@@ -23,7 +23,7 @@ function fixture({ countMax = 10, applyLag = 0, entryBytesMax = Number.POSITIVE_
       driver: {
         applyLag,
         run: (input) => input({ proposeBatch } as RawNode),
-        atEndOfTurn: (run) => clock.endOfTurn(run),
+        withNextBatch: (run) => clock.endOfTurn(run),
       },
       answerTimes: { observe: (field, isOk, tookMs) => void givenUp.push(`${field} ${isOk} ${tookMs}`) },
       leader: {

@@ -36,7 +36,7 @@ export type Propose = <Field extends RequestField>(field: Field, raw: Uint8Array
 /** Collaborators of the proposer: a clock, and the driver of the consensus core that takes the batches. */
 export interface ProposerParts {
   readonly clock: Pick<Clock, "nowMs">;
-  readonly driver: Pick<RaftDriver, "run" | "atEndOfTurn" | "applyLag">;
+  readonly driver: Pick<RaftDriver, "run" | "withNextBatch" | "applyLag">;
   readonly lifetime: Pick<Lifetime, "isOver">;
   readonly leader: Pick<CurrentLeader, "id">;
   readonly pacer: Pick<CommitPacer, "overloaded">;
@@ -99,11 +99,11 @@ export class Proposer {
     this.schedule();
   }
 
-  /** Hands over what is queued at the end of this turn, if the core can take it. */
+  /** Hands over what is queued with the next batch, as a rule at the end of this turn, if the core can take it. */
   schedule(): void {
     if (this.#scheduled || this.#queue.length === 0) return;
     this.#scheduled = true;
-    this.#parts.driver.atEndOfTurn(() => this.#flush());
+    this.#parts.driver.withNextBatch(() => this.#flush());
   }
 
   /** Fails the requests that waited too long, with the error that `errorOf` returns, and returns how many those were. */

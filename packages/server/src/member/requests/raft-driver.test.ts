@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { emptyConfState, MemoryStorage, type Message, MessageType, newMessage, RawNode } from "@etcd-ts/raft";
+import {
+  EntryType,
+  emptyConfState,
+  MemoryStorage,
+  type Message,
+  MessageType,
+  newMessage,
+  RawNode,
+} from "@etcd-ts/raft";
 import { FakeClock } from "../../testing/index.ts";
 import { RaftDriver } from "./raft-driver.ts";
 
@@ -26,6 +34,7 @@ function leader(others: readonly bigint[] = []) {
   const commits: number[] = [];
   /** Commit indexes that were known when the log was made durable by itself. */
   const synced: number[] = [];
+  const holds: string[] = [];
   const failures: string[] = [];
   const sent: Message[] = [];
   /** How an append ends; at once and well unless a test says otherwise. */
@@ -35,6 +44,10 @@ function leader(others: readonly bigint[] = []) {
     memberId: 1n,
     raftLog: storage,
     wal: {
+      hold: () => {
+        holds.push(`held with ${applied.length} applied`);
+        return () => void holds.push(`released with ${applied.length} applied`);
+      },
       append: (batch, done) => {
         if (batch.entries.length > 0) appended.push(batch.entries.length);
         else if (batch.mustSync) synced.push(storage.initialState().hardState.commit);
@@ -46,9 +59,9 @@ function leader(others: readonly bigint[] = []) {
     network: { send: (message) => void sent.push(message), flush() {} },
     pace: { sending() {} },
     leader: { update() {}, updateTerm() {} },
-    applier: { apply: (entries) => void applied.push(...entries.map(({ index }) => index)), appliedIndex: 0 },
+    applier: () => ({ apply: (entries) => void applied.push(...entries.map(({ index }) => index)), appliedIndex: 0 }),
     stalls: { appendBegan() {}, appendEnded() {} },
-    snapshots: { send() {}, install: () => assert.fail("nobody sent a snapshot") },
+    snapshots: () => ({ send() {}, install: () => assert.fail("nobody sent a snapshot") }),
     onReadStates: () => {},
     onFatal: (error) => void failures.push(error.message),
   });
@@ -64,7 +77,7 @@ function leader(others: readonly bigint[] = []) {
   commits.length = 0;
   sent.length = 0;
   const propose = () => void driver.run((node) => node.proposeBatch([Uint8Array.of(1)]));
-  return { clock, driver, appended, applied, commits, synced, failures, sent, disk, propose, hear };
+  return { clock, driver, appended, applied, commits, synced, holds, failures, sent, disk, propose, hear };
 }
 
 test("what a turn brings is appended together at its end", () => {
@@ -146,4 +159,71 @@ test("syncCommit() tells when what is committed is durable, and that it is not o
   driver.stop();
   driver.syncCommit((isDurable) => void told.push(isDurable));
   assert.deepEqual([synced, told], [[3], [true, false]]);
+});
+
+/** A leader of three whose entry 3 is on its way; then came a proposal of its own and one of each follower, each in a turn. */
+function withBatchUnderWay({ isBusy, sizeBytes = 1 }: { isBusy: boolean; sizeBytes?: number }) {
+  const made = leader([2n, 3n]);
+  const { clock, driver, propose, hear } = made;
+  clock.seemsBusy = isBusy;
+  propose();
+  driver.withNextBatch(propose);
+  clock.runTurn();
+  for (const from of [2n, 3n]) {
+    const entries = [{ type: EntryType.normal, term: 0, index: 0, data: new Uint8Array(sizeBytes).fill(Number(from)) }];
+    driver.step([{ ...hear(from, MessageType.prop, 0), term: 0, entries }]);
+    clock.runTurn();
+  }
+  return made;
+}
+
+test("a leader with time to spare begins a batch while others are under way", () => {
+  assert.deepEqual(withBatchUnderWay({ isBusy: false }).appended, [1, 1, 1, 1]);
+});
+
+test("a busy leader begins one batch for all that waited when the last is committed, and tells the commit with it", () => {
+  const { clock, driver, appended, sent, hear } = withBatchUnderWay({ isBusy: true });
+  assert.deepEqual(appended, [1]);
+  sent.length = 0;
+  driver.step([hear(2n, MessageType.appResp, 3)]);
+  clock.runTurn();
+  assert.deepEqual(appended, [1, 3]);
+  const told = sent
+    .filter(({ to }) => to === 3n)
+    .map(({ commit, entries }) => [commit, entries.map(({ data }) => data[0])]);
+  assert.deepEqual(told, [
+    [3, [1]],
+    [3, [2, 3]],
+  ]);
+  assert.equal(clock.pendingTimers, 0);
+});
+
+test("proposals wait for a commit no longer than five milliseconds", () => {
+  const { clock, appended } = withBatchUnderWay({ isBusy: true });
+  clock.advance(5);
+  assert.deepEqual(appended, [1, 3]);
+});
+
+test("proposals that waited go to the new leader when there is one, large ones each by itself", () => {
+  const { clock, driver, sent, hear } = withBatchUnderWay({ isBusy: true, sizeBytes: 40_000 });
+  driver.step([{ ...hear(3n, MessageType.heartbeat, 0), term: 9 }]);
+  clock.advance(5);
+  assert.deepEqual(
+    sent.filter(({ type }) => type === MessageType.prop).map(({ to }) => to),
+    [3n, 3n, 3n],
+  );
+});
+
+test("a driver that stops leaves no timer for proposals that waited", () => {
+  const { clock, driver } = withBatchUnderWay({ isBusy: true });
+  driver.stop();
+  assert.equal(clock.pendingTimers, 0);
+});
+
+test("the log is held for the turn in which entries are applied beside new ones, and in no other", () => {
+  const { clock, driver, holds, hear } = withBatchUnderWay({ isBusy: true });
+  assert.deepEqual(holds, []);
+  driver.step([hear(2n, MessageType.appResp, 3)]);
+  clock.runTurn();
+  assert.deepEqual(holds, ["held with 0 applied", "released with 1 applied"]);
 });

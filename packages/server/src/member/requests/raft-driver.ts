@@ -27,6 +27,7 @@ import type { CurrentLeader } from "../election/current-leader.ts";
 import type { HeartbeatPace } from "../election/heartbeat-pace.ts";
 import type { StallGuard } from "../election/stall-guard.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
+import { BatchPace } from "./batch-pace.ts";
 import { CommitNotices } from "./commit-notices.ts";
 import type { EntryApplier } from "./entry-applier.ts";
 
@@ -36,18 +37,18 @@ export interface RaftDriverParts {
   readonly memberId: bigint;
   /** The log in memory, as the consensus core reads it; it follows `wal`. */
   readonly raftLog: MemoryStorage;
-  readonly wal: Pick<LogWriter, "append">;
+  readonly wal: Pick<LogWriter, "append" | "hold">;
   /** The way to the other members; it may drop messages, and never blocks. */
   readonly network: Pick<PeerNetwork, "send" | "flush">;
   readonly pace: Pick<HeartbeatPace, "sending">;
-  readonly clock: Pick<Clock, "endOfTurn" | "nowMs" | "setTimer">;
+  readonly clock: Pick<Clock, "endOfTurn" | "afterTurn" | "nowMs" | "setTimer" | "isBusy">;
   readonly leader: Pick<CurrentLeader, "update" | "updateTerm">;
   /** Hears of every append to the log, to notice a disk that finishes none. */
   readonly stalls: Pick<StallGuard, "appendBegan" | "appendEnded">;
-  /** Applies committed entries, in order; configuration changes included. */
-  readonly applier: Pick<EntryApplier, "apply" | "appliedIndex">;
-  /** Sends snapshots, and makes a leader's this member's state, durably: log and store. */
-  readonly snapshots: Pick<SnapshotExchange, "send" | "install">;
+  /** Returns what applies committed entries, in order; it is made after the driver. */
+  applier(): Pick<EntryApplier, "apply" | "appliedIndex">;
+  /** Returns what sends snapshots, and makes a leader's this member's state, durably: log and store. */
+  snapshots(): Pick<SnapshotExchange, "send" | "install">;
   onReadStates(states: readonly ReadState[]): void;
   /** The log cannot be written any more: nothing further may be promised. */
   onFatal(error: Error): void;
@@ -58,6 +59,7 @@ export class RaftDriver {
   readonly #parts: RaftDriverParts;
   /** The way of all messages to other members; those of mere commits may wait there. */
   readonly #notices: CommitNotices;
+  readonly #batches: BatchPace;
   #pumping = false;
   /** Inputs to run against the core together, at the end of this turn. */
   #inputs: (() => void)[] = [];
@@ -78,12 +80,17 @@ export class RaftDriver {
   constructor(parts: RaftDriverParts) {
     this.#parts = parts;
     this.#notices = new CommitNotices(parts);
+    this.#batches = new BatchPace({
+      clock: parts.clock,
+      node: parts.node,
+      onOverdue: () => this.atEndOfTurn(() => {}),
+    });
     this.#committedIndex = parts.raftLog.initialState().hardState.commit;
   }
 
   /** How many entries are known to be committed and are not applied yet. */
   get applyLag(): number {
-    return this.#committedIndex - this.#parts.applier.appliedIndex;
+    return this.#committedIndex - this.#parts.applier().appliedIndex;
   }
 
   /** Runs `input` against the core, then carries out everything that follows from it. */
@@ -114,6 +121,11 @@ export class RaftDriver {
     });
   }
 
+  /** Like `atEndOfTurn`, for an input that proposes entries: a busy leader runs it when its last batch is committed (`batch-pace.ts`). */
+  withNextBatch(input: () => void): void {
+    this.atEndOfTurn(() => this.#batches.add(input));
+  }
+
   /** Takes messages of other members. */
   step(messages: readonly Message[]): void {
     const { node } = this.#parts;
@@ -124,7 +136,8 @@ export class RaftDriver {
         if (message.type === MessageType.app ? message.entries.length > 0 : message.type === MessageType.snap)
           this.#owesAnswer = true;
         this.#notices.heard(message);
-        node.step(message);
+        if (message.type === MessageType.prop) this.#batches.forwarded(message);
+        else node.step(message);
       }
     });
   }
@@ -146,6 +159,7 @@ export class RaftDriver {
   stop(): void {
     this.#stopped = true;
     this.#notices.stop();
+    this.#batches.clear();
   }
 
   /** Makes what is known committed durable, then calls `done`; with false when the log fails or the driver has stopped. */
@@ -166,6 +180,7 @@ export class RaftDriver {
     try {
       do {
         this.#again = false;
+        this.#batches.release();
         while (!this.#stopped && this.#parts.node.hasReady()) this.#handleReady();
       } while (this.#again && !this.#stopped);
     } finally {
@@ -180,14 +195,19 @@ export class RaftDriver {
       this.#committedIndex = ready.hardState.commit;
       leader.updateTerm(ready.hardState.term);
     }
-    if (ready.softState !== undefined) leader.update(ready.softState);
+    if (ready.softState !== undefined) {
+      this.#batches.forget();
+      leader.update(ready.softState);
+    }
     if (ready.readStates.length > 0) this.#parts.onReadStates(ready.readStates);
-    const { messages } = ready;
-    for (let i = 0; i < messages.length; i++) {
-      // The log may fail on the way: whoever was told of it has closed what the rest would touch.
-      if (this.#stopped) return;
+    const { messages, entries, committedEntries } = ready;
+    // A sync may block the loop: answers to what is committed leave before it, so that their clients go on meanwhile.
+    const release = entries.length > 0 && committedEntries.length > 0 ? this.#parts.wal.hold() : undefined;
+    // The log may fail on the way: whoever was told of it has closed what the rest would touch.
+    for (let i = 0; i < messages.length && !this.#stopped; i++) {
       if (!isRepeated(messages, i)) this.#dispatch(messages[i]!);
     }
+    if (release !== undefined) this.#parts.clock.afterTurn(release);
   }
 
   /** Sends a message to another member, or does what it asks for: `appendThread` and `applyThread` are addresses within this one. */
@@ -196,7 +216,7 @@ export class RaftDriver {
     if (message.to !== appendThread && message.to !== applyThread) this.#send(message);
     else if (this.#deferred !== undefined) this.#deferred.push(message);
     else if (message.to === applyThread) {
-      applier.apply(message.entries);
+      applier().apply(message.entries);
       this.#deliver(message.responses);
     } else {
       // Before the local disk takes its time.
@@ -212,17 +232,19 @@ export class RaftDriver {
     const hardState = this.#stateOf(message) ?? raftLog.initialState().hardState;
     const deferred: Message[] = [];
     this.#deferred = deferred;
-    snapshots.install(snapshot, hardState).then(
-      () => {
-        if (this.#stopped) return;
-        raftLog.applySnapshot(snapshot);
-        raftLog.setHardState(hardState);
-        this.#deferred = undefined;
-        this.#append({ ...message, snapshot: undefined });
-        for (const waiting of deferred) this.#dispatch(waiting);
-      },
-      (error) => this.#fail(error instanceof Error ? error : new Error(String(error))),
-    );
+    snapshots()
+      .install(snapshot, hardState)
+      .then(
+        () => {
+          if (this.#stopped) return;
+          raftLog.applySnapshot(snapshot);
+          raftLog.setHardState(hardState);
+          this.#deferred = undefined;
+          this.#append({ ...message, snapshot: undefined });
+          for (const waiting of deferred) this.#dispatch(waiting);
+        },
+        (error) => this.#fail(error instanceof Error ? error : new Error(String(error))),
+      );
   }
 
   /** Writes entries and syncs them. A commit index by itself waits in the log's memory for the next ones, or for a tick. */
@@ -266,7 +288,8 @@ export class RaftDriver {
       this.#late = undefined;
       if (message.type !== MessageType.appResp || message.reject) network.send(late);
     }
-    if (message.type === MessageType.snap) return this.#parts.snapshots.send(message);
+    if (message.type === MessageType.snap) return this.#parts.snapshots().send(message);
+    if (message.type === MessageType.app) this.#batches.sent(message.index + message.entries.length);
     pace.sending(message);
     this.#notices.send(message);
   }

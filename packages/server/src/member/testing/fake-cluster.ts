@@ -206,6 +206,10 @@ export class LifeClock implements Clock {
     return this.#world.wallMs();
   }
 
+  isBusy(): boolean {
+    return this.#world.isBusy();
+  }
+
   setTimer(delayMs: number, run: () => void): Timer {
     return this.#world.setTimer(delayMs, () => this.#enter(run));
   }

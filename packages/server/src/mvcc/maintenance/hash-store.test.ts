@@ -61,6 +61,7 @@ test("hashStore() is of one moment, although it gives way between its slices", a
       turns++;
       clock.endOfTurn(run);
     },
+    isBusy: () => false,
     afterTurn: clock.afterTurn.bind(clock),
   };
   const backend = new MemoryBackend();
