@@ -5,6 +5,7 @@
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { request } from "node:http";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -14,6 +15,8 @@ import { type Row, rowOf } from "./report.ts";
 import { type Binaries, type Effort, type Side, sides } from "./servers.ts";
 
 const attemptMs = 250;
+/** Between two looks at a member that starts: whoever looks takes the processors that it needs. */
+const lookMs = 10;
 const giveUpMs = 60_000;
 /** Between the writes that a restart finds and the kill. */
 const settleMs = 1_000;
@@ -77,7 +80,7 @@ function found(binary: string, count: number): Promise<Measurement> {
     const begunMs = performance.now();
     const members = await spawnAll(binary, seats);
     try {
-      await Promise.all(members.map((member) => member.waitUntilHealthy(giveUpMs)));
+      await Promise.all(members.map(waitUntilHealthy));
       return measurementOf(members, performance.now() - begunMs);
     } finally {
       await killAll(members);
@@ -89,7 +92,7 @@ function recover(binary: string): Promise<Measurement> {
   return withSeats(3, async (seats) => {
     const first = await spawnAll(binary, seats);
     try {
-      await Promise.all(first.map((member) => member.waitUntilHealthy(giveUpMs)));
+      await Promise.all(first.map(waitUntilHealthy));
       for (let i = 0; i < keysBefore; i++) await writeUntilAnswered(first, `before/${i}`);
       await sleep(settleMs);
     } finally {
@@ -113,14 +116,32 @@ function measurementOf(members: readonly ServerProcess[], tookMs: number): Measu
   return { figures: { throughput: 1_000 / tookMs, p50Ms: tookMs, cpuUsPerOp, rssMb }, generatorBusy: 0 };
 }
 
+async function waitUntilHealthy(member: ServerProcess): Promise<void> {
+  const giveUp = AbortSignal.timeout(giveUpMs);
+  while (member.alive && !giveUp.aborted && !(await isListening(member.endpoint))) await sleep(lookMs);
+  await member.waitUntilHealthy(giveUpMs);
+}
+
+/** Whether anybody takes connections there, which costs less to find out than a request that fails. */
+function isListening(endpoint: string): Promise<boolean> {
+  const [host, port] = endpoint.split(":");
+  return new Promise((resolve) => {
+    const socket = connect(Number(port), host, () => {
+      socket.destroy();
+      resolve(true);
+    });
+    socket.on("error", () => resolve(false));
+  });
+}
+
 /** Asks every member to put a key, again and again, until one of them has; resolves then. */
 async function writeUntilAnswered(members: readonly ServerProcess[], key: string): Promise<void> {
   const giveUp = AbortSignal.timeout(giveUpMs);
   let isWritten = false;
   const ask = async ({ endpoint }: ServerProcess): Promise<void> => {
     while (!isWritten && !giveUp.aborted) {
-      if (await put(endpoint, key)) isWritten = true;
-      else await sleep(1);
+      if ((await isListening(endpoint)) && (await put(endpoint, key))) isWritten = true;
+      else await sleep(lookMs);
     }
   };
   await Promise.race(members.map(ask));
