@@ -66,12 +66,12 @@ test("a commit travels with the next entries while they come quickly", () => {
   );
 });
 
-test("a commit that waits for entries in vain is told after two milliseconds, and handed over", () => {
+test("a commit that waits for entries in vain is told after three milliseconds, and handed over", () => {
   const { clock, tell, sentBy, beQuick, flushes } = fixture();
   beQuick();
   tell("commit");
   assert.deepEqual(
-    sentBy(() => clock.advance(2)),
+    sentBy(() => clock.advance(3)),
     ["2 commit", "3 commit"],
   );
   assert.equal(flushes(), 1);
@@ -88,6 +88,15 @@ test("a member that asked for something is told of commits at once, the other is
       ["3 commit"],
     );
   }
+});
+
+test("a member that proposed is told at once until all that it was sent is committed, and no longer", () => {
+  const { notices, sentBy, beQuick } = fixture();
+  beQuick();
+  notices.heard({ ...newMessage(MessageType.prop, 1n), from: 3n });
+  const told = (commit: number, index: number) =>
+    sentBy(() => notices.send({ ...newMessage(MessageType.app, 3n), commit, index }));
+  assert.deepEqual([told(5, 6), told(6, 6), told(7, 7)], [["3 commit"], ["3 commit"], []]);
 });
 
 test("an answer to a member never overtakes the commit that it rests on", () => {

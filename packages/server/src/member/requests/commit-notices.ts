@@ -2,15 +2,16 @@
  * Messages to other members, of which those wait a moment that tell nothing but the commit index: the next entries tell it as well. With a
  * client that writes as soon as it was answered, that spares each follower a message, a wake-up and a write for every put.
  *
- * Nobody notices: only while entries come in quick succession, only for two milliseconds, and never for a member that has asked the leader for
- * something lately, because its own clients wait for the commit. A message that is replaced is as good as lost on the way, which raft bears.
+ * They wait only while entries come in quick succession, and only for `heldMs`: by so much a follower's watchers may hear later. None waits for
+ * a member whose proposals are under way, or that has asked for a read lately, because its own clients wait for the commit. A message that is
+ * replaced is as good as lost on the way, which raft bears.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { Clock, PeerNetwork, Timer } from "../../ports/index.ts";
 
 /** How long the commit index waits for entries to travel with. */
-const heldMs = 2;
-/** How long after its last question a member is told of commits at once. */
+const heldMs = 3;
+/** How long after its last question for a read a member is told of commits at once. */
 const askingMs = 100;
 
 /** Collaborators: a clock, and the way to other members. */
@@ -25,6 +26,8 @@ export class CommitNotices {
   /** Messages that wait, by their receiver. */
   readonly #held = new Map<bigint, Message>();
   readonly #askedMs = new Map<bigint, number>();
+  /** Members that have proposed since they were last told that all is committed. */
+  readonly #proposers = new Set<bigint>();
   #timer: Timer | undefined;
   #committedMs = Number.NEGATIVE_INFINITY;
   /** The last entries came soon after the commit before them. */
@@ -36,7 +39,8 @@ export class CommitNotices {
 
   /** Notes a message from another member: one with a proposal or a question waits for what is committed next. */
   heard({ type, from }: Message): void {
-    if (type === MessageType.prop || type === MessageType.readIndex) this.#askedMs.set(from, this.#parts.clock.nowMs());
+    if (type === MessageType.prop) this.#proposers.add(from);
+    else if (type === MessageType.readIndex) this.#askedMs.set(from, this.#parts.clock.nowMs());
   }
 
   send(message: Message): void {
@@ -45,7 +49,9 @@ export class CommitNotices {
       const nowMs = this.#parts.clock.nowMs();
       if (entries.length === 0) {
         this.#committedMs = nowMs;
-        if (this.#isQuick && nowMs - (this.#askedMs.get(to) ?? Number.NEGATIVE_INFINITY) > askingMs) {
+        if (this.#proposers.has(to)) {
+          if (message.commit >= message.index) this.#proposers.delete(to);
+        } else if (this.#isQuick && nowMs - (this.#askedMs.get(to) ?? Number.NEGATIVE_INFINITY) > askingMs) {
           this.#held.set(to, message);
           this.#timer ??= this.#parts.clock.setTimer(heldMs, () => this.#release());
           return;
