@@ -2,10 +2,16 @@
  * Makes the next segment's file while the current one fills: created, locked, preallocated and synced under a
  * temporary name, `0.tmp` and `1.tmp` by turns as etcd has it. A leftover of an earlier process is overwritten.
  * Whoever takes a file renames it before taking the next but one. At most one file waits.
+ *
+ * A file that is taken before it is whole stays as short as it is, and grows with its records: the log stands still until it has the file,
+ * and the zeros of a whole segment can take longer than an election timeout.
  */
 import { type Disk, DiskError, type DiskFile, diskErrorCodes } from "../ports/index.ts";
 import type { Segment } from "./segment.ts";
 import { formatSegmentName } from "./segment-name.ts";
+
+/** Room that is made at a time, and so the most that anybody waits for. */
+const stepBytes = 4 * 1024 * 1024;
 
 /** A prepared file and the name it has for now. */
 export interface SpareSegment {
@@ -19,6 +25,8 @@ export class SegmentSupply {
   readonly #dir: string;
   readonly #sizeBytes: number;
   #count = 0;
+  /** The file that is being made was taken. */
+  #isAwaited = false;
   #next: Promise<SpareSegment> | undefined;
   /** The preparation that ended last, well or not. */
   #ended: Promise<SpareSegment> | undefined;
@@ -32,6 +40,7 @@ export class SegmentSupply {
   /** Begins to prepare a file unless one waits; a failure shows when it is taken. */
   prepare(): void {
     if (this.#next !== undefined) return;
+    this.#isAwaited = false;
     const next = this.#make();
     this.#next = next;
     const end = () => {
@@ -48,6 +57,7 @@ export class SegmentSupply {
   /** The prepared file, now the caller's. Rejects with `DiskError`; the next call then tries anew. */
   async take(): Promise<SpareSegment> {
     this.prepare();
+    this.#isAwaited = true;
     const next = this.#next;
     this.#next = undefined;
     return (await next)!;
@@ -74,7 +84,10 @@ export class SegmentSupply {
     const path = `${this.#dir}/${this.#count % 2}.tmp`;
     let file: DiskFile | undefined;
     try {
-      file = await createSegmentFile(this.#disk, path, this.#sizeBytes);
+      file = await createSegmentFile(this.#disk, path, Math.min(stepBytes, this.#sizeBytes));
+      for (let madeBytes = stepBytes; madeBytes < this.#sizeBytes && !this.#isAwaited; madeBytes += stepBytes) {
+        await file.preallocate(Math.min(madeBytes + stepBytes, this.#sizeBytes));
+      }
       await file.sync();
       this.#count++;
       return { file, path };

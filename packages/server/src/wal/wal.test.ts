@@ -183,6 +183,28 @@ test("a new log has little room at first, and grows until its next segment is th
   assert.deepEqual(indexesOf((await openWal(fakes, { segmentSizeBytes })).entries), [1, 2, 3, 4, 5]);
 });
 
+test("a log that fills sooner than its next segment is made goes on with what there is of it", async () => {
+  const mebibyte = 1024 * 1024;
+  const segmentSizeBytes = 12 * mebibyte;
+  const isSpare = ({ kind, path }: DiskOperation) => kind === "preallocate" && path.endsWith(".tmp");
+  const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isSpare(operation) ? 50 : 0) }));
+  const wal = await createWal(fakes, { segmentSizeBytes });
+  const passed = async () => {
+    for (let hop = 0; hop < 50; hop++) await undefined;
+    fakes.clock.advance(50);
+  };
+  const sizeOf = (name: string) => fakes.disk.contents(`${walDir}/${name}`).length;
+  for (const index of [1, 2]) await appended(wal, { entries: [entryOf(index, 1, 6 * mebibyte)] });
+  await passed();
+  await appended(wal, { entries: [entryOf(3)] });
+  assert.equal(sizeOf((await segmentNames(fakes.disk))[1]!), 4 * mebibyte);
+  await appended(wal, { entries: [entryOf(4, 1, 7 * mebibyte)] });
+  for (let step = 0; step < 4; step++) await passed();
+  assert.equal(sizeOf("1.tmp"), segmentSizeBytes, "one that nobody waits for is made whole");
+  await wal.close();
+  assert.deepEqual(indexesOf((await openWal(fakes, { segmentSizeBytes })).entries), [1, 2, 3, 4]);
+});
+
 test("a small segment that is opened again gets room for little more", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
