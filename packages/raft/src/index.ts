@@ -1,4 +1,5 @@
 // The consensus core: one Raft group member as a pure, synchronous state machine. Start at raw-node.ts.
+export { payloadsSize } from "./codec/index.ts";
 export {
   asConfChangeV2,
   type ConfChange,

@@ -13,9 +13,9 @@ export const emptyBytes: Uint8Array = new Uint8Array(0);
 /** Levels of nested messages that decode; etcd's own limit on nested transactions is about half of it. */
 export const depthMax = 512;
 
-/** Nested messages any input may hold, and how many more for each byte of input. */
+/** Nested messages any input may hold, and the bytes of input that allow one more. */
 const messagesMin = 65_536;
-const messagesPerByte = 0.25;
+const bytesPerMessage = 4;
 
 const scratch = new BigInt64Array(1);
 const scratchUnsigned = new BigUint64Array(scratch.buffer);
@@ -35,7 +35,7 @@ export class Reader {
   depth = depthMax;
   messages: number;
 
-  constructor(buf: Uint8Array, messagesMax = messagesMin + buf.length * messagesPerByte) {
+  constructor(buf: Uint8Array, messagesMax = messagesMin + Math.floor(buf.length / bytesPerMessage)) {
     this.buf = buf;
     this.messages = messagesMax;
   }
@@ -66,6 +66,14 @@ function readVarint(r: Reader, end: number): void {
   throw integerOverflow();
 }
 
+/**
+ * Returns the varint read last as a signed number. A small one is not computed: V8 would make a float of it, and from then on box
+ * every field that it reaches, such as positions here and the indexes of all entries.
+ */
+function joinHalves(r: Reader): number {
+  return r.hi === 0 ? r.lo >>> 0 : r.hi * 0x1_0000_0000 + (r.lo >>> 0);
+}
+
 /** Reads a tag: field number × 8 + wire type. A number that is zero or negative comes back as zero, its tag left in `lo`, `hi`. */
 export function readTag(r: Reader, end: number): number {
   const byte = r.buf[r.pos]!;
@@ -85,15 +93,15 @@ export function readUint64(r: Reader, end: number): number {
   if (r.pos < end && r.buf[r.pos]! < 0x80) return r.buf[r.pos++]!;
   readVarint(r, end);
   const hi = r.hi >>> 0;
-  return hi > 0x1fffff ? Number.MAX_SAFE_INTEGER : hi * 0x1_0000_0000 + (r.lo >>> 0);
+  return hi > 0x1fffff ? Number.MAX_SAFE_INTEGER : joinHalves(r);
 }
 
 /** Reads a signed 64-bit integer; saturates at ±(2^53-1). */
 export function readInt64(r: Reader, end: number): number {
   if (r.pos < end && r.buf[r.pos]! < 0x80) return r.buf[r.pos++]!;
   readVarint(r, end);
-  if (r.hi >= 0) return r.hi > 0x1fffff ? Number.MAX_SAFE_INTEGER : r.hi * 0x1_0000_0000 + (r.lo >>> 0);
-  return Math.max(r.hi * 0x1_0000_0000 + (r.lo >>> 0), Number.MIN_SAFE_INTEGER);
+  if (r.hi >= 0) return r.hi > 0x1fffff ? Number.MAX_SAFE_INTEGER : joinHalves(r);
+  return Math.max(joinHalves(r), Number.MIN_SAFE_INTEGER);
 }
 
 /** Reads a raft index, term or the like: beyond 2^53-1 it cannot be represented, and guessing would be corruption. */
@@ -102,7 +110,7 @@ export function readLog64(r: Reader, end: number): number {
   readVarint(r, end);
   const hi = r.hi >>> 0;
   if (hi > 0x1fffff) throw new DecodeError("proto: raft index or term above 2^53-1");
-  return hi * 0x1_0000_0000 + (r.lo >>> 0);
+  return joinHalves(r);
 }
 
 /** Reads an unsigned 64-bit id. */
@@ -151,7 +159,7 @@ export function readEnd(r: Reader, end: number): number {
   } else {
     readVarint(r, end);
     if (r.hi < 0) throw negativeLength();
-    stop = r.pos + r.hi * 0x1_0000_0000 + (r.lo >>> 0);
+    stop = r.pos + joinHalves(r);
   }
   if (stop > end) throw unexpectedEof();
   return stop;

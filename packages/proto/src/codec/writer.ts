@@ -37,10 +37,8 @@ export function allocateBytes(size: number): Uint8Array {
 
 /** Returns the size of an unsigned 32-bit varint. */
 export function sizeOfVarint32(value: number): number {
-  if (value < 0x80) return 1;
-  if (value < 0x4000) return 2;
-  if (value < 0x200000) return 3;
-  return value < 0x10000000 ? 4 : 5;
+  // No branch for each size: code that V8 has optimised is thrown away when a growing index first takes one.
+  return ((38 - Math.clz32(value | 1)) / 7) | 0;
 }
 
 /** Returns the size of a 64-bit varint given as a safe integer; a negative one takes ten bytes. */
@@ -70,17 +68,19 @@ export function writeVarint32(bytes: Uint8Array, end: number, value: number): nu
     bytes[end - 1] = value;
     return end - 1;
   }
-  if (value < 0x4000) {
-    bytes[end - 1] = value >>> 7;
-    bytes[end - 2] = (value & 0x7f) | 0x80;
-    return end - 2;
+  const start = end - sizeOfVarint32(value);
+  let rest = value;
+  for (let at = start; at < end - 1; at++) {
+    bytes[at] = (rest & 0x7f) | 0x80;
+    rest >>>= 7;
   }
-  return writeHalves(bytes, end, value, 0);
+  bytes[end - 1] = rest;
+  return start;
 }
 
 /** Writes a 64-bit varint given as a safe integer. */
 export function writeVarint(bytes: Uint8Array, end: number, value: number): number {
-  if (value >= 0 && value < 0x4000) return writeVarint32(bytes, end, value);
+  if (value >= 0 && value <= 0x7fff_ffff) return writeVarint32(bytes, end, value);
   const lo = value >>> 0;
   return writeHalves(bytes, end, lo, (value - lo) / 0x1_0000_0000);
 }

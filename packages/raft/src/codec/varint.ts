@@ -3,10 +3,7 @@
 
 /** Returns how many bytes a non-negative safe integer takes as a varint: 1 to 8. */
 export function varintSize(value: number): number {
-  if (value < 0x80) return 1;
-  if (value < 0x4000) return 2;
-  if (value < 0x20_0000) return 3;
-  if (value < 0x1000_0000) return 4;
+  if (value < 0x1000_0000) return ((38 - Math.clz32(value | 1)) / 7) | 0;
   let size = 5;
   for (let rest = Math.floor(value / 0x8_0000_0000); rest > 0; rest = Math.floor(rest / 0x80)) size++;
   return size;

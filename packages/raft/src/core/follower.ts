@@ -1,7 +1,7 @@
 // A follower: takes its leader's entries, heartbeats and snapshots, and passes its clients' requests on to it.
 
 import { ReadOnlyOption } from "../config.ts";
-import { type Message, MessageType, newMessage } from "../message.ts";
+import { type Message, MessageType, newMessage, readdressed } from "../message.ts";
 import { type ConfState, noNode, type Snapshot } from "../types.ts";
 import { hup } from "./election.ts";
 import { installConfState } from "./membership.ts";
@@ -50,7 +50,9 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
 /** A read that was asked for here tells this node's term, in the field that has no other use in it; one of another node says what that node said. */
 function withOwnTerm(raft: Raft, message: Message): Message {
   if (!raft.config.tellsTermWithReads || message.from !== noNode) return message;
-  return { ...message, logTerm: raft.term };
+  const question = readdressed(message, message.to);
+  question.logTerm = raft.term;
+  return question;
 }
 
 /** Handles an append, a heartbeat or a snapshot of the leader that this node follows. */

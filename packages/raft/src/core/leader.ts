@@ -2,8 +2,9 @@
 
 import { type Message, MessageType } from "../message.ts";
 import { type Progress, ProgressState } from "../tracker/index.ts";
-import { noNode } from "../types.ts";
+import { type Entry, noNode } from "../types.ts";
 import { takeAppendAnswer } from "./append-answer.ts";
+import { newEntry } from "./append-own-entries.ts";
 import { proposeOnLeader } from "./proposals.ts";
 import type { Raft } from "./raft.ts";
 import { answerConfirmedReads, takeRead } from "./reads.ts";
@@ -16,7 +17,8 @@ import { takeTransfer } from "./transfer.ts";
 export function stepLeader(raft: Raft, message: Message): StepOutcome {
   if (message.type === MessageType.prop) {
     // The message's entries are the sender's; the log's own get their places in it.
-    const entries = message.entries.map(({ type, term, index, data }) => ({ type, term, index, data }));
+    const entries: Entry[] = [];
+    for (const { type, data } of message.entries) entries.push(newEntry(type, data));
     return proposeOnLeader(raft, entries) === "accepted" ? "ok" : "dropped";
   }
   if (message.type === MessageType.readIndex) takeRead(raft, message);

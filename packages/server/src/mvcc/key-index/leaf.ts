@@ -149,10 +149,11 @@ export class Leaf {
 
   state(slot: number): KeyState {
     const flags = this.words[slot * 4 + 2]!;
+    // Whole already, but floats to V8, which would box these fields in every state and KeyValue from then on.
     return {
-      createRevision: this.numbers[slot * 3]!,
-      modRevision: this.numbers[slot * 3 + 1]!,
-      version: this.numbers[slot * 3 + 2]!,
+      createRevision: Math.trunc(this.numbers[slot * 3]!),
+      modRevision: Math.trunc(this.numbers[slot * 3 + 1]!),
+      version: Math.trunc(this.numbers[slot * 3 + 2]!),
       sub: flags >>> 2,
       dead: (flags & deadFlag) !== 0,
       leased: (flags & leasedFlag) !== 0,
@@ -191,9 +192,11 @@ export class Leaf {
     this.words[slot * 4 + 2] = deadFlag;
     this.words[slot * 4 + 3] = 0;
     this.arenaUsed += key.length;
-    this.order.copyWithin(position + 1, position, this.count);
+    if (position < slot) {
+      this.order.copyWithin(position + 1, position, slot);
+      this.heads.copyWithin(position + 1, position, slot);
+    }
     this.order[position] = slot;
-    this.heads.copyWithin(position + 1, position, this.count);
     this.count++;
     this.#narrow(position, key);
     return slot;
