@@ -157,6 +157,7 @@ function createCore(basic: BasicParts, later: Later): CoreParts {
     ...{ node, memberId, raftLog, wal, network, pace, clock, leader, stalls },
     applier: () => later.inner.applier,
     snapshots: () => later.inner.snapshots,
+    hasWaitingWriters: () => later.inner.proposer.pending.count > 0,
     onReadStates: (states) => {
       later.inner.reads.confirm(states);
       later.inner.reads.release(later.inner.applier.appliedIndex);

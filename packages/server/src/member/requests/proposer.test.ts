@@ -23,6 +23,7 @@ function fixture({ countMax = 10, applyLag = 0, entryBytesMax = Number.POSITIVE_
       driver: {
         applyLag,
         run: (input) => input({ proposeBatch } as RawNode),
+        countProposal() {},
         withNextBatch: (run) => clock.endOfTurn(run),
       },
       answerTimes: { observe: (field, isOk, tookMs) => void givenUp.push(`${field} ${isOk} ${tookMs}`) },

@@ -36,7 +36,7 @@ export type Propose = <Field extends RequestField>(field: Field, raw: Uint8Array
 /** Collaborators of the proposer: a clock, and the driver of the consensus core that takes the batches. */
 export interface ProposerParts {
   readonly clock: Pick<Clock, "nowMs">;
-  readonly driver: Pick<RaftDriver, "run" | "withNextBatch" | "applyLag">;
+  readonly driver: Pick<RaftDriver, "run" | "withNextBatch" | "countProposal" | "applyLag">;
   readonly lifetime: Pick<Lifetime, "isOver">;
   readonly leader: Pick<CurrentLeader, "id">;
   readonly pacer: Pick<CommitPacer, "overloaded">;
@@ -96,6 +96,7 @@ export class Proposer {
     this.pending.add(id, { done, nowMs: clock.nowMs(), field, v2 });
     this.#queue.push(proposal);
     this.#queuedBytes += data.length;
+    driver.countProposal();
     this.schedule();
   }
 
@@ -136,7 +137,8 @@ export class Proposer {
     const wanted = queue.filter((proposal) => this.#isWanted(proposal));
     for (let from = 0; from < wanted.length; ) {
       const to = endOfBatch(wanted, from);
-      const batch = wanted.slice(from, to).map(({ data }) => data);
+      const batch: Uint8Array[] = [];
+      for (let i = from; i < to; i++) batch.push(wanted[i]!.data);
       const result = driver.run((node) => node.proposeBatch(batch));
       if (result !== "accepted") return this.#keep(wanted.slice(from).concat(this.#queue));
       from = to;

@@ -12,9 +12,8 @@ import {
 import { FakeClock } from "../../testing/index.ts";
 import { RaftDriver } from "./raft-driver.ts";
 
-/** The driver of a leader, alone or with others; `appended` tells how many entries each append to the log held. */
-function leader(others: readonly bigint[] = []) {
-  const clock = new FakeClock();
+/** The consensus core of member 1 among others, with its log. */
+function coreAmong(others: readonly bigint[]) {
   const storage = new MemoryStorage();
   const confState = { ...emptyConfState(), voters: [1n, ...others] };
   storage.applySnapshot({ data: new Uint8Array(0), metadata: { confState, index: 1, term: 1 } });
@@ -28,6 +27,13 @@ function leader(others: readonly bigint[] = []) {
     random,
     asyncStorageWrites: true,
   });
+  return { node, storage };
+}
+
+/** The driver of a leader, alone or with others; `appended` tells how many entries each append to the log held. */
+function leader(others: readonly bigint[] = []) {
+  const clock = new FakeClock();
+  const { node, storage } = coreAmong(others);
   const appended: number[] = [];
   const applied: number[] = [];
   /** Commit indexes that were known when the log was written by itself. */
@@ -39,6 +45,7 @@ function leader(others: readonly bigint[] = []) {
   const sent: Message[] = [];
   /** How an append ends; at once and well unless a test says otherwise. */
   const disk = { end: (done: (error?: Error) => void) => done() };
+  const member = { hasWaitingWriters: true, steps: [] as string[] };
   const driver = new RaftDriver({
     node,
     memberId: 1n,
@@ -49,6 +56,7 @@ function leader(others: readonly bigint[] = []) {
         return () => void holds.push(`released with ${applied.length} applied`);
       },
       append: (batch, done) => {
+        member.steps.push("append");
         if (batch.entries.length > 0) appended.push(batch.entries.length);
         else if (batch.mustSync) synced.push(storage.initialState().hardState.commit);
         else if (batch.mustWrite === true) commits.push(storage.initialState().hardState.commit);
@@ -56,12 +64,19 @@ function leader(others: readonly bigint[] = []) {
       },
     },
     clock,
-    network: { send: (message) => void sent.push(message), flush() {} },
+    network: { send: (message) => void sent.push(message), flush: () => void member.steps.push("flush") },
     pace: { sending() {} },
     leader: { update() {}, updateTerm() {} },
-    applier: () => ({ apply: (entries) => void applied.push(...entries.map(({ index }) => index)), appliedIndex: 0 }),
+    applier: () => ({
+      apply: (entries) => {
+        member.steps.push("apply");
+        applied.push(...entries.map(({ index }) => index));
+      },
+      appliedIndex: 0,
+    }),
     stalls: { appendBegan() {}, appendEnded() {} },
     snapshots: () => ({ send() {}, install: () => assert.fail("nobody sent a snapshot") }),
+    hasWaitingWriters: () => member.hasWaitingWriters,
     onReadStates: () => {},
     onFatal: (error) => void failures.push(error.message),
   });
@@ -77,7 +92,7 @@ function leader(others: readonly bigint[] = []) {
   commits.length = 0;
   sent.length = 0;
   const propose = () => void driver.run((node) => node.proposeBatch([Uint8Array.of(1)]));
-  return { clock, driver, appended, applied, commits, synced, holds, failures, sent, disk, propose, hear };
+  return { clock, driver, appended, applied, commits, synced, holds, failures, sent, disk, member, propose, hear };
 }
 
 test("what a turn brings is appended together at its end", () => {
@@ -226,4 +241,49 @@ test("the log is held for the turn in which entries are applied beside new ones,
   driver.step([hear(2n, MessageType.appResp, 3)]);
   clock.runTurn();
   assert.deepEqual(holds, ["held with 0 applied", "released with 1 applied"]);
+});
+
+test("where no writer waits, the log is not held, and messages leave before entries are applied", () => {
+  const { clock, driver, holds, hear, member } = withBatchUnderWay({ isBusy: true });
+  member.hasWaitingWriters = false;
+  member.steps.length = 0;
+  driver.step([hear(2n, MessageType.appResp, 3)]);
+  clock.runTurn();
+  assert.deepEqual(holds, []);
+  assert.deepEqual(member.steps, ["flush", "append", "flush", "apply"]);
+});
+
+/** A leader of three that has answered a batch of four writers, of whom three are back, each in a turn. */
+function withOneWriterMissing({ isBusy }: { isBusy: boolean }) {
+  const made = leader([2n, 3n]);
+  const { clock, driver, propose, hear } = made;
+  clock.seemsBusy = isBusy;
+  const write = () => {
+    driver.countProposal();
+    driver.withNextBatch(propose);
+  };
+  for (let i = 0; i < 4; i++) write();
+  clock.runTurn();
+  driver.step([hear(2n, MessageType.appResp, 6)]);
+  for (let i = 0; i < 3; i++) {
+    clock.runTurn();
+    write();
+  }
+  clock.runTurn();
+  return made;
+}
+
+test("a busy leader begins the next batch when the last of its writers is back, or after five milliseconds", () => {
+  for (const isBack of [true, false]) {
+    const { clock, driver, appended } = withOneWriterMissing({ isBusy: true });
+    assert.deepEqual(appended, [4]);
+    if (isBack) driver.countProposal();
+    else clock.advance(5);
+    clock.runTurn();
+    assert.deepEqual([appended, clock.pendingTimers], [[4, 3], 0]);
+  }
+});
+
+test("a leader with time to spare waits for no writer", () => {
+  assert.deepEqual(withOneWriterMissing({ isBusy: false }).appended, [4, 1, 1, 1]);
 });

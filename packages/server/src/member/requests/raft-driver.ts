@@ -49,6 +49,8 @@ export interface RaftDriverParts {
   applier(): Pick<EntryApplier, "apply" | "appliedIndex">;
   /** Returns what sends snapshots, and makes a leader's this member's state, durably: log and store. */
   snapshots(): Pick<SnapshotExchange, "send" | "install">;
+  /** Whether clients of this member wait for entries to be applied. */
+  hasWaitingWriters(): boolean;
   onReadStates(states: readonly ReadState[]): void;
   /** The log cannot be written any more: nothing further may be promised. */
   onFatal(error: Error): void;
@@ -83,7 +85,7 @@ export class RaftDriver {
     this.#batches = new BatchPace({
       clock: parts.clock,
       node: parts.node,
-      onOverdue: () => this.atEndOfTurn(() => {}),
+      onDue: () => this.atEndOfTurn(() => {}),
     });
     this.#committedIndex = parts.raftLog.initialState().hardState.commit;
   }
@@ -124,6 +126,11 @@ export class RaftDriver {
   /** Like `atEndOfTurn`, for an input that proposes entries: a busy leader runs it when its last batch is committed (`batch-pace.ts`). */
   withNextBatch(input: () => void): void {
     this.atEndOfTurn(() => this.#batches.add(input));
+  }
+
+  /** Counts a proposal that an input of `withNextBatch` will make. */
+  countProposal(): void {
+    this.#batches.countOwn();
   }
 
   /** Takes messages of other members. */
@@ -202,7 +209,9 @@ export class RaftDriver {
     if (ready.readStates.length > 0) this.#parts.onReadStates(ready.readStates);
     const { messages, entries, committedEntries } = ready;
     // A sync may block the loop: answers to what is committed leave before it, so that their clients go on meanwhile.
-    const release = entries.length > 0 && committedEntries.length > 0 ? this.#parts.wal.hold() : undefined;
+    // Where there are none the sync goes first, because the leader waits for it.
+    const answersFirst = entries.length > 0 && committedEntries.length > 0 && this.#parts.hasWaitingWriters();
+    const release = answersFirst ? this.#parts.wal.hold() : undefined;
     // The log may fail on the way: whoever was told of it has closed what the rest would touch.
     for (let i = 0; i < messages.length && !this.#stopped; i++) {
       if (!isRepeated(messages, i)) this.#dispatch(messages[i]!);
@@ -213,17 +222,15 @@ export class RaftDriver {
   /** Sends a message to another member, or does what it asks for: `appendThread` and `applyThread` are addresses within this one. */
   #dispatch(message: Message): void {
     const { applier, network } = this.#parts;
-    if (message.to !== appendThread && message.to !== applyThread) this.#send(message);
-    else if (this.#deferred !== undefined) this.#deferred.push(message);
-    else if (message.to === applyThread) {
+    if (message.to !== appendThread && message.to !== applyThread) return this.#send(message);
+    if (this.#deferred !== undefined) return void this.#deferred.push(message);
+    // The others go on while this member's disk or store takes its time.
+    network.flush();
+    if (message.to === applyThread) {
       applier().apply(message.entries);
       this.#deliver(message.responses);
-    } else {
-      // Before the local disk takes its time.
-      network.flush();
-      if (message.snapshot === undefined) this.#append(message);
-      else this.#install(message, message.snapshot);
-    }
+    } else if (message.snapshot === undefined) this.#append(message);
+    else this.#install(message, message.snapshot);
   }
 
   /** Nothing else may be written or applied until the snapshot is in force. */
@@ -289,7 +296,8 @@ export class RaftDriver {
       if (message.type !== MessageType.appResp || message.reject) network.send(late);
     }
     if (message.type === MessageType.snap) return this.#parts.snapshots().send(message);
-    if (message.type === MessageType.app) this.#batches.sent(message.index + message.entries.length);
+    if (message.type === MessageType.app && message.entries.length > 0)
+      this.#batches.sent(message.index + message.entries.length);
     pace.sending(message);
     this.#notices.send(message);
   }
