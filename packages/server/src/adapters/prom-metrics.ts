@@ -1,13 +1,13 @@
 /**
  * Metrics in Prometheus' text form under etcd's names. Code that counts works on plain numbers; labels are put into
- * text once, when a series is created, and prom-client sees a family only when somebody scrapes. So counting costs an
- * addition. prom-client also brings the process_* and nodejs_* families; it is loaded by the first scrape, or when a started
+ * text once, at a series' first scrape. So counting costs an addition, and a scrape little more than joining strings.
+ * prom-client brings the process_* and nodejs_* families; it is loaded by the first scrape, or when a started
  * server calls `observeProcess`, because loading it is a tenth of a start.
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Metric, Registry } from "prom-client";
+import type { Registry } from "prom-client";
 import { assert } from "../lib/assert.ts";
 import { DurationCounts } from "../lib/duration-counts.ts";
 import type {
@@ -21,25 +21,20 @@ import type {
   ReadableSeries,
 } from "../ports/index.ts";
 import { usedDescriptors } from "./descriptor-watch.ts";
+import { familyHead, type Labels, labelsText, numberText } from "./prom-text.ts";
 import { declareRuntimeMetrics } from "./runtime-metrics.ts";
 
 /** How long a scrape may keep the event loop at a time. */
 const sliceMs = 1;
 
-type Labels = Readonly<Record<string, string>>;
-/** One line of the answer, as prom-client formats it. */
-interface Sample {
-  readonly value: number;
-  readonly labels: Record<string, string | number>;
-  readonly metricName?: string;
-}
 type FamilyType = "counter" | "gauge" | "histogram";
 
 interface Series extends ReadableSeries {
   readonly labels: Labels;
   /** The object that was handed out for this series, and is again when somebody declares it twice. */
   readonly handle: unknown;
-  read(): Sample[];
+  /** Returns its samples under a name, each a line with its end. */
+  lines(name: string): string;
 }
 
 /** Other names under which counters and gauges are exported as well. */
@@ -74,18 +69,21 @@ export class PromMetrics implements Metrics, MetricsReader {
     traffic("transmit", "Number of bytes sent by the process over the network.", "OutOctets");
   }
 
-  /** Returns all families in the text exposition format. Requests go on meanwhile: the whole text takes ten milliseconds. */
+  /** Returns all families in the text exposition format. Requests go on meanwhile. */
   async text(): Promise<string> {
     const registry = this.observeProcess();
     const texts: string[] = [];
     let begunMs = performance.now();
-    for (const { name } of registry.getMetricsAsArray()) {
-      texts.push(await registry.getSingleMetricAsString(name));
+    for (const family of this.#families.values()) {
+      texts.push(family.text(family.name));
+      const olderName = this.#olderNames[family.name];
+      if (olderName !== undefined) texts.push(family.text(olderName));
       if (performance.now() - begunMs < sliceMs) continue;
       await nextTurn();
       begunMs = performance.now();
     }
-    return `${texts.join("\n\n")}\n`;
+    if (this.#withProcess) texts.push(await registry.metrics());
+    return texts.join("\n");
   }
 
   /** Begins to watch the event loop and the garbage collector, at the latest with the first scrape. */
@@ -94,7 +92,6 @@ export class PromMetrics implements Metrics, MetricsReader {
     for (const declare of this.#later.splice(0)) declare();
     const prometheus = createRequire(import.meta.url)("prom-client") as typeof import("prom-client");
     this.#registry = new prometheus.Registry();
-    for (const family of this.#families.values()) this.#register(this.#registry, family);
     if (this.#withProcess)
       prometheus.collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: 100 });
     return this.#registry;
@@ -141,7 +138,7 @@ export class PromMetrics implements Metrics, MetricsReader {
       handle: read,
       value: read,
       durations: undefined,
-      read: () => [{ value: read(), labels }],
+      lines: (name) => `${name}${labelsText(labels)} ${numberText(read())}\n`,
     });
     const handle = this.#family(options, type).series(options.labels, create);
     assert(handle === read, () => `${options.name} is read twice`);
@@ -155,17 +152,7 @@ export class PromMetrics implements Metrics, MetricsReader {
     }
     const family = new Family({ name, help, type });
     this.#families.set(name, family);
-    if (this.#registry !== undefined) this.#register(this.#registry, family);
     return family;
-  }
-
-  /** prom-client asks no more of a metric than a name and `get`; its type asks for the classes' own methods. */
-  #register(registry: Registry, family: Family): void {
-    registry.registerMetric(family as unknown as Metric);
-    const name = this.#olderNames[family.name];
-    if (name === undefined) return;
-    assert(family.type !== "histogram", "a histogram's samples carry its name");
-    registry.registerMetric({ name, get: () => ({ ...family.get(), name }) } as unknown as Metric);
   }
 }
 
@@ -196,10 +183,11 @@ class Family {
     return series.handle;
   }
 
-  /** Called by prom-client for every scrape. */
-  get(): { name: string; help: string; type: FamilyType; aggregator: "sum"; values: Sample[] } {
-    const values = this.all.flatMap((series) => series.read());
-    return { name: this.name, help: this.help, type: this.type, aggregator: "sum", values };
+  /** Returns the family's part of a scrape, under its name or an older one. */
+  text(name: string): string {
+    let text = familyHead({ name, help: this.help, type: this.type });
+    for (const series of this.all) text += series.lines(name);
+    return text;
   }
 }
 
@@ -207,6 +195,7 @@ class NumberSeries implements Counter, Gauge, Series {
   readonly labels: Labels;
   readonly durations = undefined;
   #value = 0;
+  #labelsText: string | undefined;
 
   constructor(labels: Labels) {
     this.labels = labels;
@@ -232,23 +221,23 @@ class NumberSeries implements Counter, Gauge, Series {
     return this.#value;
   }
 
-  read(): Sample[] {
-    return [{ value: this.#value, labels: this.labels }];
+  lines(name: string): string {
+    this.#labelsText ??= labelsText(this.labels);
+    return `${name}${this.#labelsText} ${numberText(this.#value)}\n`;
   }
 }
 
 class HistogramSeries implements Histogram, Series {
   readonly labels: Labels;
   readonly durations: DurationCounts | undefined;
-  readonly #name: string;
   /** Upper bounds of the buckets, ascending. */
   readonly #bounds: Float64Array;
   /** Observations per bucket, not cumulated; the last one has no upper bound. */
   readonly #counts: Float64Array;
   #sum = 0;
+  #labelsTexts: { readonly whole: string; readonly buckets: readonly string[] } | undefined;
 
-  constructor({ name, labels, buckets, isFine = false }: HistogramOptions & { readonly labels: Labels }) {
-    this.#name = name;
+  constructor({ labels, buckets, isFine = false }: HistogramOptions & { readonly labels: Labels }) {
     this.labels = labels;
     this.durations = isFine ? new DurationCounts() : undefined;
     this.#bounds = Float64Array.from(buckets).sort();
@@ -272,17 +261,20 @@ class HistogramSeries implements Histogram, Series {
     return this.#counts.reduce((sum, count) => sum + count, 0);
   }
 
-  read(): Sample[] {
-    const samples: Sample[] = [];
-    let total = 0;
-    for (const [i, count] of this.#counts.entries()) {
-      total += count;
-      const labels = { ...this.labels, le: this.#bounds[i] ?? "+Inf" };
-      samples.push({ value: total, labels, metricName: `${this.#name}_bucket` });
+  lines(name: string): string {
+    this.#labelsTexts ??= {
+      whole: labelsText(this.labels),
+      buckets: [...this.#bounds, Number.POSITIVE_INFINITY].map((bound) =>
+        labelsText({ ...this.labels, le: numberText(bound) }),
+      ),
+    };
+    const { whole, buckets } = this.#labelsTexts;
+    let [text, total] = ["", 0];
+    for (let i = 0; i < buckets.length; i++) {
+      total += this.#counts[i]!;
+      text += `${name}_bucket${buckets[i]} ${total}\n`;
     }
-    samples.push({ value: this.#sum, labels: this.labels, metricName: `${this.#name}_sum` });
-    samples.push({ value: total, labels: this.labels, metricName: `${this.#name}_count` });
-    return samples;
+    return `${text}${name}_sum${whole} ${numberText(this.#sum)}\n${name}_count${whole} ${total}\n`;
   }
 }
 
