@@ -25,7 +25,8 @@ export function oneByOne(client: LoadClient): LoadClient {
 const frameHeaderBytes = 9;
 const types = { data: 0, ping: 6, windowUpdate: 8 } as const;
 const ackFlag = 1;
-const pingBytes = 8;
+/** The payload of the ping by which Go's library measures a connection. */
+const pingPayload = [2, 4, 16, 16, 9, 14, 7, 7];
 
 /** Adds the frames by which Go's library measures how much a connection carries. */
 export class PingingStream implements ByteStream {
@@ -112,9 +113,9 @@ export class FrameScan {
 }
 
 function windowUpdateAndPing(dataBytes: number): Uint8Array {
-  const bytes = new Uint8Array(2 * frameHeaderBytes + 4 + pingBytes);
+  const bytes = new Uint8Array(2 * frameHeaderBytes + 4 + pingPayload.length);
   bytes.set([0, 0, 4, types.windowUpdate]);
   new DataView(bytes.buffer).setUint32(frameHeaderBytes, dataBytes);
-  bytes.set([0, 0, pingBytes, types.ping], frameHeaderBytes + 4);
+  bytes.set([0, 0, pingPayload.length, types.ping, 0, 0, 0, 0, 0, ...pingPayload], frameHeaderBytes + 4);
   return bytes;
 }

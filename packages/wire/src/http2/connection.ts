@@ -66,7 +66,8 @@ export class Http2Connection implements ByteListener {
   #nextId = 1;
   #isTransportGone = false;
   readonly #pong = new HeldPong();
-  #isPongTimed = false;
+  #pongTimer: { cancel(): void } | undefined;
+  #pongTimerEndMs = Number.POSITIVE_INFINITY;
   #destroyTimer: { cancel(): void } | undefined;
   readonly #reader: FrameReader;
   readonly #flushAtEndOfTurn: () => void;
@@ -131,6 +132,7 @@ export class Http2Connection implements ByteListener {
   /** Called when the transport is gone. */
   onClose(error?: Error): void {
     this.#isTransportGone = true;
+    this.#pongTimer?.cancel();
     this.#destroyTimer?.cancel();
     this.#close(error === undefined ? "the connection was closed" : error.message);
   }
@@ -171,14 +173,16 @@ export class Http2Connection implements ByteListener {
   answerPingSoon(payload: Uint8Array): void {
     this.#answerPing(this.#pong.take());
     this.#pong.hold(payload, { nowMs: this.nowMs, streamCount: this.streams.size });
-    if (!this.#isPongTimed) this.#timePong(this.#pong.leftMs(this.nowMs));
+    const leftMs = this.#pong.leftMs(this.nowMs);
+    if (this.nowMs + leftMs < this.#pongTimerEndMs) this.#timePong(leftMs);
   }
 
-  /** One timer serves all answers: it is set anew where the present one has a while left. */
+  /** One timer serves all answers: it is set anew where the present one has a while left, or is due sooner. */
   #timePong(delayMs: number): void {
-    this.#isPongTimed = true;
-    this.clock.setTimer(delayMs, () => {
-      this.#isPongTimed = false;
+    this.#pongTimer?.cancel();
+    this.#pongTimerEndMs = this.clock.nowMs() + delayMs;
+    this.#pongTimer = this.clock.setTimer(delayMs, () => {
+      this.#pongTimerEndMs = Number.POSITIVE_INFINITY;
       if (this.isClosed) return;
       const leftMs = this.#pong.leftMs(this.clock.nowMs());
       if (leftMs > 0) return this.#timePong(leftMs);

@@ -4,8 +4,11 @@
  * read and to write. Where a stream is open the answer leaves with the next output: the client gives long streams the windows that it has measured.
  */
 
-/** An answer may leave with whatever is sent from the first age on, and leaves by itself at the second, or when the timer of an earlier one ends. */
+/** An answer may leave with whatever is sent from the first age on, and leaves by itself at the second. */
 const betweenCalls = { ripeMs: 100, delayMs: 200 };
+/** Nobody takes a connection for dead while the answer to Go's measuring ping is missing, so that one may wait longer. */
+const betweenGoCalls = { ripeMs: 1000, delayMs: 2000 };
+const goPayload = [2, 4, 16, 16, 9, 14, 7, 7];
 const besideStreams = { ripeMs: 0, delayMs: 20 };
 /** It leaves with this much output, however young it is. */
 const muchBytes = 16_384;
@@ -20,7 +23,8 @@ export class HeldPong {
   /** Holds the answer to a ping that came at `nowMs`, when so many streams were open; the one before has to be taken first. */
   hold(payload: Uint8Array, { nowMs, streamCount }: { readonly nowMs: number; readonly streamCount: number }): void {
     this.#payload = payload;
-    this.#ages = streamCount === 0 ? betweenCalls : besideStreams;
+    if (streamCount > 0) this.#ages = besideStreams;
+    else this.#ages = goPayload.every((byte, at) => payload[at] === byte) ? betweenGoCalls : betweenCalls;
     this.#sinceMs = nowMs;
     this.#sentBytes = 0;
   }
