@@ -10,6 +10,7 @@ import { startKeepAlives } from "./keepalive-load.ts";
 import type { LoadClient } from "./load-client.ts";
 import { isV2, type Load } from "./loads.ts";
 import { type Measured, Meter } from "./meter.ts";
+import { startOpeningWatches } from "./open-watch-load.ts";
 import { callsOf } from "./requests.ts";
 import { startV2Load } from "./v2-load.ts";
 import { startWatchLoad } from "./watch-load.ts";
@@ -82,6 +83,7 @@ async function start(
   const { clients, kind, perSecond } = load;
   if (isV2(kind)) return startV2Load(endpoints, { load, meter, fill });
   if (kind === "watch") return startWatchLoad(connections, { load, meter });
+  if (kind === "open-watches") return startOpeningWatches(connections, { load, meter });
   if (kind === "keepalive") return startKeepAlives(connections, { clients, meter });
   return startCalls(connections, { clients, meter, perSecond, next: callsOf(kind, load) });
 }

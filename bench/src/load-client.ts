@@ -9,6 +9,7 @@ export type AnswerHandler = (error: string | undefined, answer: Uint8Array) => v
 /** A bidirectional stream of encoded messages. */
 export interface LoadStream {
   send(message: Uint8Array): void;
+  cancel(): void;
 }
 
 /** One connection, which many logical clients share. */

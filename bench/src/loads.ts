@@ -8,7 +8,7 @@ export type CallKind = "put" | "get" | "range" | "mixed" | "txn" | "count" | "pa
 /** A load on the v2 API over HTTP/1.1. */
 export type V2Kind = "v2-set" | "v2-get" | "v2-watch";
 /** Operation that the clients of a load repeat. */
-export type LoadKind = CallKind | "keepalive" | V2Kind;
+export type LoadKind = CallKind | "keepalive" | "open-watches" | V2Kind;
 
 /** Whether a load is on the v2 API. */
 export function isV2(kind: LoadKind): kind is V2Kind {
@@ -116,6 +116,16 @@ export const loads: readonly Load[] = [
     connections: 20,
     clients: 10_000,
     keyCount: 100,
+  },
+  {
+    ...put,
+    kind: "open-watches",
+    name: "watch-open",
+    about: "opening 100 watches on each of 50 streams",
+    connections: 1,
+    clients: 50,
+    keyCount: 100,
+    isGoLike: true,
   },
   {
     ...put,

@@ -42,14 +42,23 @@ type Rounds = Record<Side, Measurement[]>;
 async function measureLoad(load: Load, measuring: Measuring): Promise<Row> {
   const rounds = await (load.isCold === true ? measureCold : measureWarm)(load, measuring);
   for (const side of sides) {
-    const windows = rounds[side].map(({ counted }) => counted).filter((counted) => counted !== undefined);
-    measuring.onCounts?.(countsLines(`${load.name} ${side}`, windows));
+    const counted = rounds[side].at(-1)?.counted;
+    if (counted === undefined) continue;
+    rounds[side].pop();
+    measuring.onCounts?.(countsLines(`${load.name} ${side}`, counted));
   }
   return rowOf(load.name, rounds);
 }
 
+/** Tells for each round whether it counts. That takes one of its own, the last: reading the counts delays the requests beside it. */
+function roundsOf({ effort, onCounts }: Measuring): boolean[] {
+  const timed = new Array<boolean>(effort.rounds).fill(false);
+  return onCounts === undefined ? timed : [...timed, true];
+}
+
 /** Measures both servers in turn, after they have run for a while. */
-async function measureWarm(load: Load, { binaries, effort, onCounts }: Measuring): Promise<Rounds> {
+async function measureWarm(load: Load, measuring: Measuring): Promise<Rounds> {
+  const { binaries, effort } = measuring;
   const servers: Partial<Record<Side, Cluster>> = {};
   const rounds: Rounds = { ours: [], etcd: [] };
   try {
@@ -65,10 +74,9 @@ async function measureWarm(load: Load, { binaries, effort, onCounts }: Measuring
       const seconds = effort.unmeasuredSeconds * (load.unmeasuredTimes ?? 1);
       if (servers[side] !== undefined) await measure(servers[side], { ...effort, load: unmeasured, fill, seconds });
     }
-    for (let round = 0; round < effort.rounds; round++) {
+    for (const counts of roundsOf(measuring)) {
       for (const side of sides) {
         if (servers[side] === undefined) continue;
-        const counts = onCounts !== undefined;
         rounds[side].push(await measure(servers[side], { ...effort, load, fill: false, counts }));
       }
     }
@@ -79,10 +87,10 @@ async function measureWarm(load: Load, { binaries, effort, onCounts }: Measuring
 }
 
 /** Measures servers from their first request on; each round starts them anew. */
-async function measureCold(load: Load, { binaries, effort, onCounts }: Measuring): Promise<Rounds> {
+async function measureCold(load: Load, measuring: Measuring): Promise<Rounds> {
+  const { binaries, effort } = measuring;
   const rounds: Rounds = { ours: [], etcd: [] };
-  const counts = onCounts !== undefined;
-  for (let round = 0; round < effort.rounds; round++) {
+  for (const counts of roundsOf(measuring)) {
     for (const side of sides) {
       const binary = binaries[side];
       if (binary === undefined) continue;

@@ -1,11 +1,10 @@
 /**
  * Counts what the members of a cluster did while they were measured, by figures that the kernel and the servers keep anyway: the same for
- * every server, without slowing it down. Divided by the operations they tell where a put spends its time, when times are too noisy to.
+ * every server. Divided by the operations they tell where a put spends its time, when times are too noisy to.
  */
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { processFigures } from "@etcd-ts/test";
-import { median } from "./median.ts";
 import type { Target } from "./servers.ts";
 
 /** The counts, in order of the report, with their headings. */
@@ -93,13 +92,12 @@ export const countsHead = [
   `| --- | --- | ${names.map(() => "---").join(" | ")} | --- |`,
 ].join("\n");
 
-/** A line for each member, the leader first, and one for all of them: counts for each operation, medians of the windows. */
-export function countsLines(name: string, windows: readonly CountedWindow[]): string[] {
-  const tables = windows.map(rowsOf);
-  return (tables[0] ?? []).map((row, i) => {
-    const who = i === 0 ? "leader" : i < tables[0]!.length - 1 ? "follower" : "all";
-    const cells = row.map((_, k) => brief(median(tables.map((table) => table[i]![k]!))));
-    return `| ${name} | ${who} | ${cells.join(" | ")} |`;
+/** A line for each member, the leader first, and one for all of them: counts for each operation. */
+export function countsLines(name: string, window: CountedWindow): string[] {
+  const rows = rowsOf(window);
+  return rows.map((row, i) => {
+    const who = i === 0 ? "leader" : i < rows.length - 1 ? "follower" : "all";
+    return `| ${name} | ${who} | ${row.map(brief).join(" | ")} |`;
   });
 }
 
@@ -115,7 +113,7 @@ function rowsOf({ before, after, operations }: CountedWindow): number[][] {
   return [...rows.map((row) => [...row, Number.NaN]), [...sum, segments]];
 }
 
-function brief(value: number | undefined): string {
-  if (value === undefined || Number.isNaN(value)) return "–";
+function brief(value: number): string {
+  if (Number.isNaN(value)) return "–";
   return value >= 100 ? String(Math.round(value)) : value.toPrecision(value >= 1 ? 3 : 2);
 }

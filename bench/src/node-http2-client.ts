@@ -2,7 +2,7 @@
  * `LoadClient` on `node:http2`, which costs about ten times what packages/wire does per call. It is the second opinion:
  * a client that shares no code with our server (`--client node`).
  */
-import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
+import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from "node:http2";
 import type { AnswerHandler, LoadClient, LoadStream } from "./load-client.ts";
 
 const prefixBytes = 5;
@@ -55,7 +55,10 @@ function bidi(
   stream.on("data", messageCutter(handlers.onMessage));
   stream.on("error", () => {});
   stream.on("close", () => handlers.onEnd("closed"));
-  return { send: (message) => void stream.write(framed(message)) };
+  return {
+    send: (message) => void stream.write(framed(message)),
+    cancel: () => stream.close(constants.NGHTTP2_CANCEL),
+  };
 }
 
 function open(session: ClientHttp2Session, path: string): ClientHttp2Stream {

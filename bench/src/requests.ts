@@ -2,7 +2,17 @@
  * Encoded requests of the loads that call and wait. The generator shares two cores with the server, so everything that
  * can be made once is made once, and the rest goes through the generated codecs.
  */
-import { Compare, CompareResult, CompareTarget, PutRequest, RangeRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
+import {
+  Compare,
+  CompareResult,
+  CompareTarget,
+  PutRequest,
+  RangeRequest,
+  RequestOp,
+  TxnRequest,
+  WatchCreateRequest,
+  WatchRequest,
+} from "@etcd-ts/proto";
 import type { CallKind, Load } from "./loads.ts";
 
 /** One unary request, encoded, with its method. */
@@ -85,4 +95,12 @@ function countCall(): Call {
 function pageCall(start: Uint8Array): Call {
   const request = RangeRequest.create({ key: start, rangeEnd: everything, limit: pageKeys });
   return { path: paths.range, request: RangeRequest.encode(request) };
+}
+
+/** The method whose streams carry watches. */
+export const watchPath = "/etcdserverpb.Watch/Watch";
+
+/** Encodes the request to watch one key. */
+export function watchRequest(key: Uint8Array): Uint8Array {
+  return WatchRequest.encode(WatchRequest.create({ createRequest: WatchCreateRequest.create({ key }) }));
 }

@@ -3,16 +3,14 @@
  * at one watcher; its latency runs from the put's start. The writer stays a bounded number of puts ahead of the slowest
  * delivery, so the rate is what the server can deliver, and its queues stay short.
  */
-import { WatchCreateRequest, WatchRequest } from "@etcd-ts/proto";
 import type { LoadClient } from "./load-client.ts";
 import type { Load } from "./loads.ts";
 import type { Meter } from "./meter.ts";
-import { keyOf, putRequest, valueOfSize } from "./requests.ts";
+import { keyOf, putRequest, valueOfSize, watchPath, watchRequest } from "./requests.ts";
 import { scanWatchResponse } from "./watch-scan.ts";
 
 /** Events that may be under way at once. */
 const eventsAheadMost = 8_000;
-const path = "/etcdserverpb.Watch/Watch";
 
 /** Watchers on streams, one stream a connection, and a writer; made by `startWatchLoad`. */
 class FanOut {
@@ -57,7 +55,7 @@ class FanOut {
   #openStream(connection: LoadClient, { first, step }: { first: number; step: number }): void {
     const keys: number[] = [];
     const seen: number[] = [];
-    const stream = connection.bidi(path, {
+    const stream = connection.bidi(watchPath, {
       onMessage: (message) => {
         const { watchId, created, events } = scanWatchResponse(message);
         if (created && ++this.#created === this.#load.clients) this.#allCreated();
@@ -79,9 +77,7 @@ class FanOut {
     for (let watcher = first; watcher < this.#load.clients; watcher += step) {
       const key = watcher % this.#load.keyCount;
       keys.push(key);
-      stream.send(
-        WatchRequest.encode(WatchRequest.create({ createRequest: WatchCreateRequest.create({ key: keyOf(key) }) })),
-      );
+      stream.send(watchRequest(keyOf(key)));
     }
   }
 

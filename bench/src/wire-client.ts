@@ -44,7 +44,7 @@ export async function connectWire(
         onMessage,
         onEnd: ({ code, message }) => onEnd(`${code} ${message}`),
       });
-      return { send: (message) => void stream.send(message) };
+      return { send: (message) => void stream.send(message), cancel: () => stream.cancel() };
     },
     close: () => client.close(),
   };

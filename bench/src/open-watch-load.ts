@@ -1,0 +1,44 @@
+/**
+ * Watches as Go's client opens them: on each stream the next one when the last was created. An operation is one watch. A stream that has
+ * one for every key is cancelled, and a new one takes its place.
+ */
+import type { LoadClient } from "./load-client.ts";
+import type { Load } from "./loads.ts";
+import type { Meter } from "./meter.ts";
+import { keyOf, watchPath, watchRequest } from "./requests.ts";
+import { scanWatchResponse } from "./watch-scan.ts";
+
+/** Starts a stream for each client; the returned function stops them. */
+export function startOpeningWatches(
+  connections: readonly LoadClient[],
+  { load, meter }: { load: Load; meter: Meter },
+): () => void {
+  const requests = Array.from({ length: load.keyCount }, (_, key) => watchRequest(keyOf(key)));
+  let stopped = false;
+  const fillStream = (connection: LoadClient): void => {
+    let [opened, startedMs] = [0, 0];
+    const stream = connection.bidi(watchPath, {
+      onMessage: (message) => {
+        if (stopped) return;
+        const { created, watchId } = scanWatchResponse(message);
+        if (!created || watchId !== opened) return meter.fail(`watch ${opened} was not created`);
+        meter.record(performance.now() - startedMs);
+        if (++opened < requests.length) return ask();
+        stream.cancel();
+        fillStream(connection);
+      },
+      onEnd: (reason) => {
+        if (!stopped && opened < requests.length) meter.fail(`watch stream: ${reason}`);
+      },
+    });
+    const ask = (): void => {
+      startedMs = performance.now();
+      stream.send(requests[opened]!);
+    };
+    ask();
+  };
+  for (let index = 0; index < load.clients; index++) fillStream(connections[index % connections.length]!);
+  return () => {
+    stopped = true;
+  };
+}
