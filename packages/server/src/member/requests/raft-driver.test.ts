@@ -253,7 +253,7 @@ test("where no writer waits, the log is not held, and messages leave before entr
   assert.deepEqual(member.steps, ["flush", "append", "flush", "apply"]);
 });
 
-/** A leader of three that has answered a batch of four writers, of whom three are back, each in a turn. */
+/** A leader of three that has answered four batches of four writers, of whom three are back, each in a turn. */
 function withOneWriterMissing({ isBusy }: { isBusy: boolean }) {
   const made = leader([2n, 3n]);
   const { clock, driver, propose, hear } = made;
@@ -262,28 +262,31 @@ function withOneWriterMissing({ isBusy }: { isBusy: boolean }) {
     driver.countProposal();
     driver.withNextBatch(propose);
   };
-  for (let i = 0; i < 4; i++) write();
-  clock.runTurn();
-  driver.step([hear(2n, MessageType.appResp, 6)]);
-  for (let i = 0; i < 3; i++) {
+  for (const lastIndex of [6, 10, 14, 18]) {
+    for (let i = 0; i < 4; i++) write();
     clock.runTurn();
-    write();
+    driver.step([hear(2n, MessageType.appResp, lastIndex)]);
+    clock.runTurn();
   }
-  clock.runTurn();
+  made.appended.length = 0;
+  for (let i = 0; i < 3; i++) {
+    write();
+    clock.runTurn();
+  }
   return made;
 }
 
 test("a busy leader begins the next batch when the last of its writers is back, or after five milliseconds", () => {
   for (const isBack of [true, false]) {
     const { clock, driver, appended } = withOneWriterMissing({ isBusy: true });
-    assert.deepEqual(appended, [4]);
+    assert.deepEqual(appended, []);
     if (isBack) driver.countProposal();
     else clock.advance(5);
     clock.runTurn();
-    assert.deepEqual([appended, clock.pendingTimers], [[4, 3], 0]);
+    assert.deepEqual([appended, clock.pendingTimers], [[3], 0]);
   }
 });
 
 test("a leader with time to spare waits for no writer", () => {
-  assert.deepEqual(withOneWriterMissing({ isBusy: false }).appended, [4, 1, 1, 1]);
+  assert.deepEqual(withOneWriterMissing({ isBusy: false }).appended, [1, 1, 1]);
 });

@@ -3,12 +3,18 @@
  * other's batch runs. If a batch waits for those just answered, all share one round of syncs and messages instead of two.
  *
  * Writers that do not come back make the others wait in vain. So right guesses earn credit and wrong ones cost more of it; without any,
- * nobody is expected for a second. Requests at a rate of their own end there too, because each that joins raises the next guess.
+ * nobody is expected for a second.
+ *
+ * Requests at a rate of their own must not be taken for such writers: waiting for them makes the guess come true, and holds all others to
+ * their rate. So the guess is the least of several counts, and now and then one less, which shows whether the last to come was needed.
  */
 
 /** Fewer writers gain nothing by one batch, and more fill two. */
 const writersMin = 4;
 const writersMax = 32;
+/** Batches whose counts make a guess, and of how many guesses one is too low on purpose. */
+const countsKept = 4;
+const trialEvery = 8;
 const creditMax = 64;
 /** Right guesses that make up for a wrong one. */
 const wrongGuessCost = 8;
@@ -16,6 +22,9 @@ const pauseMs = 1000;
 
 /** Counts proposals from batch to batch. */
 export class ReturningWriters {
+  /** Writers that were counted at the last commits, as a ring. */
+  readonly #counts = new Array<number>(countsKept).fill(0);
+  #commits = 0;
   #waiting = 0;
   #underWay = 0;
   #expected = 0;
@@ -34,7 +43,8 @@ export class ReturningWriters {
 
   /** Expects the writers of the last batch back, beside those that wait; to be called when it is committed. */
   answered(nowMs: number): void {
-    const writers = this.#waiting + this.#underWay;
+    this.#counts[this.#commits++ % countsKept] = this.#waiting + this.#underWay;
+    const writers = Math.min(...this.#counts) - (this.#commits % trialEvery === 0 ? 1 : 0);
     if (writers >= writersMin && writers <= writersMax && nowMs >= this.#pausedUntilMs) this.#expected = writers;
   }
 
