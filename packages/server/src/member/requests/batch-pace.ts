@@ -67,9 +67,11 @@ export class BatchPace {
     for (let i = 0; i < entries.length; i++) this.#joined.entries.push(entries[i]!);
   }
 
-  /** Notes that entries up to this index have left for a follower. */
+  /** Notes that entries up to this index have left for a follower. Committed ones, for one that catches up, are no batch. */
   sent(lastIndex: number): void {
-    if (lastIndex > this.#awaitedIndex && this.#parts.clock.isBusy()) this.#awaitedIndex = lastIndex;
+    const { clock, node } = this.#parts;
+    if (lastIndex <= this.#awaitedIndex || !clock.isBusy()) return;
+    if (lastIndex > node.basicStatus().commit) this.#awaitedIndex = lastIndex;
   }
 
   /** Waits for no entry and no writer any more; to be called when the leader changes. */

@@ -287,6 +287,15 @@ test("a busy leader begins the next batch when the last of its writers is back, 
   }
 });
 
+test("entries for a follower that catches up do not make writers count twice", () => {
+  const { clock, driver, appended, hear } = withOneWriterMissing({ isBusy: true });
+  driver.run((node) => node.reportUnreachable(3n));
+  for (let i = 0; i < 5; i++) driver.run((node) => node.step(hear(3n, MessageType.heartbeatResp, 0)));
+  driver.countProposal();
+  clock.runTurn();
+  assert.deepEqual(appended, [3]);
+});
+
 test("a leader with time to spare waits for no writer", () => {
   assert.deepEqual(withOneWriterMissing({ isBusy: false }).appended, [1, 1, 1]);
 });
