@@ -22,9 +22,8 @@ module.exports = function launch(name, { endsSoon = false } = {}) {
   setFlagsFromString("--max-semi-space-size=0");
   if (!endsSoon) callProcess("etcd");
   const isBuilt = load(name, { keepOn: endsSoon ? "exit" : "settled" }) !== undefined;
-  // A server keeps every entry of its log for a while, so its old objects come and go. V8 would look through all of them whenever there are a
-  // third more; four times as many cost some 50 MB and are worth 1.05 to 1.13 times the puts. What was compiled is kept by now, under the usual flags.
-  if (!endsSoon) process.once("settled", () => setFlagsFromString("--heap-growing-percent=300"));
+  // What was compiled is kept first, under the usual flags.
+  if (!endsSoon) process.once("settled", tuneForServing);
   if (isBuilt) return;
   console.error(`${name} is not built yet: run \`npm start\` or \`npm test\` once in this folder`);
   process.exitCode = 1;
@@ -47,6 +46,17 @@ function load(name, { keepOn }) {
   const importModule = (specifier) => import(specifier);
   script.runInThisContext()({ require, module, path, folder: dirname(path), importModule });
   return module.exports;
+}
+
+/** Sets V8 up for a process that runs the same code for a long time. What each flag is worth stands in `bench/README.md`. */
+function tuneForServing() {
+  // A server keeps every entry of its log for a while, so its old objects come and go. V8 would look through all of them whenever there are a
+  // third more; four times as many cost some 50 MB.
+  setFlagsFromString("--heap-growing-percent=300");
+  // A request passes hundreds of short functions, each once: calls are much of their cost, and they are slow to count as hot.
+  setFlagsFromString("--max-inlined-bytecode-size-small=120");
+  // Half of the default. Later releases count calls instead, and complain of this flag.
+  if (process.versions.node.startsWith("20.")) setFlagsFromString("--interrupt-budget=35000");
 }
 
 /** Gives the process the name by which `pgrep`, `killall` and checks of the host look for a server: it would be `node`. */

@@ -37,7 +37,7 @@ interface Series extends ReadableSeries {
   lines(name: string): string;
 }
 
-/** Other names under which counters and gauges are exported as well. */
+/** Other names under which metrics are exported as well. */
 export type OlderNames = Readonly<Record<string, string>>;
 
 /** The `Metrics` of a running member; `text()` answers a scrape. */
