@@ -1,14 +1,13 @@
 /** `bin/launch.cjs` around a program of one line. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freshDirectory } from "./etcd-process.ts";
 
 test("V8 knows every flag that a server sets, and takes what was kept at the next start", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-launch-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = freshDirectory(t);
   cpSync(new URL("../../../bin", import.meta.url), join(folder, "bin"), { recursive: true });
   mkdirSync(join(folder, "dist"));
   writeFileSync(join(folder, "dist/etcd.cjs"), '// build1\n(() => setImmediate(() => process.emit("settled")))');
