@@ -142,3 +142,11 @@ test("an upload that waits for its reader again and again leaves no listener beh
   process.removeListener("warning", note);
   assert.deepEqual(warnings, []);
 });
+
+test("an odd connect timeout, as from --election-timeout=271, connects", async () => {
+  const url = await listening(createHttpServer((_request, response) => response.end()));
+  const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_271 });
+  endings.push(() => connector.close());
+  const { status } = await connector.request(url, { ...small, timeoutMs: 60_000 });
+  assert.equal(status, 200);
+});

@@ -186,7 +186,8 @@ export class HttpPeerConnector implements PeerConnector {
       localAddress,
       lookup: this.#hosts.lookup,
       // Of a host with several addresses the next is tried only then: Node gives up the one before, and a far one needs its time.
-      autoSelectFamilyAttemptTimeout: connectTimeoutMs / 2,
+      // Node accepts only an integer.
+      autoSelectFamilyAttemptTimeout: Math.ceil(connectTimeoutMs / 2),
     };
   }
 
