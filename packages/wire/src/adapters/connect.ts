@@ -5,6 +5,7 @@ import { connect as connectTcp, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import type { ByteStream } from "../http2/index.ts";
 import { NodeByteStream } from "./node-byte-stream.ts";
+import { NodeClock } from "./node-clock.ts";
 
 /** Address of the server: host and port, or a local socket. */
 export interface ConnectOptions {
@@ -30,16 +31,18 @@ export function connect(options: ConnectOptions): Promise<ByteStream> {
       : connectTls({ ALPNProtocols: ["h2"], ...target, ...tls });
   return new Promise((resolve, reject) => {
     const stream = new NodeByteStream(socket);
-    const timer = setTimeout(() => socket.destroy(new Error("connecting took too long")), options.timeoutMs ?? 10_000);
+    const timer = new NodeClock().setTimer(options.timeoutMs ?? 10_000, () =>
+      socket.destroy(new Error("connecting took too long")),
+    );
     const onError = (error: Error) => reject(error);
     const onClose = () => {
-      clearTimeout(timer);
+      timer.cancel();
       reject(new Error("the connection was closed"));
     };
     socket.once("error", onError);
     socket.once("close", onClose);
     socket.once(tls === undefined ? "connect" : "secureConnect", () => {
-      clearTimeout(timer);
+      timer.cancel();
       socket.removeListener("error", onError);
       socket.removeListener("close", onClose);
       resolve(stream);

@@ -5,6 +5,8 @@ import { performance } from "node:perf_hooks";
 import type { WireClock } from "../http2/index.ts";
 
 const roundCountMax = 8;
+/** Node fires a timer with a longer delay at once, so longer delays are split. */
+const delayMsMax = 2 ** 31 - 1;
 
 /** Real time and the real event loop. */
 export class NodeClock implements WireClock {
@@ -17,7 +19,11 @@ export class NodeClock implements WireClock {
   }
 
   setTimer(delayMs: number, run: () => void): { cancel(): void } {
-    const timer = setTimeout(run, delayMs);
+    let timer: NodeJS.Timeout;
+    const arm = (leftMs: number): void => {
+      timer = leftMs > delayMsMax ? setTimeout(arm, delayMsMax, leftMs - delayMsMax) : setTimeout(run, leftMs);
+    };
+    arm(delayMs);
     return { cancel: () => clearTimeout(timer) };
   }
 

@@ -52,8 +52,6 @@ export class GrpcClient implements ConnectionRole, MessageIntake {
   readonly writer: RequestWriter;
   readonly codecs: readonly MessageCodec[];
   readonly messageSizeMax: number;
-  readonly assemblySizeMax: number;
-  assemblyBytes = 0;
   /** Why calls fail after the connection was lost. */
   lostText = "";
   readonly #clock: WireClock;
@@ -67,7 +65,6 @@ export class GrpcClient implements ConnectionRole, MessageIntake {
     const limits: WireLimits = { ...clientLimits, ...options.limits };
     this.codecs = options.codecs ?? [];
     this.messageSizeMax = limits.messageSizeMax;
-    this.assemblySizeMax = limits.assemblySizeMax;
     this.#clock = options.clock;
     this.#waitingCountMax = options.waitingCountMax ?? 65536;
     this.#onUnusable = options.onUnusable;

@@ -10,7 +10,7 @@
 /** Bytes in front of every message: flag and length. */
 export const prefixSize = 5;
 
-const initialSizeBytes = 16 * 1024;
+const initialSizeBytes = 4096;
 
 /** One message on its way in. */
 export class MessageAssembly {
@@ -48,9 +48,9 @@ export class MessageAssembly {
     return this.sizeBytes >= 0 && this.#filled === this.sizeBytes;
   }
 
-  /** Bytes of memory in use. */
-  get heldBytes(): number {
-    return this.#body.length;
+  /** Bytes of the message that have arrived. */
+  get receivedBytes(): number {
+    return this.#filled;
   }
 
   /** Returns the message, which must be complete. */

@@ -13,9 +13,6 @@ import { GrpcCode } from "./status.ts";
 export interface MessageIntake {
   readonly codecs: readonly MessageCodec[];
   readonly messageSizeMax: number;
-  /** Bytes of unfinished messages on the connection, and their bound. */
-  assemblyBytes: number;
-  readonly assemblySizeMax: number;
 }
 
 /** An HTTP/2 stream that takes what it receives for gRPC messages. */
@@ -59,8 +56,13 @@ export abstract class MessageReceiver extends Http2Stream {
   /** Gives back the memory of an unfinished message; to be called when the call ends. */
   protected dropAssembly(): void {
     if (this.#assembly === undefined) return;
-    this.intake.assemblyBytes -= this.#assembly.heldBytes;
     this.#assembly = undefined;
+    this.connection.inbound.uploads.release(this);
+  }
+
+  /** Called when an assembled message is complete, before `onWholeMessage`: it no longer counts against the connection. */
+  protected onAssembled(): void {
+    this.connection.inbound.uploads.release(this);
   }
 
   #assemble(bytes: Uint8Array, start: number, end: number): number {
@@ -69,14 +71,13 @@ export abstract class MessageReceiver extends Http2Stream {
     let at = assembly.takePrefix(bytes, start, end);
     if (assembly.sizeBytes < 0) return at;
     if (assembly.sizeBytes > this.intake.messageSizeMax) return this.#tooLarge(assembly.sizeBytes, end);
-    const heldBefore = assembly.heldBytes;
     at = assembly.takeBody(bytes, at, end);
-    this.intake.assemblyBytes += assembly.heldBytes - heldBefore;
     if (assembly.isComplete) {
-      this.dropAssembly();
+      this.#assembly = undefined;
+      this.onAssembled();
       if (assembly.flag === 0) this.onWholeMessage(assembly.message());
       else this.#coded(assembly.flag, assembly.message());
-    } else if (this.intake.assemblyBytes > this.intake.assemblySizeMax) {
+    } else if (!this.connection.inbound.uploads.onPart(this, assembly)) {
       this.dropAssembly();
       this.onBadMessage(GrpcCode.resourceExhausted, "grpc: too many unfinished messages on the connection");
       return end;

@@ -58,8 +58,6 @@ export class GrpcServerConnection implements ConnectionRole, MessageIntake {
   readonly observer: WireObserver;
   readonly codecs: readonly MessageCodec[];
   readonly messageSizeMax: number;
-  readonly assemblySizeMax: number;
-  assemblyBytes = 0;
   readonly #shared: ServerShared;
   readonly #http: HttpService | undefined;
 
@@ -69,7 +67,6 @@ export class GrpcServerConnection implements ConnectionRole, MessageIntake {
     this.observer = shared.observer;
     this.codecs = shared.codecs;
     this.messageSizeMax = options.limits.messageSizeMax;
-    this.assemblySizeMax = options.limits.assemblySizeMax;
     this.connection = new Http2Connection(this, options);
     // Where there are pages too, Go's servers have TLS connections served by its HTTP library, which does not judge pings.
     this.connection.inbound.pings.isLifted = options.http !== undefined && options.stream.peer.tls !== undefined;
@@ -137,7 +134,7 @@ export class GrpcServerConnection implements ConnectionRole, MessageIntake {
   }
 
   #openHttp(id: number, head: HttpHead, contentLength: number): Http2Stream {
-    const call = new HttpCall(this.connection, id, { head, service: this.#http!, budget: this });
+    const call = new HttpCall(this.connection, id, { head, service: this.#http! });
     call.expectedBytes = contentLength;
     this.connection.streams.add(call);
     this.connection.inbound.pings.isLifted = true;

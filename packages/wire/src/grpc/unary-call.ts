@@ -131,6 +131,10 @@ export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
     this.finish(trailers === undefined ? okStatus : { ...okStatus, metadata: trailers });
   }
 
+  protected override onAssembled(): void {
+    this.connection.inbound.uploads.awaitResponse(this);
+  }
+
   protected override onWholeMessage(message: Uint8Array): void {
     this.#hasMessage = true;
     this.guardMs = 0;

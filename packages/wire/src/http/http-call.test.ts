@@ -129,13 +129,14 @@ describe("a request that is no gRPC call", () => {
   });
 
   it("shares the connection's bound for unfinished messages", () => {
-    const link = start({ assemblySizeMax: 150 });
-    for (const id of [1, 3]) {
+    const limits = { assemblySizeMax: 100_000, connectionWindowSize: 65_535, connectionWindowSizeMax: 65_535 };
+    const link = RawLink.greeted(limits, [], { bodySizeMax: 50_000, serve: () => {} });
+    for (let id = 1; id < 40; id += 2) {
       link.peer.headers(id, post);
-      link.peer.frame(FrameType.data, 0, id, new Uint8Array(80));
+      link.peer.frame(FrameType.data, 0, id, new Uint8Array(16_000));
+      link.settle();
     }
-    link.settle();
-    assert.deepEqual([link.peer.resets(1), link.peer.resets(3)], [[], [ErrorCode.enhanceYourCalm]]);
+    assert.deepEqual([link.peer.resets(1), link.peer.resets(39)], [[], [ErrorCode.enhanceYourCalm]]);
   });
 });
 

@@ -16,17 +16,10 @@ import { OutputBuffer } from "../lib/index.ts";
 import type { HttpExchange, HttpService } from "./exchange.ts";
 import type { HttpHead } from "./http-head.ts";
 
-/** Bytes of unfinished requests on a connection, and their bound. */
-export interface BodyBudget {
-  assemblyBytes: number;
-  readonly assemblySizeMax: number;
-}
-
 /** The parts that a request is made of, and who serves it. */
 export interface HttpCallParts {
   readonly head: HttpHead;
   readonly service: HttpService;
-  readonly budget: BodyBudget;
 }
 
 const noBytes = new Uint8Array(0);
@@ -39,7 +32,6 @@ export class HttpCall extends Http2Stream implements HttpExchange {
   body: Uint8Array | "too large" = noBytes;
   cancelled = false;
   readonly #service: HttpService;
-  readonly #budget: BodyBudget;
   readonly #patience: SendPatience;
   /** The body as far as it came, when it comes in pieces. */
   #pieces: OutputBuffer | undefined;
@@ -49,11 +41,10 @@ export class HttpCall extends Http2Stream implements HttpExchange {
   #cancelListener: (() => void) | undefined;
   #writableListener: (() => void) | undefined;
 
-  constructor(connection: Http2Connection, id: number, { head, service, budget }: HttpCallParts) {
+  constructor(connection: Http2Connection, id: number, { head, service }: HttpCallParts) {
     super(connection, id);
     this.head = head;
     this.#service = service;
-    this.#budget = budget;
     this.#patience = new SendPatience(this);
     this.guardMs = Math.ceil(connection.nowMs + connection.limits.requestDeadlineMs);
     connection.guard.wakeAt(this.guardMs);
@@ -78,14 +69,15 @@ export class HttpCall extends Http2Stream implements HttpExchange {
     this.#pieces ??= new OutputBuffer(initialBodyBytes);
     const at = this.#pieces.reserve(piece.length);
     this.#pieces.bytes.set(piece, at);
-    this.#budget.assemblyBytes += piece.length;
-    if (this.#budget.assemblyBytes > this.#budget.assemblySizeMax)
-      this.connection.inbound.abort(this, ErrorCode.enhanceYourCalm);
+    const { inbound } = this.connection;
+    const receivedBytes = this.#pieces.length;
+    const sizeBytes = this.expectedBytes >= 0 ? receivedBytes + this.expectedBytes : this.#service.bodySizeMax;
+    if (!inbound.uploads.onPart(this, { sizeBytes, receivedBytes })) inbound.abort(this, ErrorCode.enhanceYourCalm);
   }
 
   /** Gives back what is counted of an unfinished body. */
   #dropPieces(): void {
-    this.#budget.assemblyBytes -= this.#pieces?.length ?? 0;
+    this.connection.inbound.uploads.release(this);
     this.#pieces = undefined;
   }
 

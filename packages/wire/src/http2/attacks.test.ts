@@ -243,9 +243,9 @@ describe("memory stays bounded against", () => {
     assert.equal(link.peer.goAway?.code, ErrorCode.compressionError);
   });
 
-  it("unfinished messages", () => {
-    const link = RawLink.greeted({ assemblySizeMax: 1024 * 1024 });
-    for (let stream = 0; stream < 100; stream++) {
+  it("unfinished messages of a peer that ignores the lowered window", () => {
+    const link = RawLink.greeted({ assemblySizeMax: 1024 * 1024, connectionWindowSizeMax: 1024 * 1024 });
+    for (let stream = 0; stream < 250; stream++) {
       link.peer.headers(2 * stream + 1);
       link.peer.frame(FrameType.data, 0, 2 * stream + 1, new Uint8Array([0, 0, 0x1f, 0, 0, ...new Uint8Array(16000)]));
       link.settle();

@@ -256,6 +256,7 @@ export class Http2Connection implements ByteListener {
     stream.queue = undefined;
     this.inbound.release(stream, stream.heldBytes);
     this.streams.remove(stream);
+    this.inbound.uploads.release(stream);
     if (!this.role.isServer) this.role.onCapacity();
     if (this.isDraining && this.streams.size === 0) this.#endDrained();
   }

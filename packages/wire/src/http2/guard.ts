@@ -166,14 +166,18 @@ export class Guard {
 
   #streams(nowMs: number): number {
     const connection = this.#connection;
-    let dueMs = Number.POSITIVE_INFINITY;
+    const { inbound, limits } = connection;
+    let dueMs = inbound.uploads.expire(nowMs);
     for (const stream of connection.streams.all()) {
       if (stream.expiresMs > 0 && nowMs >= stream.expiresMs) {
         stream.expiresMs = 0;
         stream.onDeadline();
       }
-      if (stream.guardMs > 0 && nowMs >= stream.guardMs && !stream.isGone)
-        connection.inbound.abort(stream, ErrorCode.cancel);
+      if (stream.guardMs > 0 && nowMs >= stream.guardMs && !stream.isGone) {
+        // A stream that we hold back is not late.
+        if (inbound.uploads.holdsBack(stream)) stream.guardMs = Math.ceil(nowMs + limits.requestDeadlineMs);
+        else inbound.abort(stream, ErrorCode.cancel);
+      }
       if (stream.isGone) continue;
       if (stream.expiresMs > 0) dueMs = Math.min(dueMs, stream.expiresMs);
       if (stream.guardMs > 0) dueMs = Math.min(dueMs, stream.guardMs);

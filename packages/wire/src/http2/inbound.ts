@@ -10,8 +10,8 @@ import type { HeaderBlock, HpackDecoder } from "../hpack/index.ts";
 import { AbuseBudget } from "./abuse-budget.ts";
 import type { ConnectionRole } from "./connection-role.ts";
 import type { FrameSink } from "./frame-reader.ts";
-import { writePing, writeReset, writeSettingsAck, writeWindowUpdate } from "./frame-writer.ts";
-import { ErrorCode, Flag, FrameType, streamIdMax, windowSizeMax } from "./frames.ts";
+import { writePing, writeReset, writeSettings, writeSettingsAck, writeWindowUpdate } from "./frame-writer.ts";
+import { ErrorCode, Flag, FrameType, SettingId, streamIdMax, windowSizeMax } from "./frames.ts";
 import { HeaderAssembly } from "./header-assembly.ts";
 import { PingPolicy } from "./ping-policy.ts";
 import { ReceiveWindow } from "./receive-window.ts";
@@ -19,6 +19,7 @@ import { RecentIds } from "./recent-ids.ts";
 import type { SendScheduler } from "./send-scheduler.ts";
 import type { Http2Stream, StreamConnection } from "./stream.ts";
 import type { StreamTable } from "./stream-table.ts";
+import { throttledWindowSize, UploadThrottle } from "./upload-throttle.ts";
 
 /** Costs in tokens of the idle-frame budget; an unknown frame costs 1. */
 const cost = {
@@ -67,6 +68,7 @@ export class Inbound implements FrameSink {
   /** Number of frames received so far. */
   frameCount = 0;
   readonly window: ReceiveWindow;
+  readonly uploads: UploadThrottle;
   readonly pings: PingPolicy;
   readonly idleFrames: AbuseBudget;
   readonly #resets: AbuseBudget;
@@ -79,6 +81,11 @@ export class Inbound implements FrameSink {
     const { limits, nowMs } = connection;
     this.#connection = connection;
     this.window = new ReceiveWindow(limits.connectionWindowSizeMax);
+    this.uploads = new UploadThrottle(connection, {
+      setInitialWindow: (sizeBytes) => this.#setInitialWindow(sizeBytes),
+      credit: (stream) => this.#creditStream(stream),
+      inFlightBytesMax: () => this.window.sizeBytes + connection.streams.size * throttledWindowSize,
+    });
     this.pings = new PingPolicy(limits);
     this.idleFrames = new AbuseBudget({ burst: limits.idleFrameBurst, perSecond: limits.idleFramesPerSecond, nowMs });
     this.#resets = new AbuseBudget({ burst: limits.resetBurst, perSecond: limits.resetsPerSecond, nowMs });
@@ -183,10 +190,23 @@ export class Inbound implements FrameSink {
   }
 
   #creditStream(stream: Http2Stream): void {
-    const due = stream.receiveUsed - stream.heldBytes;
-    if (stream.remoteClosed || due * 2 < this.#connection.limits.streamWindowSize) return;
+    const { uploads } = this;
+    if (stream.remoteClosed || stream.isGone || uploads.holdsBack(stream)) return;
+    const extra = uploads.isThrottled ? uploads.extraWindow(stream) : 0;
+    const windowSize = uploads.isThrottled ? throttledWindowSize + extra : this.#connection.limits.streamWindowSize;
+    const due = stream.receiveUsed - stream.heldBytes + extra;
+    if (due * 2 < windowSize) return;
     stream.receiveUsed -= due;
     writeWindowUpdate(this.#connection.out, stream.id, due);
+  }
+
+  #setInitialWindow(sizeBytes: number): void {
+    const connection = this.#connection;
+    writeSettings(connection.out, [[SettingId.initialWindowSize, sizeBytes]]);
+    // The acknowledgement is one that we asked for.
+    this.idleFrames.earn(cost.settings);
+    for (const stream of connection.streams.all()) this.#creditStream(stream);
+    connection.scheduleFlush();
   }
 
   #dataOfGone(id: number): undefined {
@@ -424,7 +444,7 @@ export class Inbound implements FrameSink {
 
 function costOfReset(stream: Http2Stream): number {
   if (stream.hasHead) return resetCost.answered;
-  return stream.remoteClosed || stream.receiveUsed > 0 ? resetCost.asked : resetCost.useless;
+  return stream.remoteClosed || stream.receiveUsed !== 0 ? resetCost.asked : resetCost.useless;
 }
 
 /** Counts payload against an announced content-length; false when they disagree. */

@@ -11,7 +11,7 @@ export interface WireLimits {
   readonly streamCountMax: number;
   /** Bytes of the largest inbound gRPC message. */
   readonly messageSizeMax: number;
-  /** Unfinished inbound messages of one connection, together. */
+  /** Large inbound messages of one connection, together; flow control slows their sender to stay below it. */
   readonly assemblySizeMax: number;
   /** Largest decoded field section, as RFC 7541 counts it. */
   readonly headerListSizeMax: number;

@@ -25,6 +25,11 @@ export interface StreamConnection {
     ready(stream: Http2Stream): void;
   };
   readonly inbound: {
+    readonly uploads: {
+      onPart(stream: Http2Stream, part: { sizeBytes: number; receivedBytes: number }): boolean;
+      awaitResponse(stream: Http2Stream): void;
+      release(stream: Http2Stream): void;
+    };
     hold(stream: Http2Stream, sizeBytes: number): void;
     release(stream: Http2Stream, sizeBytes: number): void;
     abort(stream: Http2Stream, code: number): undefined;
@@ -45,7 +50,7 @@ export abstract class Http2Stream {
   id: number;
   /** Bytes the peer lets us send; negative after it shrank the window. */
   sendWindow: number;
-  /** Bytes received that no WINDOW_UPDATE gave back. */
+  /** Bytes received that no WINDOW_UPDATE gave back; negative where window was granted in advance. */
   receiveUsed = 0;
   /** Of these, bytes kept because the reader paused. */
   heldBytes = 0;

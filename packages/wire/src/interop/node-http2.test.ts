@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { connect } from "node:http2";
 import { describe, it } from "node:test";
 import { listen, NodeClock } from "../adapters/index.ts";
 import { GrpcServer } from "../grpc/index.ts";
+import type { HttpService } from "../http/index.ts";
+import type { ByteStream } from "../http2/index.ts";
 
 describe("node:http2 (nghttp2) as client", () => {
   it("has its Huffman code understood, octet by octet", async () => {
@@ -35,5 +38,31 @@ describe("node:http2 (nghttp2) as client", () => {
     server.close();
     await listener.close();
     assert.deepEqual(JSON.parse(Buffer.concat(chunks).subarray(5).toString()), Object.values(values));
+  });
+
+  it("is slowed, not refused, when it posts many large bodies at once", async () => {
+    const limits = { assemblySizeMax: 1024 * 1024, connectionWindowSizeMax: 1024 * 1024 };
+    const server = new GrpcServer({ clock: new NodeClock(), limits });
+    const service: HttpService = {
+      bodySizeMax: 400_000,
+      serve: (exchange) => exchange.begin(exchange.body.length === 300_000 ? 200 : 400, [], true),
+    };
+    const onHttp2 = (stream: ByteStream) => server.accept(stream, service);
+    const listener = await listen({ host: "127.0.0.1", onHttp2, onHttp1: (s) => s.destroy() });
+    const session = connect(`http://${listener.address}`, { maxSessionMemory: 100 });
+    const body = Buffer.alloc(300_000);
+    const post = async (_: unknown, index: number) => {
+      const length = index % 2 === 0 ? {} : { "content-length": body.length };
+      const stream = session.request({ ":method": "POST", ":path": "/", ...length }).end(body);
+      const [headers] = await once(stream, "response");
+      return (headers as Record<string, unknown>)[":status"];
+    };
+    try {
+      assert.deepEqual(new Set(await Promise.all(Array.from({ length: 60 }, post))), new Set([200]));
+    } finally {
+      session.destroy();
+      server.close();
+      await listener.close();
+    }
   });
 });

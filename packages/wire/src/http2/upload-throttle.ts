@@ -1,0 +1,155 @@
+/**
+ * Bounds the memory of large inbound messages by slowing their sender.
+ *
+ * Withholding the connection's window would deadlock: senders interleave their streams, so the budget fills with messages of which none
+ * is complete. The throttle uses the windows of the streams instead. When large messages take half of `assemblySizeMax`, it lowers
+ * SETTINGS_INITIAL_WINDOW_SIZE, which closes the window of every stream that is in mid-message (RFC 9113, section 6.9.2). It then
+ * admits messages in order of arrival, as many as fit into the other half and at least one, and gives only those more window. Small
+ * messages never wait. When nothing waits any more, the setting is restored.
+ */
+import type { Http2Stream, StreamConnection } from "./stream.ts";
+
+/** Initial window of a stream while the connection is throttled. Messages up to this size are not counted. */
+export const throttledWindowSize = 4096;
+/** How long a complete request counts without a response: a call that blocks, such as a lock, must not stop the others. */
+const responseWaitMs = 5_000;
+
+/** Flow control of the connection, as the throttle drives it. */
+export interface ThrottledWindows {
+  /** Announces another initial window, and gives every stream the credit that is due under it. */
+  setInitialWindow(sizeBytes: number): void;
+  /** Gives a stream the credit that is due to it. */
+  credit(stream: Http2Stream): void;
+  /** Bytes that a peer that obeys flow control can still send after the initial window was lowered. */
+  inFlightBytesMax(): number;
+}
+
+/** A large message in memory. */
+interface Upload {
+  readonly sizeBytes: number;
+  receivedBytes: number;
+  /** When a complete message stops counting; infinite until it is complete. */
+  expiresMs: number;
+}
+
+/** The large inbound messages of one connection: at most one per stream. */
+export class UploadThrottle {
+  readonly #connection: StreamConnection;
+  readonly #windows: ThrottledWindows;
+  /** Messages without a reservation, oldest first. They get no credit while the connection is throttled. */
+  readonly #queued = new Map<Http2Stream, Upload>();
+  /** Messages whose whole size is reserved: those that were admitted, and complete ones that await their response. */
+  readonly #admitted = new Map<Http2Stream, Upload>();
+  /** Received bytes of `#queued`. */
+  #queuedBytes = 0;
+  /** Sizes of `#admitted`. */
+  #admittedBytes = 0;
+  #isThrottled = false;
+
+  constructor(connection: StreamConnection, windows: ThrottledWindows) {
+    this.#connection = connection;
+    this.#windows = windows;
+  }
+
+  /** Whether the initial window is lowered at present. */
+  get isThrottled(): boolean {
+    return this.#isThrottled;
+  }
+
+  /** Returns whether the stream is in mid-message and gets no credit until that message is admitted. */
+  holdsBack(stream: Http2Stream): boolean {
+    return this.#isThrottled && this.#queued.has(stream);
+  }
+
+  /** Returns the window that a stream gets on top of the lowered initial one, for the rest of its admitted message. */
+  extraWindow(stream: Http2Stream): number {
+    const upload = this.#admitted.get(stream);
+    if (upload === undefined) return 0;
+    return Math.min(upload.sizeBytes - upload.receivedBytes, this.#connection.limits.streamWindowSize);
+  }
+
+  /**
+   * Counts the received part of an incomplete message of at most `sizeBytes`. Returns false if the peer ignores flow control and the
+   * message must be dropped.
+   */
+  onPart(stream: Http2Stream, { sizeBytes, receivedBytes }: { sizeBytes: number; receivedBytes: number }): boolean {
+    if (sizeBytes <= throttledWindowSize) return true;
+    const admitted = this.#admitted.get(stream);
+    if (admitted !== undefined) {
+      admitted.receivedBytes = receivedBytes;
+      return true;
+    }
+    let upload = this.#queued.get(stream);
+    if (upload === undefined) {
+      upload = { sizeBytes, receivedBytes: 0, expiresMs: Number.POSITIVE_INFINITY };
+      this.#queued.set(stream, upload);
+    }
+    this.#queuedBytes += receivedBytes - upload.receivedBytes;
+    upload.receivedBytes = receivedBytes;
+    this.#adjust();
+    return this.#queuedBytes <= this.#connection.limits.assemblySizeMax + this.#windows.inFlightBytesMax();
+  }
+
+  /** Keeps counting the complete, only request of a stream until `release`, so that a slow handler slows the sender too. */
+  awaitResponse(stream: Http2Stream): void {
+    const queued = this.#queued.get(stream);
+    if (queued !== undefined) this.#reserve(stream, queued);
+    const upload = this.#admitted.get(stream);
+    if (upload === undefined) return;
+    upload.receivedBytes = upload.sizeBytes;
+    upload.expiresMs = this.#connection.nowMs + responseWaitMs;
+    this.#connection.guard.wakeAt(upload.expiresMs);
+    this.#adjust();
+  }
+
+  /** Stops counting the message of a stream, if it has one, and admits the next. */
+  release(stream: Http2Stream): void {
+    if (this.#queued.size === 0 && this.#admitted.size === 0) return;
+    this.#queuedBytes -= this.#queued.get(stream)?.receivedBytes ?? 0;
+    this.#admittedBytes -= this.#admitted.get(stream)?.sizeBytes ?? 0;
+    if (this.#queued.delete(stream) || this.#admitted.delete(stream)) this.#adjust();
+  }
+
+  /** Releases the requests whose response is overdue; returns when the next one is. */
+  expire(nowMs: number): number {
+    let dueMs = Number.POSITIVE_INFINITY;
+    for (const [stream, { expiresMs }] of this.#admitted) {
+      if (expiresMs <= nowMs) this.release(stream);
+      else dueMs = Math.min(dueMs, expiresMs);
+    }
+    return dueMs;
+  }
+
+  #adjust(): void {
+    const { assemblySizeMax, streamWindowSize } = this.#connection.limits;
+    const halfBytes = assemblySizeMax / 2;
+    if (!this.#isThrottled) {
+      if (this.#queuedBytes + this.#admittedBytes <= halfBytes) return;
+      this.#isThrottled = true;
+      this.#windows.setInitialWindow(throttledWindowSize);
+    }
+    for (const [stream, upload] of this.#queued) {
+      if (this.#admittedBytes > 0 && this.#admittedBytes + upload.sizeBytes > halfBytes) return;
+      this.#admit(stream, upload);
+    }
+    if (this.#admittedBytes * 2 > halfBytes) return;
+    this.#isThrottled = false;
+    this.#windows.setInitialWindow(streamWindowSize);
+  }
+
+  #admit(stream: Http2Stream, upload: Upload): void {
+    const { nowMs, limits } = this.#connection;
+    this.#reserve(stream, upload);
+    // The time in the queue was not the sender's fault.
+    if (stream.guardMs > 0) stream.guardMs = Math.max(stream.guardMs, Math.ceil(nowMs + limits.requestDeadlineMs));
+    this.#windows.credit(stream);
+    this.#connection.scheduleFlush();
+  }
+
+  #reserve(stream: Http2Stream, upload: Upload): void {
+    this.#queued.delete(stream);
+    this.#queuedBytes -= upload.receivedBytes;
+    this.#admitted.set(stream, upload);
+    this.#admittedBytes += upload.sizeBytes;
+  }
+}
