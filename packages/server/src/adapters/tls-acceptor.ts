@@ -11,7 +11,7 @@ import type { CertificateNames } from "../peer/index.ts";
 import type { Clock, Logger, Timer } from "../ports/index.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import { tlsFailure } from "./tls-failure.ts";
-import { alternativeNamesOf, verifiedCertificate } from "./tls-identity.ts";
+import { alternativeNamesOf, commonNameIn, verifiedCertificate } from "./tls-identity.ts";
 import type { TlsMaterial } from "./tls-material.ts";
 
 /** The keys of a listener, and where its secure connections go. */
@@ -124,7 +124,7 @@ export class TlsAcceptor {
     const fields = {
       "remote-addr": address === "" ? "" : `${host}:${port}`,
       "server-name": (socket as { servername?: string | false }).servername || "",
-      ...(isShown && { "common-name": certificate.subject?.CN ?? "" }),
+      ...(isShown && { "common-name": commonNameIn(certificate) }),
       ...(names && { "ip-addresses": names.addresses, "dns-names": names.hosts }),
       error: reason,
     };

@@ -5,7 +5,13 @@ import type { CertificateNames } from "../peer/index.ts";
 /** The certificate's common name; empty without a verified certificate. */
 export function commonNameOf(socket: TLSSocket): string {
   const certificate = verifiedCertificate(socket);
-  const name: unknown = certificate?.subject?.CN;
+  return certificate === undefined ? "" : commonNameIn(certificate);
+}
+
+/** Returns a certificate's common name, or an empty text. Of several the last counts, as in Go; Node lists them in subject order. */
+export function commonNameIn(certificate: PeerCertificate): string {
+  const names: unknown = certificate.subject?.CN;
+  const name: unknown = Array.isArray(names) ? names.at(-1) : names;
   return typeof name === "string" ? name : "";
 }
 
@@ -20,13 +26,12 @@ export function bearsAllowedName(
   certificate: PeerCertificate,
   { allowedHostnames, allowedCommonNames }: AllowedNames,
 ): boolean {
-  const commonName: unknown = certificate.subject?.CN;
   // Without alternative names Node would fall back to the common name; Go does not.
   const carries = (name: string) =>
     certificate.subjectaltname !== undefined && checkServerIdentity(name, certificate) === undefined;
   return (
     (allowedHostnames.length === 0 || allowedHostnames.some(carries)) &&
-    (allowedCommonNames.length === 0 || allowedCommonNames.includes(typeof commonName === "string" ? commonName : ""))
+    (allowedCommonNames.length === 0 || allowedCommonNames.includes(commonNameIn(certificate)))
   );
 }
 
