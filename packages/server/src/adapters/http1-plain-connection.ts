@@ -2,6 +2,8 @@
  * A connection of HTTP/1.1 while all its requests are plain ones: read and answered here, one at a time, without
  * `node:http`. With the first bytes that are anything else the connection goes over to `node:http` and stays there.
  *
+ * A client that half-closes still gets the responses to the requests that it has sent; then the connection ends.
+ *
  * Bounds: what a client sends while its request is being answered is kept up to `heldBytesMax`, then no more is read.
  * Deadlines are the connection's; a client that does not take its answer is dropped.
  */
@@ -65,6 +67,7 @@ export class Http1PlainConnection {
     this.#parts = parts;
     this.#reader = new Http1PlainReader(socket, parts);
     socket.on("data", this.#onData);
+    socket.on("end", this.#onEnd);
     socket.on("close", this.#onClose);
   }
 
@@ -80,6 +83,11 @@ export class Http1PlainConnection {
     else this.#serve(request);
   };
 
+  readonly #onEnd = (): void => {
+    if (this.#request === undefined) this.#socket.end();
+    else this.#request.halfClose();
+  };
+
   readonly #onClose = (): void => {
     this.#request?.leave();
   };
@@ -87,8 +95,16 @@ export class Http1PlainConnection {
   #leaveTo(bytes: Buffer): void {
     const socket = this.#socket;
     socket.removeListener("data", this.#onData);
+    socket.removeListener("end", this.#onEnd);
     socket.removeListener("close", this.#onClose);
-    if (socket.destroyed || socket.readableEnded) return;
+    if (socket.destroyed) return;
+    if (socket.readableEnded) {
+      // A stream that has ended takes nothing back, so its last events are repeated for the new reader.
+      this.#parts.onOther();
+      socket.emit("data", bytes);
+      socket.emit("end");
+      return;
+    }
     socket.pause();
     socket.unshift(bytes);
     this.#parts.onOther();
@@ -224,7 +240,10 @@ export class Http1PlainConnection {
     this.#request = undefined;
     this.#hasHead = false;
     this.#parts.ended();
-    if (this.#held.length === 0) return;
+    if (this.#held.length === 0) {
+      if (this.#socket.readableEnded) this.#socket.end();
+      return;
+    }
     const held = Buffer.concat(this.#held);
     this.#held = [];
     this.#leaveTo(held);

@@ -28,6 +28,8 @@ export class Http1Request implements HttpRequest {
   readonly body: Uint8Array;
   readonly #socket: Socket;
   #signal: LeaveSignal | undefined;
+  #connectionSignal: LeaveSignal | undefined;
+  #hasHalfClosed = false;
   #hasLeft = false;
 
   constructor(parts: Http1RequestParts) {
@@ -49,14 +51,26 @@ export class Http1Request implements HttpRequest {
   }
 
   get signal(): ClientSignal {
-    this.#signal ??= new LeaveSignal(this.#hasLeft);
+    this.#signal ??= new LeaveSignal(this.#hasHalfClosed);
     return this.#signal;
+  }
+
+  get connectionSignal(): ClientSignal {
+    this.#connectionSignal ??= new LeaveSignal(this.#hasLeft);
+    return this.#connectionSignal;
+  }
+
+  /** The client has sent its FIN: it has gone, or it only waits for the response. */
+  halfClose(): void {
+    this.#hasHalfClosed = true;
+    this.#signal?.abort();
   }
 
   /** The client has gone, or the server closes. */
   leave(): void {
     this.#hasLeft = true;
-    this.#signal?.abort();
+    this.halfClose();
+    this.#connectionSignal?.abort();
   }
 }
 

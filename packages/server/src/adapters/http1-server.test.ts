@@ -127,7 +127,7 @@ test("when a client with pipelined requests goes, the one being served learns so
   });
   const { socket } = raw(server.port, pipelined(["/a", "/b", "/c"]));
   await first;
-  socket.destroy();
+  socket.resetAndDestroy();
   await last;
   await new Promise(setImmediate);
   assert.deepEqual(seen, ["/a"]);
@@ -415,4 +415,39 @@ async function untilConnected(http: Http1Server): Promise<void> {
 
 async function untilGone(http: Http1Server): Promise<void> {
   while (http.connectionCount > 0) await new Promise((done) => setImmediate(done));
+}
+
+test("a request with two Host headers is refused, as the first of a connection and as a later one", async () => {
+  const seen: string[] = [];
+  const server = await start(({ path }) => {
+    seen.push(path);
+    return { status: 200, headers: text, body: "" };
+  });
+  const twoHosts = "GET /two HTTP/1.1\r\nHost: a\r\nhost: b\r\nConnection: close\r\n\r\n";
+  assert.match(await raw(server.port, twoHosts).closed, /^HTTP\/1.1 400 .*too many Host headers/s);
+  assert.match(await raw(server.port, pipelined(["/one"]) + twoHosts).closed, /^HTTP\/1.1 200 .*HTTP\/1.1 400 /s);
+  assert.deepEqual(seen, ["/one"]);
+});
+
+const halfClosedRequests = {
+  "a plain request": ["GET /a HTTP/1.1\r\nHost: x\r\n\r\n"],
+  "a request of HTTP/1.0": ["GET /a HTTP/1.0\r\n\r\n"],
+  "pipelined requests": ["GET /a HTTP/1.1\r\nHost: x\r\n\r\nGET /b HTTP/1.1\r\nHost: x\r\n\r\n"],
+  "a request behind a plain one": ["GET /a HTTP/1.1\r\nHost: x\r\n\r\n", "GET /b HTTP/1.1\r\nHost: x\r\n\r\n"],
+};
+
+for (const [name, [first = "", rest = ""]] of Object.entries(halfClosedRequests)) {
+  test(`a client that half-closes gets its responses, then the connection ends: ${name}`, async () => {
+    let client: Socket | undefined;
+    const server = await start(async ({ path, signal, connectionSignal }) => {
+      if (path === "/a") client?.end(rest);
+      if (!signal.aborted) await new Promise<void>((done) => signal.addEventListener("abort", done));
+      await new Promise(setImmediate);
+      return { status: 200, headers: text, body: `[${path} ${connectionSignal?.aborted}]` };
+    });
+    const { socket, closed } = raw(server.port, first);
+    client = socket;
+    const wanted = (first + rest).match(/(?<=GET )\/\w/g)?.map((path) => `[${path} false]`);
+    assert.deepEqual((await closed).match(/\[.*?\]/g), wanted);
+  });
 }

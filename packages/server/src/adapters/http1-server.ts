@@ -56,6 +56,8 @@ interface Connection {
   inFlight: number;
   /** Resolves when the last request that came over `node:http` is answered: the next one begins then, as in Go. */
   lastAnswered: Promise<void>;
+  /** The request that came over `node:http` and is being served. */
+  served: Http1Request | undefined;
 }
 
 /** Requests that one client may send ahead of its answers; more ends the connection. */
@@ -83,6 +85,8 @@ export class Http1Server {
       requestTimeout: 0,
       keepAliveTimeout: 0,
     });
+    // Without this, Node drops the responses that are due when a client half-closes.
+    Object.assign(this.#server, { httpAllowHalfOpen: true });
     this.#server.on("request", (request, response) => void this.#serve(request, response));
     this.#server.on("clientError", refuseGarbage);
   }
@@ -100,8 +104,16 @@ export class Http1Server {
     }
     const deadline = new ConnectionDeadline(this.#clock, () => socket.destroy());
     deadline.set(this.#limits.headersTimeoutMs);
-    const connection = { socket, inFlight: 0, deadline, lastAnswered: Promise.resolve() };
+    const connection: Connection = {
+      socket,
+      inFlight: 0,
+      deadline,
+      lastAnswered: Promise.resolve(),
+      served: undefined,
+    };
     this.#connections.set(socket, connection);
+    socket.allowHalfOpen = true;
+    socket.on("end", () => connection.served?.halfClose());
     socket.on("close", () => {
       deadline.cancel();
       this.#connections.delete(socket);
@@ -156,15 +168,21 @@ export class Http1Server {
     connection.deadline.lift();
     if (body === undefined) return;
     await answeredBefore;
-    if (message.socket.destroyed) return;
+    if (!message.socket.writable) return;
     if (body === "too large") return refuse(response, { status: 413, text: "http: request body too large" });
+    // A proxy in front may have checked the other one (RFC 9112, section 3.2).
+    if ((message.headersDistinct["host"]?.length ?? 0) > 1)
+      return refuse(response, { status: 400, text: "400 Bad Request: too many Host headers" });
     const { socket, method = "GET", url = "/" } = message;
     // Only `set-cookie` is a list in Node's form, and no request of ours has one.
     const headers = message.headers as Http1Headers;
     const request = new Http1Request({ socket, method, ...splitTarget(url), headers, body });
+    connection.served = request;
     response.on("close", () => {
+      connection.served = undefined;
       if (!response.writableFinished) request.leave();
     });
+    if (socket.readableEnded) request.halfClose();
     if (response.destroyed) request.leave();
     try {
       const answer = await this.#handler(request);
@@ -191,7 +209,7 @@ export class Http1Server {
     }
     response.writeHead(status, { ...headers, ...closing });
     response.flushHeaders();
-    await this.#sendStream(body, { response, signal: request.signal });
+    await this.#sendStream(body, { response, signal: request.connectionSignal });
   }
 
   /** Sends pieces as they come, at the speed the client reads them; stops asking for more when it has gone. */

@@ -12,6 +12,7 @@ import { LeaveSignal } from "./leave-signal.ts";
 
 const plainText = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
 const tooLarge: HttpResponse = { status: 413, headers: plainText, body: "http: request body too large\n" };
+const twoHosts: HttpResponse = { status: 400, headers: plainText, body: "400 Bad Request: too many Host headers\n" };
 const internalError: HttpResponse = { status: 500, headers: plainText, body: "Internal Server Error\n" };
 /** They speak of an HTTP/1.1 connection and have no meaning here. */
 const connectionHeaders: ReadonlySet<string> = new Set(["connection", "keep-alive", "transfer-encoding", "upgrade"]);
@@ -41,7 +42,9 @@ export class Http2Pages implements HttpService {
     this.#servedCount++;
     try {
       const { body } = exchange;
-      await this.#send(body === "too large" ? tooLarge : await handler(requestOf(exchange, body)), exchange);
+      // Repeated headers arrive joined.
+      if (exchange.head.headers["host"]?.includes(", ") === true) await this.#send(twoHosts, exchange);
+      else await this.#send(body === "too large" ? tooLarge : await handler(requestOf(exchange, body)), exchange);
     } catch (error) {
       log.error("HTTP handler failed", { path: exchange.head.target, method: exchange.head.method, error });
       // Once the head is out, only the end is left.

@@ -17,8 +17,13 @@ export interface HttpRequest {
   readonly tls: HttpTls | undefined;
   /** `address:port` of the other end. */
   readonly remoteAddress: string;
-  /** Aborted when the client has gone or the server closes before the answer is complete. */
+  /**
+   * Aborted when the client has gone or the server closes before the answer is complete. Over HTTP/1.1 a client that has
+   * half-closed looks the same as one that has gone: the signal is aborted, and the response is still sent.
+   */
   readonly signal: ClientSignal;
+  /** Like `signal`, but not aborted by a half-close: for work that ends by itself. Absent where `signal` says the same. */
+  readonly connectionSignal?: ClientSignal | undefined;
 }
 
 /** The part of an `AbortSignal` that handlers use: a whole one costs more than all else that a request needs. */

@@ -55,6 +55,9 @@ function moved(request: HttpRequest, path: string): HttpRequest {
     get signal() {
       return request.signal;
     },
+    get connectionSignal() {
+      return request.connectionSignal;
+    },
   };
 }
 

@@ -47,8 +47,8 @@ export class RequestGuard {
   }
 
   async #ask(request: HttpRequest, path: string, body: object): Promise<HttpResponse> {
-    const { headers, remoteAddress, signal } = request;
-    const call = { method: "POST", path, query: "", headers, tls: undefined, remoteAddress, signal };
+    const { headers, remoteAddress, signal, connectionSignal } = request;
+    const call = { method: "POST", path, query: "", headers, tls: undefined, remoteAddress, signal, connectionSignal };
     return (await this.#parts.gateway({ ...call, body: encoder.encode(JSON.stringify(body)) }))!;
   }
 }

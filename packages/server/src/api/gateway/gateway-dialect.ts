@@ -1,5 +1,5 @@
-/** The JSON gateways of two releases where they differ: in the paths that they have, and in how they read requests. */
-import { grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
+/** The JSON gateways of two releases where they differ: in their paths, in how they read requests, and in their HTTP status codes. */
+import { gatewayStatusOf, gatewayStatusOf34, grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
 import { LocalCallError } from "../v3/index.ts";
 import { JsonFieldError, messageFromJson } from "./json-reader.ts";
 import { messageFromRaw } from "./json-reader-of-34.ts";
@@ -11,6 +11,8 @@ import type { BytesForm } from "./json-writer.ts";
 export interface GatewayDialect {
   /** Paths of methods that the release does not have. */
   readonly missingPaths: readonly string[];
+  /** Returns the HTTP status for a gRPC status code. */
+  httpStatusOf(grpc: number): number;
   /** Yields the requests of a body one after the other; throws where one is malformed. */
   readRequests(
     method: MethodInfo<unknown, unknown>,
@@ -22,6 +24,7 @@ export interface GatewayDialect {
 /** Takes what 3.7 takes, and refuses the rest in words of our own, which name the field. */
 export const gatewayOf37: GatewayDialect = {
   missingPaths: [],
+  httpStatusOf: gatewayStatusOf,
   *readRequests(method, body, form) {
     for (const value of jsonValues(body, Number.POSITIVE_INFINITY)) yield messageFromJson(method.request, value, form);
   },
@@ -33,6 +36,7 @@ const younger = [Auth.AuthStatus, Maintenance.Downgrade, Maintenance.HashKV];
 /** Takes what 3.4 took, and refuses the rest in its words; a stream without any good request fails as `unknown`, as it did there. */
 export const gatewayOf34: GatewayDialect = {
   missingPaths: younger.flatMap(({ gatewayPaths }) => gatewayPaths),
+  httpStatusOf: gatewayStatusOf34,
   *readRequests(method, body, form) {
     // Bytes as text are an addition of ours.
     if (form === "utf8") return yield* gatewayOf37.readRequests(method, body, form);

@@ -3,7 +3,7 @@
  * (`LocalCalls`), with the token of the `Authorization` header. Streams answer a line for each message, `{"result": …}`.
  * Errors have the form of etcd 3.4 (`error`, `message`, `code`), which holds what later releases send too.
  */
-import { EtcdError, gatewayStatusOf34, grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
+import { EtcdError, grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
 import { type GrpcStatus, Metadata } from "@etcd-ts/wire";
 import { joined } from "../../lib/bytes.ts";
 import type { HttpRequest, HttpResponse, HttpRoute, Logger } from "../../ports/index.ts";
@@ -19,6 +19,13 @@ const jsonHeaders = { "Content-Type": "application/json" } as const;
 const textHeaders = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" } as const;
 /** Requests that one body may open a stream with. */
 const requestsMax = 10_000;
+/** Methods that wait for other clients without a deadline. */
+const waitingMethods: ReadonlySet<unknown> = new Set([
+  services.Watch.Watch,
+  services.Lock.Lock,
+  services.Election.Campaign,
+  services.Election.Observe,
+]);
 const encoder = new TextEncoder();
 // A mark of the byte order is no JSON.
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -44,13 +51,15 @@ export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: G
     const method = methods.get(request.path.replace(/^\/v3beta\//, "/v3/"));
     if (method === undefined) return undefined;
     if (request.method !== "POST") return { status: 405, headers: textHeaders, body: "Method Not Allowed\n" };
-    const caller = { ...callerOf(request), observed };
+    // A client that half-closes still gets the result of a call that ends by itself.
+    const signal = waitingMethods.has(method) ? request.signal : (request.connectionSignal ?? request.signal);
+    const caller = { ...callerOf(request), signal, observed };
     return answer(method, { calls, dialect, request, caller }).catch((error: unknown) => {
       const status = statusOf(error);
       if (status === unforeseen) log.error("request failed unexpectedly", { path: request.path, error: String(error) });
       const { code, message } = status;
       const body = JSON.stringify({ error: message, message, code });
-      return { status: gatewayStatusOf34(code), headers: jsonHeaders, body };
+      return { status: dialect.httpStatusOf(code), headers: jsonHeaders, body };
     });
   };
 }
@@ -75,7 +84,7 @@ async function answer(method: Method, { calls, dialect, request, caller }: Asked
   const responses = stream[Symbol.asyncIterator]();
   // Only with the first message is it known whether the call went well.
   const first = await responses.next();
-  return { status: 200, headers: jsonHeaders, body: lines(first, responses, { method, form }) };
+  return { status: 200, headers: jsonHeaders, body: lines(first, responses, { method, form, dialect }) };
 }
 
 /**
@@ -109,7 +118,7 @@ function wholeOrPieces(pieces: Generator<Uint8Array, void, undefined>): HttpResp
 async function* lines(
   first: IteratorResult<unknown, void>,
   responses: AsyncGenerator<unknown, void, undefined>,
-  { method, form }: { method: Method; form: BytesForm },
+  { method, form, dialect }: { method: Method; form: BytesForm; dialect: GatewayDialect },
 ): AsyncGenerator<Uint8Array, void, undefined> {
   try {
     for (let next = first; next.done !== true; next = await responses.next()) {
@@ -120,7 +129,7 @@ async function* lines(
     const { code, message } = statusOf(error);
     if (code === grpcCodes.canceled) return;
     // The names of old and new releases.
-    const last = { code, grpc_code: code, http_code: gatewayStatusOf34(code), message };
+    const last = { code, grpc_code: code, http_code: dialect.httpStatusOf(code), message };
     yield encoder.encode(`${JSON.stringify({ error: last })}\n`);
   } finally {
     await responses.return();
@@ -128,7 +137,7 @@ async function* lines(
 }
 
 /** Headers that become the call's metadata: the token, and whatever stands behind `Grpc-Metadata-`. */
-function callerOf({ headers, remoteAddress, signal }: HttpRequest): Caller {
+function callerOf({ headers, remoteAddress }: HttpRequest): Pick<Caller, "metadata" | "peer"> {
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(headers)) {
     if (value === undefined || !/^[\x20-\x7e]*$/.test(value)) continue;
@@ -136,7 +145,7 @@ function callerOf({ headers, remoteAddress, signal }: HttpRequest): Caller {
     else if (/^grpc-metadata-[0-9a-z_.-]+$/.test(name)) metadata.addWire(name.slice("grpc-metadata-".length), value);
   }
   // As in etcd, a certificate is no login here: only the token counts.
-  return { metadata: metadata.seal(), peer: { address: remoteAddress, tls: undefined }, signal };
+  return { metadata: metadata.seal(), peer: { address: remoteAddress, tls: undefined } };
 }
 
 const unforeseen: GrpcStatus = { code: grpcCodes.internal, message: "internal error" };

@@ -202,11 +202,13 @@ export class LockModule {
     const deadline = timeout === undefined ? undefined : this.#clock.nowMs() + Number(timeout) * 1000;
     const keepAlive = this.#keepAlive(place);
     try {
-      for (;;) {
-        if (signal.aborted) return plainError(500, "user interrupted");
+      for (let hasWaited = false; ; hasWaited = true) {
         if (keepAlive.broken.aborted) return plainError(500, "lock renewal failed");
         const before = this.#before(directory, place.path);
         if (before === undefined) return plainError(500, "lock watch lookup error: the place in line is gone");
+        if (before === "none" && !hasWaited) return undefined;
+        // A client that has half-closed gets a lock that is free, but does not wait for one.
+        if (signal.aborted) return plainError(500, "user interrupted");
         if (before === "none") return undefined;
         if (deadline !== undefined && this.#clock.nowMs() >= deadline) return plainError(500, "lock acquire timeout");
         await this.#changeAt(before, { signals: [signal, keepAlive.broken], deadline });
