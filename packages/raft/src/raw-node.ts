@@ -16,6 +16,7 @@ import {
   becomeFollower,
   createRaft,
   hup,
+  limitCommit,
   newEntry,
   type ProposeResult,
   proposeOnLeader,
@@ -111,6 +112,15 @@ export class RawNode {
    */
   applyConfChange(change: ConfChange | ConfChangeV2): ConfState {
     return applyConfChange(this.#raft, change);
+  }
+
+  /**
+   * Holds back the commit of entries above `index`: they are not handed out to be applied, and a leader does not announce
+   * them as committed. The hard state still carries the true commit index, so that the owner can make it durable first.
+   * `undefined` lifts the limit.
+   */
+  limitCommit(index: number | undefined): void {
+    limitCommit(this.#raft, index);
   }
 
   /** Takes a message from another node, or the answer of a storage thread. */

@@ -35,7 +35,7 @@ function takeAcknowledgement(raft: Raft, from: Progress, index: number): void {
   if (maybeCommit(raft)) {
     releasePendingReads(raft);
     broadcastAppend(raft);
-  } else if (from.id !== raft.id && from.canBumpCommit(raft.log.committed)) {
+  } else if (from.id !== raft.id && from.canBumpCommit(raft.log.released)) {
     sendAppend(raft, from);
   }
   if (from.id === raft.id) return;

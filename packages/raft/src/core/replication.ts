@@ -5,7 +5,7 @@ import { payloadsSize } from "../codec/index.ts";
 import { fail } from "../invariant.ts";
 import { MessageType, newMessage } from "../message.ts";
 import { type Progress, ProgressState } from "../tracker/index.ts";
-import type { Entry } from "../types.ts";
+import { type Entry, Role } from "../types.ts";
 import { send } from "./outbox.ts";
 import type { Raft } from "./raft.ts";
 
@@ -31,10 +31,10 @@ function sendAppendIf(raft: Raft, to: Progress, evenEmpty: boolean): boolean {
   message.index = prevIndex;
   message.logTerm = prevTerm;
   message.entries = entries;
-  message.commit = raft.log.committed;
+  message.commit = raft.log.released;
   send(raft, message);
   to.sentEntries(entries.length, payloadsSize(entries));
-  to.sentCommit = raft.log.committed;
+  to.sentCommit = raft.log.released;
   return true;
 }
 
@@ -81,12 +81,19 @@ export function broadcastHeartbeat(raft: Raft): void {
 
 /** A heartbeat may commit only what the follower is known to hold: its log may differ beyond. */
 function sendHeartbeat(raft: Raft, to: Progress, context: Uint8Array): void {
-  const commit = Math.min(to.match, raft.log.committed);
+  const commit = Math.min(to.match, raft.log.released);
   const message = newMessage(MessageType.heartbeat, to.id);
   message.commit = commit;
   message.context = context;
   send(raft, message);
   to.sentCommit = commit;
+}
+
+/** Sets the limit of `RawNode.limitCommit`; a leader announces what that releases. */
+export function limitCommit(raft: Raft, limit: number | undefined): void {
+  const before = raft.log.released;
+  raft.log.commitLimit = limit;
+  if (raft.role === Role.leader && raft.log.released > before) broadcastAppend(raft);
 }
 
 /** Commits what a quorum holds; true when the commit index moved, and everybody should hear of it. */

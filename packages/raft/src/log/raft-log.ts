@@ -29,6 +29,8 @@ export class RaftLog {
   readonly unstable: UnstableLog;
   readonly cursor: ApplyCursor;
   committed: number;
+  /** Committed entries above this index are neither applied nor announced; see `RawNode.limitCommit`. */
+  commitLimit: number | undefined;
 
   constructor(storage: Storage, maxApplyingBytes: number) {
     const compacted = storage.firstIndex() - 1;
@@ -36,6 +38,11 @@ export class RaftLog {
     this.unstable = new UnstableLog(storage.lastIndex() + 1);
     this.cursor = new ApplyCursor(compacted, maxApplyingBytes);
     this.committed = compacted;
+  }
+
+  /** The commit index up to which entries may be applied, and that a leader sends to its followers. */
+  get released(): number {
+    return this.commitLimit === undefined ? this.committed : Math.min(this.committed, this.commitLimit);
   }
 
   firstIndex(): number {
@@ -200,7 +207,7 @@ export class RaftLog {
   }
 
   #lastAppliable(allowUnstable: boolean): number {
-    return allowUnstable ? this.committed : Math.min(this.committed, this.unstable.offset - 1);
+    return allowUnstable ? this.released : Math.min(this.released, this.unstable.offset - 1);
   }
 
   /** The position of the first given entry that this log does not hold; the number of entries when it holds all. */

@@ -13,7 +13,7 @@ import type { ChangeOutcome } from "./membership-changes.ts";
 
 /** Collaborators of the change proposals: the consensus core's driver, and the requests that wait for their entries. */
 export interface ChangeProposalsParts {
-  readonly driver: Pick<RaftDriver, "run" | "syncCommit">;
+  readonly driver: Pick<RaftDriver, "run">;
   readonly pending: Pick<PendingRequests, "add" | "has">;
   readonly ids: Pick<RequestIds, "next">;
   readonly lifetime: Pick<Lifetime, "isOver">;
@@ -32,22 +32,16 @@ export class ChangeProposals {
     this.#parts = parts;
   }
 
-  /**
-   * Proposes a membership change and waits for its outcome. Whoever hears of it may throw away the disk of a member that was
-   * removed. If a power cut then took the commit index from the one that is left, it would wait for that member's vote for ever.
-   */
+  /** Proposes a membership change and waits until it is applied here, which is after its commit index is durable. */
   configure(change: Omit<ConfChange, "id">): Promise<ChangeOutcome> {
-    const { driver, pending, ids, lifetime, clock } = this.#parts;
+    const { pending, ids, lifetime, clock } = this.#parts;
     if (lifetime.isOver) return Promise.resolve(etcdError("stopped"));
     const id = ids.next();
     return new Promise((resolve) => {
       const done = (error: Error | undefined, response: unknown) => {
         this.#underWay.delete(id);
         // The core takes the next change only when this one counts as applied, which is at the end of this turn.
-        clock.endOfTurn(() => {
-          if (error !== undefined) resolve(error);
-          else driver.syncCommit((ok) => resolve(ok ? (response as readonly ReadonlyMember[]) : etcdError("stopped")));
-        });
+        clock.endOfTurn(() => resolve(error ?? (response as readonly ReadonlyMember[])));
       };
       pending.add(id, { done, nowMs: clock.nowMs() });
       this.#propose({ ...change, id });

@@ -160,22 +160,6 @@ test("a commit index that no entries follow is handed to the system with the nex
   assert.deepEqual([commits, synced], [[4], []]);
 });
 
-test("syncCommit() tells when what is committed is durable, and that it is not once the driver has stopped", () => {
-  const { driver, synced, disk, propose } = leader();
-  propose();
-  const told: boolean[] = [];
-  let finish = () => {};
-  disk.end = (done) => {
-    finish = done;
-  };
-  driver.syncCommit((isDurable) => void told.push(isDurable));
-  assert.deepEqual([synced, told], [[3], []]);
-  finish();
-  driver.stop();
-  driver.syncCommit((isDurable) => void told.push(isDurable));
-  assert.deepEqual([synced, told], [[3], [true, false]]);
-});
-
 /** A leader of three whose entry 3 is on its way; then came a proposal of its own and one of each follower, each in a turn. */
 function withBatchUnderWay({ isBusy, sizeBytes = 1 }: { isBusy: boolean; sizeBytes?: number }) {
   const made = leader([2n, 3n]);

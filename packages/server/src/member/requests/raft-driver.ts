@@ -7,7 +7,8 @@
  * A proposal brings three requests of the core: to write its entries (`#append`), to send them to the followers (`#send`), and, when a quorum
  * has them on disk, to apply them (`applier`). A follower's core first asks to send the proposal to the leader, whose entries come back.
  *
- * Invariants: what the core asks for is carried out by one call at a time (`#pumping`); entries reach the applier in index order, once.
+ * Invariants: what the core asks for is carried out by one call at a time (`#pumping`); entries reach the applier in index order, once;
+ * a membership change takes effect only when its commit index is durable (`change-commits.ts`).
  * Source: Raft thesis, section 10.2.1 (writing to the leader's disk in parallel).
  */
 import {
@@ -28,6 +29,7 @@ import type { HeartbeatPace } from "../election/heartbeat-pace.ts";
 import type { StallGuard } from "../election/stall-guard.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { BatchPace } from "./batch-pace.ts";
+import { ChangeCommits } from "./change-commits.ts";
 import { CommitNotices } from "./commit-notices.ts";
 import type { EntryApplier } from "./entry-applier.ts";
 
@@ -62,6 +64,7 @@ export class RaftDriver {
   /** The way of all messages to other members; those of mere commits may wait there. */
   readonly #notices: CommitNotices;
   readonly #batches: BatchPace;
+  readonly #changes: ChangeCommits;
   #pumping = false;
   /** Inputs to run against the core together, at the end of this turn. */
   #inputs: (() => void)[] = [];
@@ -75,6 +78,8 @@ export class RaftDriver {
   #stopped = false;
   /** Work that waits, in order, for a snapshot being installed; undefined while none is. */
   #deferred: Message[] | undefined;
+  /** Appends of the current Ready that must not leave before this member's own sync: see `ChangeCommits.asCommitting`. */
+  readonly #afterSync: Message[] = [];
   #committedIndex: number;
   /** The log was told a commit index that it may write with the next entries only. */
   #isCommitUnwritten = false;
@@ -87,6 +92,7 @@ export class RaftDriver {
       node: parts.node,
       onDue: () => this.atEndOfTurn(() => {}),
     });
+    this.#changes = new ChangeCommits(parts);
     this.#committedIndex = parts.raftLog.initialState().hardState.commit;
   }
 
@@ -169,15 +175,6 @@ export class RaftDriver {
     this.#batches.clear();
   }
 
-  /** Makes what is known committed durable, then calls `done`; with false when the log fails or the driver has stopped. */
-  syncCommit(done: (isDurable: boolean) => void): void {
-    if (this.#stopped) return done(false);
-    this.#write({ entries: [], mustSync: true }, (error) => {
-      if (error !== undefined) this.#fail(error);
-      done(error === undefined);
-    });
-  }
-
   #pump(): void {
     if (this.#pumping) {
       this.#again = true;
@@ -208,6 +205,7 @@ export class RaftDriver {
     }
     if (ready.readStates.length > 0) this.#parts.onReadStates(ready.readStates);
     const { messages, entries, committedEntries } = ready;
+    this.#changes.appended(entries);
     // A sync may block the loop: answers to what is committed leave before it, so that their clients go on meanwhile.
     // Where there are none the sync goes first, because the leader waits for it.
     const answersFirst = entries.length > 0 && committedEntries.length > 0 && this.#parts.hasWaitingWriters();
@@ -216,13 +214,28 @@ export class RaftDriver {
     for (let i = 0; i < messages.length && !this.#stopped; i++) {
       if (!isRepeated(messages, i)) this.#dispatch(messages[i]!);
     }
+    if (this.#afterSync.length > 0) this.#sendAfterSync();
     if (release !== undefined) this.#parts.clock.afterTurn(release);
+  }
+
+  /** Sends the appends of `#afterSync` when the log holds their entries durably. */
+  #sendAfterSync(): void {
+    const messages = this.#afterSync.splice(0);
+    if (this.#stopped) return;
+    this.#write({ entries: [], mustSync: true }, (error) => {
+      if (error !== undefined) return this.#fail(error);
+      if (this.#stopped) return;
+      for (const message of messages) this.#send(message);
+    });
   }
 
   /** Sends a message to another member, or does what it asks for: `appendThread` and `applyThread` are addresses within this one. */
   #dispatch(message: Message): void {
     const { applier, network } = this.#parts;
-    if (message.to !== appendThread && message.to !== applyThread) return this.#send(message);
+    if (message.to !== appendThread && message.to !== applyThread) {
+      const committing = this.#changes.asCommitting(message);
+      return committing === undefined ? this.#send(message) : void this.#afterSync.push(committing);
+    }
     if (this.#deferred !== undefined) return void this.#deferred.push(message);
     // The others go on while this member's disk or store takes its time.
     network.flush();
@@ -254,7 +267,7 @@ export class RaftDriver {
       );
   }
 
-  /** Writes entries and syncs them. A commit index by itself waits in the log's memory for the next ones, or for a tick. */
+  /** Writes entries and syncs them. A commit index by itself waits for the next entries or tick, unless it covers a membership change. */
   #append(message: Message): void {
     const hardState = this.#stateOf(message);
     const mustSync = message.entries.length > 0 || this.#mustSync(hardState);
@@ -264,6 +277,7 @@ export class RaftDriver {
       if (error !== undefined) return this.#fail(error);
       if (this.#stopped) return;
       if (message.entries.length > 0) this.#parts.raftLog.append(message.entries);
+      if (mustSync && hardState !== undefined) this.#changes.synced(hardState.commit);
       this.#deliver(message.responses);
     });
   }
@@ -320,7 +334,7 @@ export class RaftDriver {
   #mustSync(state: HardState | undefined): boolean {
     if (state === undefined) return false;
     const known = this.#parts.raftLog.initialState().hardState;
-    return state.term !== known.term || state.vote !== known.vote;
+    return state.term !== known.term || state.vote !== known.vote || this.#changes.isCoveredBy(state.commit);
   }
 
   #fail(error: Error): void {

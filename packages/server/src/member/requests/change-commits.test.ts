@@ -1,0 +1,97 @@
+/** Whole members on fakes: a power cut at any point of a membership change leaves a cluster that can elect a leader. */
+import assert from "node:assert/strict";
+import { mock, test } from "node:test";
+import { PutRequest } from "@etcd-ts/proto";
+import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
+import { text } from "../testing/fake-host.ts";
+
+async function put(cluster: FakeCluster, { member }: ClusterHost): Promise<Error | undefined> {
+  const request = PutRequest.encode(PutRequest.create({ key: text("k") }));
+  return cluster.finish(new Promise((resolve) => member!.propose("put", request, resolve)));
+}
+
+async function pass(cluster: FakeCluster, forMs: number): Promise<void> {
+  for (let ms = 0; ms < forMs; ms += 10) await cluster.pass(10);
+}
+
+async function started(count: number): Promise<FakeCluster> {
+  const cluster = await FakeCluster.start(count, { strictReconfigCheck: false });
+  await cluster.until(() => cluster.leader !== undefined);
+  await pass(cluster, 300);
+  return cluster;
+}
+
+interface Removal {
+  readonly removed: "leader" | "follower";
+  readonly asked: "survivor" | "removed member";
+  /** The survivor's power is cut at this disk operation, or after the removal if it takes fewer. */
+  readonly operation: number;
+}
+
+/** Removes one member of two, and checks that the other one serves after its power cut; returns whether the cut came first. */
+async function removeWithPowerCut({ removed, asked, operation }: Removal): Promise<boolean> {
+  const cluster = await started(2);
+  const leaver = cluster.hosts.find((host) => (host === cluster.leader) === (removed === "leader"))!;
+  const survivor = cluster.hosts.find((host) => host !== leaver)!;
+  const { memberId, membership } = leaver.member!;
+  const { changes, leadership } = (asked === "survivor" ? survivor : leaver).member!.cluster;
+  // The leadership transfer before a removal may fail, and a Go member that is asked does not try one.
+  mock.method(leadership, "release", async () => {});
+  survivor.disk.cutPowerAt(survivor.disk.operationCount + operation);
+  let isAcknowledged = false;
+  void changes.remove(memberId).then((outcome) => {
+    isAcknowledged = !(outcome instanceof Error);
+  });
+  for (let ms = 0; ms < 300 && !survivor.disk.isOff; ms++) await cluster.pass(1);
+  const wasInterrupted = survivor.disk.isOff;
+  cluster.cutPower(survivor, "none");
+  await pass(cluster, 1_500);
+  const hasLeft = isAcknowledged || membership.isRemoved(memberId) || leaver.ends.length > 0;
+  assert.ok(hasLeft || wasInterrupted, "the removal had no effect");
+  if (hasLeft) await cluster.kill(leaver);
+  const member = await cluster.run(survivor);
+  await pass(cluster, 6_000);
+  assert.notEqual(member.leaderId, 0n, `no leader after a power cut at operation ${operation}`);
+  assert.equal(await put(cluster, survivor), undefined);
+  return wasInterrupted;
+}
+
+for (const removed of ["follower", "leader"] as const) {
+  for (const asked of ["survivor", "removed member"] as const) {
+    test(`the last member survives a power cut at any point of the ${removed}'s removal, requested at the ${asked}`, async () => {
+      let operation = 1;
+      while (await removeWithPowerCut({ removed, asked, operation })) operation++;
+      assert.ok(operation > 2, `the removal took ${operation - 1} disk operations`);
+    });
+  }
+}
+
+test("a member that has applied a membership change still has it after a power cut, without any peer", async () => {
+  const cluster = await started(3);
+  const { member: leader } = cluster.leader!;
+  void leader!.cluster.changes.add({ peerUrls: ["http://m4:2380"], isLearner: true });
+  const hasLearner = ({ member }: ClusterHost) => member?.membership.members.length === 4;
+  await cluster.until(() => cluster.hosts.every(hasLearner));
+  for (const host of cluster.hosts) cluster.cutPower(host, "none");
+  for (const host of cluster.hosts) {
+    await cluster.run(host);
+    await pass(cluster, 50);
+    assert.ok(hasLearner(host), host.name);
+    await cluster.kill(host);
+  }
+});
+
+test("an ordinary write costs each member one fsync, also after a membership change", async () => {
+  const cluster = await started(3);
+  const leader = cluster.leader!;
+  await cluster.finish(leader.member!.cluster.changes.add({ peerUrls: ["http://m4:2380"], isLearner: true }));
+  await pass(cluster, 300);
+  const syncs = () => cluster.hosts.map(({ disk }) => disk.trace().match(/datasync/g)!.length);
+  const before = syncs();
+  await put(cluster, leader);
+  await pass(cluster, 300);
+  assert.deepEqual(
+    syncs(),
+    before.map((count) => count + 1),
+  );
+});

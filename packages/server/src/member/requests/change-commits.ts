@@ -1,0 +1,96 @@
+/**
+ * Makes the commit of a membership change durable before the change has any effect. The commit index is normally persisted lazily,
+ * because a restarted member learns it again from a leader. After a membership change there may be no leader to learn it from: a member
+ * that forgot the removal of its only peer would wait for that peer's vote forever.
+ *
+ * Invariant: a change is neither applied here nor announced as committed to other members until this member's log durably holds a
+ * commit index that covers it. That costs one fsync per change and none for other entries.
+ */
+import {
+  ConfChangeType,
+  type Entry,
+  EntryType,
+  type MemoryStorage,
+  type Message,
+  MessageType,
+  type RawNode,
+} from "@etcd-ts/raft";
+import { assert } from "../../lib/assert.ts";
+import { decodeCommittedChange } from "../../machine/index.ts";
+
+/** The consensus core of this member, and its log as it was opened. */
+export interface ChangeCommitsParts {
+  readonly node: Pick<RawNode, "limitCommit" | "status">;
+  readonly memberId: bigint;
+  readonly raftLog: MemoryStorage;
+}
+
+/** Tracks the membership changes in the log that no durable commit index covers yet, and holds the core back before the first. */
+export class ChangeCommits {
+  readonly #parts: ChangeCommitsParts;
+  /** In index order. */
+  #pending: Entry[] = [];
+
+  constructor(parts: ChangeCommitsParts) {
+    this.#parts = parts;
+    const { raftLog } = parts;
+    const from = Math.max(raftLog.initialState().hardState.commit + 1, raftLog.firstIndex());
+    if (from > raftLog.lastIndex()) return;
+    const entries = raftLog.entries(from, raftLog.lastIndex() + 1, Number.POSITIVE_INFINITY);
+    assert(typeof entries !== "string", "the uncommitted entries of the log can be read");
+    this.appended(entries);
+  }
+
+  /** Notes new entries of the log, which replace those from their first index on. */
+  appended(entries: readonly Entry[]): void {
+    if (entries.length === 0 || (this.#pending.length === 0 && !entries.some(isChange))) return;
+    const kept = this.#pending.filter(({ index }) => index < entries[0]!.index);
+    this.#setPending([...kept, ...entries.filter(isChange)]);
+  }
+
+  /** Returns whether this commit index covers a pending change, and so has to be synced. */
+  isCoveredBy(commit: number): boolean {
+    return this.#pending.length > 0 && this.#pending[0]!.index <= commit;
+  }
+
+  /** Releases the changes that a commit index covers which is now durable. */
+  synced(commit: number): void {
+    if (this.isCoveredBy(commit)) this.#setPending(this.#pending.filter(({ index }) => index > commit));
+  }
+
+  /**
+   * Handles a leader that replicates its own removal to the only other voter. The survivor must have the commit index on disk before the
+   * leader leaves, and no message acknowledges a commit index. But with two voters, an entry of the current term that is durable on the
+   * leader is committed as soon as the follower stores it. So the commit index can travel with the entries, and the follower syncs both
+   * before it acknowledges them.
+   *
+   * Returns such an append with the raised commit index; it must be sent only after the leader's own log is synced. Returns undefined for
+   * every other message.
+   */
+  asCommitting(message: Message): Message | undefined {
+    if (this.#pending.length === 0 || message.type !== MessageType.app) return undefined;
+    const { node, memberId } = this.#parts;
+    const change = this.#pending[0]!;
+    const last = message.entries.at(-1) ?? { index: message.index, term: message.logTerm };
+    if (last.index < change.index || last.term !== message.term || !removes(change, memberId)) return undefined;
+    // This is the membership that the change applies to: a leader has applied every earlier change.
+    const { voters, votersOutgoing } = node.status().confState;
+    const isPair = voters.length === 2 && votersOutgoing.length === 0 && voters.includes(memberId);
+    if (!isPair || !voters.includes(message.to)) return undefined;
+    return { ...message, commit: last.index };
+  }
+
+  #setPending(pending: Entry[]): void {
+    this.#pending = pending;
+    this.#parts.node.limitCommit(pending.length === 0 ? undefined : pending[0]!.index - 1);
+  }
+}
+
+function isChange({ type }: Entry): boolean {
+  return type !== EntryType.normal;
+}
+
+function removes(entry: Entry, id: bigint): boolean {
+  const { changes } = decodeCommittedChange(entry).raft;
+  return changes.some(({ type, nodeId }) => type === ConfChangeType.removeNode && nodeId === id);
+}
