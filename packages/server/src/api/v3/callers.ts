@@ -47,7 +47,7 @@ export class Callers {
 
   /** Judges what any user may do. */
   mustBeKnown(call: Calling): void {
-    if (this.of(call) === nobody && this.isEnabled) throw etcdError("userEmpty");
+    if (this.of(call).username === "" && this.isEnabled) throw etcdError("userEmpty");
   }
 
   /** Judges what the role `root` is needed for. */
@@ -74,7 +74,7 @@ export class Callers {
   mustUseLease(call: Calling, id: bigint): void {
     if (!this.isEnabled) return;
     const by = this.of(call);
-    refuse(by === nobody ? "userEmpty" : this.#auth.authoriser.refusalOfLeaseUse(by, id));
+    refuse(by.username === "" ? "userEmpty" : this.#auth.authoriser.refusalOfLeaseUse(by, id));
   }
 
   #judgeRead(call: Calling, judge: (by: Requester) => AuthRefusal): void {

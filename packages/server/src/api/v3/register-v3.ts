@@ -37,6 +37,8 @@ export interface V3Parts {
   readonly log: Logger;
   /** How users log in; absent: nobody can, and users and roles cannot be changed here. */
   readonly login?: LoginParts;
+  /** Tokens that are shared with the HTTP APIs; absent: `tokensOf` makes them. */
+  readonly tokens?: CallerTokens;
   /** Digests a snapshot; absent: there are none. */
   readonly openSha256?: OpenDigest;
   /** Is handed what ends all streams that would last, for when the member parts from its clients. */
@@ -50,7 +52,7 @@ export interface V3Parts {
 export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   const { member, log, login, openSha256 } = parts;
   const reads = new LongReads((run) => member.endOfTurn(run));
-  const tokens = tokensOf(member, login);
+  const tokens = parts.tokens ?? tokensOf(member, login);
   const callers = new Callers(member.auth, { tokens, trustsCertificates: login?.trustsCertificates ?? false });
   const gate = new CallGate(isOf34(member) ? methodsOf34(server) : server, { member, callers, log });
   const calls = new LocalCalls(gate.handlers);
@@ -71,7 +73,7 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
 }
 
 /** Tokens of the kind that this member gives and takes. */
-function tokensOf(member: V3Member, login: LoginParts | undefined): CallerTokens {
+export function tokensOf(member: V3Member, login: LoginParts | undefined): CallerTokens {
   if (login?.signer !== undefined)
     return new SignedTokens(login.signer, { auth: member.auth.store, clock: login.clock });
   return new KeptTokens(member, (bound) => login?.random.below(bound) ?? 0);
