@@ -20,6 +20,8 @@ export interface Restoring {
   readonly initialClusterToken: string;
   readonly advertisePeerUrls: readonly string[];
   readonly revisionBump: number;
+  /** Checks the snapshot, once the directory is marked as incomplete. */
+  readonly verify?: () => Promise<void>;
 }
 
 /** A data directory, and the place of its log when that is elsewhere. */

@@ -2,7 +2,7 @@
  * Reads etcd's database file: what a snapshot is, and what Go's etcd keeps in `member/snap/db`.
  */
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
-import { KeyValue } from "@etcd-ts/proto";
+import { DecodeError, KeyValue } from "@etcd-ts/proto";
 import { crc32c } from "@node-rs/crc32";
 import { type DataFile, type DataFiles, ExitError, exitCodes } from "../ports/index.ts";
 import { fileErrorText, textOf } from "../text/index.ts";
@@ -19,11 +19,16 @@ export async function readingDatabase<T>(
   try {
     return await use(await BoltFile.open(file), file);
   } catch (error) {
-    if (!(error instanceof BoltCorruptionError)) throw error;
+    if (!isDamage(error)) throw error;
     throw new ExitError(exitCodes.error, `snapshot file integrity check failed: ${error.message}`);
   } finally {
     await file.close();
   }
+}
+
+/** Returns whether an error means that a database file is damaged. */
+export function isDamage(error: unknown): error is Error {
+  return error instanceof BoltCorruptionError || error instanceof DecodeError;
 }
 
 /** Says what a database file holds. */
@@ -74,8 +79,23 @@ interface RecordRevision {
 const plainBytes = 17;
 
 function revisionOf(key: Uint8Array): RecordRevision {
-  const view = new DataView(key.buffer, key.byteOffset, key.byteLength);
-  return { main: Number(view.getBigUint64(0)), isTombstone: key.length > plainBytes };
+  if (key.length !== plainBytes && key.length !== plainBytes + 1) {
+    throw new ExitError(exitCodes.error, `snapshot file integrity check failed: a revision of ${key.length} bytes`);
+  }
+  const main = new DataView(key.buffer, key.byteOffset, key.byteLength).getBigUint64(0);
+  if (main > Number.MAX_SAFE_INTEGER) {
+    const reason = `the file holds revision ${main}, and this release supports revisions up to 2^53 - 1`;
+    throw new ExitError(exitCodes.error, `${reason}: use the etcdutl of Go's etcd`);
+  }
+  return { main: Number(main), isTombstone: key.length > plainBytes };
+}
+
+/** Checks what can be checked without a checksum: the pages, and that every key record decodes. */
+export async function checkStructure(database: BoltFile): Promise<void> {
+  await database.check();
+  for await (const entries of (await database.bucket("key"))?.slices() ?? []) {
+    for (const { value } of entries) KeyValue.decode(value);
+  }
 }
 
 /** The hash by which members compare their keys, and the revisions it belongs to. */

@@ -2,7 +2,8 @@
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { formatBytes } from "../print/index.ts";
-import { hashKeys, readingDatabase, statusOf } from "./database-file.ts";
+import { hashKeys, isDamage, readingDatabase, statusOf } from "./database-file.ts";
+import { verifyChecksum, verifyForRestore } from "./snapshot-checksum.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
@@ -17,7 +18,10 @@ const statusCommand: Command<UtlSession> = {
   async run(session) {
     const [path] = session.args;
     if (path === undefined || session.args.length !== 1) throw refuse("snapshot status requires exactly one argument");
-    const status = await readingDatabase(session.files, path, statusOf);
+    const status = await readingDatabase(session.files, path, async (database, file) => {
+      await verifyChecksum(session, file);
+      return statusOf(database);
+    });
     const { hash, revision, totalKey, totalSize, version } = status;
     const row = [hash.toString(16), String(revision), String(totalKey), formatBytes(totalSize), version];
     session.show({
@@ -30,9 +34,6 @@ const statusCommand: Command<UtlSession> = {
     });
   },
 };
-
-const checksumBytes = 32;
-const blockBytes = 512;
 
 const restoreCommand: Command<UtlSession> = {
   use: "restore <filename> --data-dir {output dir} [options]",
@@ -93,9 +94,6 @@ Run it once for each member, with the same file and the same --initial-cluster; 
     const [name, walDir] = [flags.text("name"), flags.text("wal-dir")];
     const dataDir = flags.text("data-dir") || `${name}.etcd`;
     await readingDatabase(files, path, async (database, file) => {
-      // A file that is as it was saved needs no second look.
-      if (flags.isOn("skip-hash-check")) await database.check();
-      else await checkHash(session, file);
       const restoring = {
         name,
         dataDir,
@@ -104,28 +102,15 @@ Run it once for each member, with the same file and the same --initial-cluster; 
         initialClusterToken: flags.text("initial-cluster-token"),
         advertisePeerUrls: flags.text("initial-advertise-peer-urls").split(","),
         revisionBump,
+        verify: () => verifyForRestore(session, { database, file }),
       };
       await files.restore(database, restoring).catch((error) => {
-        throw failed(error);
+        throw isDamage(error) ? error : failed(error);
       });
     });
     shell.err(`restored snapshot ${path} to ${dataDir}\n`);
   },
 };
-
-/** A snapshot ends with the SHA-256 of all before it; a file that was copied from a data directory does not. */
-async function checkHash({ files }: UtlSession, file: Parameters<UtlSession["files"]["sha256"]>[0]): Promise<void> {
-  const size = await file.sizeBytes();
-  if (size % blockBytes !== checksumBytes) {
-    throw new ExitError(exitCodes.error, "snapshot missing hash but --skip-hash-check=false");
-  }
-  const stored = new Uint8Array(checksumBytes);
-  await file.read(stored, size - checksumBytes);
-  const computed = await files.sha256(file, size - checksumBytes);
-  if (stored.some((byte, at) => byte !== computed[at])) {
-    throw new ExitError(exitCodes.error, `expected sha256 [${stored.join(" ")}], got [${computed.join(" ")}]`);
-  }
-}
 
 /** Describes `etcdutl snapshot` and what is below it. */
 export const snapshotCommand: Command<UtlSession> = {
@@ -143,7 +128,10 @@ export const hashKvCommand: Command<UtlSession> = {
   async run(session) {
     session.checkFormat();
     const revision = Number(session.flags.integer("rev"));
-    const found = await readingDatabase(session.files, session.args[0]!, (database) => hashKeys(database, revision));
+    const found = await readingDatabase(session.files, session.args[0]!, async (database, file) => {
+      await verifyChecksum(session, file);
+      return hashKeys(database, revision);
+    });
     const { hash, hashRevision, compactRevision } = found;
     const row = [hash, hashRevision, compactRevision].map(String);
     session.show({

@@ -8,5 +8,6 @@ export { leaseGrantCostBytes, putCostBytes, Quota, txnCostBytes } from "./reques
 export { declareAnswerTimes, type RequestTimes } from "./requests/request-times.ts";
 export { backUpV2 } from "./start/back-up-v2.ts";
 export { type ExportedStore, type ExportOptions, exportStore } from "./start/export-store.ts";
+export { refuseIncomplete } from "./start/new-directory.ts";
 export { type RestoreOptions, type RestorePorts, restoreMember } from "./start/restore-member.ts";
 export { startMember } from "./start/start-member.ts";

@@ -1,12 +1,11 @@
 /**
  * Data directories on this machine's disk: made of a snapshot, or tidied.
  */
-import { type BoltFile, encodeFile } from "@etcd-ts/bbolt";
+import type { BoltFile } from "@etcd-ts/bbolt";
 import { LmdbBackend, NodeClock, NodeDisk, NodeRandom } from "../../adapters/index.ts";
 import { readDatabase } from "../../bolt/index.ts";
-import { ended } from "../../lib/ended.ts";
 import { waitMs } from "../../lib/wait.ts";
-import { backUpV2, memberPaths, type RestoreOptions, restoreMember } from "../../member/index.ts";
+import { backUpV2, memberPaths, type RestoreOptions, refuseIncomplete, restoreMember } from "../../member/index.ts";
 import { DiskError, diskErrorCodes, type Logger, type Metrics, silentLogger } from "../../ports/index.ts";
 
 const unread = { inc() {}, dec() {}, set() {}, observe() {} };
@@ -47,17 +46,7 @@ export interface DirectoryPaths {
 export async function backUpDirectory(from: DirectoryPaths, to: DirectoryPaths): Promise<void> {
   const disk = new NodeDisk();
   const ports = { clock: new NodeClock(), disk, random: new NodeRandom(), log: silentLogger, metrics: unreadMetrics };
-  const index = await backUpV2(ports, { from, to });
-  const key = new TextEncoder().encode("consistent_index");
-  const value = new Uint8Array(8);
-  new DataView(value.buffer).setBigUint64(0, BigInt(index));
-  const content = [{ bucket: new TextEncoder().encode("meta"), entries: [{ key, value }] }];
-  const file = await disk.open(`${memberPaths(to).snapshots}/db`, "create");
-  for await (const { bytes, position } of encodeFile(content)) {
-    await ended((done) => file.write([bytes], position, done));
-  }
-  await file.sync();
-  await file.close();
+  await backUpV2(ports, { from, to });
 }
 
 /** How often a lock is tried that a running member has. */
@@ -76,6 +65,7 @@ export async function whileStopped<T>(
     try {
       const lock = await disk.lockDirectory(dataDir);
       try {
+        await refuseIncomplete(disk, dataDir);
         return await use(disk);
       } finally {
         await lock.release();

@@ -4,19 +4,24 @@ import { type MemberOptions, type MemberPorts, memberPaths } from "../member-opt
 
 /** Returns the error for what was found at `path`, while there is no log in `wal`. */
 export function missingLog({ path, wal }: { readonly path: string; readonly wal: string }): Error {
-  return new Error(`${path} belongs to a member whose log is not in ${wal}: say where it is with --wal-dir`);
+  return new Error(
+    `${path} belongs to a member whose log is not in ${wal}: say where it is with --wal-dir. ` +
+      "If a restore was interrupted, empty the data directory and restore again",
+  );
 }
 
-/** Throws when the live store of a directory without a log has something in it. */
+/** Throws if a directory without a log has a live store: a new member creates its log first. */
 export async function refuseStoreWithoutLog(
   { disk, openBackend }: Pick<MemberPorts, "disk" | "openBackend">,
   options: Pick<MemberOptions, "dataDir" | "walDir">,
 ): Promise<void> {
-  const { store, wal } = memberPaths(options);
+  const { member, store, wal } = memberPaths(options);
   // Opening it would make one.
   if ((await disk.stat(store)) === undefined) return;
   const backend = openBackend(store);
   const appliedIndex = readAppliedIndex(backend);
   await backend.close();
   if (appliedIndex > 0) throw missingLog({ path: store, wal });
+  // Earlier releases restored without a marker file.
+  throw new Error(`${store} has no log in ${wal}, so a restore was interrupted: remove ${member} and restore again`);
 }

@@ -3,8 +3,9 @@
  * same `initialCluster`; they find each other when they start. The founding is applied to the store already, and the log begins behind it,
  * at a snapshot: who joins later is sent the store. From entries alone it would get nothing of what was restored.
  *
- * The store is complete before the log exists, and the snapshot's file before its record, so a directory with a log is whole.
+ * The directory is built all or nothing: see `new-directory.ts`.
  */
+import { etcdserverpb } from "@etcd-ts/proto";
 import {
   ConfChangeType,
   type Entry,
@@ -26,11 +27,13 @@ import {
 import { decodeRevisionKey, encodeRevisionKey, writeApplied, writeScheduledCompaction } from "../../mvcc/index.ts";
 import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
 import { V2Store } from "../../v2/index.ts";
+import { SnapshotFiles, Wal } from "../../wal/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { recordSnapshot } from "../snapshot/snapshot-inbox.ts";
 import { founderPeers } from "./founder-peers.ts";
-import { type Identity, openStorage, type StoragePorts } from "./open-storage.ts";
+import { buildDirectory } from "./new-directory.ts";
+import type { Identity, StoragePorts } from "./open-storage.ts";
 
 /** The ports that restoring needs. */
 export type RestorePorts = StoragePorts & Pick<MemberPorts, "openBackend">;
@@ -46,9 +49,14 @@ export interface RestoreOptions
    * instead of being answered from a past they do not know. 0 leaves the revisions alone.
    */
   readonly revisionBump: number;
+  /** Checks the snapshot. Runs after the directory is marked as incomplete, because it can take minutes. */
+  readonly verify?: (() => Promise<void>) | undefined;
 }
 
-/** Fills an empty data directory; returns who the member will be. Throws with nothing written when the options do not fit together. */
+/** Revisions are exact up to 2^53 - 1. This limit leaves 7 * 10^12 of them: 22 years at 10,000 writes a second. */
+const bumpedRevisionMax = 9e15;
+
+/** Fills an empty data directory and returns the new member's ids. If it rejects, no member starts on what it wrote. */
 export async function restoreMember(
   ports: RestorePorts,
   options: RestoreOptions,
@@ -63,33 +71,28 @@ export async function restoreMember(
   const { clusterId, members } = founding.value;
   const identity = { memberId: members.find(({ name }) => name === options.name)!.id, clusterId };
 
-  const { disk } = ports;
-  const paths = memberPaths(options);
-  await refuseUsed(ports, options);
-  const made = (await disk.stat(options.dataDir)) === undefined ? options.dataDir : paths.member;
-  await disk.mkdir(paths.member);
-  let snapshot: Snapshot;
-  try {
-    snapshot = await fillStore(ports.openBackend(paths.store), {
-      content,
-      members,
-      revisionBump: options.revisionBump,
-    });
-  } catch (error) {
-    // The next attempt finds the directory as this one did.
-    await disk.remove(made);
-    throw error;
-  }
+  const { revisionBump, verify } = options;
+  checkBump(0, revisionBump);
 
-  const storage = await openStorage(ports, { ...options, maxWals: 0 }, async () => identity);
-  const { index: commit, term } = snapshot.metadata;
-  try {
-    await recordSnapshot({ wal: storage.wal, files: storage.snapshots }, snapshot, { term, vote: noNode, commit });
-  } finally {
-    await storage.wal.close();
-    await storage.lock.release();
-  }
+  const paths = memberPaths(options);
+  await buildDirectory(ports.disk, options, async () => {
+    await verify?.();
+    const snapshot = await fillStore(ports.openBackend(paths.store), { content, members, revisionBump });
+    const { index: commit, term } = snapshot.metadata;
+    const metadata = etcdserverpb.Metadata.encode({ nodeId: identity.memberId, clusterId });
+    const files = new SnapshotFiles(ports, { dir: paths.snapshots });
+    const wal = await Wal.create(ports, { dir: paths.wal, metadata });
+    await recordSnapshot({ wal, files }, snapshot, { term, vote: noNode, commit }).finally(() => wal.close());
+  });
   return identity;
+}
+
+function checkBump(revision: number, revisionBump: number): void {
+  if (revision + revisionBump <= bumpedRevisionMax) return;
+  throw new Error(
+    `--bump-revision is too large: the snapshot's revision plus the bump must not exceed ${bumpedRevisionMax}, ` +
+      "because revisions end at 2^53 - 1. Choose a smaller bump",
+  );
 }
 
 interface StoreContent extends Pick<RestoreOptions, "revisionBump"> {
@@ -102,7 +105,7 @@ async function fillStore(backend: Backend, { content, members, revisionBump }: S
   try {
     const newest = { revision: 0 };
     await backend.replace(revisionBump === 0 ? content : noting(content, newest));
-    if (revisionBump > 0) jump(backend, newest.revision + revisionBump);
+    if (revisionBump > 0) jump(backend, { from: newest.revision, revisionBump });
     const snapshot = found(backend, members);
     await backend.commit();
     return snapshot;
@@ -134,17 +137,18 @@ function found(backend: Backend, founders: readonly ReadonlyMember[]): Snapshot 
  * Makes a revision the last one, and compacted. An empty record stands there, as etcd's own tool leaves it: the hashes by which members
  * compare their keys cover it, and one of them may have been restored by that tool.
  */
-function jump(backend: Backend, revision: number): void {
+function jump(
+  backend: Backend,
+  { from, revisionBump }: { readonly from: number; readonly revisionBump: number },
+): void {
+  const finished = backend.get(buckets.meta, new TextEncoder().encode("finishedCompactRev"));
+  const compacted = finished === undefined ? 0 : decodeRevisionKey(finished).main;
+  // Counting from the last record agrees with etcd's tool. A compaction may have removed that record, and the bump must still pass it.
+  const base = from + revisionBump > compacted ? from : compacted;
+  checkBump(base, revisionBump);
+  const revision = base + revisionBump;
   backend.put(buckets.key, encodeRevisionKey({ main: revision, sub: 0, tombstone: false }), new Uint8Array(0));
   writeScheduledCompaction(backend, revision);
-}
-
-/** Nothing that is there is overwritten. */
-async function refuseUsed({ disk }: RestorePorts, { dataDir, walDir }: RestoreOptions): Promise<void> {
-  const found = await disk.stat(dataDir);
-  const isEmpty = found?.kind === "directory" && (await disk.readdir(dataDir)).length === 0;
-  if (found !== undefined && !isEmpty) throw new Error(`data-dir "${dataDir}" not empty or could not be read`);
-  if (walDir !== undefined && (await disk.stat(walDir)) !== undefined) throw new Error(`wal-dir "${walDir}" exists`);
 }
 
 /** Passes pairs on and notes the newest revision among them. */
