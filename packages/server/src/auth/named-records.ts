@@ -7,12 +7,12 @@
  */
 import type { MessageType } from "@etcd-ts/proto";
 import { compareBytes } from "../lib/bytes.ts";
+import { shortenedKey } from "../lib/shortened-key.ts";
 import { type Backend, type Bucket, backendKeyBytesMax } from "../ports/index.ts";
 
 /** The longest key that etcd's store takes. */
 export const nameBytesMax = 32_768;
 
-const numberBytes = 8;
 /** Names may begin with a byte order mark, which is part of them. */
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const nameOf = ({ name }: { readonly name: Uint8Array }): string => decoder.decode(name);
@@ -78,12 +78,7 @@ export class NamedRecords<T extends { readonly name: Uint8Array }> {
   }
 
   #freeKey(name: Uint8Array): Uint8Array {
-    if (name.length <= backendKeyBytesMax) return name;
-    const key = name.slice(0, backendKeyBytesMax);
-    const number = new DataView(key.buffer, key.length - numberBytes);
-    for (let next = 0n; ; next++) {
-      number.setBigUint64(0, next);
-      if (this.#backend.get(this.#bucket, key) === undefined) return key;
-    }
+    const isTaken = (key: Uint8Array) => this.#backend.get(this.#bucket, key) !== undefined;
+    return shortenedKey(name, { bytesMax: backendKeyBytesMax, isTaken });
   }
 }

@@ -1,3 +1,4 @@
 export { databasePieces } from "./database-pieces.ts";
-export { readDatabase } from "./read-database.ts";
+export { importedSizeKey, settleImportedSize } from "./imported-size.ts";
+export { readDatabase, UnsupportedDatabaseError } from "./read-database.ts";
 export { type DatabaseContent, storageVersionOf, writeDatabase } from "./write-database.ts";

@@ -5,9 +5,17 @@
  * Source: the schema packages of etcd 3.5 to 3.7. Releases before 3.6 know no storage version and refuse none.
  */
 import { BulkWriter, type FileLayout, type WriteBytes } from "@etcd-ts/bbolt";
+import { authpb } from "@etcd-ts/proto";
 import { compareBytes } from "../lib/bytes.ts";
 import { compareMinor } from "../lib/compare-minor.ts";
-import { type BackendEntry, type BackendView, buckets } from "../ports/index.ts";
+import {
+  type BackendEntry,
+  type BackendView,
+  type Bucket,
+  backendKeyBytesMax,
+  buckets,
+  type VisitEntry,
+} from "../ports/index.ts";
 
 /** The content of a file, all of one moment. */
 export interface DatabaseContent {
@@ -42,15 +50,42 @@ export function* writeDatabase(
   const put = (name: Uint8Array, value: Uint8Array) => writer.put(name, value);
   for (const bucket of plainBuckets) {
     writer.bucket(encoder.encode(bucket));
-    let start: Uint8Array | undefined = new Uint8Array(0);
-    while (start !== undefined) {
-      start = view.scan(bucket, { ...slice, start }, put);
-      yield undefined;
-    }
+    if (bucket === authRoles || bucket === authUsers) yield* scanByName(view, { bucket, visit: put });
+    else yield* scan(view, { bucket, visit: put });
   }
   writer.bucket(encoder.encode(meta));
   for (const { key: name, value } of metaEntries(view, storageVersion)) put(name, value);
   return writer.finish();
+}
+
+interface Scan {
+  readonly bucket: Bucket;
+  readonly visit: VisitEntry;
+}
+
+function* scan(view: DatabaseContent["view"], { bucket, visit }: Scan): Generator<undefined> {
+  let start: Uint8Array | undefined = new Uint8Array(0);
+  while (start !== undefined) {
+    start = view.scan(bucket, { ...slice, start }, visit);
+    yield undefined;
+  }
+}
+
+/** Visits users or roles under their full names, by which Go's etcd looks them up. The live store shortens the longest ones. */
+function* scanByName(view: DatabaseContent["view"], { bucket, visit }: Scan): Generator<undefined> {
+  const codec = bucket === authRoles ? authpb.Role : authpb.User;
+  const entries: BackendEntry[] = [];
+  const collect: VisitEntry = (lentKey, lentValue) => {
+    const value = new Uint8Array(lentValue);
+    const name = lentKey.length === backendKeyBytesMax ? codec.decode(value).name : new Uint8Array(lentKey);
+    entries.push({ key: name, value });
+  };
+  yield* scan(view, { bucket, visit: collect });
+  entries.sort((a, b) => compareBytes(a.key, b.key));
+  for (const [at, entry] of entries.entries()) {
+    visit(entry.key, entry.value);
+    if (at % slice.limit === slice.limit - 1) yield undefined;
+  }
 }
 
 function metaEntries(view: DatabaseContent["view"], storageVersion: string | undefined): BackendEntry[] {

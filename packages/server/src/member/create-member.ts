@@ -33,6 +33,7 @@ import { EntryApplier } from "./requests/entry-applier.ts";
 import { RequestIds } from "./requests/pending-requests.ts";
 import { Proposer } from "./requests/proposer.ts";
 import { Quota } from "./requests/quota.ts";
+import { QuotaUsage } from "./requests/quota-usage.ts";
 import { RaftDriver } from "./requests/raft-driver.ts";
 import { ReadRounds } from "./requests/read-rounds.ts";
 import { declareAnswerTimes, declareApplyTimes } from "./requests/request-times.ts";
@@ -60,18 +61,14 @@ interface Later {
 /** Returns a member that is ready to run, with everything that was opened for it. */
 export function createMember(given: MemberParts): Member {
   const { ports, options, storage, state } = given;
+  const usage = new QuotaUsage(state.backend);
   const basic: BasicParts = {
     ...given,
+    usage,
     counters: createCounters(ports.metrics),
     lifetime: new Lifetime(),
     ids: new RequestIds({ memberId: storage.identity.memberId, wallMs: ports.clock.wallMs() }),
-    quota: new Quota({
-      quotaBytes: options.quotaBackendBytes,
-      usedBytes: () => {
-        const { sizeBytes, stagedBytes, spareBytes = 0 } = state.backend;
-        return Math.max(0, sizeBytes - spareBytes) + stagedBytes;
-      },
-    }),
+    quota: new Quota({ quotaBytes: options.quotaBackendBytes, usedBytes: () => usage.bytes }),
     node: new RawNode(raftConfigOf(given)),
   };
   const later: Later = {
@@ -200,6 +197,7 @@ function createDisk(parts: BasicParts & CoreParts, later: Later): DiskParts {
     onNotSent: (to) => void driver.run((core) => core.reportSnapshot(to, false)),
     onInstalled: ({ metadata: { index, confState } }, before) => {
       later.inner.applier.startAt(index, confState);
+      parts.usage.reload();
       snapshotter.installed(index, confState);
       later.outer.cluster.follow(before);
       later.inner.reads.release(index);

@@ -16,6 +16,7 @@ import type { EntryApplier } from "./requests/entry-applier.ts";
 import type { RequestIds } from "./requests/pending-requests.ts";
 import type { Proposer } from "./requests/proposer.ts";
 import type { Quota } from "./requests/quota.ts";
+import type { QuotaUsage } from "./requests/quota-usage.ts";
 import type { RaftDriver } from "./requests/raft-driver.ts";
 import type { ReadRounds } from "./requests/read-rounds.ts";
 import type { SpaceAlarm } from "./requests/space-alarm.ts";
@@ -46,6 +47,7 @@ export interface BasicParts extends MemberParts {
   readonly lifetime: Lifetime;
   readonly ids: RequestIds;
   readonly quota: Quota;
+  readonly usage: QuotaUsage;
   /** The consensus core; only `driver` may change it. */
   readonly node: RawNode;
 }

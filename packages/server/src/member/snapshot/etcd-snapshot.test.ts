@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Snapshot } from "@etcd-ts/raft";
 import { Membership } from "../../membership/index.ts";
-import { readAppliedIndex, readAppliedTerm, writeApplied } from "../../mvcc/index.ts";
+import { encodeRevisionKey, readAppliedIndex, readAppliedTerm, writeApplied } from "../../mvcc/index.ts";
 import { type Backend, buckets, silentLogger } from "../../ports/index.ts";
 import { FakeClock, FakeDisk, MemoryBackend, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
 import { recordAddedMember, recordAttributes, recordRemovedMember, V2Store } from "../../v2/index.ts";
@@ -15,6 +15,7 @@ const clock = new FakeClock();
 const learner = { id: 0xbn, name: "b", peerUrls: ["http://b:2380"], clientUrls: ["http://b:2379"], isLearner: true };
 const confState = { voters: [0xan], votersOutgoing: [], learners: [0xbn], learnersNext: [], autoLeave: false };
 const metadata = { index: 9, term: 3, confState };
+const revision = encodeRevisionKey({ main: 2, sub: 0, tombstone: false });
 const dir = "/data/member/snap";
 
 /** A member's store: a key of each API, and two members of whom the database knows nothing, as it may be in 3.4 and 3.5. */
@@ -26,7 +27,7 @@ async function createSent(): Promise<Backend> {
   v2.apply(recordAddedMember({ ...learner, id: 0xcn }));
   for (const request of recordRemovedMember(0xcn)) v2.apply(request);
   v2.apply({ ...recordAttributes(learner), path: "/1/key", val: "of v2" });
-  backend.put(buckets.key, bytes("revision"), bytes("of v3"));
+  backend.put(buckets.key, revision, bytes("of v3"));
   writeApplied(backend, metadata);
   await backend.commit();
   return backend;
@@ -52,7 +53,7 @@ test("a snapshot in etcd's form becomes a store with the keys of both APIs, the 
   const { snapshot, content } = await sentParts("3.5.0");
   const { backend, received, left } = await installed(snapshot, content);
   await received;
-  assert.deepEqual(backend.get(buckets.key, bytes("revision")), bytes("of v3"));
+  assert.deepEqual(backend.get(buckets.key, revision), bytes("of v3"));
   const found = V2Store.open({ backend }).read({ path: "/1/key", recursive: false, sorted: false, nowMs: 0 });
   assert.equal(found.event?.node.value, "of v2");
   const membership = new Membership({ backend, maxLearners: 1 });

@@ -81,13 +81,15 @@ function leftOf({ disk, store }: FakeHost): FakeHost {
 
 test("an export that ends at any moment leaves the member as it was, and etcd nothing on which it would miss something", async () => {
   const { host } = await leave(of34);
-  // With a database from before, which must not be taken for the new one.
   await exported(host);
+  const older = host.disk.contents(database);
   const member = await host.start(of34);
   await host.done((done) => void member.published().then(() => done()));
   await put(host, member, "later");
   const state = await stateOf(member);
   await member.stop();
+  // Earlier releases left a database behind, which must not be taken for the new one.
+  host.disk.place(database, older);
 
   let refusals = 0;
   for (let operation = 1, isDone = false; !isDone; operation++) {

@@ -79,7 +79,7 @@ for (const [name, options] of [
     await put(host, member, "c");
     await member.stop();
     assert.equal(countOf(await host.start()), 9);
-    assert.deepEqual(host.disk.contents(`${snapshots}/db`), end);
+    assert.equal(await host.disk.stat(`${snapshots}/db`), undefined);
   });
 }
 

@@ -4,12 +4,12 @@
  *
  *   .snap file (v2 tree, members) ──► entries in between: for the tree and the members alone ──► database ──► entries behind it: for all
  *
- * The database is only read, and stays where it is. The store is replaced by all of it at once, so an import that is cut off leaves an
- * empty store, and begins anew.
+ * The database is only read. The store is replaced by all of it at once, so an interrupted import leaves an empty store and starts
+ * over. `stale-databases.ts` removes the database once the store has been opened.
  */
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
 import { type Entry, emptyConfState, type MemoryStorage } from "@etcd-ts/raft";
-import { readDatabase } from "../../bolt/index.ts";
+import { readDatabase, UnsupportedDatabaseError } from "../../bolt/index.ts";
 import { successor } from "../../lib/bytes.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { ClusterReplay } from "../../machine/index.ts";
@@ -41,8 +41,8 @@ export interface DatabaseImport {
   readonly backend: Backend;
 }
 
-/** A database that goes on where the log begins, or later. */
-interface FoundDatabase {
+/** An open database of Go's etcd, and the last log entry that it holds. */
+export interface FoundDatabase {
   readonly path: string;
   readonly file: DiskFile;
   readonly database: BoltFile;
@@ -54,12 +54,15 @@ const pageEntries = 1000;
 
 /**
  * Fills the live store from etcd's database, if there is one; tells whether it did. The backend is closed then: whoever goes on opens it
- * again. A store that the log reaches is left alone; one that it has left behind is from before the member was etcd's for a while.
+ * again. A store from before the member was etcd's for a while is replaced; one that is as new as the database is left alone.
  * Throws, with nothing kept, when the database cannot be taken whole.
  */
 export async function importDatabase({ ports, options, storage, backend }: DatabaseImport): Promise<boolean> {
-  if (readAppliedIndex(backend) >= Math.max(storage.raftLog.firstIndex() - 1, 1)) return false;
-  const found = await findDatabase(ports.disk, options, storage);
+  const storeIndex = readAppliedIndex(backend);
+  const isUsable = storeIndex >= Math.max(storage.raftLog.firstIndex() - 1, 1);
+  const found = isUsable
+    ? await findNewerDatabase({ ports, options, storage }, storeIndex)
+    : await findDatabase(ports.disk, options, storage);
   if (found === undefined) return false;
   const { path, file, database, appliedIndex } = found;
   ports.log.info("importing the database of another etcd", { path, "consistent-index": appliedIndex });
@@ -82,7 +85,7 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
     await file.close();
   }
   await backend.close();
-  ports.log.info("imported the database; it is not needed any more", { path });
+  ports.log.info("imported the database", { path });
   return true;
 }
 
@@ -122,7 +125,28 @@ async function findDatabase(
   return undefined;
 }
 
-async function openDatabase(disk: MemberPorts["disk"], path: string): Promise<FoundDatabase | undefined> {
+/** Finds an intact database that Go's etcd has advanced beyond a usable store. Without one, the log brings that store up to date. */
+async function findNewerDatabase(
+  { ports, options, storage }: Omit<DatabaseImport, "backend">,
+  storeIndex: number,
+): Promise<FoundDatabase | undefined> {
+  const found = await findDatabase(ports.disk, options, storage).catch(() => undefined);
+  if (found === undefined) return undefined;
+  const isNewer = found.appliedIndex > storeIndex && found.appliedIndex <= storage.raftLog.lastIndex();
+  if (
+    isNewer &&
+    (await found.database.check().then(
+      () => true,
+      () => false,
+    ))
+  )
+    return found;
+  await found.file.close();
+  return undefined;
+}
+
+/** Opens a database if the file exists; the caller closes it. Throws if its meta pages or its consistent index cannot be read. */
+export async function openDatabase(disk: MemberPorts["disk"], path: string): Promise<FoundDatabase | undefined> {
   if ((await disk.stat(path)) === undefined) return undefined;
   const file = await disk.open(path, "read");
   try {
@@ -135,6 +159,7 @@ async function openDatabase(disk: MemberPorts["disk"], path: string): Promise<Fo
 }
 
 function explained(error: unknown, path: string): unknown {
+  if (error instanceof UnsupportedDatabaseError) return new Error(`cannot import ${path}: ${error.message}`);
   if (!(error instanceof BoltCorruptionError)) return error;
   return new Error(`${path} is damaged: ${error.message}`, { cause: error });
 }

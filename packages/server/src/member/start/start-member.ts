@@ -15,8 +15,10 @@ import { importDatabase, refuseDatabaseWithoutLog } from "./import-database.ts";
 import { importSnapshot } from "./import-snapshot.ts";
 import { type MemberState, openState } from "./member-state.ts";
 import { refuseStoreWithoutLog } from "./missing-log.ts";
+import { refuseIncomplete } from "./new-directory.ts";
 import { checkStoreBehindLog, type MemberStorage, openStorage } from "./open-storage.ts";
 import { planStart, type StartPlan } from "./plan-start.ts";
+import { removeStaleDatabases } from "./stale-databases.ts";
 
 /** Told when a started member cannot go on. */
 export interface MemberEvents {
@@ -29,6 +31,7 @@ export interface MemberEvents {
 export async function startMember(ports: MemberPorts, options: MemberOptions, events: MemberEvents): Promise<Member> {
   // A member that was started before knows its cluster from its disk and ignores the flags for starting, as etcd does.
   let plan: StartPlan | undefined;
+  await refuseIncomplete(ports.disk, options.dataDir);
   const storage = await openStorage(ports, options, async () => {
     await refuseStoreWithoutLog(ports, options);
     await refuseDatabaseWithoutLog(ports, options);
@@ -37,6 +40,8 @@ export async function startMember(ports: MemberPorts, options: MemberOptions, ev
   });
   let network: PeerNetwork | undefined;
   try {
+    // A restore may have begun while this process waited for the lock.
+    await refuseIncomplete(ports.disk, options.dataDir);
     if (storage.fresh) plan ??= await resumeStart(ports, options, storage);
     else if (ports.discovery?.kind === "join") ports.log.warn(ignoredDiscovery, { "data-dir": options.dataDir });
     const { version, advertisePeerUrls } = options;
@@ -91,6 +96,7 @@ async function openMember({ ports, options, events, storage, network }: Opening)
   const state = openState(ports, options, { backend, identity: storage.identity, term: () => member?.term ?? 0 });
   try {
     checkStoreBehindLog(storage.raftLog, state.store.appliedIndex);
+    await removeStaleDatabases({ ports, options, storage });
     await force(storage, { ports, options, state });
     await compareData({ ports, options, storage, network, state });
   } catch (error) {

@@ -3,6 +3,7 @@
  * its keys and values in order, but for the place in the log, which moves with every entry. As in etcd it depends on how far
  * compaction has come, and what the store keeps besides keys is part of it: leases, users and roles, members, alarms, the v2 tree.
  */
+import { importedSizeKey } from "../../bolt/index.ts";
 import { equalBytes } from "../../lib/bytes.ts";
 import { endOfTurn } from "../../lib/wait.ts";
 import { type Backend, buckets, type Clock, type VisitEntry } from "../../ports/index.ts";
@@ -10,6 +11,8 @@ import { placeInLog } from "../records/meta-bucket.ts";
 import { GatheredCrc } from "./gathered-crc.ts";
 
 const encoder = new TextEncoder();
+/** Records of bucket "meta" that differ between members with equal data. */
+const unhashed = [...placeInLog, importedSizeKey];
 /** Together below a millisecond of work. */
 const sliceEntries = 500;
 const sliceBytes = 256 * 1024;
@@ -23,7 +26,7 @@ export async function hashStore({ backend, clock }: { backend: Backend; clock: C
     for (const bucket of Object.values(buckets).sort()) {
       hash.add(encoder.encode(bucket));
       const add: VisitEntry = (key, value) => {
-        if (bucket === buckets.meta && placeInLog.some((name) => equalBytes(name, key))) return;
+        if (bucket === buckets.meta && unhashed.some((name) => equalBytes(name, key))) return;
         hash.add(key);
         hash.add(value);
       };

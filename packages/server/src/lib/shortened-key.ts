@@ -1,0 +1,20 @@
+/** Keys for names that may be longer than a store allows. */
+
+const numberBytes = 8;
+
+/**
+ * Returns the name itself if it fits and is free. Otherwise returns its first `bytesMax` bytes, with the last eight replaced by the
+ * lowest number that makes the key free.
+ */
+export function shortenedKey(
+  name: Uint8Array,
+  { bytesMax, isTaken }: { readonly bytesMax: number; isTaken(key: Uint8Array): boolean },
+): Uint8Array {
+  if (name.length < bytesMax || (name.length === bytesMax && !isTaken(name))) return name;
+  const key = new Uint8Array(name.subarray(0, bytesMax));
+  const number = new DataView(key.buffer, bytesMax - numberBytes);
+  for (let next = 0n; ; next++) {
+    number.setBigUint64(0, next);
+    if (!isTaken(key)) return key;
+  }
+}

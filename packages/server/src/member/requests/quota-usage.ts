@@ -1,0 +1,42 @@
+/**
+ * The bytes of the live store that count against the quota. The same data can take more space here than in a bbolt database, and an
+ * import must not raise the NOSPACE alarm. So the growth caused by an import is not counted. This allowance never grows, and it
+ * shrinks in proportion when the store does.
+ */
+import { settleImportedSize } from "../../bolt/index.ts";
+import type { Backend } from "../../ports/index.ts";
+
+/** The part of the live store that is measured. */
+export type MeasuredStore = Pick<Backend, "get" | "put" | "sizeBytes" | "stagedBytes" | "spareBytes">;
+
+/** Measures the live store for the quota. */
+export class QuotaUsage {
+  readonly #backend: MeasuredStore;
+  #allowanceBytes = 0;
+  /** The allowance as a share of the store's size at the import. */
+  #allowanceShare = 0;
+
+  constructor(backend: MeasuredStore) {
+    this.#backend = backend;
+    this.reload();
+  }
+
+  /** The counted bytes, including staged writes. */
+  get bytes(): number {
+    const fileBytes = this.#fileBytes;
+    const allowance = Math.min(this.#allowanceBytes, Math.round(fileBytes * this.#allowanceShare));
+    return fileBytes - allowance + this.#backend.stagedBytes;
+  }
+
+  /** Reads the allowance again; call it when a snapshot has replaced the store. */
+  reload(): void {
+    const { databaseBytes = 0, storeBytes = 0 } = settleImportedSize(this.#backend, Math.max(1, this.#fileBytes)) ?? {};
+    this.#allowanceBytes = Math.max(0, storeBytes - databaseBytes);
+    this.#allowanceShare = this.#allowanceBytes / Math.max(1, storeBytes);
+  }
+
+  get #fileBytes(): number {
+    const { sizeBytes, spareBytes = 0 } = this.#backend;
+    return Math.max(0, sizeBytes - spareBytes);
+  }
+}

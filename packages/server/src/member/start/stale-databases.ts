@@ -1,0 +1,41 @@
+/**
+ * Removes the databases of Go's etcd from `member/snap` once the live store has superseded them. They are never updated here, so a
+ * job that backs up `member/snap/db` by copying it would keep saving old data and report success.
+ */
+import { DiskError } from "../../ports/index.ts";
+import { memberPaths } from "../member-options.ts";
+import { type DatabaseImport, openDatabase } from "./import-database.ts";
+
+/** The database, the temporary files of a defragmentation or a snapshot transfer, and received snapshots. */
+const databaseName = /^(db|db\.tmp(\.\d+)?|tmp\d+|[0-9a-f]{16}\.snap\.db)$/;
+
+/** Call this only after the live store has been opened and checked against the log. A failure is logged, and the member starts anyway. */
+export async function removeStaleDatabases(opened: Omit<DatabaseImport, "backend">): Promise<void> {
+  const { disk, log } = opened.ports;
+  const dir = memberPaths(opened.options).snapshots;
+  for (const name of (await disk.readdir(dir)).filter((one) => databaseName.test(one))) {
+    const path = `${dir}/${name}`;
+    try {
+      if (name === "db" && (await isAheadOfLog(path, opened))) {
+        await disk.rename(path, `${path}.ignored`);
+        log.warn("ignored a database that does not belong to this log; to use it, run `etcdutl snapshot restore`", {
+          path: `${path}.ignored`,
+        });
+      } else {
+        await disk.remove(path);
+        log.warn("removed the superseded database of Go's etcd; back up with `etcdctl snapshot save`", { path });
+      }
+      await disk.syncDirectory(dir);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      log.error("failed to remove a stale database; delete it, and do not use it as a backup", { path, error });
+    }
+  }
+}
+
+/** Such a file was put there by hand and holds data that the member does not have. */
+async function isAheadOfLog(path: string, { ports, storage }: Omit<DatabaseImport, "backend">): Promise<boolean> {
+  const found = await openDatabase(ports.disk, path).catch(() => undefined);
+  await found?.file.close();
+  return found !== undefined && found.appliedIndex > storage.raftLog.lastIndex();
+}
