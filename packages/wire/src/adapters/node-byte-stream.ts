@@ -101,7 +101,8 @@ export function certificateOf(commonName: string | string[] | undefined, names: 
   const alternatives = splitNames(names ?? "");
   const ofKind = (kind: string) => alternatives.filter(([found]) => found === kind).map(([, value]) => value);
   return {
-    commonName: (Array.isArray(commonName) ? commonName[0] : commonName) ?? "",
+    // Of several common names the last counts, as in Go.
+    commonName: (Array.isArray(commonName) ? commonName.at(-1) : commonName) ?? "",
     dnsNames: ofKind("DNS"),
     ipAddresses: ofKind("IP Address"),
     uris: ofKind("URI"),
