@@ -6,7 +6,9 @@ import { createServer, type Server, type Socket } from "node:net";
 import { type PortMuxTargets, routeSocket } from "@etcd-ts/wire/node";
 import type { Clock, Logger } from "../ports/index.ts";
 import { boundAddress, listenOn } from "./bound-address.ts";
-import type { ConnectionLimit } from "./connection-limit.ts";
+import { type ConnectionGate, connectionShares, descriptorLimit, tooManyConnections } from "./connection-limit.ts";
+import { EvictingLimit } from "./evicting-limit.ts";
+import { RejectionLog } from "./rejection-log.ts";
 import { TlsAcceptor } from "./tls-acceptor.ts";
 import type { TlsMaterial } from "./tls-material.ts";
 
@@ -18,8 +20,8 @@ export interface ClientListenerOptions {
   readonly targets: Pick<PortMuxTargets, "onHttp1" | "onHttp2">;
   /** Receivers of plain connections, where an address that has TLS takes them too; absent: they are refused. */
   readonly plainTargets?: ClientListenerOptions["targets"] | undefined;
-  /** Shared by all listeners for clients. */
-  readonly limit: ConnectionLimit;
+  /** Shared by all listeners of one kind. */
+  readonly limit: ConnectionGate;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -45,8 +47,9 @@ export class ClientListener {
       route(socket);
     };
     const tls = material && new TlsAcceptor({ material, clock, log, side: "client", onConnection });
+    const rejections = new RejectionLog(options);
     this.#server = createServer(socketOptions, (socket) => {
-      if (!limit.admit(socket)) return;
+      if (!limit.admit(socket)) return rejections.warn(tooManyConnections, { source: "", reason: "" }, {});
       this.#hold(socket);
       if (tls === undefined) route(socket);
       else if (plainTargets === undefined) tls.accept(socket);
@@ -61,6 +64,12 @@ export class ClientListener {
   #hold(socket: Socket): void {
     this.#pending.add(socket);
     socket.once("close", () => this.#pending.delete(socket));
+  }
+
+  /** Returns a limit with the share of this process's descriptors that metrics listeners get. */
+  static createMetricsLimit({ clock, log }: Pick<ClientListenerOptions, "clock" | "log">): ConnectionGate {
+    const connectionsMax = connectionShares(descriptorLimit()).metrics;
+    return new EvictingLimit({ connectionsMax, side: "metrics", clock, log });
   }
 
   /** Starts listening; rejects when the address cannot be had. */

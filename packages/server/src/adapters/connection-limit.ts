@@ -1,37 +1,73 @@
 /**
- * How many connections clients may have open together: as many as the process may have descriptors, less those kept for the log, the
- * store and the other members. One beyond is closed at once; clients try again elsewhere or later. Without this bound a client
- * that opens connections and says nothing takes the descriptors that the next log segment or snapshot needs.
+ * Divides the process's file descriptors among its listeners, so that leaked connections cannot take those that the WAL, the store,
+ * snapshots, log files, certificates and outgoing connections need. Clients, peers and metrics have a share each: a leak on one kind
+ * of listener does not lock out the others.
  */
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 
-/** Descriptors that stay free for files, as in etcd. */
+/** Descriptors that stay free for files and outgoing connections, as in etcd. */
 const descriptorsReserved = 150;
 
-/** Counts the connections of all listeners that share it. */
-export class ConnectionLimit {
+/** The warning about a client connection beyond the limit. */
+export const tooManyConnections =
+  "rejected a client connection: too many are open; look for a leak, or raise ulimit -n";
+
+/** The most connections that each kind of listener may have open. */
+export interface ConnectionShares {
+  readonly clients: number;
+  readonly peers: number;
+  readonly metrics: number;
+}
+
+/** Returns the shares for a limit on open files. Under a low limit clients get half of it, and the reserve is what remains. */
+export function connectionShares(descriptors: number): ConnectionShares {
+  const peers = Math.min(Math.max(Math.floor(descriptors / 8), 16), 4096);
+  const metrics = Math.min(Math.max(Math.floor(descriptors / 32), 4), 256);
+  const clients = Math.max(descriptors - descriptorsReserved - peers - metrics, Math.floor(descriptors / 2));
+  return { clients, peers, metrics };
+}
+
+/** Decides whether a listener may keep a connection that it has accepted. */
+export interface ConnectionGate {
+  /** Counts a new connection until it closes; returns false if it is over the limit, and was closed. */
+  admit(socket: Socket): boolean;
+}
+
+/** Descriptors of client connections in the whole process: embedded members, and the listeners of a proxy, have one limit. */
+let clientDescriptors = 0;
+
+/** The limit on client connections. One beyond it is closed at once; established connections, which may hold watches, stay. */
+export class ConnectionLimit implements ConnectionGate {
   readonly #most: number;
+  readonly #descriptorsEach: number;
   #count = 0;
 
-  /** `descriptors`: what the process may have open; a process that may have few keeps half of them. */
-  constructor({ descriptors }: { readonly descriptors: number }) {
-    this.#most = Math.max(descriptors - descriptorsReserved, descriptors / 2);
+  /** `descriptors`: the limit on open files. `descriptorsEach`: 2 where every connection is passed on through another. */
+  constructor({
+    descriptors,
+    descriptorsEach = 1,
+  }: { readonly descriptors: number; readonly descriptorsEach?: number }) {
+    this.#most = connectionShares(descriptors).clients;
+    this.#descriptorsEach = descriptorsEach;
   }
 
-  /** Number of connections that are open now. */
+  /** Number of connections that were admitted here and are open now. */
   get count(): number {
     return this.#count;
   }
 
-  /** Counts a fresh connection until it closes; false when it is one too many, and gone. */
   admit(socket: Socket): boolean {
-    if (this.#count >= this.#most) {
+    if (clientDescriptors + this.#descriptorsEach > this.#most) {
       socket.destroy();
       return false;
     }
     this.#count++;
-    socket.once("close", () => this.#count--);
+    clientDescriptors += this.#descriptorsEach;
+    socket.once("close", () => {
+      this.#count--;
+      clientDescriptors -= this.#descriptorsEach;
+    });
     return true;
   }
 }

@@ -12,6 +12,8 @@ import { createServer, type Server, type Socket } from "node:net";
 import { remoteAddressOf } from "@etcd-ts/wire/node";
 import type { ArrivedRequest, Clock, LinkAnswer, LinkHeaders, Logger, PeerEndpoint } from "../ports/index.ts";
 import { boundAddress, listenOn } from "./bound-address.ts";
+import { connectionShares, descriptorLimit } from "./connection-limit.ts";
+import { type ConnectionUse, EvictingLimit } from "./evicting-limit.ts";
 import { readBody } from "./http1-body.ts";
 import { ResponseSink } from "./response-sink.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "./tls-acceptor.ts";
@@ -24,7 +26,6 @@ const silenceTimeoutMs = 30_000;
 const uploadTimeoutMs = 120_000;
 /** A posted message holds at most one append: entries of half a megabyte, or one large request. */
 const bodyBytesMax = 64 * 1024 * 1024;
-const connectionsMax = 4_096;
 
 /** Where to listen for other members, and over which TLS. */
 export interface PeerListenerOptions {
@@ -32,6 +33,8 @@ export interface PeerListenerOptions {
   readonly tls: TlsMaterial | undefined;
   /** Checks the addresses of members: see `TlsAcceptorOptions`. */
   readonly checkAddress?: TlsAcceptorOptions["checkAddress"];
+  /** Shared by all peer listeners of a member; absent: this listener has its own. */
+  readonly limit?: EvictingLimit;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -45,20 +48,28 @@ export class PeerListener {
   /** Functions that end the wait for the headers of a connection's next request. */
   readonly #waiting = new WeakMap<Socket, () => void>();
   readonly #sockets = new Set<Socket>();
+  readonly #limit: EvictingLimit;
+  /** The TCP socket under each socket that HTTP reads from; the same one without TLS. */
+  readonly #accepted = new WeakMap<Socket, Socket>();
   #endpoint: PeerEndpoint | undefined;
 
-  private constructor({ tls: material, checkAddress, clock, log }: PeerListenerOptions) {
+  private constructor({ tls: material, checkAddress, limit, clock, log }: PeerListenerOptions) {
     this.#log = log;
     this.#clock = clock;
+    this.#limit = limit ?? PeerListener.createLimit({ clock, log });
     this.#http = createHttpServer({
       requestTimeout: 0,
       keepAliveTimeout: 0,
       headersTimeout: headersTimeoutMs,
       noDelay: true,
     });
+    // A client may half-close after its request, and still gets the response.
+    Object.assign(this.#http, { httpAllowHalfOpen: true });
     this.#http.on("request", (request, response) => void this.#serve(request, response));
     this.#http.on("clientError", (_error, socket) => socket.destroy());
-    const accept = (socket: Socket) => {
+    const accept = (socket: Socket, raw: Socket) => {
+      socket.allowHalfOpen = true;
+      this.#accepted.set(socket, raw);
       this.#awaitHeaders(socket);
       socket.once("close", () => this.#waiting.get(socket)?.());
       socket.setTimeout(silenceTimeoutMs, () => socket.destroy());
@@ -74,13 +85,18 @@ export class PeerListener {
     } as const;
     const tls = material && new TlsAcceptor({ ...acceptor, material });
     this.#server = createServer({ noDelay: true }, (socket) => {
-      if (this.#sockets.size >= connectionsMax) return void socket.destroy();
+      if (!this.#limit.admit(socket)) return;
       this.#sockets.add(socket);
       socket.on("error", () => {});
       socket.once("close", () => this.#sockets.delete(socket));
-      if (tls === undefined) accept(socket);
+      if (tls === undefined) accept(socket, socket);
       else tls.accept(socket);
     });
+  }
+
+  /** Returns a limit with the share of this process's descriptors that peer listeners get. */
+  static createLimit({ clock, log }: Pick<PeerListenerOptions, "clock" | "log">): EvictingLimit {
+    return new EvictingLimit({ connectionsMax: connectionShares(descriptorLimit()).peers, side: "peer", clock, log });
   }
 
   /** Starts listening; rejects when the address cannot be had. */
@@ -113,6 +129,11 @@ export class PeerListener {
     // Requests that came together are answered one after the other, each with a wait of its own behind it.
     this.#waiting.get(socket)?.();
     this.#waiting.set(socket, this.#deadline(socket, headersTimeoutMs));
+    this.#mark(socket, "idle");
+  }
+
+  #mark(socket: Socket, use: ConnectionUse): void {
+    this.#limit.mark(this.#accepted.get(socket) ?? socket, use);
   }
 
   #deadline(socket: Socket, timeoutMs: number): () => void {
@@ -123,16 +144,19 @@ export class PeerListener {
   async #serve(message: IncomingMessage, response: ServerResponse): Promise<void> {
     const { socket } = message;
     this.#waiting.get(socket)?.();
+    this.#mark(socket, "active");
     response.once("finish", () => {
       if (!socket.destroyed) this.#awaitHeaders(socket);
     });
     const request = arrived(message);
     try {
+      if ((message.headersDistinct["host"]?.length ?? 0) > 1) return answer(response, text(400, "400 Bad Request"));
       if (this.#endpoint === undefined) return answer(response, starting);
       if (request.path.startsWith("/raft/stream/")) return this.#stream(this.#endpoint, { request, message, response });
       if (request.path === "/raft/snapshot" && request.method === "POST") {
         // Between the last byte and the answer the content is brought into safety.
         message.socket.setTimeout(uploadTimeoutMs);
+        this.#mark(socket, "pinned");
         return answer(response, await this.#endpoint.onUpload(request, message));
       }
       const bodyArrived = this.#deadline(socket, uploadTimeoutMs);
@@ -154,6 +178,8 @@ export class PeerListener {
     if ("refusal" in decision) return answer(response, decision.refusal);
     // The reading side never says anything more, so silence there means nothing.
     message.socket.setTimeout(0);
+    message.socket.once("end", () => message.socket.destroy());
+    this.#mark(message.socket, "pinned");
     response.writeHead(200, plainHeaders(decision.headers));
     response.flushHeaders();
     const sink = new ResponseSink(response);

@@ -8,7 +8,7 @@ import { createRequire } from "node:module";
 import type { pino } from "pino";
 import type { LogFields, Logger, LogLevel, LogRotation } from "../ports/index.ts";
 import { JournalOutput, type LogTarget } from "./journal-output.ts";
-import { RotatingFile } from "./rotating-file.ts";
+import { RotatingFile, type RotatingFileOptions } from "./rotating-file.ts";
 
 /** Bytes that are kept of lines that could not be written; later lines are lost. */
 const heldBytesMax = 1024 * 1024;
@@ -37,7 +37,8 @@ export class PinoLogger implements Logger {
 
   /** Opens the outputs; throws when a file cannot be opened. */
   constructor({ level, format, outputs, rotation }: PinoLoggerOptions) {
-    const targets = outputs.map((output) => openOutput(output, rotation));
+    const onFailure = (error: unknown) => this.warn("failed to rotate the log file", { error });
+    const targets = outputs.map((output) => openOutput(output, rotation && { rotation, onFailure }));
     this.#files = targets.filter((_, i) => outputs[i] !== "stderr" && outputs[i] !== "stdout");
     const write = (line: string) => {
       const text = format === "console" ? consoleLine(line) : line;
@@ -70,6 +71,7 @@ export class PinoLogger implements Logger {
 
   /** Closes the files; lines after that are lost. */
   close(): void {
+    this.#pino.level = "silent";
     for (const file of this.#files) file.end();
   }
 }
@@ -96,14 +98,14 @@ function pinoLevel(level: LogLevel): string {
   return level === "panic" ? "fatal" : level;
 }
 
-function openOutput(output: string, rotation?: LogRotation): LogTarget {
+function openOutput(output: string, rotating?: Omit<RotatingFileOptions, "path">): LogTarget {
   if (output === "systemd/journal") return new JournalOutput(openOutput("stderr"));
   const dest = output === "stderr" ? 2 : output === "stdout" ? 1 : output;
   const isFile = typeof dest === "string";
   const target = loadPino().destination({ dest, append: true, sync: true, maxLength: heldBytesMax });
   // Without a listener a failed write would throw where the line was logged.
   target.on("error", () => {});
-  return isFile && rotation !== undefined ? new RotatingFile(target, { path: dest, rotation }) : target;
+  return isFile && rotating !== undefined ? new RotatingFile(target, { path: dest, ...rotating }) : target;
 }
 
 /** Time, level, caller, message, and the fields as JSON, with tabs between. */

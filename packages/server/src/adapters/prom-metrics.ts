@@ -50,6 +50,7 @@ export class PromMetrics implements Metrics, MetricsReader {
   readonly #withProcess: boolean;
   readonly #olderNames: OlderNames;
   #registry: Registry | undefined;
+  #isObserving = false;
 
   /** `process: true` adds what is known about the process and the machine; tests of names do without. */
   constructor({ process: withProcess, olderNames = {} }: { process: boolean; olderNames?: OlderNames }) {
@@ -71,7 +72,7 @@ export class PromMetrics implements Metrics, MetricsReader {
 
   /** Returns all families in the text exposition format. Requests go on meanwhile. */
   async text(): Promise<string> {
-    const registry = this.observeProcess();
+    this.observeProcess();
     const texts: string[] = [];
     let begunMs = performance.now();
     for (const family of this.#families.values()) {
@@ -82,24 +83,41 @@ export class PromMetrics implements Metrics, MetricsReader {
       await nextTurn();
       begunMs = performance.now();
     }
-    if (this.#withProcess) texts.push(await registry.metrics());
+    if (this.#withProcess) texts.push(await this.#processText());
     return texts.join("\n");
   }
 
-  /** Begins to watch the event loop and the garbage collector, at the latest with the first scrape. */
-  observeProcess(): Registry {
-    if (this.#registry !== undefined) return this.#registry;
+  /** The metrics of prom-client, which reads files for them; if that fails, the scrape has the others and a comment. */
+  async #processText(): Promise<string> {
+    try {
+      return await this.#loadRegistry().metrics();
+    } catch (error) {
+      return `# process metrics are unavailable: ${String(error).split("\n")[0]}\n`;
+    }
+  }
+
+  /** Begins to watch the event loop and the garbage collector, at the latest with the first scrape. Never throws for lack of descriptors. */
+  observeProcess(): void {
+    this.#isObserving = true;
     for (const declare of this.#later.splice(0)) declare();
+    try {
+      if (this.#withProcess) this.#loadRegistry();
+    } catch {
+      // Every scrape tries again, and reports the error.
+    }
+  }
+
+  #loadRegistry(): Registry {
+    if (this.#registry !== undefined) return this.#registry;
     const prometheus = createRequire(import.meta.url)("prom-client") as typeof import("prom-client");
     this.#registry = new prometheus.Registry();
-    if (this.#withProcess)
-      prometheus.collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: 100 });
+    prometheus.collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: 100 });
     return this.#registry;
   }
 
   declareLater(declare: () => void): void {
-    if (this.#registry === undefined) this.#later.push(declare);
-    else declare();
+    if (this.#isObserving) declare();
+    else this.#later.push(declare);
   }
 
   seriesOf(name: string): readonly ReadableSeries[] {

@@ -1,5 +1,15 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
@@ -20,7 +30,7 @@ const plain: LogRotation = { sizeBytesMax: 10, ageDaysMax: 0, backupsMax: 0, use
 function open(rotation: Partial<LogRotation> = {}): RotatingFile {
   const path = join(dir, "etcd.log");
   const write = (text: string) => writeFileSync(path, text, { flag: "a" });
-  const file = { write, end() {}, flushSync() {}, reopen: () => write("") };
+  const file = { write, end() {}, reopen: () => write("") };
   return new RotatingFile(file, { path, rotation: { ...plain, ...rotation } });
 }
 
@@ -91,4 +101,37 @@ test("a logger loses no line when its file is put aside", () => {
     Array.from({ length: 50 }, (_, n) => n),
   );
   assert.ok(backups().length > 1);
+});
+
+test("a rotation that cannot open the new file is reported and undone, and the next one succeeds", async () => {
+  const path = join(dir, "etcd.log");
+  let descriptor = openSync(path, "a");
+  let isExhausted = true;
+  const reopen = () => {
+    if (isExhausted) throw new Error("EMFILE");
+    closeSync(descriptor);
+    descriptor = openSync(path, "a");
+  };
+  const failures: unknown[] = [];
+  const target = { write: (text: string) => writeSync(descriptor, text), end: () => closeSync(descriptor), reopen };
+  const file = new RotatingFile(target, { path, rotation: plain, onFailure: (error) => failures.push(String(error)) });
+  file.write("12345\n");
+  file.write("6789\n");
+  await file.tidied();
+  assert.deepEqual([failures, backups()], [["Error: EMFILE"], []]);
+  isExhausted = false;
+  file.write("abcdef\n");
+  file.end();
+  assert.equal(readFileSync(join(dir, backups()[0]!), "utf8"), "12345\n6789\n");
+  assert.equal(readFileSync(path, "utf8"), "abcdef\n");
+});
+
+test("a log on a full disk is rotated without hanging", () => {
+  const path = join(dir, "etcd.log");
+  symlinkSync("/dev/full", path);
+  const logger = new PinoLogger({ level: "info", format: "json", outputs: [path], rotation: plain });
+  logger.info("held back");
+  logger.info("written");
+  assert.match(readFileSync(path, "utf8"), /held back.*\n.*written/);
+  logger.close();
 });

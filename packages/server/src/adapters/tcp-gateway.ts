@@ -4,11 +4,16 @@
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { ClientEndpoint, EndpointPool } from "../discovery/index.ts";
+import { shortageOf } from "../lib/shortage.ts";
 import type { Clock, Logger, Timer } from "../ports/index.ts";
 import { boundAddress, type ListenAddress, listenOn } from "./bound-address.ts";
+import { ConnectionLimit, descriptorLimit, tooManyConnections } from "./connection-limit.ts";
+import { RejectionLog } from "./rejection-log.ts";
 
 /** Longest wait for an endpoint to take a connection. */
 const connectTimeoutMs = 10_000;
+/** A shorter `--retry-delay` would probe a member that is down in a busy loop. */
+const retryDelayMsMin = 100;
 
 /** Settings and collaborators of a gateway: an address, the endpoints, a clock and a log. */
 export interface TcpGatewayOptions {
@@ -25,10 +30,13 @@ export class TcpGateway {
   readonly #options: TcpGatewayOptions;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
+  readonly #limit = new ConnectionLimit({ descriptors: descriptorLimit(), descriptorsEach: 2 });
+  readonly #rejections: RejectionLog;
   #retry: Timer | undefined;
 
   private constructor(options: TcpGatewayOptions) {
     this.#options = options;
+    this.#rejections = new RejectionLog(options);
     this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => void this.#serve(client));
   }
 
@@ -36,6 +44,8 @@ export class TcpGateway {
   static async open(options: TcpGatewayOptions): Promise<TcpGateway> {
     const gateway = new TcpGateway(options);
     await listenOn(gateway.#server, options.where);
+    // Accepting may fail for lack of memory or descriptors; a later connection may succeed.
+    gateway.#server.on("error", (error) => options.log.warn("failed to accept a connection", { error }));
     gateway.#retryLater();
     return gateway;
   }
@@ -56,14 +66,24 @@ export class TcpGateway {
   }
 
   async #serve(client: Socket): Promise<void> {
+    if (!this.#limit.admit(client)) return this.#rejections.warn(tooManyConnections, { source: "", reason: "" }, {});
     this.#track(client);
     const { pool, retryDelayMs, log } = this.#options;
     for (let endpoint = pool.next(); endpoint !== undefined; endpoint = pool.next()) {
       const member = await this.#reach(endpoint);
+      const shortage = shortageOf(member);
+      if (shortage !== undefined) {
+        // The endpoint is not at fault, and stays active.
+        this.#rejections.warn("rejected a client connection", { source: "", reason: shortage }, { error: shortage });
+        break;
+      }
       if (member instanceof Error) {
         pool.failed(endpoint);
         const address = addressOf(endpoint);
         log.warn("deactivated endpoint", { address, "retry-delay-ms": retryDelayMs, error: member.message });
+      } else if (client.destroyed) {
+        member.destroy();
+        return;
       } else {
         client.pipe(member);
         member.pipe(client);
@@ -103,7 +123,7 @@ export class TcpGateway {
       await Promise.all(tries);
       if (this.#server.listening) this.#retryLater();
     };
-    this.#retry = clock.setTimer(retryDelayMs, () => void tryAgain());
+    this.#retry = clock.setTimer(Math.max(retryDelayMs, retryDelayMsMin), () => void tryAgain());
   }
 
   #track(socket: Socket): void {

@@ -43,7 +43,7 @@ export function readLogRotation(settings: Settings, outputs: readonly string[]):
   return {
     ok: true,
     value: {
-      sizeBytesMax: ((maxsize as number) || megabytesDefault) * bytesPerMegabyte,
+      sizeBytesMax: (Math.max(0, maxsize as number) || megabytesDefault) * bytesPerMegabyte,
       ageDaysMax: maxage as number,
       backupsMax: maxbackups as number,
       usesLocalTime: localtime as boolean,

@@ -16,6 +16,10 @@ export const diskErrorCodes = {
   exists: "EEXIST",
   /** No space left, or a quota is used up. */
   noSpace: "ENOSPC",
+  /** The process or the system has no file descriptor left. */
+  noDescriptors: "EMFILE",
+  /** The kernel could not allocate memory. */
+  noMemory: "ENOMEM",
   /** The operating system refuses access. */
   denied: "EACCES",
   /** Another open file holds the lock. */

@@ -1,10 +1,11 @@
 /**
  * From errors to the statuses that end calls of the v3 API.
  *
- * A request that does not decode gets the text that gRPC's Go server gives; an error of ours its code and exact text; anything
- * unforeseen is logged and answered as Internal without detail.
+ * A request that does not decode gets the text that gRPC's Go server gives; an error of ours its code and exact text; a lack of disk
+ * space, descriptors or memory is Unknown with the cause, as in etcd; anything unforeseen is logged and answered as Internal without detail.
  */
 import { DecodeError, EtcdError, grpcCodes } from "@etcd-ts/proto";
+import { messageWithShortage, shortageOf } from "../../lib/shortage.ts";
 import type { Logger } from "../../ports/index.ts";
 
 /** A call that can be failed. */
@@ -18,6 +19,8 @@ export function failCall({ log }: { readonly log: Logger }, call: Failing, error
   const status = statusOf(error);
   if (status.code === grpcCodes.internal && !(error instanceof DecodeError)) {
     log.error("request failed unexpectedly", { method: call.path, error: String(error) });
+  } else if (shortageOf(error) !== undefined) {
+    log.warn("request failed for lack of a resource", { method: call.path, error: status.message });
   }
   call.fail(status);
 }
@@ -37,5 +40,6 @@ export function statusOf(error: unknown): { code: number; message: string } {
   if (error instanceof DecodeError) {
     return { code: grpcCodes.internal, message: `grpc: error unmarshalling request: ${error.message}` };
   }
+  if (shortageOf(error) !== undefined) return { code: grpcCodes.unknown, message: messageWithShortage(error) };
   return { code: grpcCodes.internal, message: "internal error" };
 }

@@ -15,8 +15,8 @@ export type ClientTargets = ClientListenerOptions["targets"];
 
 /** The flags about TLS, and the parts of the process that listeners need. */
 export interface ClientListenersParts {
-  readonly config: Pick<ServerConfig, "clientTls">;
-  /** Counts the connections of all listeners; absent: one is made for them. */
+  readonly config: Pick<ServerConfig, "clientTls" | "listenMetricsUrls">;
+  /** Counts the connections of all listeners but those for metrics; absent: one is made for them. */
   readonly limit?: ConnectionLimit;
   readonly clock: Clock;
   readonly log: Logger;
@@ -33,19 +33,22 @@ export async function openClientListeners(
   const hosts = addresses.flatMap(({ url }) => (isSecure(url) ? [url.host] : []));
   const material =
     hosts.length === 0 ? undefined : await openTlsMaterial({ config: config.clientTls, hosts, clock, log });
+  // Liveness probes must get through while clients are at their limit, or the member is killed for being overloaded.
+  const metricsLimit = ClientListener.createMetricsLimit({ clock, log });
   const listeners: ClientListener[] = [];
   const shared = new Map<string, ClientListener>();
   try {
     for (const { url, targets } of addresses) {
       const where = isUnix(url) ? { path: url.path } : { host: url.host, port: Number(url.port) };
       const twin = url.port === "0" ? undefined : addresses.find((other) => isTwin(other.url, url));
+      const common = { where, limit: config.listenMetricsUrls.includes(url) ? metricsLimit : limit, clock, log };
       const open = () => {
         if (twin === undefined) {
           const tls = isSecure(url) ? material : undefined;
-          return ClientListener.open({ where, targets, tls, limit, clock, log });
+          return ClientListener.open({ ...common, targets, tls });
         }
         const [secure, plain] = isSecure(url) ? [targets, twin.targets] : [twin.targets, targets];
-        return ClientListener.open({ where, targets: secure, plainTargets: plain, tls: material, limit, clock, log });
+        return ClientListener.open({ ...common, targets: secure, plainTargets: plain, tls: material });
       };
       const listener = (twin && shared.get(url.address)) ?? (await open());
       shared.set(url.address, listener);

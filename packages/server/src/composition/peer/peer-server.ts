@@ -65,13 +65,14 @@ export class PeerServer {
     const hosts = config.listenPeerUrls.filter(isSecure).map(({ host }) => host);
     const tls = await openPeerTls({ config: config.peerTls, hosts, clock, log });
     const server = new PeerServer(parts, tls);
+    const limit = PeerListener.createLimit(parts);
     try {
       for (const url of config.listenPeerUrls) {
         if (isSecure(url) && tls === undefined)
           throw new Error(`cannot listen on TLS for ${url.text}: KeyFile and CertFile are not presented`);
         const where = isUnix(url) ? { path: url.path } : { host: url.host, port: Number(url.port) };
         const security = { tls: isSecure(url) ? tls?.server : undefined, checkAddress: addressCheck(config) };
-        server.#listeners.push(await PeerListener.open({ where, ...security, clock, log }));
+        server.#listeners.push(await PeerListener.open({ where, ...security, limit, clock, log }));
       }
     } catch (error) {
       await server.close();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EntryType, MemoryStorage, noBytes } from "@etcd-ts/raft";
-import { silentLogger } from "../../ports/index.ts";
+import { DiskError, type DiskErrorCode, silentLogger } from "../../ports/index.ts";
 import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
 import { CommitPacer } from "../requests/commit-pacer.ts";
 import { Snapshotter, type SnapshotterParts } from "./snapshotter.ts";
@@ -57,6 +57,31 @@ test("a snapshot follows the commit of the store, and the log is let go of behin
   await snapshotter.idle();
   assert.deepEqual(seen, ["committed", "file", "closed", "recorded", "released"]);
   assert.equal(raftLog.firstIndex(), 10);
+});
+
+test("a snapshot that lacks a resource is put off and retried; any other failure of the disk is fatal", async () => {
+  let code: DiskErrorCode | undefined;
+  const { seen, snapshotter, raftLog, clock } = fixture(
+    async () => {},
+    async function* tree() {
+      if (code !== undefined) throw new DiskError(code, { operation: "write", path: "snap" });
+      yield noBytes;
+    },
+  );
+  const attempt = async (failure?: DiskErrorCode) => {
+    code = failure;
+    snapshotter.applied(10, confState);
+    await snapshotter.idle();
+    return seen.splice(0);
+  };
+  for (const shortage of ["ENOSPC", "EMFILE", "ENOMEM"] as const) {
+    assert.deepEqual(await attempt(shortage), ["committed", "closed"]);
+    assert.deepEqual(await attempt(), [], "no retry before the backoff");
+    clock.advance(1_000);
+  }
+  assert.equal(raftLog.firstIndex(), 1);
+  assert.deepEqual(await attempt("EIO"), ["committed", "closed", "fatal: write snap: EIO"]);
+  assert.deepEqual(await attempt(), ["committed", "file", "closed", "recorded", "released"]);
 });
 
 test("after a tree that took long the log may grow, so that trees do not take all the time; up to a bound", async () => {

@@ -5,8 +5,11 @@
  *
  * Order, each step durable before the next: store commit, `.snap` file, snapshot record in the log, release of old segments.
  * `snapshotCatchupEntries` entries before the snapshot stay in memory for followers that are a little behind.
+ *
+ * Without disk space, descriptors or memory for the file, the snapshot is put off and the member goes on: the WAL still has everything.
  */
 import { type ConfState, type MemoryStorage, noBytes, type Snapshot } from "@etcd-ts/raft";
+import { messageWithShortage, shortageOf } from "../../lib/shortage.ts";
 import type { Clock, Histogram, Logger } from "../../ports/index.ts";
 import type { SnapshotFiles, Wal } from "../../wal/index.ts";
 import type { StateReader, StateReading } from "./state-reader.ts";
@@ -44,6 +47,8 @@ const treeRest = 100;
 const treeAheadMs = 5_000;
 /** The log does not grow beyond so many times `snapshotCount` for that. */
 const waitFactorMax = 10;
+/** Backoff after a snapshot failed for lack of a resource. */
+const retryMs = 1_000;
 
 type Metadata = Snapshot["metadata"];
 
@@ -64,6 +69,7 @@ export class Snapshotter {
   #isGivenUp = false;
   /** When what trees have cost so far will be below a hundredth of the time. */
   #paidMs = Number.NEGATIVE_INFINITY;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: SnapshotterParts, options: SnapshotterOptions) {
     this.#parts = parts;
@@ -77,7 +83,7 @@ export class Snapshotter {
     const entries = index - this.#lastIndex;
     if (this.#running !== undefined || entries < snapshotCount) return;
     if (entries < snapshotCount * waitFactorMax && this.#parts.clock.nowMs() < this.#paidMs - treeAheadMs) return;
-    if (index < this.#parts.storeIndex()) return;
+    if (index < this.#parts.storeIndex() || this.#parts.clock.nowMs() < this.#retryAtMs) return;
     const known = confState();
     this.#run(() => this.#snapshot(known));
   }
@@ -89,7 +95,7 @@ export class Snapshotter {
     const before = this.#running;
     this.#run(async () => {
       await before;
-      await this.#saveFile(reading, { index, term: reading.term, confState });
+      await this.#optional(this.#saveFile(reading, { index, term: reading.term, confState }));
     });
   }
 
@@ -125,11 +131,11 @@ export class Snapshotter {
     const term = raftLog.term(index);
     if (typeof term !== "number") throw new Error(`snapshot at applied index ${index} failed: ${term}`);
     const metadata = { index, term, confState: reading.confState ?? known };
-    await this.#saveFile(reading, metadata);
+    if (!(await this.#optional(this.#saveFile(reading, metadata)))) return;
     const snapshot = raftLog.createSnapshot(index, { confState: metadata.confState, data: noBytes });
     if (typeof snapshot === "string") throw new Error(`snapshot at applied index ${index} failed: ${snapshot}`);
     await wal.saveSnapshot(metadata);
-    await wal.release(index);
+    await this.#optional(wal.release(index));
     log.info("saved snapshot", { "snapshot-index": index });
     durationSeconds.observe((clock.nowMs() - startedMs) / 1000);
     this.#lastIndex = index;
@@ -138,7 +144,20 @@ export class Snapshotter {
       raftLog.compact(compactIndex);
       log.info("compacted Raft logs", { "compact-index": compactIndex });
     }
-    if (maxSnapshots > 0) await files.prune(maxSnapshots);
+    if (maxSnapshots > 0) await this.#optional(files.prune(maxSnapshots));
+  }
+
+  /** Awaits a step that a later snapshot makes up for; returns false if it failed for lack of a resource, and passes on other errors. */
+  async #optional(step: Promise<unknown>): Promise<boolean> {
+    try {
+      await step;
+      return true;
+    } catch (error) {
+      if (shortageOf(error) === undefined) throw error;
+      this.#parts.log.warn("failed to save a raft snapshot; will retry", { error: messageWithShortage(error) });
+      this.#retryAtMs = this.#parts.clock.nowMs() + retryMs;
+      return false;
+    }
   }
 
   /** Writes the file and closes the reading. */

@@ -1,0 +1,39 @@
+/** Recognizes errors that mean a lack of disk space, file descriptors or memory: conditions that pass, and that an operator can fix. */
+
+const noSpace = "no space left on device";
+const noDescriptors = "too many open files";
+const noMemory = "cannot allocate memory";
+
+/** By the `code` of an error: the name that Node gives, or the number that native libraries give. */
+const shortages = new Map<unknown, string>([
+  ["ENOSPC", noSpace],
+  [28, noSpace],
+  ["EDQUOT", "disk quota exceeded"],
+  ["EMFILE", noDescriptors],
+  [24, noDescriptors],
+  ["ENFILE", "too many open files in system"],
+  ["ENOMEM", noMemory],
+  [12, noMemory],
+  ["ERR_MEMORY_ALLOCATION_FAILED", noMemory],
+]);
+const causeDepthMax = 8;
+
+/** Returns the system's text for the resource that an error or one of its causes lacked; undefined for any other error. */
+export function shortageOf(error: unknown): string | undefined {
+  let cause = error;
+  for (let depth = 0; depth < causeDepthMax && cause instanceof Error; depth++) {
+    const known = shortages.get((cause as { code?: unknown }).code);
+    if (known !== undefined) return known;
+    // V8 gives a failed allocation no code.
+    if (cause instanceof RangeError && cause.message.includes("allocation failed")) return noMemory;
+    cause = cause.cause;
+  }
+  return undefined;
+}
+
+/** Returns the message of an error, followed by the system's text for a shortage unless it contains that already. */
+export function messageWithShortage(error: unknown): string {
+  const message = error instanceof Error ? error.message : String(error);
+  const shortage = shortageOf(error);
+  return shortage === undefined || message.toLowerCase().includes(shortage) ? message : `${message}: ${shortage}`;
+}

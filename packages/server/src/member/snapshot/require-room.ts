@@ -1,0 +1,36 @@
+/**
+ * Keeps an incoming snapshot from filling the disk. A transfer that fails costs nothing; but a full disk fails the next backend commit,
+ * and a snapshot that raft has accepted must be installed. Either would stop the member.
+ */
+import type { Disk } from "../../ports/index.ts";
+
+const mebibyte = 1024 * 1024;
+/** Space that stays free for the WAL and for backend commits. */
+const reserveBytes = 32 * mebibyte;
+/** Free space is checked again after this many bytes. */
+const checkBytes = 4 * mebibyte;
+/** Size of the installed store relative to the snapshot's content: pages are not completely filled. */
+const installFactor = 1.25;
+
+/** Passes the content on; throws an ENOSPC error as soon as the disk lacks the room to install what has arrived. */
+export async function* requireRoom(
+  content: AsyncIterable<Uint8Array>,
+  { disk, dir }: { readonly disk: Pick<Disk, "freeBytes">; readonly dir: string },
+): AsyncGenerator<Uint8Array> {
+  let receivedBytes = 0;
+  let nextCheckBytes = 0;
+  const check = async () => {
+    const neededBytes = Math.ceil(receivedBytes * installFactor) + reserveBytes;
+    const freeBytes = await disk.freeBytes(dir);
+    nextCheckBytes = receivedBytes + checkBytes;
+    if (freeBytes >= neededBytes) return;
+    const message = `no space left on device: ${dir} has ${freeBytes} bytes free, the snapshot needs at least ${neededBytes}`;
+    throw Object.assign(new Error(message), { code: "ENOSPC" });
+  };
+  for await (const chunk of content) {
+    if (receivedBytes >= nextCheckBytes) await check();
+    receivedBytes += chunk.length;
+    yield chunk;
+  }
+  await check();
+}
