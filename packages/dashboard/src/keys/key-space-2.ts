@@ -49,7 +49,7 @@ export function keySpace2(connection: Connection, authorization: string | undefi
     root: "/",
     separator: "/",
     measure: async (_prefix, signal) => {
-      const statistics = await connection.ask<Record<string, number>>("api/v2/stats/store", { signal });
+      const statistics = await connection.ask<Record<string, number>>("api/v2/stats/store", { signal, authorization });
       const changes = Object.entries(statistics).filter(([name]) => changeCounters.test(name));
       return { keys: undefined, revision: changes.reduce((sum, [, count]) => sum + count, 0) };
     },

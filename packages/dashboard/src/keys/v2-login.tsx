@@ -14,7 +14,10 @@ export function V2Login({ onLogin }: { readonly onLogin: (authorization: string)
         onLogin(`Basic ${btoa(utf8Bytes(`${name}:${password}`))}`);
       }}
     >
-      <p>v2 has users of its own. It forgets this login when you leave the page.</p>
+      <p>
+        Log in as a v2 user or, if v2 authentication is off, as a v3 user with the role root. This login ends when you
+        leave the page.
+      </p>
       <label>
         User <input value={name} autocomplete="username" onInput={(event) => setName(event.currentTarget.value)} />
       </label>

@@ -7,7 +7,7 @@ import { ClusterView, judgeCluster } from "../cluster/index.ts";
 import { GraphsView } from "../graphs/index.ts";
 import { KeysView } from "../keys/index.ts";
 import { LiveView } from "../live/index.ts";
-import { appContext, type Place, useAsked, usePlace } from "../ui/index.ts";
+import { appContext, Notice, type Place, useAsked, usePlace } from "../ui/index.ts";
 import { UsersView } from "../users/index.ts";
 import { LoginView } from "./login-view.tsx";
 import { SilenceNotice, useTrouble } from "./silence-notice.tsx";
@@ -47,6 +47,11 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
         ) : (
           <>
             <SilenceNotice asked={asked} trouble={trouble} />
+            {cluster?.warnings?.map((text) => (
+              <Notice key={text} state="warn">
+                <b>Security warning:</b> {text}.
+              </Notice>
+            ))}
             {cluster !== undefined && (
               <div class={trouble === undefined ? "view" : "view stale"}>
                 <View key={userName} {...{ view, place, cluster }} />

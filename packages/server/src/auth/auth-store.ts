@@ -30,6 +30,7 @@ export class AuthStore {
   readonly #roles: NamedRecords<authpb.Role>;
   /** Permissions of users, worked out when they are first asked for after a change. */
   readonly #permissions = new Map<string, UserPermissions>();
+  readonly #onEnabled: (() => void)[] = [];
   #isEnabled = false;
   #revision = 0;
 
@@ -46,11 +47,18 @@ export class AuthStore {
     this.#users.reload();
     this.#roles.reload();
     this.#permissions.clear();
+    const wasEnabled = this.#isEnabled;
     this.#isEnabled = this.#backend.get(buckets.auth, enabledKey())?.[0] === 1;
     const revision = this.#backend.get(buckets.auth, revisionKey());
     // A store that never saw a user is at 1, as etcd's are: members that count from elsewhere would disagree for ever.
     if (revision === undefined) this.#setRevision(1);
     else this.#revision = Number(new DataView(revision.buffer, revision.byteOffset).getBigUint64(0));
+    if (this.#isEnabled && !wasEnabled) this.#notifyEnabled();
+  }
+
+  /** Calls `run` whenever authentication becomes enabled, by an entry or a snapshot, before any later entry is applied. */
+  onEnabled(run: () => void): void {
+    this.#onEnabled.push(run);
   }
 
   /** Whether requests are judged at all. */
@@ -98,6 +106,7 @@ export class AuthStore {
     if (root === undefined) return "rootUserNotExist";
     if (!root.roles.includes(rootName)) return "rootRoleNotExist";
     this.#setEnabled(true);
+    this.#notifyEnabled();
     return undefined;
   }
 
@@ -210,6 +219,10 @@ export class AuthStore {
   #setEnabled(isEnabled: boolean): void {
     this.#isEnabled = isEnabled;
     this.#backend.put(buckets.auth, enabledKey(), Uint8Array.of(isEnabled ? 1 : 0));
+  }
+
+  #notifyEnabled(): void {
+    for (const run of this.#onEnabled) run();
   }
 
   #changed(): undefined {

@@ -102,6 +102,7 @@ function readMember(settings: Settings, { warn }: BuildOptions) {
     enablePprof: settings.switch("enable-pprof"),
     enableDashboard: settings.switch("enable-dashboard"),
     dashboardReadOnly: settings.switch("dashboard-read-only"),
+    unsafeAuthV3Only: settings.switch("unsafe-auth-v3-only"),
     unsafeNoFsync: settings.switch("unsafe-no-fsync"),
   };
 }

@@ -410,6 +410,12 @@ const auth: FlagGroup = {
     ),
     row("bcrypt-cost", "unsigned", "10", "Work factor of password hashes, 4 to 31."),
     row("auth-token-ttl", "unsigned", "300", "Seconds a simple token lives after its last use."),
+    row(
+      "unsafe-auth-v3-only",
+      "switch",
+      "false",
+      "Apply v3 authentication to the v3 API only, as etcd does: v2, member changes and debug routes stay open.",
+    ),
   ],
 };
 

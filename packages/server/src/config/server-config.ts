@@ -112,6 +112,8 @@ export interface ServerConfig {
   readonly authToken: AuthTokenConfig;
   readonly authTokenTtlSeconds: number;
   readonly bcryptCost: number;
+  /** v3 authentication does not extend to the other HTTP APIs. */
+  readonly unsafeAuthV3Only: boolean;
   readonly log: LogConfig;
   readonly metrics: "basic" | "extensive";
   readonly features: readonly Feature[];

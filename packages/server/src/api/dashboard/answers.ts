@@ -19,6 +19,8 @@ export interface ClusterAnswer {
   readonly quotaBytes: number | null;
   /** Whether this member refuses changes that come from the page. */
   readonly isReadOnly: boolean;
+  /** Security warnings: APIs that are open without a login although authentication is enabled. */
+  readonly warnings?: readonly string[];
   /** All members by name, then by id. */
   readonly members: readonly MemberAnswer[];
   readonly alarms: readonly AlarmAnswer[];

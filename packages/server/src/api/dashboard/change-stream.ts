@@ -67,6 +67,11 @@ export class ChangeStreams {
   /** Ends all streams, and those to come: a member that stops does not wait for its readers. */
   endAll(): void {
     this.#isOver = true;
+    this.endOpen();
+  }
+
+  /** Ends the streams that are open now; their readers connect again, and are authorized again. */
+  endOpen(): void {
     for (const follower of this.#open) follower.close();
   }
 }

@@ -3,7 +3,7 @@ import { grpcCodes } from "@etcd-ts/proto";
 import { keyBytes } from "../../lib/key-string.ts";
 import { formatId, parseId } from "../../membership/index.ts";
 import type { Clock, HttpRequest, HttpResponse, PeerClient } from "../../ports/index.ts";
-import type { ChildAnswer, LockAnswer, SlowRequest, WatchedAnswer } from "./answers.ts";
+import type { ChildAnswer, ClusterAnswer, LockAnswer, SlowRequest, WatchedAnswer } from "./answers.ts";
 import { bytesFromBase64, bytesToBase64 } from "./base64.ts";
 import type { ChangeStreams } from "./change-stream.ts";
 import { childrenOf, endOfPrefix } from "./children.ts";
@@ -30,6 +30,8 @@ export interface DashboardApiParts {
   readonly slow: SlowRequests;
   readonly changes: ChangeStreams;
   readonly isReadOnly: boolean;
+  /** Returns the warnings about APIs that are open without a login. */
+  warnings(): readonly string[];
 }
 
 const childrenMax = 1_000;
@@ -76,7 +78,8 @@ export class DashboardApi {
     const others = member.membership.members.filter(({ id }) => id !== member.memberId);
     await reports.refresh(others);
     watch.look();
-    return jsonAnswer(clusterAnswer({ member, reports, watch, now: clock.wallMs(), isReadOnly }));
+    const answer = clusterAnswer({ member, reports, watch, now: clock.wallMs(), isReadOnly });
+    return jsonAnswer({ ...answer, warnings: this.#parts.warnings() } satisfies ClusterAnswer);
   }
 
   async #history(query: URLSearchParams): Promise<HttpResponse> {

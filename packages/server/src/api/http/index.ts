@@ -9,6 +9,7 @@ export {
   plainError,
   refuseMethod,
 } from "./answers.ts";
+export { type BasicCredentials, parseBasicCredentials } from "./basic-credentials.ts";
 export type { CorsForm } from "./cors.ts";
 export { corsForms, withCors } from "./cors.ts";
 export { firstRoute } from "./first-route.ts";
@@ -19,4 +20,12 @@ export type { RedirectForm } from "./go-url.ts";
 export { decodePath, escapeHtml, goRedirect, isLossyPath, withCleanPaths, withDecodablePaths } from "./go-url.ts";
 export { atMostSafe, expirationAfter, parseUnsigned } from "./parameter-numbers.ts";
 export { pathProblem } from "./path-limits.ts";
+export {
+  type AccessRule,
+  clientRouteRules,
+  defaultRouteRule,
+  peerRouteRules,
+  type RouteRule,
+  routeRuleOf,
+} from "./route-rules.ts";
 export { closeOnAbort, encodesOnce, eventStream } from "./watch-stream.ts";

@@ -18,13 +18,19 @@ import { dismiss, machineName, takeIn } from "./machine-changes.ts";
 const storeVersion = "2";
 
 /** The member with its guard, and the release to show. */
-export interface LegacyPeerOptions extends Pick<LegacyOptions, "member" | "dialect" | "guard"> {
+export interface LegacyPeerOptions extends Pick<LegacyOptions, "member" | "dialect" | "guard" | "protect"> {
   /** How many machines take part, where the cluster does not keep it itself. */
   readonly activeSize: number;
 }
 
 /** The handler of a peer port. */
-export function createLegacyPeerHandler({ member, dialect, guard, activeSize }: LegacyPeerOptions): HttpHandler {
+export function createLegacyPeerHandler({
+  member,
+  dialect,
+  guard,
+  activeSize,
+  protect,
+}: LegacyPeerOptions): HttpHandler {
   const parts: LegacyParts = { member, dialect, guard, traits: legacyTraits[dialect] };
   const serve: HttpHandler = (request) => {
     const path = decodePath(request.path) ?? request.path;
@@ -39,7 +45,7 @@ export function createLegacyPeerHandler({ member, dialect, guard, activeSize }: 
     const page = request.method === "GET" ? showPeerPage(path, parts) : undefined;
     return page ?? (dialect === "0.4" ? guardedAdmin(request, { ...parts, path }) : undefined) ?? pageNotFound();
   };
-  return withDecodablePaths(withCleanPaths(serve, bareRedirect));
+  return withDecodablePaths(withCleanPaths(protect?.(serve) ?? serve, bareRedirect));
 }
 
 function showPeerPage(path: string, { member }: LegacyParts): HttpResponse | undefined {

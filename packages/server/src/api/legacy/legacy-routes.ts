@@ -31,13 +31,22 @@ export interface LegacyOptions {
   readonly cors: readonly string[];
   /** Further pages, asked after the API's own. */
   readonly others?: readonly LegacyRoute[];
+  /** Puts authentication before all routes; it sees clean paths only, and its responses get the CORS headers. */
+  readonly protect?: (routes: HttpHandler) => HttpHandler;
 }
 
 /** Answers paths of its own, decoded; returns undefined for others. */
 export type LegacyRoute = (request: HttpRequest, path: string) => HttpResponse | Promise<HttpResponse> | undefined;
 
 /** Returns the handler of a client port. */
-export function createLegacyHandler({ member, dialect, guard, cors, others = [] }: LegacyOptions): HttpHandler {
+export function createLegacyHandler({
+  member,
+  dialect,
+  guard,
+  cors,
+  others = [],
+  protect,
+}: LegacyOptions): HttpHandler {
   const parts = { member, dialect, guard, traits: legacyTraits[dialect] };
   const migration = dialect === "0.4" ? [createMigration(parts)] : [];
   const routes = [createPages(parts), createKeyRoutes(parts), ...migration, ...others];
@@ -52,7 +61,7 @@ export function createLegacyHandler({ member, dialect, guard, cors, others = [] 
     return pageNotFound();
   };
   const form: CorsForm = corsForms[dialect];
-  return withDecodablePaths(withCors(withCleanPaths(serve, bareRedirect), { origins: cors, form }));
+  return withDecodablePaths(withCors(withCleanPaths(protect?.(serve) ?? serve, bareRedirect), { origins: cors, form }));
 }
 
 function createKeyRoutes(parts: LegacyParts): LegacyRoute {

@@ -47,6 +47,8 @@ interface Place {
 export class LockModule {
   readonly #member: V2Member;
   readonly #clock: Clock;
+  /** One for each client that waits in line. */
+  readonly #waiters = new Set<AbortController>();
 
   constructor({ member, clock }: { member: V2Member; clock: Clock }) {
     this.#member = member;
@@ -74,6 +76,11 @@ export class LockModule {
       default:
         return undefined;
     }
+  }
+
+  /** Takes everybody who waits out of the line and answers them with 401: they would go on writing without a login. */
+  dismissWaiters(): void {
+    for (const waiter of this.#waiters) waiter.abort();
   }
 
   /** Returns the holder of a lock, by value or index; an empty text when it is free. */
@@ -201,8 +208,11 @@ export class LockModule {
   ): Promise<HttpResponse | undefined> {
     const deadline = timeout === undefined ? undefined : this.#clock.nowMs() + Number(timeout) * 1000;
     const keepAlive = this.#keepAlive(place);
+    const dismissal = new AbortController();
+    this.#waiters.add(dismissal);
     try {
       for (let hasWaited = false; ; hasWaited = true) {
+        if (dismissal.signal.aborted) return moduleError(110, "Insufficient credentials");
         if (keepAlive.broken.aborted) return plainError(500, "lock renewal failed");
         const before = this.#before(directory, place.path);
         if (before === undefined) return plainError(500, "lock watch lookup error: the place in line is gone");
@@ -211,10 +221,11 @@ export class LockModule {
         if (signal.aborted) return plainError(500, "user interrupted");
         if (before === "none") return undefined;
         if (deadline !== undefined && this.#clock.nowMs() >= deadline) return plainError(500, "lock acquire timeout");
-        await this.#changeAt(before, { signals: [signal, keepAlive.broken], deadline });
+        await this.#changeAt(before, { signals: [signal, keepAlive.broken, dismissal.signal], deadline });
       }
     } finally {
       keepAlive.stop();
+      this.#waiters.delete(dismissal);
     }
   }
 

@@ -18,14 +18,17 @@ export interface ModulesOptions {
   readonly guard: V2AuthGuard;
   /** 0.2 had the dashboard alone, without the redirect to it but with two pages by name. */
   readonly generation: "0.2" | "0.3";
+  /** Registers what to do when clients that were let in without a login need one. */
+  readonly onLoginRequired?: (run: () => void) => void;
 }
 
 /** Returns the routes of all modules, which are below `/mod`. */
-export function createModules({ member, clock, guard, generation }: ModulesOptions): LegacyRoute[] {
+export function createModules({ member, clock, guard, generation, onLoginRequired }: ModulesOptions): LegacyRoute[] {
   const entry: LegacyRoute = (request, path) => (path === "/mod" ? bareRedirect("/", request.method) : undefined);
   const dashboard = createDashboard(member, generation);
   if (generation === "0.2") return [entry, dashboard];
   const lock = new LockModule({ member, clock });
+  onLoginRequired?.(() => lock.dismissWaiters());
   const serveLock: ModuleHandler = (request, key) => lock.serve(request, key);
   return [
     entry,

@@ -39,9 +39,9 @@ const handlers: Handlers<KeysCall> = new Map([
 
 function guarded(
   call: KeysCall,
-  { key, serve }: { key: string; serve: () => HttpResponse | Promise<HttpResponse> },
+  { key, serve, ...effect }: { key: string; writes?: boolean; serve: () => HttpResponse | Promise<HttpResponse> },
 ): HttpResponse | Promise<HttpResponse> {
-  const allowed = call.guard.mayAccess(call.request, { path: key, recursive: false });
+  const allowed = call.guard.mayAccess(call.request, { path: key, recursive: false, ...effect });
   return whenAllowed(allowed, { serve, refuse: () => accessError(call) });
 }
 
@@ -51,7 +51,8 @@ export function serveV1Watch(
   parts: LegacyParts & { key: string },
 ): HttpResponse | Promise<HttpResponse> {
   const call = callOf(request, parts);
-  return guarded(call, { key: parts.key, serve: () => watch(call) });
+  // A watch reads, even when it comes as a POST.
+  return guarded(call, { key: parts.key, writes: false, serve: () => watch(call) });
 }
 
 async function watch(call: KeysCall): Promise<HttpResponse> {

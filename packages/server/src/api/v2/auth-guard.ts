@@ -3,7 +3,8 @@
  * another keeps out. Without credentials one is a guest; with wrong ones, nobody.
  */
 import type { HttpRequest, Passwords } from "../../ports/index.ts";
-import { rootRole, type V2Role, type V2User } from "./auth-records.ts";
+import { parseBasicCredentials } from "../http/index.ts";
+import { allowsNothing, guestRole, rootRole, type V2Role, type V2User } from "./auth-records.ts";
 import type { V2AuthStore } from "./auth-store.ts";
 
 /** The keys that a request reads or writes. */
@@ -11,6 +12,8 @@ export interface KeyAccess {
   /** The key as it was asked for, decoded, without namespace. */
   readonly path: string;
   readonly recursive: boolean;
+  /** Whether it changes them; absent: the HTTP method decides. */
+  readonly writes?: boolean;
 }
 
 /** Passwords found right lately: hashing anew for each request would cost more than all the rest of it. */
@@ -45,8 +48,15 @@ export class V2AuthGuard {
     return this.#userOf(request).then((user) => user?.roles?.includes(rootRole.role) ?? false);
   }
 
+  /** Returns whether the request comes from a v2 user, or the guest role gives everybody access to some key. */
+  async hasAnyAccess(request: HttpRequest): Promise<boolean> {
+    const guest = this.#store.role(guestRole.role);
+    if (guest !== undefined && !allowsNothing(guest.permissions)) return true;
+    return (await this.#userOf(request)) !== undefined;
+  }
+
   async #mayAccess(request: HttpRequest, access: KeyAccess): Promise<boolean> {
-    const writes = request.method !== "GET" && request.method !== "HEAD";
+    const writes = access.writes ?? (request.method !== "GET" && request.method !== "HEAD");
     const user = await this.#userOf(request);
     if (user !== undefined)
       return (user.roles ?? []).some((name) => allows(this.#store.role(name), { ...access, writes }));
@@ -61,7 +71,7 @@ export class V2AuthGuard {
       const name = this.#trustsCertificates ? (request.tls?.clientCommonName ?? "") : "";
       return name === "" ? undefined : this.#store.user(name);
     }
-    const credentials = parseBasic(header);
+    const credentials = parseBasicCredentials(header);
     const user = credentials === undefined ? undefined : this.#store.user(credentials.name);
     if (credentials === undefined || user === undefined) return undefined;
     return (await this.#isRight(credentials.password, user.password)) ? user : undefined;
@@ -86,13 +96,4 @@ function allows(role: V2Role | undefined, { path, recursive, writes }: KeyAccess
   return patterns.some((pattern) =>
     pattern.endsWith("*") ? path.startsWith(pattern.slice(0, -1)) : !recursive && pattern === path,
   );
-}
-
-function parseBasic(header: string): { name: string; password: string } | undefined {
-  const encoded = /^basic (.*)$/i.exec(header)?.[1];
-  if (encoded === undefined) return undefined;
-  if (!/^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(encoded)) return undefined;
-  const text = new TextDecoder().decode(Uint8Array.from(atob(encoded), (char) => char.charCodeAt(0)));
-  const at = text.indexOf(":");
-  return at < 0 ? undefined : { name: text.slice(0, at), password: text.slice(at + 1) };
 }

@@ -1,3 +1,5 @@
+export { AccessGate, type GatedRoutes } from "./access-gate.ts";
+export { AuthBarrier } from "./auth-barrier.ts";
 export type { KeyAccess } from "./auth-guard.ts";
 export { V2AuthGuard } from "./auth-guard.ts";
 export { V2AuthStore } from "./auth-store.ts";

@@ -5,9 +5,11 @@
  * method-rules.ts. All of it as in etcd, but for one thing: a stream that begins while there is no leader is refused by etcd and waits here.
  * Refused clients give up watching for good, and a member that stops in order sends them elsewhere in the very moment of an election.
  *
+ * Unlike etcd, it ends the watches that are open when authentication is enabled: nobody has authorized them.
+ *
  * Whom it lets through it hands to the handler of the method, which the file of its service has registered here: a put to `kv.ts`.
  */
-import { type EtcdError, etcdError, RangeRequest, services } from "@etcd-ts/proto";
+import { type EtcdError, etcdError, grpcCodes, RangeRequest, services } from "@etcd-ts/proto";
 import type { GrpcServer, ServerCall, StreamCall, UnaryCall } from "@etcd-ts/wire";
 import { PlacedList } from "../../lib/placed-list.ts";
 import type { Logger } from "../../ports/index.ts";
@@ -30,6 +32,7 @@ export interface V3Handlers {
 export interface GateMember {
   readonly isLearner: boolean;
   readonly leaderId: bigint;
+  readonly auth: { readonly store: Pick<V3Member["auth"]["store"], "onEnabled"> };
   readonly cluster: { readonly leaders: Pick<V3Member["cluster"]["leaders"], "onMissing" | "isMissing"> };
 }
 
@@ -42,6 +45,12 @@ export interface CallGateParts {
   readonly callers: GateCallers;
   readonly log: Logger;
 }
+
+/** Clients retry on `unavailable`, and resume their watches from the last revision that they have seen. */
+const loginNeeded = {
+  code: grpcCodes.unavailable,
+  message: "etcdserver: authentication was enabled, log in and watch again",
+};
 
 /** Registers methods on the server behind it, each with the checks in front. */
 export class CallGate implements V3Methods {
@@ -62,6 +71,9 @@ export class CallGate implements V3Methods {
     this.#log = log;
     member.cluster.leaders.onMissing(() => {
       for (const stream of this.#streams.all()) if (needsLeader(stream)) stream.lose(statusOf(etcdError("noLeader")));
+    });
+    member.auth.store.onEnabled(() => {
+      for (const stream of this.#streams.all()) if (isWatch(stream)) stream.lose(loginNeeded);
     });
   }
 
@@ -161,6 +173,11 @@ interface Route<Call> {
 
 function needsLeader(call: ServerCall): boolean {
   return call.metadata.get("hasleader") === "true";
+}
+
+/** Watches are authorized once, when they are created; every other stream is authorized for each request. */
+function isWatch({ path }: ServerCall): boolean {
+  return path === services.Watch.Watch.path || path === services.Election.Observe.path;
 }
 
 function endsByItself({ path }: ServerCall): boolean {

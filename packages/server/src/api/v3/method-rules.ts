@@ -15,18 +15,16 @@ const { Auth, Cluster, Election, Health, KV, Lease, Lock, Maintenance, Watch } =
 const rules: ReadonlyMap<string, MethodRule> = new Map(
   Object.entries({
     open: [Auth.Authenticate, ...Object.values(Health)],
-    user: [Cluster.MemberList, Lease.LeaseGrant, Lease.LeaseRevoke, Lease.LeaseTimeToLive, Maintenance.Status],
+    user: [
+      Cluster.MemberList,
+      Lease.LeaseGrant,
+      Lease.LeaseLeases,
+      Lease.LeaseRevoke,
+      Lease.LeaseTimeToLive,
+      Maintenance.Status,
+    ],
     judged: [
-      ...[
-        KV.Range,
-        KV.RangeStream,
-        KV.Put,
-        KV.DeleteRange,
-        KV.Txn,
-        Watch.Watch,
-        Lease.LeaseKeepAlive,
-        Lease.LeaseLeases,
-      ],
+      ...[KV.Range, KV.RangeStream, KV.Put, KV.DeleteRange, KV.Txn, Watch.Watch, Lease.LeaseKeepAlive],
       // Everybody may look at alarms.
       Maintenance.Alarm,
       // They are made of calls in the caller's name.

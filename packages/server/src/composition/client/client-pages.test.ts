@@ -45,7 +45,8 @@ function api(dialect: Dialect, limits: Limits = {}): HttpHandler {
     metricsText: { contentType: "", text: () => Promise.resolve("") },
     log: silentLogger,
   };
-  return createClientPages(dialect, { config, member, auth: { store, guard }, ops, clock, log: silentLogger });
+  const access = { protect: (handler: HttpHandler) => handler, onLoginRequired() {} };
+  return createClientPages(dialect, { config, member, access, auth: { store, guard }, ops, clock, log: silentLogger });
 }
 
 for (const dialect of dialects) {

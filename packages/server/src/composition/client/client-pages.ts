@@ -6,11 +6,13 @@ import { grpcCodes } from "@etcd-ts/proto";
 import { type DashboardPages, dashboardRedirect, errorAnswer, pageHeader } from "../../api/dashboard/index.ts";
 import { readsOnly } from "../../api/gateway/index.ts";
 import {
+  clientRouteRules,
   corsForms,
   decodePath,
   firstRoute,
   goRedirect,
   pageNotFound,
+  type RouteRule,
   withAccessControl,
   withCleanPaths,
   withCors,
@@ -18,7 +20,7 @@ import {
   withHostWhitelist,
   withoutForeignSites,
 } from "../../api/http/index.ts";
-import { createLegacyHandler, createModules, type LegacyDialect } from "../../api/legacy/index.ts";
+import { createLegacyHandler, createModules, type LegacyDialect, type LegacyRoute } from "../../api/legacy/index.ts";
 import { createOpsRoutes, type OpsOptions } from "../../api/ops/index.ts";
 import {
   asPagesOf23,
@@ -30,12 +32,15 @@ import {
 } from "../../api/v2/index.ts";
 import type { Dialect, ServerConfig } from "../../config/index.ts";
 import type { Clock, HttpHandler, HttpRoute, Logger } from "../../ports/index.ts";
+import type { RouteProtection } from "./http-access.ts";
 
 /** The flags about pages, the member as they see it, and what they share with the pages of other listeners. */
 export interface ClientPagesParts {
   readonly config: Pick<ServerConfig, "enableV2" | "modules" | "cors" | "hostWhitelist" | "dashboardReadOnly">;
   readonly member: V2Member;
   readonly auth: V2Auth;
+  /** Stands before every route; see `route-rules.ts`. */
+  readonly access: RouteProtection;
   readonly ops: OpsOptions;
   /** The JSON gateway, unless it is switched off. */
   readonly gateway?: HttpRoute | undefined;
@@ -126,33 +131,37 @@ function pagesOf(dialect: Dialect, parts: ClientPagesParts): HttpHandler {
 }
 
 /** 0.3 had the modules always; the release before and the one after it have them when they are asked for. */
-function pagesBefore2(dialect: LegacyDialect, { config, member, clock, auth }: ClientPagesParts): HttpHandler {
-  const { guard } = auth;
+function pagesBefore2(dialect: LegacyDialect, parts: ClientPagesParts): HttpHandler {
+  const { config, member, auth, access } = parts;
   const generation = dialect === "0.2" && !config.modules ? "0.2" : "0.3";
   const hasModules = dialect !== "0.4" || config.modules;
-  const others = hasModules ? createModules({ member, clock, guard, generation }) : [];
-  return createLegacyHandler({ member, dialect, guard, cors: config.cors, others });
+  const others = hasModules ? modulesOf(generation, parts) : [];
+  // These releases send writers to the leader, except for those of the modules.
+  const redirects = ({ path }: RouteRule) => member.leaderId() !== member.id && !path.startsWith("/mod/");
+  const protect = (routes: HttpHandler) => access.protect(routes, { rules: clientRouteRules, redirects });
+  return createLegacyHandler({ member, dialect, guard: auth.guard, cors: config.cors, others, protect });
 }
 
 function pagesOf23(parts: ClientPagesParts): HttpHandler {
-  const { config, member, auth, meter, ops } = parts;
+  const { config, member, auth, access, meter, ops } = parts;
   const v2 = createV2Routes({ member, dialect: "2.3", auth, meter });
   // The gateway came with 3.0.
   const noGateway: HttpRoute = (request) => (request.path === "/v3" ? pageNotFound() : undefined);
   const pages = firstRoute([v2, noGateway, ...moduleRoutes(parts), ...createOpsRoutes(ops)]);
-  const inOldWords = asPagesOf23(withCleanPaths(pages, goRedirect));
+  const inOldWords = asPagesOf23(withCleanPaths(access.protect(pages, { rules: clientRouteRules }), goRedirect));
   return withDecodablePaths(withCors(inOldWords, { origins: config.cors, form: corsForms["2.3"] }));
 }
 
 function pagesOf3(parts: ClientPagesParts): HttpHandler {
-  const { config, member, auth, ops, meter, gateway } = parts;
+  const { config, member, auth, access, ops, meter, gateway } = parts;
   const routes = [
     ...(gateway === undefined ? [] : [gateway]),
     ...(config.enableV2 ? [createV2Routes({ member, dialect: "3.4", auth, meter })] : []),
     ...moduleRoutes(parts),
     ...createOpsRoutes(ops),
   ];
-  const guarded = withAccessControl(withCleanPaths(firstRoute(routes), goRedirect), {
+  const pages = access.protect(firstRoute(routes), { rules: clientRouteRules });
+  const guarded = withAccessControl(withCleanPaths(pages, goRedirect), {
     hostWhitelist: [],
     cors: config.cors,
     refusesCommonNames: parts.refusesCommonNames ?? (() => false),
@@ -161,8 +170,13 @@ function pagesOf3(parts: ClientPagesParts): HttpHandler {
 }
 
 /** Returns the modules of 0.3 for a later release, where they are switched on. */
-function moduleRoutes({ config, member, clock, auth: { guard } }: ClientPagesParts): HttpRoute[] {
-  if (!config.modules) return [];
-  const routes = createModules({ member, clock, guard, generation: "0.3" });
+function moduleRoutes(parts: ClientPagesParts): HttpRoute[] {
+  if (!parts.config.modules) return [];
+  const routes = modulesOf("0.3", parts);
   return routes.map((route) => (request) => route(request, decodePath(request.path) ?? request.path));
+}
+
+function modulesOf(generation: "0.2" | "0.3", { member, clock, auth, access }: ClientPagesParts): LegacyRoute[] {
+  const onLoginRequired = (run: () => void) => access.onLoginRequired(run);
+  return createModules({ member, clock, guard: auth.guard, generation, onLoginRequired });
 }

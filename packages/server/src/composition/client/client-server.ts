@@ -6,10 +6,16 @@ import { type ByteStream, GrpcServer } from "@etcd-ts/wire";
 import { gzipCodec } from "@etcd-ts/wire/node";
 import { type ClientListener, ConnectionLimit, descriptorLimit, openSha256, PageServer } from "../../adapters/index.ts";
 import { createGateway, type GatewayDialect, gatewayOf34, gatewayOf37 } from "../../api/gateway/index.ts";
-import { firstRoute, pageNotFound, withCleanPaths, withDecodablePaths } from "../../api/http/index.ts";
+import {
+  clientRouteRules,
+  firstRoute,
+  pageNotFound,
+  withCleanPaths,
+  withDecodablePaths,
+} from "../../api/http/index.ts";
 import { createMetricsRoutes, type OpsOptions } from "../../api/ops/index.ts";
 import { createV2Routes, RequestMeter, type V2Auth, type V2Member } from "../../api/v2/index.ts";
-import { type LoginParts, registerV3 } from "../../api/v3/index.ts";
+import { type LoginParts, registerV3, tokensOf } from "../../api/v3/index.ts";
 import type { Dialect, ServerConfig } from "../../config/index.ts";
 import type { Member } from "../../member/index.ts";
 import type { Clock, HttpHandler, HttpRoute, Logger, Metrics, MetricsReader, PeerClient } from "../../ports/index.ts";
@@ -18,6 +24,7 @@ import { type ClientTargets, openClientListeners } from "./client-listeners.ts";
 import { createClientPages } from "./client-pages.ts";
 import { Dashboard } from "./dashboard.ts";
 import { GrpcServerMetrics } from "./grpc-server-metrics.ts";
+import { HttpAccess } from "./http-access.ts";
 import { logSlowUnary } from "./slow-request-log.ts";
 import { grpcLimitsOf, http1LimitsOf } from "./wire-limits.ts";
 
@@ -44,6 +51,8 @@ export class ClientServer {
   readonly #limit = new ConnectionLimit({ descriptors: descriptorLimit() });
   /** Absent where it is switched off, or nobody could ask for it. */
   readonly dashboard: Dashboard | undefined;
+  /** Authenticates the HTTP routes of all listeners, including those for peers. */
+  readonly access: HttpAccess;
   #endStreams: () => void = () => {};
   /** In the order of `--listen-client-urls`, followed by those for pages and for metrics alone. */
   #listeners: readonly ClientListener[] = [];
@@ -52,6 +61,9 @@ export class ClientServer {
     const { config, ports, member, login, v2, opsFor } = parts;
     const { clock, log } = ports;
     this.#parts = parts;
+    const tokens = tokensOf(member, login);
+    const access = new HttpAccess({ config, member, v2Auth: v2.auth, login, tokens, clock, log });
+    this.access = access;
     const urls = this.#isSplit ? config.listenClientHttpUrls : config.listenClientUrls;
     if (config.enableDashboard && urls.length > 0) this.dashboard = this.#createDashboard();
     const counts = new GrpcServerMetrics(ports.metrics, {
@@ -65,7 +77,7 @@ export class ClientServer {
     const observer = this.#tracing?.around(counts) ?? counts;
     const grpc = new GrpcServer({ clock, limits: grpcLimitsOf(config), observer, codecs: [gzipCodec] });
     const calls = registerV3(grpc, {
-      ...{ member, log, login, openSha256 },
+      ...{ member, log, login, tokens, openSha256 },
       onParting: (endStreams) => {
         this.#endStreams = endStreams;
       },
@@ -81,10 +93,10 @@ export class ClientServer {
     const offered = {
       // The page is of today, whatever the member says it is.
       v3: gatewayAs(gatewayOf37),
-      v2: config.enableV2 ? onlyCleanPaths(createV2Routes({ ...v2, dialect: "3.4", meter })) : undefined,
+      v2: config.enableV2 ? protectedV2(createV2Routes({ ...v2, dialect: "3.4", meter }), access) : undefined,
     };
     const dashboard = this.dashboard?.pages({ gateway: createGateway({ calls, log }), offered });
-    const shared = { config, ...v2, gateway, refusesCommonNames, clock, log, meter, dashboard };
+    const shared = { config, ...v2, gateway, refusesCommonNames, clock, log, meter, dashboard, access };
     const limits = http1LimitsOf(config);
     for (const dialect of new Set(urls.map((url) => url.dialect))) {
       const handler = createClientPages(dialect, { ...shared, ops: opsFor(dialect) });
@@ -97,7 +109,8 @@ export class ClientServer {
   #createDashboard(): Dashboard {
     const { config, ports, member, peers } = this.#parts;
     const isReadOnly = config.dashboardReadOnly;
-    return new Dashboard({ ...ports, member, peers, isReadOnly, clientCount: () => this.#limit.count });
+    const warnings = () => this.access.warnings();
+    return new Dashboard({ ...ports, member, peers, isReadOnly, warnings, clientCount: () => this.#limit.count });
   }
 
   /** Whether pages have addresses of their own, and those for clients take gRPC only. */
@@ -125,6 +138,7 @@ export class ClientServer {
       ...config.listenMetricsUrls.map((url) => ({ url, targets: this.#metricsPages })),
     ]);
     this.dashboard?.start();
+    this.access.start();
   }
 
   /** Answers the gRPC calls that come over this stream, open addresses or not. */
@@ -135,6 +149,7 @@ export class ClientServer {
   /** Stops listening, lets calls under way finish for at most `graceMs`, then ends them. */
   async close(graceMs: number): Promise<void> {
     this.dashboard?.stop();
+    this.access.stop();
     await Promise.all(this.#listeners.map((listener) => listener.close()));
     // Whoever waits for a change would wait out the whole grace.
     this.#parts.member.v2.endWatches();
@@ -147,7 +162,8 @@ export class ClientServer {
   }
 }
 
-/** Returns the route without paths that hold `..` or empty names: v2 would take them for names. */
-function onlyCleanPaths(route: HttpRoute): HttpHandler {
-  return withDecodablePaths(withCleanPaths(firstRoute([route]), () => pageNotFound()));
+/** Returns the route behind authentication, and without paths that hold `..` or empty names: v2 would take them for names. */
+function protectedV2(route: HttpRoute, access: HttpAccess): HttpHandler {
+  const handler = access.protect(firstRoute([route]), { rules: clientRouteRules });
+  return withDecodablePaths(withCleanPaths(handler, () => pageNotFound()));
 }

@@ -22,6 +22,8 @@ export interface DashboardParts {
   readonly metrics: MetricsReader;
   readonly peers: PeerClient;
   readonly isReadOnly: boolean;
+  /** Returns the warnings about APIs that are open without a login. */
+  warnings(): readonly string[];
   /** Connections of clients that are open now. */
   clientCount(): number;
 }
@@ -49,6 +51,7 @@ export class Dashboard {
     this.#parts = parts;
     this.slow = new SlowRequests(clock);
     this.#changes = new ChangeStreams({ hub: member.watchHub, clock });
+    member.auth.store.onEnabled(() => this.#changes.endOpen());
     this.#reports = new ReportCollector({ client: peers, clock });
     this.#watch = new ClusterWatch({ member, clock, isSilent: (id) => this.#reports.isSilent(id) });
     const levels = () => ({ ...processLoad(), leases: member.lessor.size, clients: clientCount() });

@@ -1,0 +1,17 @@
+/** HTTP basic authentication (RFC 7617), read as Go reads it. */
+
+/** A user name and a password. */
+export interface BasicCredentials {
+  readonly name: string;
+  readonly password: string;
+}
+
+/** Returns the credentials in an `Authorization` header; undefined for another scheme or a malformed value. */
+export function parseBasicCredentials(header: string): BasicCredentials | undefined {
+  const encoded = /^basic (.*)$/i.exec(header)?.[1];
+  if (encoded === undefined) return undefined;
+  if (!/^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(encoded)) return undefined;
+  const text = new TextDecoder().decode(Uint8Array.from(atob(encoded), (char) => char.charCodeAt(0)));
+  const at = text.indexOf(":");
+  return at < 0 ? undefined : { name: text.slice(0, at), password: text.slice(at + 1) };
+}

@@ -1,0 +1,157 @@
+/**
+ * Extends v3 authentication to the HTTP routes outside the v3 API, by the tables in `http/route-rules.ts`. One gate serves every
+ * listener and dialect.
+ *
+ * Invariants: a change is authorized against the cluster's authentication state, not a lagging member's (`AuthBarrier`). A read that
+ * takes time (a long poll, a stream, a quorum read) is authorized again before it delivers, if that state has changed meanwhile.
+ */
+import type { Clock, HttpHandler, HttpRequest, HttpResponse, Logger } from "../../ports/index.ts";
+import {
+  type AccessRule,
+  decodePath,
+  failureAnswer,
+  messageAnswer,
+  type RouteRule,
+  routeRuleOf,
+} from "../http/index.ts";
+import type { AuthBarrier } from "./auth-barrier.ts";
+import type { V2AuthGuard } from "./auth-guard.ts";
+
+/** The authentication state of v3. */
+export interface V3Login {
+  readonly isEnabled: boolean;
+  /** Counts the changes of users and roles. */
+  readonly revision: number;
+  isRoot(request: HttpRequest): Promise<boolean>;
+}
+
+/** The two authentication states, and a log for rejected requests. */
+export interface AccessGateParts {
+  readonly v3: V3Login;
+  readonly v2: Pick<V2AuthGuard, "isEnabled" | "hasAnyAccess">;
+  readonly barrier: Pick<AuthBarrier, "isNeeded" | "catchUp">;
+  readonly clock: Pick<Clock, "nowMs">;
+  readonly log: Logger;
+}
+
+/** The routes of one handler. */
+export interface GatedRoutes {
+  readonly rules: readonly RouteRule[];
+  /** Returns whether the handler would redirect a change of this route to the leader now, instead of proposing it. */
+  readonly redirects?: (route: RouteRule) => boolean;
+}
+
+/** A request with the rule that applies to it. */
+interface Gated {
+  readonly request: HttpRequest;
+  readonly route: RouteRule;
+  readonly rule: AccessRule;
+}
+
+type Answer = HttpResponse | Promise<HttpResponse>;
+
+const logIntervalMs = 60_000;
+
+/** See the top of this file. */
+export class AccessGate {
+  readonly #parts: AccessGateParts;
+  #loggedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: AccessGateParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns the handler behind the gate. Paths must arrive decodable and clean. */
+  protect(handler: HttpHandler, { rules, redirects }: GatedRoutes): HttpHandler {
+    return (request) => {
+      const route = routeRuleOf(rules, decodePath(request.path) ?? request.path);
+      const isGet = request.method === "GET" || request.method === "HEAD";
+      const rule = isGet ? route.read : route.write;
+      if (rule === "public" || rule === "v3") return handler(request);
+      const gated = { request, route, rule };
+      if (route.effect === "reads" || (isGet && route.effect !== "replicated")) return this.#read(gated, handler);
+      const mayBeStale = route.effect !== "local" && this.#parts.barrier.isNeeded && redirects?.(route) !== true;
+      return mayBeStale ? this.#changeWhenCaughtUp(gated, handler) : this.#ifAllowed(gated, handler);
+    };
+  }
+
+  /** A number that changes whenever an earlier decision may no longer hold. */
+  get #state(): number {
+    const { v2, v3 } = this.#parts;
+    return v3.isEnabled ? v3.revision * 2 + Number(v2.isEnabled) : -1;
+  }
+
+  #allows({ request, rule }: Gated): true | Promise<boolean> {
+    const { v2, v3 } = this.#parts;
+    if (!v3.isEnabled) return true;
+    if (rule === "root" || !v2.isEnabled) return v3.isRoot(request);
+    return rule === "v2" || v2.hasAnyAccess(request).then((has) => has || v3.isRoot(request));
+  }
+
+  #ifAllowed(gated: Gated, handler: HttpHandler): Answer {
+    const allowed = this.#allows(gated);
+    if (allowed === true) return handler(gated.request);
+    return allowed.then((is) => (is ? handler(gated.request) : this.#reject(gated)));
+  }
+
+  async #changeWhenCaughtUp(gated: Gated, handler: HttpHandler): Promise<HttpResponse> {
+    const error = await this.#parts.barrier.catchUp();
+    return this.#ifAllowed(gated, error === undefined ? handler : () => unavailable(gated.route, error));
+  }
+
+  #read(gated: Gated, handler: HttpHandler): Answer {
+    const state = this.#state;
+    const answer = this.#ifAllowed(gated, handler);
+    if (!(answer instanceof Promise)) return this.#watched(answer, { gated, state });
+    return answer.then(async (response) => {
+      if (this.#state === state || isStream(response.body)) return this.#watched(response, { gated, state });
+      return (await this.#allows(gated)) ? response : this.#reject(gated);
+    });
+  }
+
+  /** Returns the response with a body that ends before the first piece which its client may no longer read. */
+  #watched(response: HttpResponse, { gated, state }: { gated: Gated; state: number }): HttpResponse {
+    if (!isStream(response.body)) return response;
+    const pieces = response.body[Symbol.asyncIterator]();
+    let allowedIn = state;
+    const end = async (): Promise<IteratorResult<Uint8Array>> => {
+      await pieces.return?.();
+      return { done: true, value: undefined };
+    };
+    const check = (piece: IteratorResult<Uint8Array>) => {
+      const now = this.#state;
+      if (piece.done === true || now === allowedIn) return piece;
+      allowedIn = now;
+      return Promise.resolve(this.#allows(gated)).then((is) => (is ? piece : end()), end);
+    };
+    const body = { [Symbol.asyncIterator]: () => ({ next: () => pieces.next().then(check), return: end }) };
+    return { ...response, body };
+  }
+
+  #reject({ request, route }: Gated): HttpResponse {
+    const { clock, log } = this.#parts;
+    if (clock.nowMs() - this.#loggedMs >= logIntervalMs) {
+      this.#loggedMs = clock.nowMs();
+      log.warn(
+        "rejected an HTTP request: v3 authentication is enabled, and the route needs a user with the role root",
+        {
+          route: route.path,
+          method: request.method,
+          "remote-addr": request.remoteAddress,
+        },
+      );
+    }
+    const cause = "Insufficient credentials";
+    return route.hasErrorCodes ? failureAnswer({ code: 110, cause, index: 0 }, {}) : messageAnswer(401, cause);
+  }
+}
+
+function isStream(body: HttpResponse["body"]): body is AsyncIterable<Uint8Array> {
+  return typeof body !== "string" && !(body instanceof Uint8Array);
+}
+
+/** Returns what the handler would have answered had its proposal failed with this error. */
+function unavailable(route: RouteRule, error: Error): HttpResponse {
+  if (route.hasErrorCodes) return failureAnswer({ code: 300, cause: error.message, index: 0 }, {});
+  return messageAnswer(500, "Internal Server Error");
+}

@@ -1,0 +1,52 @@
+/**
+ * Keeps a lagging member from proposing a v2 change under an outdated authentication state. v2 log entries name no user, so they
+ * cannot be authorized when they are applied, as those of v3 are. The member therefore catches up with the cluster (a read index)
+ * before it authorizes the change.
+ *
+ * Once the v3 user `root` exists, `auth enable` is one entry away, and every change waits. Before that, one read index covers the
+ * changes of the next `freshMs`, so clusters without users pay almost nothing.
+ */
+import { EtcdError } from "@etcd-ts/proto";
+import type { Clock } from "../../ports/index.ts";
+
+/** The member as the barrier needs it. */
+export interface AuthBarrierParts {
+  readonly clock: Pick<Clock, "nowMs">;
+  /** Whether this is the only member, which cannot lag. */
+  isAlone(): boolean;
+  hasRootUser(): boolean;
+  linearizableRead(done: (error?: Error) => void): void;
+}
+
+const freshMs = 250;
+/** Read indexes that are requested for one change while leaders keep changing. */
+const attemptsMax = 3;
+
+/** See the top of this file. */
+export class AuthBarrier {
+  readonly #parts: AuthBarrierParts;
+  /** When the latest read index that succeeded was requested. */
+  #caughtUpMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: AuthBarrierParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether a change has to wait for `catchUp` first. */
+  get isNeeded(): boolean {
+    const { clock, isAlone, hasRootUser } = this.#parts;
+    return !isAlone() && (hasRootUser() || clock.nowMs() - this.#caughtUpMs > freshMs);
+  }
+
+  /** Resolves when this member has applied everything that was committed before the call, or with the error that prevented it. */
+  async catchUp(): Promise<Error | undefined> {
+    const { clock, linearizableRead } = this.#parts;
+    for (let attempt = 1; ; attempt++) {
+      const startMs = clock.nowMs();
+      const error = await new Promise<Error | undefined>((resolve) => linearizableRead(resolve));
+      if (error === undefined) this.#caughtUpMs = Math.max(this.#caughtUpMs, startMs);
+      const isNewLeader = error instanceof EtcdError && error.code === "leaderChanged";
+      if (!isNewLeader || attempt === attemptsMax) return error;
+    }
+  }
+}

@@ -1,0 +1,94 @@
+/** Authentication of the HTTP APIs, put together for all listeners of a member: the gate, and warnings about what stays open. */
+import { PasswordChecks } from "../../adapters/index.ts";
+import { AccessGate, AuthBarrier, type GatedRoutes, type V2Auth } from "../../api/v2/index.ts";
+import { type LoginParts, RootLogin, type RootLoginParts } from "../../api/v3/index.ts";
+import type { ServerConfig } from "../../config/index.ts";
+import type { Member } from "../../member/index.ts";
+import type { Clock, HttpHandler, Logger, Timer } from "../../ports/index.ts";
+
+/** The member with the users of v2 and v3. */
+export interface HttpAccessParts {
+  readonly config: Pick<ServerConfig, "unsafeAuthV3Only">;
+  readonly member: Member;
+  readonly v2Auth: V2Auth;
+  readonly login: LoginParts;
+  /** The same that the v3 API uses. */
+  readonly tokens: RootLoginParts["tokens"];
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** The part of `HttpAccess` that the pages of a listener need. */
+export type RouteProtection = Pick<HttpAccess, "protect" | "onLoginRequired">;
+
+/** Anybody can send root's name with a wrong password: these checks queue on their own, so that v3 logins do not wait for them. */
+const basicAuthLine = { runningMax: 1, waitingMax: 64 };
+const warningIntervalMs = 1_000;
+
+const warningTexts = {
+  v3Only:
+    "--unsafe-auth-v3-only is set: v3 authentication does not protect the v2 API, which can also add and remove members; remove the flag once all v2 clients log in",
+  v2Only:
+    "only v2 authentication is enabled: the v3 API, which can also add and remove members, is open to everybody; run `etcdctl auth enable` with API 3",
+  guestWrites:
+    "the v2 guest role may write: clients without a login can change v2 keys and fill the storage quota; revoke the role's write permissions",
+} as const;
+
+/** Protects handlers, and from `start` to `stop` logs each warning when it begins to apply. */
+export class HttpAccess {
+  readonly #parts: HttpAccessParts;
+  readonly #gate: AccessGate;
+  #logged: readonly string[] = [];
+  #timer: Timer | undefined;
+
+  constructor(parts: HttpAccessParts) {
+    const { member, v2Auth, login, tokens, clock, log } = parts;
+    this.#parts = parts;
+    const passwords = new PasswordChecks(login.passwords, basicAuthLine);
+    const v3 = new RootLogin({ auth: member.auth, tokens, passwords, trustsCertificates: login.trustsCertificates });
+    const barrier = new AuthBarrier({
+      clock,
+      isAlone: () => member.membership.members.length === 1,
+      hasRootUser: () => v3.hasRootUser,
+      linearizableRead: (done) => member.linearizableRead(done),
+    });
+    this.#gate = new AccessGate({ v3, v2: v2Auth.guard, barrier, clock, log });
+    this.onLoginRequired(() => member.v2.endWatches());
+  }
+
+  /** Returns the handler behind the rules of its routes. */
+  protect(handler: HttpHandler, routes: GatedRoutes): HttpHandler {
+    return this.#parts.config.unsafeAuthV3Only ? handler : this.#gate.protect(handler, routes);
+  }
+
+  /** Calls `run` whenever v3 authentication is enabled and thereby closes a v2 API that was open. */
+  onLoginRequired(run: () => void): void {
+    const { config, member, v2Auth } = this.#parts;
+    member.auth.store.onEnabled(() => {
+      if (!config.unsafeAuthV3Only && !v2Auth.store.isEnabled) run();
+    });
+  }
+
+  /** Returns a text for each way in which the present settings leave an API open although authentication is wanted. */
+  warnings(): string[] {
+    const { config, member, v2Auth } = this.#parts;
+    const found: string[] = config.unsafeAuthV3Only ? [warningTexts.v3Only] : [];
+    if (!v2Auth.store.isEnabled) return found;
+    if (!member.auth.store.isEnabled) return [...found, warningTexts.v2Only];
+    const guestWrites = v2Auth.store.role("guest")?.permissions.write ?? [];
+    return guestWrites.length > 0 ? [...found, warningTexts.guestWrites] : found;
+  }
+
+  /** Logs the warnings that apply now, and polls for new ones: v2's state changes at any member, without a notification. */
+  start(): void {
+    const { clock, log } = this.#parts;
+    const warnings = this.warnings();
+    for (const text of warnings) if (!this.#logged.includes(text)) log.warn(text);
+    this.#logged = warnings;
+    this.#timer = clock.setTimer(warningIntervalMs, () => this.start());
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+}
