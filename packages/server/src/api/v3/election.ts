@@ -53,7 +53,7 @@ async function campaign(
     if (!equalBytes(place.value, value) && (await queue.write(place, value)) === undefined) {
       throw etcdError("electionNotLeader");
     }
-    await queue.waitForTurn(place);
+    if ((await queue.waitForTurn(place)) === undefined) throw etcdError("mutexSessionExpired");
   } catch (error) {
     await queue.leave(place, { ownsLease: lease === 0n }).catch(() => {});
     throw error;

@@ -8,11 +8,13 @@ import {
   CompareResult,
   CompareTarget,
   DeleteRangeRequest,
+  errorCodeOfText,
   etcdError,
   FilterType,
   type KeyValue,
   LeaseGrantRequest,
   LeaseRevokeRequest,
+  LeaseTimeToLiveRequest,
   mvccpb,
   PutRequest,
   RangeRequest,
@@ -88,29 +90,32 @@ export class KeyQueue {
     return { key, lease, createRevision: known.createRevision, isNew: false, value: known.value, header };
   }
 
-  /** Resolves when nobody stands before a revision any more, to whether somebody did. */
-  async waitForTurn({ createRevision }: Place): Promise<boolean> {
+  /**
+   * Waits until a place is the first of the queue. Resolves to the header of the read that showed it, or to the place's own if there
+   * was no wait; to undefined if the place's key is gone or its lease has expired by then.
+   */
+  async waitForTurn(place: Place): Promise<ResponseHeader | undefined> {
+    const { key, createRevision } = place;
+    const requestRange = RangeRequest.create({
+      key: this.#prefix,
+      rangeEnd: this.#prefixEnd,
+      sortOrder: SortOrder.DESCEND,
+      sortTarget: SortTarget.CREATE,
+      limit: 1,
+      keysOnly: true,
+      maxCreateRevision: createRevision - 1,
+    });
+    // One read for both: the earlier keys and this one may be deleted together.
+    const read = { compare: [createdAt(key, createRevision)], success: [RequestOp.create({ requestRange })] };
     for (let hasWaited = false; ; hasWaited = true) {
-      const { header, kvs } = await this.#range({
-        key: this.#prefix,
-        rangeEnd: this.#prefixEnd,
-        sortOrder: SortOrder.DESCEND,
-        sortTarget: SortTarget.CREATE,
-        limit: 1,
-        keysOnly: true,
-        maxCreateRevision: createRevision - 1,
-      });
+      const txn = await this.#txn(read);
+      if (!txn.succeeded) return undefined;
       // 0 would mean no bound: nobody comes before the first revision.
-      const before = createRevision > 1 ? kvs[0] : undefined;
-      if (before === undefined) return hasWaited;
-      await this.#waitForEnd(before.key, (header?.revision ?? 0) + 1);
+      const before = createRevision > 1 ? txn.responses[0]?.responseRange?.kvs[0] : undefined;
+      if (before !== undefined) await this.#waitForEnd(before.key, headerOf(txn).revision + 1);
+      else if (await this.#hasExpired(place.lease)) return undefined;
+      else return hasWaited ? headerOf(txn) : place.header;
     }
-  }
-
-  /** Reads the place's key again; undefined when it is gone, with its lease for example. */
-  async look({ key }: Place): Promise<{ header: ResponseHeader } | undefined> {
-    const range = await this.#range({ key });
-    return range.kvs.length === 0 ? undefined : { header: headerOf(range) };
   }
 
   /** Writes a value into a key that was created at a revision; undefined when that one is gone. */
@@ -159,6 +164,12 @@ export class KeyQueue {
     } else if (place.isNew) await this.remove(place, this.#lasting);
   }
 
+  /** The keys of an expired lease remain until its revocation is applied. */
+  async #hasExpired(id: bigint): Promise<boolean> {
+    const request = LeaseTimeToLiveRequest.create({ id });
+    return (await this.#calls.call(services.Lease.LeaseTimeToLive, request, this.#caller)).ttl < 0;
+  }
+
   async #newLease(): Promise<bigint> {
     const request = LeaseGrantRequest.create({ ttl: sessionTtlSeconds });
     return (await this.#calls.call(services.Lease.LeaseGrant, request, this.#lasting)).id;
@@ -175,7 +186,10 @@ export class KeyQueue {
     const stream = this.#calls.open(services.Watch.Watch, this.#caller);
     stream.send({ createRequest, cancelRequest: undefined, progressRequest: undefined });
     for await (const response of stream) {
-      if (response.canceled && response.compactRevision === 0) throw etcdError("lostWatcher");
+      if (response.canceled && response.compactRevision === 0) {
+        // A client logs in again and retries only if it learns that its token was the reason.
+        throw etcdError(errorCodeOfText(response.cancelReason.replace(/^.* desc = /, "")) ?? "lostWatcher");
+      }
       if (response.canceled) return;
       yield response;
     }

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  DeleteRangeRequest,
   type EtcdError,
   LeaseGrantRequest,
   LeaseRevokeRequest,
   type MethodInfo,
+  PutRequest,
   RangeRequest,
   services,
   v3electionpb,
@@ -146,3 +148,40 @@ test("observers hear of each leader and each value in order", async () => {
   gone.abort();
   await assert.rejects(settle(watching), { message: "context canceled" });
 });
+
+/** Ways in which a waiter with lease 2 loses its place, while lease 1 holds. */
+const losses: Record<string, (parts: Awaited<ReturnType<typeof fixture>>) => Promise<unknown>> = {
+  "lease is revoked": ({ ask }) => ask(Lease.LeaseRevoke, LeaseRevokeRequest.create({ id: 2n })),
+  "key is deleted": ({ ask }) => ask(KV.DeleteRange, DeleteRangeRequest.create({ key: text("job/2") })),
+  "key is deleted and created again behind another waiter": async ({ ask }) => {
+    await ask(KV.DeleteRange, DeleteRangeRequest.create({ key: text("job/2") }));
+    await ask(KV.Put, PutRequest.create({ key: text("job/3") }));
+    await ask(KV.Put, PutRequest.create({ key: text("job/2"), lease: 2n }));
+  },
+  "lease has expired but is not revoked yet": async ({ member }) => {
+    const timeToLive = member.lessor.timeToLive.bind(member.lessor);
+    member.lessor.timeToLive = (id, options) => (id === 2n ? undefined : timeToLive(id, options));
+  },
+};
+
+for (const [loss, lose] of Object.entries(losses)) {
+  for (const role of ["lock waiter", "candidate"]) {
+    test(`a ${role} whose ${loss} does not win`, async () => {
+      const parts = await fixture();
+      const { host, calls, caller, ask, settle, grant, lock } = parts;
+      await grant(1n);
+      await grant(2n);
+      const first = await settle(lock(1n));
+      const request = v3electionpb.CampaignRequest.create({ name: text("job"), lease: 2n });
+      const second = role === "candidate" ? calls.call(Election.Campaign, request, caller()) : lock(2n);
+      const outcome = second.then(
+        () => "won",
+        (error: EtcdError) => error.code,
+      );
+      await host.pass(100);
+      await lose(parts);
+      await ask(Lock.Unlock, v3lockpb.UnlockRequest.create({ key: first.key }));
+      assert.equal(await settle(outcome), "mutexSessionExpired");
+    });
+  }
+}

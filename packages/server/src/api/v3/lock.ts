@@ -23,11 +23,9 @@ async function lock(calls: LocalCalls, request: v3lockpb.LockRequest, caller: Ca
   const queue = new KeyQueue(calls, { caller, name: request.name });
   const place = await queue.enter(request.lease, new Uint8Array(0));
   try {
-    const hasWaited = await queue.waitForTurn(place);
-    if (!hasWaited) return { header: place.header, key: place.key };
-    const held = await queue.look(place);
-    if (held === undefined) throw etcdError("mutexSessionExpired");
-    return { header: held.header, key: place.key };
+    const header = await queue.waitForTurn(place);
+    if (header === undefined) throw etcdError("mutexSessionExpired");
+    return { header, key: place.key };
   } catch (error) {
     await queue.leave(place, { ownsLease: request.lease === 0n }).catch(() => {});
     throw error;
