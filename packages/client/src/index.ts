@@ -38,6 +38,7 @@ export {
   type ErrorCode,
   EtcdError,
   type Identity,
+  isStaleToken,
   MessageStream,
   StreamCall,
   type StreamListener,

@@ -2,8 +2,9 @@
  * The ports of a client that runs in Node: real sockets, TLS, time and chance.
  */
 import { checkServerIdentity } from "node:tls";
-import { connect, NodeClock } from "@etcd-ts/wire/node";
+import { connect } from "@etcd-ts/wire/node";
 import type { ClientPorts, Target, Transport } from "../ports/index.ts";
+import { LongTimerClock, timerMaxMs } from "./long-timer-clock.ts";
 
 /** How to know a member, and how to be known to it. Certificates and keys are PEM. */
 export interface TlsOptions {
@@ -21,7 +22,7 @@ export interface TlsOptions {
 
 /** Returns the ports of this process. */
 export function nodePorts(tls: TlsOptions = {}): ClientPorts {
-  return { clock: new NodeClock(), transport: new SocketTransport(tls), random: Math.random };
+  return { clock: new LongTimerClock(), transport: new SocketTransport(tls), random: Math.random };
 }
 
 class SocketTransport implements Transport {
@@ -34,7 +35,11 @@ class SocketTransport implements Transport {
   connect(target: Target, timeoutMs: number): ReturnType<typeof connect> {
     const { host, port, path, isSecure } = target;
     const place = path === undefined ? { host, port } : { path };
-    return connect({ ...place, timeoutMs, ...(isSecure ? { tls: this.#secured(host) } : {}) });
+    return connect({
+      ...place,
+      timeoutMs: Math.min(Math.ceil(timeoutMs), timerMaxMs),
+      ...(isSecure ? { tls: this.#secured(host) } : {}),
+    });
   }
 
   #secured(host: string): NonNullable<Parameters<typeof connect>[0]["tls"]> {

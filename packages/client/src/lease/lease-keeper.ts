@@ -1,7 +1,10 @@
 /**
- * Keeps the leases of a client alive, all on one stream: a sign of life at every third of a lease's time. A member that does not answer
- * within half of that is left for the next one. A lease counts as lost when its time has run out by our clock, counted from the last
- * sign of life that was answered, which is never later than the members see it.
+ * Keeps the leases of a client alive: one renewal every third of the TTL, all on one stream. A member that does not respond within a
+ * sixth of the TTL is left for the next one. A lease is lost when its TTL has passed on the local clock since the last acknowledged
+ * renewal was sent, which is never later than the cluster expires it.
+ *
+ * A member ends the whole stream when it refuses one renewal. The refused lease then gets a stream of its own until it is renewed
+ * again or expires, so that it cannot keep the others from being renewed.
  */
 import {
   grpcCodes,
@@ -10,24 +13,33 @@ import {
   services,
   wireErrors,
 } from "@etcd-ts/proto";
-import { type Caller, type CallOptions, EtcdError, type StreamCall } from "../rpc/index.ts";
+import { Backoff, type Caller, type CallOptions, EtcdError, isTransient, type StreamCall } from "../rpc/index.ts";
 import { Lease, type LeaseKeeping } from "./lease.ts";
 
 const { LeaseGrant, LeaseRevoke, LeaseKeepAlive } = services.Lease;
-const retryMinMs = 10;
-const retryMaxMs = 500;
+const backoffMinMs = 50;
+const backoffMaxMs = 500;
 const checkIntervalMs = 20;
-/** Longest pause between two tries, as a share of the time that a lease has left. */
-const pauseShareMax = 0.05;
+/** Longest backoff during an outage, as a share of the time that the most urgent lease has left. */
+const backoffShareMax = 0.05;
+/** After this many refusals in a row, every unacknowledged lease is tried on its own rather than one per stream. */
+const refusalsMax = 3;
+
+type RenewalStream = StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
 
 interface Held {
   readonly lease: Lease;
-  /** When the members may end it, by our clock. */
+  /** Earliest time at which the cluster may expire it, on the local clock. */
   expiresMs: number;
-  /** When it needs a sign of life. */
+  /** Time of the next renewal; `Infinity` once it is released. */
   dueMs: number;
-  /** When the oldest sign of life without an answer was given; undefined when all were answered. */
-  askedMs: number | undefined;
+  /** When the unacknowledged renewal was sent; undefined without one. */
+  sentMs: number | undefined;
+  /** Whether renewals use a stream of their own. */
+  isIsolated: boolean;
+  ownStream: RenewalStream | undefined;
+  /** Why the last renewal failed; the cause of the loss, if it comes to that. */
+  lastError: EtcdError | undefined;
 }
 
 /** How to grant a lease. */
@@ -39,140 +51,201 @@ export interface LeaseOptions extends CallOptions {
 /** The leases of a client. */
 export class LeaseKeeper implements LeaseKeeping {
   readonly #caller: Caller;
+  readonly #backoff: Backoff;
   readonly #held = new Map<bigint, Held>();
-  #stream: StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> | undefined;
+  #stream: RenewalStream | undefined;
+  /** Leases with an unacknowledged renewal on the shared stream, in the order sent. */
+  readonly #pending = new Set<Held>();
+  #refusalCount = 0;
   #timer: { cancel(): void } | undefined;
   #timerMs = 0;
-  /** No stream is opened before this time. */
+  /** The shared stream is not reopened before this time. */
   #pausedUntilMs = 0;
-  #retryMs = 0;
 
   constructor(caller: Caller) {
     this.#caller = caller;
-    caller.onClose(() => this.#close());
+    this.#backoff = new Backoff(caller.ports.random, { minMs: backoffMinMs, maxMs: backoffMaxMs });
+    caller.onClose((error) => {
+      for (const { lease } of [...this.#held.values()]) this.#lose(lease, error);
+    });
   }
 
   /** Grants a lease and keeps it alive. */
   async grant(ttlSeconds: number, options: LeaseOptions = {}): Promise<Lease> {
     const { clock } = this.#caller.ports;
-    // The member cannot have granted it before the attempt that was answered; there may have been others for a long time.
+    // The member cannot have granted it before the attempt that succeeded; earlier attempts may have taken long.
     let grantedMs = clock.nowMs();
     const request = { ttl: ttlSeconds, id: options.id ?? 0n };
     const { id, ttl } = await this.#caller.call(LeaseGrant, request, options, () => {
       grantedMs = clock.nowMs();
     });
     const lease = new Lease({ id, ttlSeconds: ttl }, this);
-    const dueMs = grantedMs + (1000 * ttl) / 3;
-    this.#held.set(id, { lease, expiresMs: grantedMs + 1000 * ttl, dueMs, askedMs: undefined });
-    this.#wakeAt(dueMs);
+    const earlier = this.#held.get(id);
+    if (earlier !== undefined) this.#lose(earlier.lease);
+    if (this.#caller.isClosed) {
+      this.#lose(lease);
+      return lease;
+    }
+    const times = { expiresMs: grantedMs + 1000 * ttl, dueMs: grantedMs + intervalMsOf(lease), sentMs: undefined };
+    this.#held.set(id, { lease, ...times, isIsolated: false, ownStream: undefined, lastError: undefined });
+    this.#wakeAt(times.dueMs);
     return lease;
   }
 
   async revoke(lease: Lease): Promise<void> {
-    this.forget(lease);
-    lease.lose(leaseGone());
+    this.#lose(lease);
     try {
       await this.#caller.call(LeaseRevoke, { id: lease.id }, { timeoutMs: 1000 * lease.ttlSeconds });
     } catch (error) {
-      // It has ended by itself, which is what was wanted.
+      // It has expired, which has the same effect.
       if (!(error instanceof EtcdError && error.code === "leaseNotFound")) throw error;
     }
   }
 
   forget(lease: Lease): void {
-    this.#held.delete(lease.id);
-    if (this.#held.size === 0) this.#rest();
+    const held = this.#find(lease);
+    if (held === undefined) return;
+    this.#abandonRenewal(held);
+    held.dueMs = Number.POSITIVE_INFINITY;
+  }
+
+  checkExpiry(lease: Lease): void {
+    const held = this.#find(lease);
+    if (held !== undefined && this.#nowMs >= held.expiresMs) this.#lose(lease, held.lastError);
+  }
+
+  get #nowMs(): number {
+    return this.#caller.ports.clock.nowMs();
+  }
+
+  /** An id may have been granted again since. */
+  #find(lease: Lease): Held | undefined {
+    const held = this.#held.get(lease.id);
+    return held?.lease === lease ? held : undefined;
   }
 
   /** Makes sure that `#check` runs by then; leases that are due at about the same time share a run. */
   #wakeAt(dueMs: number): void {
-    if (this.#timer !== undefined && this.#timerMs <= dueMs) return;
-    const { clock } = this.#caller.ports;
+    if (this.#held.size === 0 || (this.#timer !== undefined && this.#timerMs <= dueMs)) return;
     this.#timer?.cancel();
-    this.#timerMs = Math.max(dueMs, clock.nowMs() + checkIntervalMs);
-    this.#timer = clock.setTimer(this.#timerMs - clock.nowMs(), () => {
+    this.#timerMs = Math.max(dueMs, this.#nowMs + checkIntervalMs);
+    this.#timer = this.#caller.ports.clock.setTimer(this.#timerMs - this.#nowMs, () => {
       this.#timer = undefined;
       this.#check();
     });
   }
 
   #check(): void {
-    const nowMs = this.#caller.ports.clock.nowMs();
+    const nowMs = this.#nowMs;
     let nextMs = Number.POSITIVE_INFINITY;
-    for (const held of [...this.#held.values()]) {
+    for (const held of this.#held.values()) {
       if (nowMs >= held.expiresMs) {
-        this.#lose(held);
+        this.#lose(held.lease, held.lastError);
         continue;
       }
-      const patienceMs = (1000 * held.lease.ttlSeconds) / 6;
-      if (held.askedMs !== undefined && nowMs >= held.askedMs + patienceMs) this.#giveUpStream();
-      if (nowMs >= held.dueMs) this.#ask(held, nowMs);
-      nextMs = Math.min(nextMs, held.dueMs, held.expiresMs, (held.askedMs ?? Number.POSITIVE_INFINITY) + patienceMs);
+      if (nowMs >= deadlineMsOf(held)) {
+        const error = new EtcdError({ grpc: grpcCodes.unavailable, text: "the member does not respond" });
+        (held.ownStream ?? this.#stream)?.leave(error);
+      }
+      if (nowMs >= held.dueMs) this.#renew(held, nowMs);
+      nextMs = Math.min(nextMs, held.dueMs, held.expiresMs, deadlineMsOf(held));
     }
-    if (this.#held.size === 0) this.#rest();
-    else this.#wakeAt(nextMs);
+    this.#wakeAt(nextMs);
   }
 
-  #ask(held: Held, nowMs: number): void {
-    if (this.#stream === undefined && nowMs < this.#pausedUntilMs) {
+  #renew(held: Held, nowMs: number): void {
+    if (!held.isIsolated && this.#stream === undefined && nowMs < this.#pausedUntilMs) {
       held.dueMs = this.#pausedUntilMs;
       return;
     }
-    this.#stream ??= this.#open();
-    held.askedMs ??= nowMs;
-    held.dueMs = nowMs + (1000 * held.lease.ttlSeconds) / 3;
+    held.sentMs = nowMs;
+    held.dueMs = nowMs + intervalMsOf(held.lease);
+    if (held.isIsolated) return this.#renewAlone(held);
+    this.#stream ??= this.#openShared();
+    this.#pending.add(held);
     this.#stream.send({ id: held.lease.id });
   }
 
-  #open(): StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> {
-    const stream: StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> = this.#caller.open(LeaseKeepAlive, {
-      onMessage: (response) => {
-        if (this.#stream === stream) this.#receive(response);
+  #openShared(): RenewalStream {
+    const stream: RenewalStream = this.#caller.open(LeaseKeepAlive, {
+      onMessage: ({ id, ttl }) => {
+        const held = this.#held.get(id);
+        this.#backoff.reset();
+        if (held !== undefined && this.#pending.has(held)) this.#acknowledge(held, ttl);
+        if (this.#pending.size === 0) this.#refusalCount = 0;
       },
-      onEnd: () => {
-        if (this.#stream === stream) this.#restart();
+      onEnd: (error) => {
+        if (this.#stream === stream) this.#recover(error);
       },
     });
     return stream;
   }
 
-  #receive({ id, ttl }: LeaseKeepAliveResponse): void {
-    this.#retryMs = 0;
-    const held = this.#held.get(id);
-    if (held === undefined) return;
-    if (ttl <= 0) return this.#lose(held);
-    // An answer belongs to the oldest question, or to a later one: counting from the oldest errs on the safe side.
-    if (held.askedMs !== undefined) held.expiresMs = held.askedMs + 1000 * ttl;
-    held.askedMs = undefined;
+  #renewAlone(held: Held): void {
+    const stream: RenewalStream = this.#caller.open(LeaseKeepAlive, {
+      onMessage: ({ ttl }) => {
+        held.isIsolated = false;
+        this.#acknowledge(held, ttl);
+      },
+      onEnd: (error) => {
+        if (held.ownStream !== stream) return;
+        // Any other failure is not this lease's own, and the shared stream has the backoff for it.
+        held.isIsolated = isRefusal(error);
+        this.#retryAt(held, { dueMs: this.#nowMs + (held.isIsolated ? intervalMsOf(held.lease) / 2 : 0), error });
+      },
+    });
+    held.ownStream = stream;
+    stream.send({ id: held.lease.id });
   }
 
-  /** The member does not answer: asks another one. */
-  #giveUpStream(): void {
-    const stream = this.#stream;
-    if (stream === undefined) return;
-    this.#restart();
-    stream.leave(new EtcdError({ grpc: grpcCodes.unavailable, text: "the member does not answer" }));
+  #acknowledge(held: Held, ttl: number): void {
+    if (ttl <= 0) return this.#lose(held.lease);
+    if (held.sentMs !== undefined) held.expiresMs = held.sentMs + 1000 * ttl;
+    held.lastError = undefined;
+    this.#abandonRenewal(held);
   }
 
-  #restart(): void {
-    const nowMs = this.#caller.ports.clock.nowMs();
-    let firstEndMs = Number.POSITIVE_INFINITY;
-    for (const { expiresMs } of this.#held.values()) firstEndMs = Math.min(firstEndMs, expiresMs);
-    // The less time a lease has left, the sooner the next try.
-    const pauseMs = Math.min(this.#retryMs, Math.max(retryMinMs, (firstEndMs - nowMs) * pauseShareMax));
+  /** The shared stream has ended: schedules its unacknowledged renewals again. */
+  #recover(error: EtcdError | undefined): void {
+    const pending = [...this.#pending];
     this.#stream = undefined;
-    this.#pausedUntilMs = nowMs + pauseMs;
-    this.#retryMs = Math.min(retryMaxMs, Math.max(retryMinMs, 2 * this.#retryMs));
-    for (const held of this.#held.values()) {
-      held.askedMs = undefined;
-      held.dueMs = this.#pausedUntilMs;
+    let delayMs = 0;
+    if (isRefusal(error)) {
+      // Renewals are acknowledged in order, so the oldest one was refused.
+      const suspects = ++this.#refusalCount < refusalsMax ? pending.slice(0, 1) : pending;
+      for (const held of suspects) held.isIsolated = true;
+    } else delayMs = this.#backoff.next();
+    if (error === undefined || isTransient(error)) {
+      const firstExpiryMs = pending.reduce((ms, { expiresMs }) => Math.min(ms, expiresMs), Number.POSITIVE_INFINITY);
+      delayMs = Math.min(delayMs, Math.max(backoffMinMs, (firstExpiryMs - this.#nowMs) * backoffShareMax));
     }
-    if (this.#held.size > 0) this.#wakeAt(this.#pausedUntilMs);
+    this.#pausedUntilMs = this.#nowMs + delayMs;
+    for (const held of pending) this.#retryAt(held, { dueMs: this.#pausedUntilMs, error });
   }
 
-  #lose({ lease }: Held): void {
-    this.forget(lease);
-    lease.lose(leaseGone());
+  #retryAt(held: Held, { dueMs, error }: { dueMs: number; error: EtcdError | undefined }): void {
+    this.#abandonRenewal(held);
+    held.lastError = error;
+    held.dueMs = dueMs;
+    this.#wakeAt(dueMs);
+  }
+
+  #abandonRenewal(held: Held): void {
+    const { ownStream } = held;
+    this.#pending.delete(held);
+    held.sentMs = undefined;
+    held.ownStream = undefined;
+    ownStream?.cancel(leaseGone());
+  }
+
+  #lose(lease: Lease, cause?: EtcdError): void {
+    const held = this.#find(lease);
+    if (held !== undefined) {
+      this.#abandonRenewal(held);
+      this.#held.delete(lease.id);
+    }
+    if (this.#held.size === 0) this.#rest();
+    lease.lose(leaseGone(cause));
   }
 
   /** Without leases there is neither a timer nor a stream. */
@@ -183,14 +256,22 @@ export class LeaseKeeper implements LeaseKeeping {
     this.#stream = undefined;
     stream?.cancel(leaseGone());
   }
-
-  #close(): void {
-    for (const held of [...this.#held.values()]) this.#lose(held);
-    this.#rest();
-  }
 }
 
-function leaseGone(): EtcdError {
-  const { grpc, text } = wireErrors.leaseNotFound;
-  return new EtcdError({ grpc, text });
+function intervalMsOf(lease: Lease): number {
+  return (1000 * lease.ttlSeconds) / 3;
+}
+
+/** Returns when the member must have acknowledged the last renewal. */
+function deadlineMsOf({ lease, sentMs }: Held): number {
+  return sentMs === undefined ? Number.POSITIVE_INFINITY : sentMs + intervalMsOf(lease) / 2;
+}
+
+/** Whether the member refused one lease: the user may no longer write one of its keys. */
+function isRefusal(error: EtcdError | undefined): boolean {
+  return error?.code === "permissionDenied" || error?.code === "authStorePermissionDenied";
+}
+
+function leaseGone(cause?: EtcdError): EtcdError {
+  return new EtcdError(wireErrors.leaseNotFound, { cause });
 }

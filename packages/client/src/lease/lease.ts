@@ -10,6 +10,8 @@ export interface LeaseKeeping {
   revoke(lease: Lease): Promise<void>;
   /** Keeps it alive no longer. */
   forget(lease: Lease): void;
+  /** Marks it as lost if its TTL has passed. */
+  checkExpiry(lease: Lease): void;
 }
 
 /** A lease, held until it is revoked, lost or released. */
@@ -33,6 +35,8 @@ export class Lease {
 
   /** Whether the lease is held, as far as this client can know. */
   get isHeld(): boolean {
+    // After a pause of this process, the keeper's timer may not have run yet.
+    this.#keeping.checkExpiry(this);
     return !this.#lost.signal.aborted;
   }
 
@@ -41,7 +45,7 @@ export class Lease {
     return this.#keeping.revoke(this);
   }
 
-  /** Leaves the lease and its keys to run out by themselves. */
+  /** Stops renewing the lease. It expires with its keys, and `signal` aborts then. */
   release(): void {
     this.#keeping.forget(this);
   }

@@ -5,6 +5,7 @@ import { type Condition, type Entry, op } from "../kv/index.ts";
 import { type CallOptions, EtcdError } from "../rpc/index.ts";
 import { errorOf } from "./patience.ts";
 import { guardOf, type QueueParts, type Turn, type TurnOptions, takeTurn } from "./queue.ts";
+import { retryUnavailable } from "./retry-unavailable.ts";
 
 /** An election by its name. Whoever leads says something about itself, such as its address. */
 export class Election {
@@ -29,8 +30,16 @@ export class Election {
 
   /** Tells who leads, now and after each change, also when a leader says something new. Fast changes may be left out, the last never. */
   async *observe({ signal }: { readonly signal?: AbortSignal } = {}): AsyncGenerator<Entry, void, undefined> {
-    while (signal?.aborted !== true) {
-      const { leader, revision } = await this.#first({ signal });
+    const run = () => this.#first({ signal });
+    const isAborted = (): boolean => signal?.aborted === true;
+    for (let isFirstRead = true; !isAborted(); isFirstRead = false) {
+      // An observer that has started waits through an outage, as a watch does.
+      const reading = isFirstRead ? run() : retryUnavailable(this.#parts.caller, { run, signal });
+      const first = await reading.catch((error: unknown) => {
+        if (!isAborted()) throw error;
+      });
+      if (first === undefined) return;
+      const { leader, revision } = first;
       if (leader !== undefined) yield leader;
       const target = leader === undefined ? this.#range : leader.keyBytes;
       const watcher = this.#parts.watch(target, {
@@ -103,7 +112,7 @@ export class Leadership {
 
   /** Gives up the lead to the next in the queue. */
   resign(): Promise<void> {
-    return this.signal.aborted ? Promise.resolve() : this.#turn.lease.revoke();
+    return this.#turn.lease.isHeld ? this.#turn.lease.revoke() : Promise.resolve();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

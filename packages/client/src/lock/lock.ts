@@ -30,7 +30,7 @@ export class Lock {
     return guardOf(this.#turn);
   }
 
-  /** Aborts when the lock is released, or may be lost. */
+  /** Aborts when the lock is released, its key is deleted, or its lease may have expired. */
   get signal(): AbortSignal {
     return this.#turn.lease.signal;
   }

@@ -1,15 +1,19 @@
 /**
  * The queue behind locks and elections, the same that etcd's own tools use: everybody who wants a turn puts a key `NAME/LEASE` and waits
  * until no key of an earlier revision is left. A turn ends with its lease, so a holder that dies makes room.
+ *
+ * Waiters and holders watch their own key. When it is deleted they lose their lease, whose signal is the signal of the turn.
  */
 import { type Condition, type KeyTarget, type KeyValues, op } from "../kv/index.ts";
 import type { Lease, LeaseKeeper } from "../lease/index.ts";
-import { type Caller, type CallOptions, EtcdError } from "../rpc/index.ts";
+import { Backoff, type Caller, type CallOptions, EtcdError } from "../rpc/index.ts";
 import type { Watcher, WatchOptions } from "../watch/index.ts";
 import { errorOf, Patience } from "./patience.ts";
+import { retryUnavailable } from "./retry-unavailable.ts";
 
 const ttlSecondsDefault = 10;
-const retryMs = 50;
+/** How long a failed wait delays its error so that its key is gone by then. */
+const cleanupMs = 1_000;
 
 /** Parts of a client that queues are made of. */
 export interface QueueParts {
@@ -50,18 +54,20 @@ export async function takeTurn(
     lease = await parts.leases.grant(ttlSeconds, patience.callOptions);
     patience.endWith(lease.signal, () => errorOf("mutexSessionExpired"));
     const place = await enter(parts, { lease, name, value, patience });
-    if (!place.isFirst) {
-      if (!waits) {
-        await lease.revoke();
-        return undefined;
-      }
-      await waitForEarlier(parts, { name, revision: place.revision, patience });
+    if (!place.isFirst && !waits) {
+      await lease.revoke();
+      return undefined;
     }
-    await confirm(parts, { place, patience });
-    return { lease, key: place.key, revision: place.revision };
+    const turn = { lease, key: place.key, revision: place.revision };
+    void watchOwnKey(parts, turn);
+    if (!place.isFirst) await waitForEarlier(parts, { name, turn, patience });
+    if (!lease.isHeld) throw errorOf("mutexSessionExpired");
+    patience.check();
+    return turn;
   } catch (error) {
-    // Our key would make others wait. Where no member can be told, it ends with the lease.
-    await lease?.revoke().catch(() => {});
+    // Revoking aborts the lease's signal, which must not replace the reason for this failure.
+    patience.end();
+    if (lease !== undefined) await leave(parts, lease);
     patience.check();
     throw error;
   } finally {
@@ -91,30 +97,36 @@ async function enter(
     .if({ key, exists: false })
     .do(op.put(key, value, { lease }), first)
     .else(op.get(key), first);
-  for (;;) {
-    try {
-      const done = await transaction.commit(patience.callOptions);
-      const revision = done.succeeded ? done.revision : (done.results[0]?.createRevision ?? 0);
-      const owner = done.results[1].entries[0];
-      return { key, revision, isFirst: owner?.createRevision === revision };
-    } catch (error) {
-      patience.check();
-      if (!(error instanceof EtcdError && error.code !== "noSpace" && error.grpc === 14)) throw error;
-      await caller.pause(retryMs, patience.signal);
-    }
-  }
+  const done = await retryUnavailable(caller, {
+    run: () => transaction.commit(patience.callOptions),
+    signal: patience.signal,
+  });
+  const revision = done.succeeded ? done.revision : done.results[0]?.createRevision;
+  if (revision === undefined) throw errorOf("mutexSessionExpired");
+  return { key, revision, isFirst: done.results[1].entries[0]?.createRevision === revision };
 }
 
+/** Resolves when no earlier key is left, in a revision in which our own key still exists. */
 async function waitForEarlier(
-  { values, watch }: QueueParts,
-  { name, revision, patience }: { name: string; revision: number; patience: Patience },
+  { values, watch, caller }: QueueParts,
+  { name, turn, patience }: { name: string; turn: Turn; patience: Patience },
 ): Promise<void> {
-  const earlier = { sortBy: "createRevision", descending: true, limit: 1, maxCreateRevision: revision - 1 } as const;
+  const earlier = {
+    sortBy: "createRevision",
+    descending: true,
+    limit: 1,
+    maxCreateRevision: turn.revision - 1,
+  } as const;
+  const read = values.if(guardOf(turn)).do(op.getAll({ prefix: `${name}/` }, earlier));
   for (;;) {
-    const page = await values.getAll({ prefix: `${name}/` }, { ...earlier, ...patience.callOptions });
-    const last = page.entries[0];
+    const done = await retryUnavailable(caller, {
+      run: () => read.commit(patience.callOptions),
+      signal: patience.signal,
+    });
+    if (!done.succeeded) throw errorOf("mutexSessionExpired");
+    const last = done.results[0].entries[0];
     if (last === undefined) return;
-    const watcher = watch(last.keyBytes, { startRevision: page.revision + 1, only: "delete", signal: patience.signal });
+    const watcher = watch(last.keyBytes, { startRevision: done.revision + 1, only: "delete", signal: patience.signal });
     try {
       await watcher.next();
     } catch (error) {
@@ -127,13 +139,40 @@ async function waitForEarlier(
   }
 }
 
-/** Somebody may have deleted our key, or the lease may have ended while we waited. */
-async function confirm(
-  { values }: QueueParts,
-  { place, patience }: { place: Place; patience: Patience },
-): Promise<void> {
-  if (place.isFirst) return patience.check();
-  const entry = await values.get(place.key, patience.callOptions);
-  patience.check();
-  if (entry?.createRevision !== place.revision) throw errorOf("mutexSessionExpired");
+/** Ends a turn when its key is deleted, by `Unlock`, `etcdctl del` or a revocation. Runs until the lease is lost, and never rejects. */
+async function watchOwnKey({ values, watch, caller }: QueueParts, { lease, key, revision }: Turn): Promise<void> {
+  const { signal } = lease;
+  const backoff = new Backoff(caller.ports.random, { minMs: 100, maxMs: 2_000 });
+  let seenRevision: number | undefined = revision;
+  while (!signal.aborted) {
+    try {
+      if (seenRevision === undefined) {
+        await caller.pause(backoff.next(), signal);
+        const page = await values.getAll({ from: key, to: `${key}\0` }, { keysOnly: true, signal });
+        if (page.entries[0]?.createRevision !== revision) break;
+        seenRevision = page.revision;
+      }
+      await using watcher = watch(key, { startRevision: seenRevision + 1, only: "delete", signal });
+      await watcher.next();
+      break;
+    } catch {
+      // The watch was compacted or refused: read the key, and watch again from there.
+      seenRevision = undefined;
+    }
+  }
+  if (signal.aborted) return;
+  lease.lose(errorOf("mutexSessionExpired"));
+  await lease.revoke().catch(() => {});
+}
+
+/** Removes our key, which would make others wait. If no member can be reached, it expires with the lease. */
+function leave({ caller }: QueueParts, lease: Lease): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = caller.ports.clock.setTimer(cleanupMs, resolve);
+    const done = (): void => {
+      timer.cancel();
+      resolve();
+    };
+    lease.revoke().then(done, done);
+  });
 }

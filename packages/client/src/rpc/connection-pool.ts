@@ -5,6 +5,7 @@
 import type { ClientPorts, Target } from "../ports/index.ts";
 import { Connection, type ConnectionSettings } from "./connection.ts";
 import { EtcdError } from "./etcd-error.ts";
+import type { MemberLink } from "./member-link.ts";
 
 /** After this long without an answer the next member is tried as well. */
 const staggerMs = 300;
@@ -18,6 +19,7 @@ export class ConnectionPool {
   /** Endpoints that single calls asked for. */
   readonly #others = new Map<string, Connection>();
   #finding: Promise<Connection> | undefined;
+  #isClosed = false;
   /** Why a member was last of no use; undefined once a call has had its answer. Explains calls whose time ran out before they were made. */
   lastError: EtcdError | undefined;
 
@@ -75,11 +77,26 @@ export class ConnectionPool {
 
   /** Drops all connections, with the calls on them. */
   close(): void {
+    this.#isClosed = true;
     for (const connection of [...this.#connections, ...this.#others.values()]) connection.close();
   }
 
   #connection(target: Target): Connection {
-    return new Connection(target, { ports: this.#ports, settings: this.#settings });
+    const onUnresponsive = (link: MemberLink): void => this.#failOver(connection, link);
+    const connection = new Connection(target, { ports: this.#ports, settings: this.#settings, onUnresponsive });
+    return connection;
+  }
+
+  /** Calls move only once another link works: if every member is slow, waiting is the best they can do. */
+  #failOver(connection: Connection, link: MemberLink): void {
+    if (connection.client === link) {
+      connection.retire();
+      this.avoid(connection);
+    }
+    this.find().then(
+      () => link.failOver(),
+      () => {},
+    );
   }
 
   #rotate(count: number): void {
@@ -102,6 +119,7 @@ export class ConnectionPool {
         timer?.cancel();
         const candidate = candidates.shift();
         if (candidate === undefined || isFound) return;
+        if (this.#isClosed) return reject(new EtcdError({ grpc: 14, text: "the client is closed" }));
         pendingCount++;
         candidate.open().then(() => {
           if (isFound) return;

@@ -2,9 +2,11 @@
  * The connection to one member: opened when it is first needed, again when it was lost. Calls that a parting member still serves
  * end on the old connection.
  */
-import { GrpcClient } from "@etcd-ts/wire";
+import { grpcCodes } from "@etcd-ts/proto";
+import type { ByteStream } from "@etcd-ts/wire";
 import type { ClientPorts, Target } from "../ports/index.ts";
 import { EtcdError } from "./etcd-error.ts";
+import { MemberLink } from "./member-link.ts";
 import { authorityOf } from "./parse-endpoint.ts";
 
 /** How connections are made and watched. */
@@ -17,30 +19,38 @@ export interface ConnectionSettings {
   readonly keepaliveTimeoutMs: number;
 }
 
-/** One member's place, and the way to it. */
+/** Collaborators and settings of a connection. */
+export interface ConnectionParts {
+  readonly ports: ClientPorts;
+  readonly settings: ConnectionSettings;
+  /** Called when the member stopped responding on a link. */
+  readonly onUnresponsive: (link: MemberLink) => void;
+}
+
+/** The endpoint of one member, and the links to it. */
 export class Connection {
   readonly target: Target;
-  readonly #ports: ClientPorts;
-  readonly #settings: ConnectionSettings;
-  #client: GrpcClient | undefined;
-  #opening: Promise<GrpcClient> | undefined;
-  /** Connections that take no new calls but may still have old ones. */
-  #parting: GrpcClient[] = [];
+  readonly #parts: ConnectionParts;
+  #client: MemberLink | undefined;
+  #opening: Promise<MemberLink> | undefined;
+  /** The link that waits for the member's first bytes. */
+  #connecting: MemberLink | undefined;
+  /** Links that take no new calls but may still have old ones. */
+  #parting: MemberLink[] = [];
   #isClosed = false;
 
-  constructor(target: Target, { ports, settings }: { ports: ClientPorts; settings: ConnectionSettings }) {
+  constructor(target: Target, parts: ConnectionParts) {
     this.target = target;
-    this.#ports = ports;
-    this.#settings = settings;
+    this.#parts = parts;
   }
 
-  /** The open connection, if there is one that takes calls. */
-  get client(): GrpcClient | undefined {
+  /** The open link, if there is one that takes calls. */
+  get client(): MemberLink | undefined {
     return this.#client;
   }
 
   /** Resolves to the open connection, or opens it; rejects with an EtcdError when the member cannot be reached. */
-  open(): Promise<GrpcClient> {
+  open(): Promise<MemberLink> {
     if (this.#client !== undefined) return Promise.resolve(this.#client);
     this.#opening ??= this.#connect().finally(() => {
       this.#opening = undefined;
@@ -61,32 +71,53 @@ export class Connection {
   close(): void {
     this.#isClosed = true;
     this.#client?.close();
+    this.#connecting?.close();
     for (const client of this.#parting) client.close();
     this.#parting = [];
   }
 
-  async #connect(): Promise<GrpcClient> {
-    const { target } = this;
-    const { clock, transport } = this.#ports;
-    const { connectTimeoutMs, keepaliveIntervalMs, keepaliveTimeoutMs } = this.#settings;
-    const stream = await transport.connect(target, connectTimeoutMs).catch((cause: unknown) => {
-      const reason = cause instanceof Error ? cause.message : String(cause);
-      const text = `connection error: cannot reach ${target.url}: ${reason}`;
-      throw new EtcdError({ grpc: 14, text }, { endpoint: target.url, cause });
+  async #connect(): Promise<MemberLink> {
+    const { ports, settings } = this.#parts;
+    const stream = await ports.transport.connect(this.target, settings.connectTimeoutMs).catch((cause: unknown) => {
+      throw this.#unreachable(cause instanceof Error ? cause.message : String(cause), cause);
     });
-    const client: GrpcClient = new GrpcClient(stream, {
-      clock,
-      authority: authorityOf(target),
-      scheme: target.isSecure ? "https" : "http",
-      limits: { keepaliveIntervalMs, keepaliveTimeoutMs, handshakeDeadlineMs: connectTimeoutMs },
-      onUnusable: () => this.#forget(client),
+    return this.#handshake(stream).finally(() => {
+      this.#connecting = undefined;
     });
-    if (this.#isClosed) client.close();
-    else this.#client = client;
-    return client;
   }
 
-  #forget(client: GrpcClient): void {
+  /** A frozen member accepts TCP connections, so a link counts as open only when the member has sent something. */
+  #handshake(stream: ByteStream): Promise<MemberLink> {
+    const { ports, settings, onUnresponsive } = this.#parts;
+    const { connectTimeoutMs, keepaliveIntervalMs, keepaliveTimeoutMs } = settings;
+    return new Promise((resolve, reject) => {
+      const link: MemberLink = new MemberLink(stream, {
+        clock: ports.clock,
+        authority: authorityOf(this.target),
+        scheme: this.target.isSecure ? "https" : "http",
+        limits: { keepaliveIntervalMs, keepaliveTimeoutMs, handshakeDeadlineMs: connectTimeoutMs },
+        onConnected: () => {
+          this.#client = link;
+          resolve(link);
+        },
+        onUnresponsive: () => onUnresponsive(link),
+        onUnusable: () => {
+          this.#forget(link);
+          reject(new EtcdError({ grpc: grpcCodes.unavailable, text: link.lostText }, { endpoint: this.target.url }));
+        },
+      });
+      this.#connecting = link;
+      if (this.#isClosed) link.close();
+    });
+  }
+
+  #unreachable(reason: string, cause: unknown): EtcdError {
+    const { url } = this.target;
+    const text = `connection error: cannot reach ${url}: ${reason}`;
+    return new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: url, cause });
+  }
+
+  #forget(client: MemberLink): void {
     if (this.#client === client) this.#client = undefined;
     this.#parting = this.#parting.filter((other) => !other.connection.isClosed);
     if (!client.connection.isClosed) this.#parting.push(client);

@@ -3,9 +3,9 @@
  * member was unavailable. All else might happen twice. The rules and the list are those of etcd's own client.
  */
 import { grpcCodes, services } from "@etcd-ts/proto";
-import type { EtcdError } from "./etcd-error.ts";
+import type { ErrorCode, EtcdError } from "./etcd-error.ts";
 
-const { KV, Lease, Cluster, Maintenance, Auth, Health, Election } = services;
+const { KV, Lease, Cluster, Maintenance, Auth, Health, Election, Lock, Watch } = services;
 
 const repeatablePaths: ReadonlySet<string> = new Set(
   [
@@ -17,6 +17,44 @@ const repeatablePaths: ReadonlySet<string> = new Set(
     .flat()
     .map(({ path }) => path),
 );
+
+const resumablePaths: ReadonlySet<string> = new Set(
+  [Watch.Watch, Lease.LeaseKeepAlive, Election.Observe].map(({ path }) => path),
+);
+
+const staleTokenCodes: ReadonlySet<ErrorCode> = new Set([
+  ...(["invalidAuthToken", "userEmpty", "authOldRevision"] as const),
+  ...(["authStoreInvalidToken", "authStoreUserEmpty", "authStoreOldRevision"] as const),
+]);
+
+const transientStatuses: ReadonlySet<number> = new Set([
+  grpcCodes.unavailable,
+  grpcCodes.internal,
+  grpcCodes.canceled,
+  grpcCodes.resourceExhausted,
+  grpcCodes.deadlineExceeded,
+  grpcCodes.aborted,
+]);
+
+/** Whether a new login fixes an error: the token expired, predates a change of users or roles, or is missing since auth was enabled. */
+export function isStaleToken({ code }: EtcdError): boolean {
+  return staleTokenCodes.has(code);
+}
+
+/** Whether a stream failed because of its member or its connection, so that another stream may work. */
+export function isTransient({ code, grpc }: EtcdError): boolean {
+  return code === "notSupportedForLearner" || transientStatuses.has(grpc);
+}
+
+/** Whether a call may be abandoned at an unresponsive member, because it can be repeated or resumed at another. */
+export function isMovable(path: string): boolean {
+  return repeatablePaths.has(path) || resumablePaths.has(path);
+}
+
+/** Whether a call blocks until others release something, and so may outlast any number of tokens. */
+export function isBlocking(path: string): boolean {
+  return path === Lock.Lock.path || path === Election.Campaign.path;
+}
 
 /** Next step after a failed attempt. */
 export type Remedy = "fail" | "retry" | "authenticate";
@@ -35,9 +73,9 @@ export interface Failure {
 export function remedyFor({ path, error, isUnprocessed, hasOtherMembers, hasPassword }: Failure): Remedy {
   const { code, grpc } = error;
   if (isUnprocessed) return grpc === grpcCodes.unavailable ? "retry" : "fail";
-  if (code === "invalidAuthToken" || code === "userEmpty") return hasPassword ? "authenticate" : "fail";
+  if (isStaleToken(error) && hasPassword) return "authenticate";
   // Somebody changed users or roles at the same time. The member refused the call, so nothing can happen twice.
-  if (code === "authOldRevision") return hasPassword ? "authenticate" : "retry";
+  if (code === "authOldRevision") return "retry";
   if (code === "notSupportedForLearner") return hasOtherMembers ? "retry" : "fail";
   return grpc === grpcCodes.unavailable && repeatablePaths.has(path) ? "retry" : "fail";
 }

@@ -1,13 +1,18 @@
 /**
  * A streaming call as the parts of the client use it: typed messages, told by callbacks, in order. What is sent before a member was
  * found waits. It ends exactly once, and is not made again: only its user knows how far it had come.
+ *
+ * When a member refuses the stream's token, the next call or stream logs in again first.
  */
-import { grpcCodes, type MethodInfo } from "@etcd-ts/proto";
+import { grpcCodes, type MethodInfo, services, type WatchResponse } from "@etcd-ts/proto";
 import type { ClientStream } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
 import type { Connection } from "./connection.ts";
 import { EtcdError } from "./etcd-error.ts";
+import type { MemberLink } from "./member-link.ts";
+import { isMovable, isStaleToken } from "./retry-rules.ts";
 import { type CallContext, cancelled, errorOf } from "./unary-call.ts";
+import { errorOfCancel } from "./watch-cancel.ts";
 
 /** Hears what comes on a stream; `onEnd` comes exactly once and last, without an error when the member ended it well. */
 export interface StreamListener<Response> {
@@ -33,12 +38,18 @@ export class StreamCall<Request, Response> {
   readonly #early: Uint8Array[] = [];
   #stream: ClientStream | undefined;
   #connection: Connection | undefined;
+  /** The link of the stream, if there is another member to fail over to. */
+  #monitored: MemberLink | undefined;
   /** The token that the member was shown. */
   #token: string | undefined;
   #isFinished = false;
   #isPaused = false;
   #isEnded = false;
   readonly #onAbort = (): void => this.cancel(cancelled(this.#request.options.signal));
+  readonly #onMove = (): void => {
+    const status = { grpc: grpcCodes.unavailable, text: "the member does not respond" };
+    this.cancel(new EtcdError(status, { endpoint: this.endpoint }));
+  };
 
   constructor(context: CallContext, request: StreamRequest<Request, Response>) {
     this.#context = context;
@@ -63,6 +74,8 @@ export class StreamCall<Request, Response> {
   send(request: Partial<Request>): boolean {
     const { request: type } = this.#request.method;
     const message = type.encode(type.create(request));
+    if (this.#isEnded) return true;
+    this.#monitored?.expectResponse();
     if (this.#stream !== undefined) return this.#stream.send(message);
     this.#early.push(message);
     return true;
@@ -114,7 +127,7 @@ export class StreamCall<Request, Response> {
   }
 
   #begin(connection: Connection): void {
-    const { method, options, listener } = this.#request;
+    const { method, options, listener, only } = this.#request;
     const { pool, credentials } = this.#context;
     const { client, target } = connection;
     if (client === undefined) {
@@ -133,12 +146,17 @@ export class StreamCall<Request, Response> {
         onEnd: (end) => {
           if (end.code === grpcCodes.ok) return this.#end(undefined);
           const error = errorOf(end, target.url);
-          if (error.grpc === grpcCodes.unavailable) pool.avoid(connection);
+          if (error.grpc === grpcCodes.unavailable || error.code === "notSupportedForLearner") pool.avoid(connection);
           this.#end(error);
         },
       },
     );
     this.#stream = stream;
+    if (only === undefined && pool.size > 1) {
+      this.#monitored = client;
+      client.expectResponse();
+      if (isMovable(method.path)) client.movable.add(this.#onMove);
+    }
     if (this.#isPaused) stream.pauseReading();
     for (const message of this.#early.splice(0)) stream.send(message);
     if (this.#isFinished) stream.halfClose();
@@ -152,13 +170,20 @@ export class StreamCall<Request, Response> {
     } catch (cause) {
       return this.cancel(new EtcdError({ grpc: grpcCodes.internal, text: "the answer cannot be decoded" }, { cause }));
     }
+    if (this.#request.method.path === services.Watch.Watch.path) this.#checkCancel(response as WatchResponse);
     this.#request.listener.onMessage(response);
+  }
+
+  /** A member refuses a watch in a response, and leaves the stream open. */
+  #checkCancel(response: WatchResponse): void {
+    if (response.canceled && isStaleToken(errorOfCancel(response))) this.#context.credentials.expire(this.#token);
   }
 
   #end(error: EtcdError | undefined): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
-    if (error?.code === "invalidAuthToken") this.#context.credentials.expire(this.#token);
+    if (error !== undefined && isStaleToken(error)) this.#context.credentials.expire(this.#token);
+    this.#monitored?.movable.delete(this.#onMove);
     this.#context.underWay.delete(this);
     this.#request.options.signal?.removeEventListener("abort", this.#onAbort);
     this.#request.listener.onEnd(error);

@@ -9,7 +9,8 @@ import type { Connection } from "./connection.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
 import type { Credentials } from "./credentials.ts";
 import { EtcdError } from "./etcd-error.ts";
-import { remedyFor } from "./retry-rules.ts";
+import type { MemberLink } from "./member-link.ts";
+import { isBlocking, isMovable, remedyFor } from "./retry-rules.ts";
 
 /** Parts of a client that all its calls share. */
 export interface CallContext {
@@ -38,6 +39,10 @@ export interface UnaryRequest<Response> {
 
 const backoffMinMs = 25;
 const backoffMaxMs = 500;
+/** Retries after `authOldRevision` with a fixed token: a race with a change of roles passes, an outdated JWT does not. */
+const oldRevisionRetriesMax = 2;
+/** A blocking call that waited this long before its token was refused starts its retries over. */
+const blockedMs = 1_000;
 
 /** A unary call under way. */
 export class UnaryCall<Response> {
@@ -45,13 +50,26 @@ export class UnaryCall<Response> {
   readonly #request: UnaryRequest<Response>;
   /** When a deadline ends the call; `Infinity` without one. */
   readonly #dueMs: number;
-  readonly #startedMs: number;
+  /** The time from which `retryTimeoutMs` counts. */
+  #startedMs: number;
   #attemptCount = 0;
+  #hasLoggedInAgain = false;
+  #hasMoved = false;
+  #oldRevisionCount = 0;
+  /** The attempt in flight, if there is one. */
+  #sent: { readonly connection: Connection; readonly link: MemberLink; readonly atMs: number } | undefined;
   #lastError: EtcdError | undefined;
   #wireCall: ClientCall | undefined;
   #timer: { cancel(): void } | undefined;
   #isSettled = false;
-  readonly #onAbort = (): void => this.cancel(cancelled(this.#request.options.signal));
+  #onMove: (() => void) | undefined;
+  readonly #onAbort = (): void => {
+    const { signal } = this.#request.options;
+    // `AbortSignal.timeout` is a deadline by another name.
+    const isTimeout = (signal?.reason as Error | undefined)?.name === "TimeoutError";
+    if (isTimeout && this.#sent !== undefined) this.#context.pool.avoid(this.#sent.connection);
+    this.cancel(cancelled(signal));
+  };
 
   constructor(context: CallContext, request: UnaryRequest<Response>) {
     this.#context = context;
@@ -108,22 +126,45 @@ export class UnaryCall<Response> {
 
   #send(connection: Connection): void {
     const { client, target } = connection;
-    const { method, message, options } = this.#request;
-    const { clock, credentials } = this.#context;
+    const { method, message, options, only } = this.#request;
+    const { clock, credentials, pool } = this.#context;
     if (client === undefined) {
       const text = `connection error: lost ${target.url}`;
       return this.#fail(new EtcdError({ grpc: grpcCodes.unavailable, text }), { isUnprocessed: true, connection });
     }
-    const timeoutMs = options.timeoutMs === undefined ? undefined : this.#dueMs - clock.nowMs();
+    const timeoutMs = this.#dueMs === Number.POSITIVE_INFINITY ? undefined : this.#dueMs - clock.nowMs();
     if (timeoutMs !== undefined && timeoutMs <= 0) return this.#expire();
     const token = credentials.token;
     const metadata = credentials.metadataOf(options);
     this.#request.onSend?.();
+    const sent = { connection, link: client, atMs: clock.nowMs() };
+    this.#sent = sent;
     this.#wireCall = client.unary(method.path, message, { timeoutMs, metadata }, (result) => {
-      if (this.#isSettled) return;
-      if (result.ok) this.#succeed(result.message);
-      else this.#fail(errorOf(result, target.url), { isUnprocessed: result.isUnprocessed, connection, token });
+      if (this.#sent !== sent) return;
+      this.#endAttempt();
+      if (result.ok) return this.#succeed(result.message);
+      const { isUnprocessed } = result;
+      this.#fail(errorOf(result, target.url), { isUnprocessed, connection, token, sentMs: sent.atMs });
     });
+    if (only !== undefined || pool.size === 1) return;
+    client.expectResponse();
+    // Once only: a request that is heavy enough to stall its member must not stall one after the other.
+    if (this.#hasMoved || !isMovable(method.path)) return;
+    this.#onMove = () => this.#move();
+    client.movable.add(this.#onMove);
+  }
+
+  /** Abandons the attempt at an unresponsive member, and repeats it at another. */
+  #move(): void {
+    this.#hasMoved = true;
+    this.#endAttempt();
+    this.#wireCall?.cancel();
+    this.#attempt();
+  }
+
+  #endAttempt(): void {
+    if (this.#onMove !== undefined) this.#sent?.link.movable.delete(this.#onMove);
+    this.#sent = undefined;
   }
 
   #succeed(message: Uint8Array): void {
@@ -139,9 +180,9 @@ export class UnaryCall<Response> {
 
   #fail(
     error: EtcdError,
-    about: { isUnprocessed: boolean; connection: Connection | undefined; token?: string | undefined },
+    about: { isUnprocessed: boolean; connection: Connection | undefined; token?: string | undefined; sentMs?: number },
   ): void {
-    const { pool, credentials, clock } = this.#context;
+    const { pool, credentials, clock, retryTimeoutMs } = this.#context;
     const { method, only } = this.#request;
     this.#lastError = error;
     const remedy = remedyFor({
@@ -151,15 +192,25 @@ export class UnaryCall<Response> {
       hasOtherMembers: only === undefined && pool.size > 1,
       hasPassword: credentials.hasPassword,
     });
-    const patienceMs =
-      this.#dueMs === Number.POSITIVE_INFINITY ? this.#context.retryTimeoutMs : Number.POSITIVE_INFINITY;
+    const isOutdated = error.code === "authOldRevision" && about.token !== undefined && !credentials.hasPassword;
+    if (isOutdated && ++this.#oldRevisionCount > oldRevisionRetriesMax) return this.cancel(error);
+    const nowMs = clock.nowMs();
+    const hasBlocked = isBlocking(method.path) && nowMs - (about.sentMs ?? nowMs) >= blockedMs;
+    // The time that a member took to fail the first attempt, such as a keepalive timeout, is not time spent retrying.
+    if (about.sentMs !== undefined && (this.#attemptCount === 1 || hasBlocked)) this.#startedMs = nowMs;
+    // A member that lets a deadline pass may be frozen or partitioned: the next call tries another.
+    const isSuspect = remedy === "retry" || error.grpc === grpcCodes.deadlineExceeded;
+    if (isSuspect && about.connection !== undefined) pool.avoid(about.connection);
     if (remedy === "retry") pool.lastError = error;
-    if (remedy === "fail" || clock.nowMs() - this.#startedMs >= patienceMs) return this.cancel(error);
-    if (about.connection !== undefined && remedy === "retry") pool.avoid(about.connection);
-    if (remedy === "retry") return this.#retryLater();
-    // A member that takes no token at all must not make us ask for new ones without a pause.
-    const again = () => (this.#attemptCount === 1 ? this.#attempt() : this.#retryLater());
-    credentials.renew(about.token).then(again, (cause: EtcdError) => this.cancel(cause));
+    if (remedy === "authenticate") credentials.expire(about.token);
+    // Only the first login is immediate: a member that accepts no token at all must not be asked in a tight loop.
+    if (remedy === "authenticate" && (!this.#hasLoggedInAgain || hasBlocked)) {
+      this.#hasLoggedInAgain = true;
+      return this.#attempt();
+    }
+    const hasTimedOut = this.#dueMs === Number.POSITIVE_INFINITY && nowMs - this.#startedMs >= retryTimeoutMs;
+    if (remedy === "fail" || hasTimedOut) this.cancel(error);
+    else this.#retryLater();
   }
 
   /** The other members are tried at once, and then all of them again after a while. */
@@ -185,6 +236,7 @@ export class UnaryCall<Response> {
   #settle(): boolean {
     if (this.#isSettled) return false;
     this.#isSettled = true;
+    this.#endAttempt();
     this.#timer?.cancel();
     this.#context.underWay.delete(this);
     this.#request.options.signal?.removeEventListener("abort", this.#onAbort);

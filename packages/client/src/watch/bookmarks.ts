@@ -37,10 +37,11 @@ export class Bookmarks {
 
   async #begin(): Promise<void> {
     const endpoint = this.#endpoint();
-    if (endpoint === undefined) return;
     const options = { endpoint, timeoutMs: statusTimeoutMs };
-    const status = await this.#caller.call(services.Maintenance.Status, {}, options).catch(() => undefined);
-    if (status !== undefined && tellsProgressInOrder(status.version)) this.#repeat();
+    const asking = endpoint === undefined ? undefined : this.#caller.call(services.Maintenance.Status, {}, options);
+    const status = await asking?.catch(() => undefined);
+    if (status === undefined) this.#wait(() => void this.#begin());
+    else if (tellsProgressInOrder(status.version)) this.#repeat();
   }
 
   #repeat(): void {

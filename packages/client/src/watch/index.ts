@@ -1,3 +1,4 @@
+export { Subscription, type WatchListener } from "./subscription.ts";
 export { WatchEvent } from "./watch-event.ts";
-export { Subscription, WatchHub, type WatchListener } from "./watch-hub.ts";
+export { WatchHub } from "./watch-hub.ts";
 export { Watcher, type WatchOptions } from "./watcher.ts";

@@ -1,263 +1,139 @@
 /**
- * All watches of a client on one stream, and that stream made anew whenever it is cut. Each watch remembers the revision it wants next:
- * a new stream, at another member perhaps, goes on from there, so that no event is lost and none comes twice.
+ * Keeps the watches of a client established. Each watch records the revision it needs next, so it resumes on a new stream, perhaps at
+ * another member, without losing or repeating an event.
  *
- * A member answers the creation of watches in the order in which they were asked for; that is how ids find their watches.
+ * Watches share one stream. A member checks the stream's token only when a watch is created, so a stream with a stale token still
+ * serves the watches it has: they stay there, and new ones go to a new stream after a login. One watch's failure never disturbs another.
  */
-import {
-  type Event,
-  errorCodeOfText,
-  grpcCodeNames,
-  grpcCodes,
-  services,
-  type WatchCreateRequest,
-  type WatchRequest,
-  type WatchResponse,
-  wireErrors,
-} from "@etcd-ts/proto";
-import { type Caller, EtcdError, type StreamCall } from "../rpc/index.ts";
-import { Bookmarks } from "./bookmarks.ts";
+import { Backoff, type Caller, type EtcdError, isStaleToken, isTransient } from "../rpc/index.ts";
+import type { Subscription } from "./subscription.ts";
+import { WatchStream } from "./watch-stream.ts";
 
-const { Watch } = services;
-/** The watch id of answers that speak for all watches of a stream. */
-const everyWatch = -1;
-const backoffMinMs = 20;
+const backoffMinMs = 25;
 const backoffMaxMs = 1_000;
-/** Troubles of a member or of the way to it, which another stream may not have. */
-const passingCodes: ReadonlySet<number> = new Set([
-  grpcCodes.unavailable,
-  grpcCodes.internal,
-  grpcCodes.canceled,
-  grpcCodes.resourceExhausted,
-  grpcCodes.deadlineExceeded,
-  grpcCodes.aborted,
-]);
+/** A failure this long after the last stream was opened starts the backoff over. */
+const stableMs = 2 * backoffMaxMs;
+/** Beyond this many streams, the watches of the oldest move to the newest. */
+const streamCountMax = 16;
+/** Retries after `authOldRevision` without a password: a race with a change of roles passes, an outdated JWT does not. */
+const oldRevisionRetriesMax = 4;
 
-/** Hears of one watch. `onEnd` comes at most once, and last. */
-export interface WatchListener {
-  /** The watch is in place: it tells every change after this revision. */
-  onStart(revision: number): void;
-  /** Changes of whole revisions, in order. */
-  onEvents(events: readonly Event[], revision: number): void;
-  /** Nothing happened up to this revision. */
-  onProgress(revision: number): void;
-  onEnd(error: EtcdError): void;
-  /** The way to the member broke; the watch goes on by itself. */
-  onInterrupted?(error: EtcdError | undefined): void;
-}
-
-/** One watch, as the hub keeps it. */
-export class Subscription {
-  readonly request: WatchCreateRequest;
-  readonly listener: WatchListener;
-  /** The first revision that was not told yet; 0 until the watch is in place for the first time. */
-  nextRevision: number;
-  /** Its id on the present stream; undefined while it is not in place there. */
-  watchId: number | undefined;
-  /** Events of an answer that came in parts, until the last part. */
-  partial: Event[] = [];
-  isCancelled = false;
-
-  constructor(request: WatchCreateRequest, listener: WatchListener) {
-    this.request = request;
-    this.listener = listener;
-    this.nextRevision = request.startRevision;
-  }
-}
-
-/** Keeps the watches of a client in place. */
+/** Creates watches, and creates them again after every failure that can be recovered from. */
 export class WatchHub {
   readonly #caller: Caller;
-  readonly #subscriptions = new Set<Subscription>();
-  #stream: StreamCall<WatchRequest, WatchResponse> | undefined;
-  /** Asked for on the present stream and not answered yet, in order. */
-  #creating: Subscription[] = [];
-  #byId = new Map<number, Subscription>();
-  #bookmarks: Bookmarks | undefined;
-  /** The watches that were in place when a bookmark was asked for: the answer speaks for them, not for later ones. */
-  #bookmarked: Subscription[] = [];
-  #backoffMs = 0;
+  readonly #backoff: Backoff;
+  /** Every watch, with the number of times that it was refused with `authOldRevision`. */
+  readonly #subscriptions = new Map<Subscription, number>();
+  /** Watches that wait for the timer to put them on a stream. */
+  readonly #waiting = new Set<Subscription>();
+  /** Open streams, the oldest first. */
+  readonly #streams = new Set<WatchStream>();
+  /** The stream that takes new watches. */
+  #current: WatchStream | undefined;
   #timer: { cancel(): void } | undefined;
+  #openedMs = 0;
 
   constructor(caller: Caller) {
     this.#caller = caller;
+    this.#backoff = new Backoff(caller.ports.random, { minMs: backoffMinMs, maxMs: backoffMaxMs });
     caller.onClose((error) => {
-      this.#timer?.cancel();
-      this.#lose(error);
+      for (const subscription of [...this.#subscriptions.keys()]) this.#end(subscription, error);
     });
   }
 
-  /** Puts a watch in place, now and after every cut, until it ends or is taken away. */
+  /** Establishes a watch, now and after every failure, until it ends or is removed. Throws when the client is closed. */
   add(subscription: Subscription): void {
+    if (this.#subscriptions.has(subscription)) return;
+    if (this.#current === undefined && this.#timer !== undefined) this.#waiting.add(subscription);
+    else (this.#current ?? this.#open()).add(subscription);
     subscription.isCancelled = false;
-    this.#subscriptions.add(subscription);
-    if (this.#stream !== undefined) this.#create(subscription);
-    else if (this.#timer === undefined) this.#open();
+    this.#subscriptions.set(subscription, 0);
   }
 
-  /** Takes a watch away; it hears nothing more. With the last one the stream ends. */
+  /** Removes a watch; it gets no more callbacks. A stream ends with its last watch. */
   remove(subscription: Subscription): void {
     if (!this.#subscriptions.delete(subscription)) return;
     subscription.isCancelled = true;
-    subscription.partial = [];
-    const { watchId } = subscription;
-    if (watchId !== undefined) this.#cancel(watchId);
-    subscription.watchId = undefined;
-    if (this.#subscriptions.size === 0) this.#stop();
-  }
-
-  #stop(): void {
+    this.#waiting.delete(subscription);
+    for (const stream of this.#streams) {
+      stream.remove(subscription);
+      if (stream.size === 0) this.#close(stream);
+    }
+    if (this.#waiting.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
-    const stream = this.#stream;
-    this.#forgetStream();
-    stream?.cancel(watchCanceled());
   }
 
-  #open(): void {
-    this.#timer = undefined;
-    const stream: StreamCall<WatchRequest, WatchResponse> = this.#caller.open(
-      Watch.Watch,
-      {
-        onMessage: (response) => {
-          if (this.#stream === stream) this.#receive(response);
-        },
-        onEnd: (error) => {
-          if (this.#stream === stream) this.#lose(error);
-        },
-      },
-      { requireLeader: true },
-    );
-    this.#stream = stream;
-    this.#bookmarks = new Bookmarks(this.#caller, {
-      ask: () => {
-        this.#bookmarked = [...this.#byId.values()];
-        stream.send({ progressRequest: {} });
-      },
-      endpoint: () => stream.endpoint,
+  #open(): WatchStream {
+    const stream: WatchStream = new WatchStream(this.#caller, {
+      onCancelled: (subscription, error) => this.#cancelled(stream, { subscription, error }),
+      onLost: (subscriptions, error) => this.#lost(stream, { subscriptions, error }),
     });
-    for (const subscription of this.#subscriptions) this.#create(subscription);
-  }
-
-  #create(subscription: Subscription): void {
-    this.#creating.push(subscription);
-    const createRequest = { ...subscription.request, startRevision: subscription.nextRevision };
-    this.#stream!.send({ createRequest });
-  }
-
-  #cancel(watchId: number): void {
-    this.#byId.delete(watchId);
-    this.#stream?.send({ cancelRequest: { watchId } });
-  }
-
-  #receive(response: WatchResponse): void {
-    this.#backoffMs = 0;
-    const { watchId, created, canceled } = response;
-    if (watchId === everyWatch && !created && !canceled) return this.#bookmark(response.header?.revision ?? 0);
-    const subscription = created ? this.#creating.shift() : this.#byId.get(watchId);
-    if (subscription === undefined) return;
-    if (created && !canceled) this.#place(subscription, response);
-    else if (canceled) this.#end(subscription, response);
-    else this.#tell(subscription, response);
-  }
-
-  #place(subscription: Subscription, { watchId, header }: WatchResponse): void {
-    // It was taken away, or taken away and put in place again, while the member worked on it.
-    if (subscription.isCancelled || this.#creating.includes(subscription)) return this.#cancel(watchId);
-    const revision = header?.revision ?? 0;
-    subscription.watchId = watchId;
-    this.#byId.set(watchId, subscription);
-    if (subscription.nextRevision === 0) subscription.nextRevision = revision + 1;
-    subscription.listener.onStart(subscription.nextRevision - 1);
-  }
-
-  #tell(subscription: Subscription, { events, header, fragment }: WatchResponse): void {
-    const { listener } = subscription;
-    if (fragment || subscription.partial.length > 0) for (const event of events) subscription.partial.push(event);
-    if (fragment) return;
-    const whole = subscription.partial.length > 0 ? subscription.partial : events;
-    subscription.partial = [];
-    const last = whole.at(-1)?.kv?.modRevision;
-    if (last === undefined) {
-      const revision = header?.revision ?? 0;
-      subscription.nextRevision = Math.max(subscription.nextRevision, revision + 1);
-      return listener.onProgress(revision);
+    const [oldest] = this.#streams;
+    if (oldest !== undefined && this.#streams.size >= streamCountMax) {
+      for (const subscription of this.#close(oldest)) stream.add(subscription);
     }
-    subscription.nextRevision = last + 1;
-    listener.onEvents(whole, last);
+    this.#streams.add(stream);
+    this.#current = stream;
+    this.#openedMs = this.#caller.ports.clock.nowMs();
+    return stream;
   }
 
-  #bookmark(revision: number): void {
-    for (const subscription of this.#bookmarked.splice(0)) {
-      const { watchId, partial } = subscription;
-      if (watchId === undefined || this.#byId.get(watchId) !== subscription || partial.length > 0) continue;
-      subscription.nextRevision = Math.max(subscription.nextRevision, revision + 1);
+  #close(stream: WatchStream): Subscription[] {
+    this.#streams.delete(stream);
+    if (this.#current === stream) this.#current = undefined;
+    return stream.close();
+  }
+
+  #cancelled(stream: WatchStream, { subscription, error }: { subscription: Subscription; error: EtcdError }): void {
+    if (!this.#canRetry(subscription, error)) return this.#end(subscription, error);
+    if (this.#current === stream) this.#current = undefined;
+    if (stream.size === 0) this.#close(stream);
+    this.#retry(subscription, error);
+  }
+
+  #lost(
+    stream: WatchStream,
+    { subscriptions, error }: { subscriptions: readonly Subscription[]; error: EtcdError | undefined },
+  ): void {
+    this.#close(stream);
+    if (stream.hasDelivered) this.#backoff.reset();
+    for (const subscription of subscriptions) {
+      // The callback of an earlier one may have removed it.
+      if (!this.#subscriptions.has(subscription)) continue;
+      if (error === undefined || this.#canRetry(subscription, error)) this.#retry(subscription, error);
+      else this.#end(subscription, error);
     }
   }
 
-  #end(subscription: Subscription, { compactRevision, cancelReason, watchId }: WatchResponse): void {
-    this.#byId.delete(watchId);
-    subscription.watchId = undefined;
-    if (subscription.isCancelled) return;
-    const error = errorOfCancel(compactRevision, cancelReason);
-    // What a new stream mends, such as an expired token or a lost leader, is the stream's affair: all its watches go on there.
-    if (this.#isPassing(error)) return this.#stream?.cancel(error);
-    this.#subscriptions.delete(subscription);
+  #canRetry(subscription: Subscription, error: EtcdError): boolean {
+    if (!isStaleToken(error)) return isTransient(error);
+    if (this.#caller.hasPassword) return true;
+    const count = (this.#subscriptions.get(subscription) ?? 0) + 1;
+    this.#subscriptions.set(subscription, count);
+    return error.code === "authOldRevision" && count <= oldRevisionRetriesMax;
+  }
+
+  #retry(subscription: Subscription, error: EtcdError | undefined): void {
+    const { clock } = this.#caller.ports;
+    this.#waiting.add(subscription);
+    if (this.#timer === undefined) {
+      if (clock.nowMs() - this.#openedMs >= stableMs) this.#backoff.reset();
+      this.#timer = clock.setTimer(this.#backoff.next(), () => this.#resume());
+    }
+    subscription.listener.onInterrupted?.(error);
+  }
+
+  #resume(): void {
+    this.#timer = undefined;
+    const stream = this.#current ?? this.#open();
+    for (const subscription of this.#waiting) stream.add(subscription);
+    this.#waiting.clear();
+  }
+
+  #end(subscription: Subscription, error: EtcdError): void {
+    if (!this.#subscriptions.has(subscription)) return;
+    this.remove(subscription);
     subscription.listener.onEnd(error);
-    if (this.#subscriptions.size === 0) this.#stop();
   }
-
-  /** The stream is gone: its watches go on with the next one, unless no member will have them. */
-  #lose(error: EtcdError | undefined): void {
-    this.#forgetStream();
-    if (error !== undefined && !this.#isPassing(error)) {
-      const subscriptions = [...this.#subscriptions];
-      this.#subscriptions.clear();
-      for (const { listener } of subscriptions) listener.onEnd(error);
-      return;
-    }
-    for (const { listener } of [...this.#subscriptions]) listener.onInterrupted?.(error);
-    if (this.#subscriptions.size === 0) return;
-    const { clock, random } = this.#caller.ports;
-    const delayMs = this.#backoffMs * (0.5 + random());
-    this.#backoffMs = Math.min(backoffMaxMs, Math.max(backoffMinMs, 2 * this.#backoffMs));
-    this.#timer = clock.setTimer(delayMs, () => this.#open());
-  }
-
-  #forgetStream(): void {
-    this.#stream = undefined;
-    this.#bookmarks?.stop();
-    this.#bookmarked = [];
-    this.#creating = [];
-    this.#byId = new Map();
-    for (const subscription of this.#subscriptions) {
-      subscription.watchId = undefined;
-      subscription.partial = [];
-    }
-  }
-
-  #isPassing({ code, grpc }: EtcdError): boolean {
-    if (this.#caller.isClosed) return false;
-    if (code === "invalidAuthToken" || code === "userEmpty") return this.#caller.hasPassword;
-    return code === "authOldRevision" || code === "notSupportedForLearner" || passingCodes.has(grpc);
-  }
-}
-
-function watchCanceled(): EtcdError {
-  return new EtcdError({ grpc: grpcCodes.canceled, text: wireErrors.watchCanceled.text });
-}
-
-/** Reads the reason as Go prints it: `rpc error: code = PermissionDenied desc = etcdserver: permission denied`. */
-function errorOfCancel(compactRevision: number, reason: string): EtcdError {
-  if (compactRevision > 0) {
-    const { grpc, text } = wireErrors.compacted;
-    return new EtcdError({ grpc, text }, { compactRevision });
-  }
-  const [, name = "", described = ""] = /^rpc error: code = (\w+) desc = (.*)$/s.exec(reason) ?? [];
-  const text = described === "" ? reason : described;
-  if (text === "") return watchCanceled();
-  const known = errorCodeOfText(text);
-  const grpc = (grpcCodeNames as readonly string[]).indexOf(name);
-  const fallback = known === undefined ? grpcCodes.unknown : wireErrors[known].grpc;
-  return new EtcdError({ grpc: grpc < 0 ? fallback : grpc, text });
 }

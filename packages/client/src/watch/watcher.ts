@@ -1,12 +1,13 @@
 /**
- * A watch as programs see it: changes to iterate over. A reader that is slow does not fill the memory: once enough waits here, the
- * member is told to stop, and asked again from where it stopped when the reader has caught up.
+ * A watch as an async iterator. Its buffer is bounded in events and in bytes: when it is full, the watch is cancelled at the member,
+ * and created again from the next revision once the reader has caught up. Other watches on the stream are not held up.
  */
 import { type Event, FilterType, grpcCodes, WatchCreateRequest } from "@etcd-ts/proto";
 import type { KeySpace, KeyTarget } from "../kv/index.ts";
 import { EtcdError } from "../rpc/index.ts";
+import { Subscription } from "./subscription.ts";
 import { WatchEvent } from "./watch-event.ts";
-import { Subscription, type WatchHub } from "./watch-hub.ts";
+import type { WatchHub } from "./watch-hub.ts";
 
 /** The changes to be told, and from when on. */
 export interface WatchOptions {
@@ -21,6 +22,7 @@ export interface WatchOptions {
 }
 
 const waitingEventsMax = 10_000;
+const waitingBytesMax = 16 * 1024 * 1024;
 
 /** Iterates over changes, in order, each once. Leaving the loop ends the watch; an EtcdError in it says why no more can come. */
 export class Watcher implements AsyncIterableIterator<WatchEvent> {
@@ -28,7 +30,9 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   readonly #keys: KeySpace;
   readonly #subscription: Subscription;
   readonly #signal: AbortSignal | undefined;
-  #waiting: Event[] = [];
+  /** Buffered events; the places of those that were taken are empty. */
+  #waiting: (WatchEvent | undefined)[] = [];
+  #waitingBytes = 0;
   /** Events at the front of `#waiting` that were taken already. */
   #takenCount = 0;
   #isParked = false;
@@ -80,8 +84,9 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
     for (;;) {
       const event = this.#waiting[this.#takenCount];
       if (event !== undefined) {
-        this.#takenCount++;
-        return { done: false, value: new WatchEvent(event, this.#keys) };
+        this.#waiting[this.#takenCount++] = undefined;
+        this.#waitingBytes -= sizeOf(event);
+        return { done: false, value: event };
       }
       if (this.#isParked) this.#unpark();
       if (this.#end?.error !== undefined) throw this.#end.error;
@@ -120,10 +125,15 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   }
 
   #receive(events: readonly Event[]): void {
-    this.#waiting = this.#takenCount < this.#waiting.length ? this.#waiting.slice(this.#takenCount) : [];
+    this.#waiting.splice(0, this.#takenCount);
     this.#takenCount = 0;
-    for (const event of events) this.#waiting.push(event);
-    if (this.#waiting.length > waitingEventsMax && !this.#isParked) {
+    for (const stored of events) {
+      // Converted now, because a small event is a view that would keep a whole network buffer alive.
+      const event = new WatchEvent(stored, this.#keys);
+      this.#waiting.push(event);
+      this.#waitingBytes += sizeOf(event);
+    }
+    if (this.#waiting.length > waitingEventsMax || this.#waitingBytes > waitingBytesMax) {
       this.#isParked = true;
       this.#hub.remove(this.#subscription);
     }
@@ -148,6 +158,11 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   #wake(): void {
     for (const waker of this.#wakers.splice(0)) waker();
   }
+}
+
+function sizeOf({ entry, previous }: WatchEvent): number {
+  const previousBytes = previous === undefined ? 0 : previous.keyBytes.length + previous.valueBytes.length;
+  return entry.keyBytes.length + entry.valueBytes.length + previousBytes;
 }
 
 function canceledError(signal: AbortSignal | undefined): EtcdError {

@@ -1,0 +1,96 @@
+/**
+ * One HTTP/2 connection to a member, with failure detection. The kernel of a frozen member (a paused VM, a stopped process) still
+ * accepts connections and acknowledges data, so only bytes from the member itself show that it runs.
+ *
+ * When nothing at all arrives after a request, the link sends a health check; any response to it will do. HTTP/2 pings cannot be used:
+ * members disconnect clients that ping more often than every 5 s.
+ */
+import { services } from "@etcd-ts/proto";
+import { type ByteStream, type ClientCall, GrpcClient, type GrpcClientOptions, type WireClock } from "@etcd-ts/wire";
+
+/** Silence after a request before the health check is sent. */
+const probeDelayMs = 500;
+/** Further silence before the member counts as unresponsive. */
+const probeTimeoutMs = 1_000;
+
+/** Options of the gRPC client, and the callbacks of a link. */
+export interface MemberLinkOptions extends GrpcClientOptions {
+  /** Called once, when the first bytes of the member arrive. */
+  readonly onConnected: () => void;
+  /** Called when a health check got no response in time. */
+  readonly onUnresponsive: () => void;
+}
+
+/** A gRPC client that notices when its member stops responding. */
+export class MemberLink extends GrpcClient {
+  /** Callbacks of the calls that can continue at another member; `failOver` runs them. */
+  readonly movable = new Set<() => void>();
+  readonly #clock: WireClock;
+  readonly #onUnresponsive: () => void;
+  #onConnected: (() => void) | undefined;
+  /** Time of the first request since the member last sent anything. */
+  #silentSinceMs: number | undefined;
+  #timer: { cancel(): void } | undefined;
+  #probe: ClientCall | undefined;
+
+  constructor(stream: ByteStream, options: MemberLinkOptions) {
+    super(stream, options);
+    this.#clock = options.clock;
+    this.#onConnected = options.onConnected;
+    this.#onUnresponsive = options.onUnresponsive;
+  }
+
+  /** Notes that a request was sent, so that silence from now on is suspicious. */
+  expectResponse(): void {
+    if (this.#silentSinceMs !== undefined || this.connection.isClosed) return;
+    this.#silentSinceMs = this.#clock.nowMs();
+    if (this.#timer === undefined) this.#after(probeDelayMs, () => this.#check());
+  }
+
+  /** Moves the calls that allow it to another connection, unless the member has responded meanwhile. */
+  failOver(): void {
+    if (this.#silentSinceMs === undefined) return;
+    for (const move of [...this.movable]) move();
+    if (this.connection.streams.size === 0) this.close();
+  }
+
+  override onTraffic(receivedBytes = 0): void {
+    if (receivedBytes === 0) return;
+    this.#silentSinceMs = undefined;
+    this.#onConnected?.();
+    this.#onConnected = undefined;
+  }
+
+  override onClosed(reason: string): void {
+    this.#timer?.cancel();
+    super.onClosed(reason);
+  }
+
+  #check(): void {
+    const sinceMs = this.#silentSinceMs;
+    if (sinceMs === undefined) return;
+    const leftMs = sinceMs + probeDelayMs - this.#clock.nowMs();
+    if (leftMs > 0) return this.#after(leftMs, () => this.#check());
+    // At the member's limit of concurrent streams a health check would only wait in line.
+    if (!this.connection.canOpen) {
+      this.#silentSinceMs = undefined;
+      return;
+    }
+    this.#probe = this.unary(services.Health.Check.path, new Uint8Array(), {}, () => {});
+    this.#after(probeTimeoutMs, () => {
+      this.#probe?.cancel();
+      if (this.#silentSinceMs === sinceMs) this.#onUnresponsive();
+      else this.#check();
+    });
+  }
+
+  /** Runs after pending input was read: if this process was the one that stalled, the response is already there. */
+  #after(delayMs: number, run: () => void): void {
+    this.#timer = this.#clock.setTimer(delayMs, () =>
+      this.#clock.endOfTurn(() => {
+        this.#timer = undefined;
+        if (!this.connection.isClosed) run();
+      }),
+    );
+  }
+}

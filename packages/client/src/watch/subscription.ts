@@ -1,0 +1,35 @@
+/** One watch, independent of the stream that carries it at the moment. */
+import type { Event, WatchCreateRequest } from "@etcd-ts/proto";
+import type { EtcdError } from "../rpc/index.ts";
+
+/** Callbacks of one watch. `onEnd` is called at most once, and last. */
+export interface WatchListener {
+  /** The watch is established: it reports every change after this revision. */
+  onStart(revision: number): void;
+  /** Changes of whole revisions, in order. */
+  onEvents(events: readonly Event[], revision: number): void;
+  /** Nothing happened up to this revision. */
+  onProgress(revision: number): void;
+  onEnd(error: EtcdError): void;
+  /** The stream broke; the watch resumes by itself. */
+  onInterrupted?(error: EtcdError | undefined): void;
+}
+
+/** The state of one watch in the hub. */
+export class Subscription {
+  readonly request: WatchCreateRequest;
+  readonly listener: WatchListener;
+  /** The first revision that was not reported yet; 0 until the watch is established for the first time. */
+  nextRevision: number;
+  /** Its id on the current stream; undefined while it is not established there. */
+  watchId: number | undefined;
+  /** Events of a revision whose last fragment has not arrived. */
+  partial: Event[] = [];
+  isCancelled = false;
+
+  constructor(request: WatchCreateRequest, listener: WatchListener) {
+    this.request = request;
+    this.listener = listener;
+    this.nextRevision = request.startRevision;
+  }
+}

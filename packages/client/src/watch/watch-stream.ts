@@ -1,0 +1,150 @@
+/**
+ * One gRPC stream and the watches on it. A member responds to create requests in order, which is how ids are matched to watches.
+ * Only whole revisions are delivered, so a watch can always resume at the next one.
+ */
+import { grpcCodes, services, type WatchRequest, type WatchResponse, wireErrors } from "@etcd-ts/proto";
+import { type Caller, EtcdError, errorOfCancel, type StreamCall } from "../rpc/index.ts";
+import { Bookmarks } from "./bookmarks.ts";
+import type { Subscription } from "./subscription.ts";
+
+/** The watch id of responses that apply to all watches of a stream. */
+const everyWatch = -1;
+
+/** Callbacks of a stream. The watches that they name are no longer on it. */
+export interface WatchStreamListener {
+  /** The member refused or cancelled one watch. */
+  onCancelled(subscription: Subscription, error: EtcdError): void;
+  /** The stream ended, with these watches on it. */
+  onLost(subscriptions: readonly Subscription[], error: EtcdError | undefined): void;
+}
+
+/** One create request. A watch that is removed and added again has a new one. */
+interface Placement {
+  readonly subscription: Subscription;
+}
+
+/** Carries watches until it breaks or is closed. */
+export class WatchStream {
+  /** Whether the member has delivered events or progress, which shows that the stream works. */
+  hasDelivered = false;
+  readonly #call: StreamCall<WatchRequest, WatchResponse>;
+  readonly #listener: WatchStreamListener;
+  readonly #bookmarks: Bookmarks;
+  readonly #placements = new Map<Subscription, Placement>();
+  /** Create requests without a response yet, oldest first. */
+  readonly #creating: Placement[] = [];
+  readonly #byId = new Map<number, Placement>();
+  /** The watches that were established when progress was requested: the response does not apply to later ones. */
+  #bookmarked: Placement[] = [];
+  #isClosed = false;
+
+  constructor(caller: Caller, listener: WatchStreamListener) {
+    this.#listener = listener;
+    this.#call = caller.open(
+      services.Watch.Watch,
+      {
+        onMessage: (response) => this.#receive(response),
+        onEnd: (error) => {
+          if (!this.#isClosed) listener.onLost(this.close(), error);
+        },
+      },
+      { requireLeader: true },
+    );
+    this.#bookmarks = new Bookmarks(caller, {
+      ask: () => {
+        this.#bookmarked = [...this.#byId.values()];
+        this.#call.send({ progressRequest: {} });
+      },
+      endpoint: () => this.#call.endpoint,
+    });
+  }
+
+  /** Number of watches on the stream. */
+  get size(): number {
+    return this.#placements.size;
+  }
+
+  /** Creates a watch from its next revision. */
+  add(subscription: Subscription): void {
+    const placement = { subscription };
+    this.#call.send({ createRequest: { ...subscription.request, startRevision: subscription.nextRevision } });
+    this.#placements.set(subscription, placement);
+    this.#creating.push(placement);
+  }
+
+  /** Cancels a watch, if it is on this stream. */
+  remove(subscription: Subscription): void {
+    if (!this.#placements.has(subscription)) return;
+    const { watchId } = subscription;
+    this.#detach(subscription);
+    if (watchId !== undefined) this.#call.send({ cancelRequest: { watchId } });
+  }
+
+  /** Ends the stream without a callback, and returns the watches that were on it. */
+  close(): Subscription[] {
+    const subscriptions = [...this.#placements.keys()];
+    for (const subscription of subscriptions) this.#detach(subscription);
+    this.#isClosed = true;
+    this.#bookmarks.stop();
+    this.#call.cancel(new EtcdError({ grpc: grpcCodes.canceled, text: wireErrors.watchCanceled.text }));
+    return subscriptions;
+  }
+
+  #detach(subscription: Subscription): void {
+    this.#placements.delete(subscription);
+    if (subscription.watchId !== undefined) this.#byId.delete(subscription.watchId);
+    subscription.watchId = undefined;
+    subscription.partial = [];
+  }
+
+  #isCurrent(placement: Placement): boolean {
+    return this.#placements.get(placement.subscription) === placement;
+  }
+
+  #receive(response: WatchResponse): void {
+    const { watchId, created, canceled, header } = response;
+    if (watchId === everyWatch && !created && !canceled) return this.#bookmark(header?.revision ?? 0);
+    const placement = created ? this.#creating.shift() : this.#byId.get(watchId);
+    if (placement === undefined) return;
+    const { subscription } = placement;
+    if (!this.#isCurrent(placement)) {
+      if (!canceled) this.#call.send({ cancelRequest: { watchId } });
+    } else if (canceled) {
+      this.#detach(subscription);
+      this.#listener.onCancelled(subscription, errorOfCancel(response));
+    } else if (created) {
+      subscription.watchId = watchId;
+      this.#byId.set(watchId, placement);
+      if (subscription.nextRevision === 0) subscription.nextRevision = (header?.revision ?? 0) + 1;
+      subscription.listener.onStart(subscription.nextRevision - 1);
+    } else {
+      this.hasDelivered = true;
+      deliver(subscription, response);
+    }
+  }
+
+  #bookmark(revision: number): void {
+    for (const placement of this.#bookmarked.splice(0)) {
+      const { subscription } = placement;
+      if (!this.#isCurrent(placement) || subscription.partial.length > 0) continue;
+      subscription.nextRevision = Math.max(subscription.nextRevision, revision + 1);
+    }
+  }
+}
+
+/** A fragmented response may span a thousand revisions: only its last one, which may be incomplete, is held back. */
+function deliver(subscription: Subscription, { events, header, fragment }: WatchResponse): void {
+  const { listener, partial: whole } = subscription;
+  for (const event of events) whole.push(event);
+  const newest = whole.at(-1)?.kv?.modRevision;
+  if (newest === undefined) {
+    const revision = header?.revision ?? 0;
+    subscription.nextRevision = Math.max(subscription.nextRevision, revision + 1);
+    return listener.onProgress(revision);
+  }
+  subscription.partial = fragment ? whole.splice(whole.findIndex(({ kv }) => kv?.modRevision === newest)) : [];
+  const last = whole.at(-1)?.kv?.modRevision;
+  if (last === undefined) return;
+  subscription.nextRevision = last + 1;
+  listener.onEvents(whole, last);
+}
