@@ -55,6 +55,8 @@ test("a record torn by a crash is cut away, kept in a copy, and what was before 
   const contents = readFileSync(segment);
   const sector = Math.ceil((contents.indexOf(Buffer.alloc(4096, 7)) + 512) / 512) * 512;
   overwrite(segment, sector, Buffer.alloc(512));
+  // The record was never synced, so no sync mark covers it.
+  rmSync(join(dataDir, "member", "wal", "synced.tmp"));
   rmSync(join(dataDir, "member", "store"), { recursive: true });
   const { etcd, endpoint } = await startMember(dataDir);
   await etcd.logged("repaired a torn record at the end of the WAL");

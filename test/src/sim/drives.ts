@@ -135,5 +135,5 @@ function writtenLength(bytes: Uint8Array): number {
 function grows({ kind, path }: DiskOperation): boolean {
   if (kind === "preallocate" || kind === "create" || kind === "mkdir") return true;
   // The log writes into space it has taken before.
-  return kind === "write" && !/\/wal(\.tmp)?\//.test(path);
+  return kind === "write" && !path.includes("/wal/");
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { raftpb } from "@etcd-ts/proto";
 import fc from "fast-check";
+import { recordTypes } from "./frame.ts";
 import { appended, createWal, entryOf, openWal, type WalFakes, walDir, walFakes } from "./testing/wal-fixture.ts";
 import { WalCorruptionError } from "./wal-errors.ts";
 
@@ -72,4 +73,14 @@ test("random bytes in place of a log are refused", async () => {
     fc.asyncProperty(noise, async (bytes) => assert.equal(await outcome(fakes, bytes), "corrupt")),
     { numRuns: 200 },
   );
+});
+
+test("a hard state without a vote whose type has a flipped bit does not overwrite entries", async () => {
+  const fakes = walFakes();
+  const wal = await createWal(fakes, { segmentSizeBytes: 0 });
+  await appended(wal, { entries: written, hardState: { term: 2, vote: 0n, commit: 2 } });
+  await wal.close();
+  const bytes = fakes.disk.contents(path);
+  bytes[Buffer.from(bytes).lastIndexOf(Uint8Array.of(0x08, recordTypes.state, 0x10)) + 1] = recordTypes.entry;
+  assert.equal(await outcome(fakes, bytes), "corrupt");
 });

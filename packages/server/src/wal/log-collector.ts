@@ -25,6 +25,8 @@ export class LogCollector {
   readonly #start: SnapshotPoint;
   /** Term that the log has at the index of the starting snapshot, by an entry or by the snapshot; undefined before. */
   #termAtStart: number | undefined;
+  /** A snapshot after the starting one that was recorded since the last hard state. */
+  #later: SnapshotPoint | undefined;
   metadata: Uint8Array | undefined;
   hardState: raftpb.HardState = { term: 0, vote: 0n, commit: 0 };
   /** Consecutive, the first one at `start.index + 1`. Their data are views into what was read. */
@@ -52,6 +54,7 @@ export class LogCollector {
           throw new WalCorruptionError({ ...at, expected, found: `${state.term}` });
         }
         this.hardState = state;
+        this.#checkNotReplaced(at);
         return;
       }
       case recordTypes.metadata:
@@ -86,6 +89,9 @@ export class LogCollector {
     if (entry.type < 0 || entry.type > raftpb.EntryType.EntryConfChangeV2) {
       throw new WalCorruptionError({ ...at, expected: "an entry of a known type", found: `type ${entry.type}` });
     }
+    if (entry.term === 0 && entry.type !== raftpb.EntryType.EntryNormal && entry.data.length === 0) {
+      throw new WalCorruptionError({ ...at, expected: "an entry", found: "a hard state without a vote" });
+    }
     this.lastIndex = entry.index;
     const position = entry.index - this.#start.index - 1;
     if (position < 0) {
@@ -104,6 +110,7 @@ export class LogCollector {
 
   #snapshot(snapshot: walpb.Snapshot, at: RecordPlace): void {
     this.lastIndex = Math.max(this.lastIndex, snapshot.index);
+    if (snapshot.index > this.#start.index) this.#later = snapshot;
     if (snapshot.index !== this.#start.index) return;
     if (snapshot.term !== this.#start.term) {
       const expected = `term ${this.#start.term} of the snapshot at index ${snapshot.index}`;
@@ -113,6 +120,17 @@ export class LogCollector {
     if (snapshot.index > 0 && !this.#goesOnFrom(snapshot)) this.entries.length = 0;
     this.#termAtStart = snapshot.term;
     this.foundStart = true;
+  }
+
+  /** Refuses to read across a leader's snapshot, as a start without its file would: the entries before it are of a lost term. */
+  #checkNotReplaced(at: RecordPlace): void {
+    const later = this.#later;
+    this.#later = undefined;
+    if (later === undefined || this.hardState.commit < later.index) return;
+    const term = this.entries[later.index - this.#start.index - 1]?.term;
+    if (term === undefined || term === later.term) return;
+    const expected = `entry ${later.index} of term ${later.term}, as in its snapshot`;
+    throw new WalCorruptionError({ ...at, expected, found: `term ${term}` });
   }
 
   /** Backups of etcdctl begin behind their snapshot, and name it only after the entries; a lost term is an earlier one. */

@@ -17,6 +17,7 @@ import type { Clock, Disk, DiskError, DiskFile, Logger } from "../ports/index.ts
 import { RecordEncoder } from "./record-encoder.ts";
 import { encodeSegmentHead, type Segment } from "./segment.ts";
 import { SegmentSupply, type SpareSegment } from "./segment-supply.ts";
+import { SyncMark } from "./sync-mark.ts";
 import { type SyncMode, SyncPolicy } from "./sync-policy.ts";
 import { WalFailedError } from "./wal-errors.ts";
 import type { WalMetrics } from "./wal-metrics.ts";
@@ -89,6 +90,7 @@ export class LogWriter {
   readonly #encoder: RecordEncoder;
   readonly #policy: SyncPolicy;
   readonly #supply: SegmentSupply;
+  readonly #mark: SyncMark;
   /** All segments, the one written to last. */
   protected readonly segments: Segment[];
   /** Nothing more may be appended. */
@@ -114,7 +116,8 @@ export class LogWriter {
     this.#state = state;
     this.#encoder = new RecordEncoder(state.crc);
     this.#policy = new SyncPolicy(state.syncMode);
-    this.#supply = new SegmentSupply(deps.disk, { dir: state.dir, sizeBytes: state.segmentSizeBytes });
+    this.#supply = new SegmentSupply(deps, { dir: state.dir, sizeBytes: state.segmentSizeBytes });
+    this.#mark = new SyncMark(deps, state);
     this.segments = state.segments;
     this.#tail = state.segments.at(-1)!;
     this.#offset = state.offset;
@@ -172,8 +175,12 @@ export class LogWriter {
   /** Writes what is queued and encoded, and gives the spare segment back. The segments stay open. */
   async close(): Promise<void> {
     if (this.#busy) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
-    if (this.#failure === undefined && (this.#encoder.length > 0 || this.#unsynced)) await this.#synced();
-    await this.#supply.close();
+    try {
+      if (this.#failure === undefined && (this.#encoder.length > 0 || this.#unsynced)) await this.#synced();
+    } finally {
+      await this.#mark.close();
+      await this.#supply.close();
+    }
   }
 
   #drain(): void {
@@ -289,6 +296,8 @@ export class LogWriter {
     this.#offset += group.bytes;
     this.#encoder.clear();
     this.#unsynced = !group.mustSync;
+    if (group.mustSync) this.#mark.advance({ segment: this.#tail.name, offset: this.#offset });
+    this.#mark.flush();
     acknowledge(group);
     // A segment that began small grows until the next one is there: nobody waits for that.
     const mayGrow = this.#offset < this.#state.segmentSizeBytes && !this.#supply.isReady;
@@ -297,9 +306,10 @@ export class LogWriter {
   }
 
   #fail(cause: Error, batches: readonly QueuedBatch[]): void {
-    const failure = new WalFailedError(cause);
+    const path = `${this.#state.dir}/${this.#tail.name.name}`;
+    const failure = new WalFailedError(cause, path);
     this.#failure = failure;
-    this.#deps.log.error("write-ahead log failed", { path: this.#tail.name.name, error: cause.message });
+    this.#deps.log.error("write-ahead log failed", { path, error: cause.message });
     for (const batch of [...batches, ...this.#queue.splice(0)]) batch.done(failure);
   }
 
@@ -347,6 +357,8 @@ export class LogWriter {
       await writeAt(spare.file, 0, [this.#encoder.bytes()]);
       this.#deps.metrics.writtenBytes.inc(this.#encoder.length);
       await this.#sync(spare.file);
+      // Finds a lack of file descriptors while the cut can still be postponed; after the rename it cannot.
+      await this.#deps.disk.syncDirectory(this.#state.dir);
       return spare;
     } catch (error) {
       this.#encoder.clear();

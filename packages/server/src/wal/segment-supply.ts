@@ -6,12 +6,19 @@
  * A file that is taken before it is whole stays as short as it is, and grows with its records: the log stands still until it has the file,
  * and the zeros of a whole segment can take longer than an election timeout.
  */
-import { type Disk, DiskError, type DiskFile, diskErrorCodes } from "../ports/index.ts";
+import { waitMs } from "../lib/wait.ts";
+import { type Clock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../ports/index.ts";
 import type { Segment } from "./segment.ts";
 import { formatSegmentName } from "./segment-name.ts";
 
 /** Room that is made at a time, and so the most that anybody waits for. */
 const stepBytes = 4 * 1024 * 1024;
+
+/** Free space that a spare file leaves to the store; it stays shorter instead. */
+const reserveBytes = 32 * 1024 * 1024;
+/** How often, and at what intervals, a directory sync is tried while no file descriptor is free. */
+const syncTriesMax = 200;
+const syncPauseMs = 50;
 
 /** A prepared file and the name it has for now. */
 export interface SpareSegment {
@@ -22,6 +29,7 @@ export interface SpareSegment {
 /** Prepares segments in one directory. */
 export class SegmentSupply {
   readonly #disk: Disk;
+  readonly #clock: Clock;
   readonly #dir: string;
   readonly #sizeBytes: number;
   #count = 0;
@@ -31,8 +39,9 @@ export class SegmentSupply {
   /** The preparation that ended last, well or not. */
   #ended: Promise<SpareSegment> | undefined;
 
-  constructor(disk: Disk, options: { dir: string; sizeBytes: number }) {
+  constructor({ disk, clock }: { disk: Disk; clock: Clock }, options: { dir: string; sizeBytes: number }) {
     this.#disk = disk;
+    this.#clock = clock;
     this.#dir = options.dir;
     this.#sizeBytes = options.sizeBytes;
   }
@@ -67,8 +76,17 @@ export class SegmentSupply {
   async publish(spare: SpareSegment, next: { sequence: number; firstIndex: number }): Promise<Segment> {
     const name = formatSegmentName(next.sequence, next.firstIndex);
     await this.#disk.rename(spare.path, `${this.#dir}/${name}`);
-    await this.#disk.syncDirectory(this.#dir);
-    return { file: spare.file, name: { name, ...next } };
+    for (let tries = 1; ; tries++) {
+      try {
+        await this.#disk.syncDirectory(this.#dir);
+        return { file: spare.file, name: { name, ...next } };
+      } catch (error) {
+        // The directory could not even be opened. A sync that failed must not be repeated.
+        const isOutOfDescriptors = error instanceof DiskError && error.code === diskErrorCodes.noDescriptors;
+        if (!isOutOfDescriptors || tries === syncTriesMax) throw error;
+        await waitMs(this.#clock, syncPauseMs);
+      }
+    }
   }
 
   /** Removes the file that waits. */
@@ -86,6 +104,7 @@ export class SegmentSupply {
     try {
       file = await createSegmentFile(this.#disk, path, Math.min(stepBytes, this.#sizeBytes));
       for (let madeBytes = stepBytes; madeBytes < this.#sizeBytes && !this.#isAwaited; madeBytes += stepBytes) {
+        if ((await this.#disk.freeBytes(this.#dir)) < reserveBytes + stepBytes) break;
         await file.preallocate(Math.min(madeBytes + stepBytes, this.#sizeBytes));
       }
       await file.sync();

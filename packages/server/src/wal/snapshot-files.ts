@@ -9,6 +9,7 @@ import type { Clock, Disk, DiskFile, Logger, Metrics } from "../ports/index.ts";
 import { updateCrc32c } from "./crc32c.ts";
 import { hex } from "./segment-name.ts";
 import { checkSnapshotFile, readPart, writeSnapshotFile } from "./snapshot-file-format.ts";
+import { throwWithRepair, WalCorruptionError } from "./wal-errors.ts";
 import { declareSnapshotMetrics, type SnapshotFileMetrics } from "./wal-metrics.ts";
 import { writeAt } from "./write-at.ts";
 
@@ -47,12 +48,12 @@ export class SnapshotFiles {
       const bytes = snappb.Snapshot.encode({ crc: updateCrc32c(0, data, 0, data.byteLength), data });
       this.#metrics.marshalSeconds.observe((clock.nowMs() - startMs) / 1000);
       return writeAt(file, 0, [bytes]);
-    });
+    }).catch(throwWithRepair);
   }
 
   /** Writes a snapshot whose data comes in pieces. What the data throws is passed on, and nothing is left then either. */
   async saveStream(metadata: raftpb.SnapshotMetadata, data: AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#saveAs(metadata, (file) => writeSnapshotFile(file, metadata, data));
+    await this.#saveAs(metadata, (file) => writeSnapshotFile(file, metadata, data)).catch(throwWithRepair);
   }
 
   async #saveAs(metadata: raftpb.SnapshotMetadata, write: (file: DiskFile) => Promise<void>): Promise<void> {
@@ -100,6 +101,18 @@ export class SnapshotFiles {
     return undefined;
   }
 
+  /**
+   * Returns the error to report when the log could not be opened from the snapshot that `loadNewest(known)` gave. If a newer snapshot
+   * is known, the loss of its file is the cause, and the error names that file.
+   */
+  explain(error: unknown, tried: { known: readonly walpb.Snapshot[]; snapshot: raftpb.Snapshot | undefined }): unknown {
+    const newest = tried.known.at(-1);
+    if (!(error instanceof WalCorruptionError) || newest === undefined) return error;
+    if (newest.index <= (tried.snapshot?.metadata.index ?? 0)) return error;
+    const found = `it missing or damaged, and the log unreadable without it (${error.file} lacks ${error.expected})`;
+    return new WalCorruptionError({ file: this.#pathOf(newest), offset: 0, expected: "a snapshot file", found });
+  }
+
   /** Returns the data of a snapshot that `loadNewest` gave; rejects when it is too long. */
   async readData({ metadata }: raftpb.Snapshot): Promise<Uint8Array> {
     const path = this.#pathOf(metadata);
@@ -122,7 +135,7 @@ export class SnapshotFiles {
       await disk.remove(`${this.#dir}/${name}`);
       log.info("removed a snapshot file", { path: `${this.#dir}/${name}` });
     }
-    if (old.length > 0) await disk.syncDirectory(this.#dir);
+    if (old.length > 0) await disk.syncDirectory(this.#dir).catch(throwWithRepair);
   }
 
   /** Returns the names of the files, oldest first: they sort by term, then index. */

@@ -1,7 +1,13 @@
 /**
- * How a log says that it cannot go on. Both are for good: a corrupt log needs an operator (or a new member), a failed
- * one needs a restart, because after a failed write or sync nobody knows what the disk holds.
+ * The errors after which a log cannot be used. A corrupt log needs an operator. A failed one needs a restart, because after a failed
+ * write or sync the contents of the disk are unknown. Each message names the file and the repair.
  */
+import { DiskError, diskErrorCodes } from "../ports/index.ts";
+
+/** A member that has lost part of its log may have forgotten votes, so it must not rejoin under its old id. */
+const corruptionRepair =
+  "The member's write-ahead log is corrupt. To repair it, run `etcdctl member remove` and `etcdctl member add`, and start the member " +
+  "with an empty data directory. For a cluster of one, run `etcdutl snapshot restore`";
 
 /** Bytes on disk contradict the format, each other, or what raft must have written. Nothing was changed on disk. */
 export class WalCorruptionError extends Error {
@@ -13,7 +19,9 @@ export class WalCorruptionError extends Error {
   readonly found: string;
 
   constructor(at: { file: string; offset: number; expected: string; found: string; cause?: unknown }) {
-    super(`${at.file} at ${at.offset}: expected ${at.expected}, found ${at.found}`, { cause: at.cause });
+    super(`${at.file} at ${at.offset}: expected ${at.expected}, found ${at.found}. ${corruptionRepair}`, {
+      cause: at.cause,
+    });
     this.file = at.file;
     this.offset = at.offset;
     this.expected = at.expected;
@@ -25,7 +33,20 @@ export class WalCorruptionError extends Error {
 export class WalFailedError extends Error {
   override readonly name = "WalFailedError";
 
-  constructor(cause: unknown) {
-    super("the write-ahead log has failed and accepts nothing more", { cause });
+  constructor(cause: Error, path: string) {
+    super(`writing ${path} failed (${cause.message}). ${diskRepair(cause)}`, { cause });
   }
+}
+
+/** Throws the error; a `DiskError` of a full or failing disk gets the repair appended to its message. */
+export function throwWithRepair(error: unknown): never {
+  const isDiskFault =
+    error instanceof DiskError && (error.code === diskErrorCodes.noSpace || error.code === diskErrorCodes.io);
+  if (isDiskFault) error.message += `. ${diskRepair(error)}`;
+  throw error;
+}
+
+function diskRepair(cause: Error): string {
+  const isFull = cause instanceof DiskError && cause.code === diskErrorCodes.noSpace;
+  return `${isFull ? "Free disk space" : "Check the disk"}, then restart the member if it has stopped`;
 }

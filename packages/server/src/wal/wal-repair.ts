@@ -1,9 +1,13 @@
 /**
  * Makes the last segment ready to be written on: what follows its last whole record is cut away and the space is zero
  * again, because a reader takes the first zero header for the end. A torn record is kept in a copy named `.broken`.
+ * Only what was never synced may be cut: a log that ends before its sync mark is refused.
  */
-import type { Disk, DiskFile, Logger } from "../ports/index.ts";
+import { type Disk, DiskError, type DiskFile, type Logger } from "../ports/index.ts";
 import type { SegmentEnd } from "./record-reader.ts";
+import type { Segment } from "./segment.ts";
+import { readSyncMark, removeSyncMark, type SyncedEnd } from "./sync-mark.ts";
+import { WalCorruptionError } from "./wal-errors.ts";
 import { writeAt } from "./write-at.ts";
 
 const copyBytes = 1024 * 1024;
@@ -12,20 +16,40 @@ const copyBytes = 1024 * 1024;
  */
 export const firstRoomBytes: number = 1024 * 1024;
 
+/** A log that was read to its end. */
+export interface ReadLog {
+  readonly dir: string;
+  readonly metadata: Uint8Array;
+  /** The last segment, and where its valid records end. */
+  readonly tail: Segment;
+  readonly end: SegmentEnd;
+  readonly segmentSizeBytes: number;
+  readonly acceptsLostEnd: boolean;
+}
+
 /**
  * Cuts the segment after its last record and preallocates it anew; one that is as it should be already, which after an orderly
  * stop and after most crashes it is, keeps its space. Durable when it resolves, records before the end included. Resolves with the
- * size at which the segment is full.
+ * size at which the segment is full. Rejects with `WalCorruptionError`, and changes nothing, if synced records are missing.
  */
-export async function makeWritable(
-  deps: { disk: Disk; log: Logger },
-  options: { file: DiskFile; dir: string; end: SegmentEnd; segmentSizeBytes: number },
-): Promise<number> {
-  const { file, dir, end, segmentSizeBytes } = options;
-  if (end.torn) {
-    await keepBroken(deps.disk, file);
-    await deps.disk.syncDirectory(dir);
-    deps.log.warn("repaired a torn record at the end of the WAL", { path: file.path, offset: end.offset });
+export async function makeWritable(deps: { disk: Disk; log: Logger }, read: ReadLog): Promise<number> {
+  const { disk, log } = deps;
+  const { tail, dir, end, segmentSizeBytes } = read;
+  const { file } = tail;
+  const synced = await readSyncMark(disk, read);
+  const loss = synced && lossBefore(synced, read);
+  if (loss !== undefined && !read.acceptsLostEnd) throw new WalCorruptionError(loss);
+  if (end.torn || loss !== undefined) await keepBroken(deps, { file, dir });
+  if (loss !== undefined) {
+    log.warn("the end of the WAL is lost; continuing without it", { path: loss.file, offset: loss.offset });
+    await removeSyncMark(disk, dir);
+  } else if (end.torn) {
+    log.warn("repaired a torn record at the end of the WAL", { path: file.path, offset: end.offset });
+  }
+  // After a failed fsync Linux keeps the pages readable but marks them clean. Only writing them again brings them to the disk.
+  if (synced !== undefined) {
+    const from = synced.segment.sequence < tail.name.sequence ? 0 : synced.offset;
+    await copy(file, file, { from, to: end.offset });
   }
   const wantedBytes = Math.min(end.offset + firstRoomBytes, segmentSizeBytes);
   let sizeBytes = await file.sizeBytes();
@@ -36,6 +60,17 @@ export async function makeWritable(
   }
   await file.sync();
   return Math.min(sizeBytes, segmentSizeBytes);
+}
+
+/** Describes the synced records that the log lacks; undefined if it has all of them. */
+function lossBefore({ segment, offset }: SyncedEnd, { dir, tail, end }: ReadLog) {
+  const file = `${dir}/${segment.name}`;
+  if (tail.name.sequence < segment.sequence) {
+    return { file, offset: 0, expected: "a segment with synced records", found: "no such file" };
+  }
+  if (tail.name.sequence > segment.sequence || end.offset >= offset) return undefined;
+  const found = end.torn ? "a damaged or truncated record" : "no more records";
+  return { file, offset: end.offset, expected: `synced records up to offset ${offset}`, found };
 }
 
 /** Returns whether the space behind the last record holds nothing: reading it is quicker than writing it. */
@@ -59,20 +94,33 @@ function isZero(bytes: Uint8Array, count: number): boolean {
   return found === 0;
 }
 
-/** Copies the segment to a file named `.broken`, for whoever wants to look at the torn record. */
-async function keepBroken(disk: Disk, file: DiskFile): Promise<void> {
-  const copy = await disk.open(`${file.path}.broken`, "create");
+/** Copies the segment to a file named `.broken` for inspection. A disk without room for the copy does not prevent the start. */
+async function keepBroken(
+  { disk, log }: { disk: Disk; log: Logger },
+  { file, dir }: { file: DiskFile; dir: string },
+): Promise<void> {
+  const path = `${file.path}.broken`;
   try {
-    const piece = new Uint8Array(copyBytes);
-    const sizeBytes = await file.sizeBytes();
-    for (let at = 0; at < sizeBytes; ) {
-      const count = await file.read(piece, at);
-      if (count === 0) break;
-      await writeAt(copy, at, [piece.subarray(0, count)]);
-      at += count;
+    const broken = await disk.open(path, "create");
+    try {
+      await copy(file, broken, { from: 0, to: await file.sizeBytes() });
+      await broken.sync();
+    } finally {
+      await broken.close();
     }
-    await copy.sync();
-  } finally {
-    await copy.close();
+    await disk.syncDirectory(dir);
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    log.warn("failed to keep a copy of the torn WAL segment", { path, error: error.message });
+    await disk.remove(path);
+  }
+}
+
+/** Copies a range of bytes to the same position in the target, which may be the source itself. */
+async function copy(source: DiskFile, target: DiskFile, { from, to }: { from: number; to: number }): Promise<void> {
+  for (let at = from; at < to; at += copyBytes) {
+    const piece = new Uint8Array(Math.min(copyBytes, to - at));
+    const count = await source.read(piece, at);
+    await writeAt(target, at, [piece.subarray(0, count)]);
   }
 }

@@ -14,6 +14,7 @@ import {
 import { Wal } from "./wal.ts";
 import { WalCorruptionError, WalFailedError } from "./wal-errors.ts";
 
+const sparePattern = /\/[01]\.tmp$/;
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const state = (commit: number, term = 1) => ({ term, vote: 7n, commit });
 const indexesOf = (entries: readonly { index: number }[]) => entries.map(({ index }) => index);
@@ -136,7 +137,7 @@ test("batches handed over during a sync go out together behind it", async () => 
   assert.equal(ended.join(), "1,2,3");
   const lines = fakes.disk.trace().slice(before).trim().split("\n");
   assert.deepEqual(
-    lines.map((line) => line.split(" ")[0]),
+    lines.filter((line) => line.includes(".wal")).map((line) => line.split(" ")[0]),
     ["write", "datasync", "write", "datasync"],
   );
 });
@@ -167,7 +168,7 @@ test("a batch that must be written survives the end of the process, without a sy
 
 test("a new log has little room at first, and grows until its next segment is there, so that nobody waits for that", async () => {
   const segmentSizeBytes = 4 * 1024 * 1024;
-  const isSpare = ({ kind, path }: DiskOperation) => kind === "preallocate" && path.endsWith(".tmp");
+  const isSpare = ({ kind, path }: DiskOperation) => kind === "preallocate" && sparePattern.test(path);
   const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isSpare(operation) ? 50 : 0) }));
   const wal = await createWal(fakes, { segmentSizeBytes });
   const [first] = await segmentNames(fakes.disk);
@@ -186,7 +187,7 @@ test("a new log has little room at first, and grows until its next segment is th
 test("a log that fills sooner than its next segment is made goes on with what there is of it", async () => {
   const mebibyte = 1024 * 1024;
   const segmentSizeBytes = 12 * mebibyte;
-  const isSpare = ({ kind, path }: DiskOperation) => kind === "preallocate" && path.endsWith(".tmp");
+  const isSpare = ({ kind, path }: DiskOperation) => kind === "preallocate" && sparePattern.test(path);
   const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isSpare(operation) ? 50 : 0) }));
   const wal = await createWal(fakes, { segmentSizeBytes });
   const passed = async () => {
@@ -280,7 +281,7 @@ test("a full segment is followed by the next one, and both are read", async () =
 test("no room for the next segment leaves the log usable, and it is cut once there is room", async () => {
   let full = true;
   const fault = ({ kind, path }: DiskOperation) =>
-    full && kind === "preallocate" && path.startsWith(`${walDir}/`) ? "ENOSPC" : undefined;
+    full && kind === "preallocate" && sparePattern.test(path) ? "ENOSPC" : undefined;
   const fakes = walFakes(() => ({ fault }));
   const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
   for (let index = 1; index <= 8; index++) await appended(wal, { entries: [large(index)] });
@@ -390,4 +391,52 @@ test("what is appended to a held log is acknowledged after the release, and clos
   await closed;
   assert.deepEqual(acknowledged, [1, 2]);
   assert.deepEqual(indexesOf((await openWal(fakes)).entries), [1, 2]);
+});
+
+test("create() leaves alone what a directory holds that exists already, such as a mount point", async () => {
+  const fakes = walFakes();
+  fakes.disk.place(`${walDir}/lost+found/inode`, Uint8Array.of(1));
+  await (await createWal(fakes)).close();
+  assert.deepEqual(await fakes.disk.readdir(walDir), ["0000000000000000-0000000000000000.wal", "lost+found"]);
+});
+
+test("a lack of file descriptors at any point of a cut delays the cut and does not fail the log", async () => {
+  for (const kind of ["create", "syncdir"]) {
+    for (const spared of [0, 1]) {
+      let [seen, isArmed] = [0, false];
+      const fault = (operation: DiskOperation) =>
+        isArmed && operation.kind === kind && ++seen > spared && seen <= spared + 2 ? "EMFILE" : undefined;
+      const fakes = walFakes(() => ({ fault }));
+      const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
+      isArmed = true;
+      for (let index = 1; index <= 12; index++) {
+        const written = appended(wal, { entries: [large(index)] });
+        for (let hop = 0; hop < 200; hop++) fakes.clock.advance(await 10);
+        await written;
+      }
+      await wal.close();
+      assert.ok(seen > spared + 2 && (await segmentNames(fakes.disk)).length > 1, `${kind} after ${spared}`);
+      assert.equal((await openWal(fakes)).entries.length, 12);
+    }
+  }
+});
+
+test("the next segment does not take the last free space, which the store needs", async () => {
+  const mebibyte = 1024 * 1024;
+  const fakes = walFakes(() => ({ capacityBytes: 50 * mebibyte }));
+  const wal = await createWal(fakes);
+  await appended(wal, { entries: [entryOf(1, 1, 600_000)] });
+  for (let hop = 0; hop < 500; hop++) await undefined;
+  assert.equal((await fakes.disk.stat(`${walDir}/0.tmp`))?.sizeBytes, 16 * mebibyte);
+  await wal.close();
+});
+
+test("open() refuses to read across a leader's snapshot that replaced entries of a lost term", async () => {
+  const fakes = walFakes();
+  const wal = await createWal(fakes);
+  await appended(wal, { entries: [entryOf(1), entryOf(2), entryOf(3)], hardState: state(1) });
+  await wal.saveSnapshot({ index: 2, term: 2, confState });
+  await appended(wal, { hardState: { ...state(2), term: 2 } });
+  await wal.close();
+  await assert.rejects(openWal(fakes), { name: "WalCorruptionError", expected: /entry 2 of term 2/ });
 });

@@ -16,7 +16,9 @@ import { RecordReader, type SegmentEnd } from "./record-reader.ts";
 import { encodeSegmentHead, type Segment } from "./segment.ts";
 import { formatSegmentName, listSegments, parseSegmentName, type SegmentName, segmentsFrom } from "./segment-name.ts";
 import { createSegmentFile, lockSegment } from "./segment-supply.ts";
+import { removeSyncMark } from "./sync-mark.ts";
 import type { SyncMode } from "./sync-policy.ts";
+import { throwWithRepair } from "./wal-errors.ts";
 import { declareWalMetrics } from "./wal-metrics.ts";
 import { firstRoomBytes, makeWritable } from "./wal-repair.ts";
 import { writeAt } from "./write-at.ts";
@@ -44,7 +46,12 @@ export interface WalTuning {
   readonly syncMode?: SyncMode;
   /** `release` leaves this many segments, needed or not (`--max-wals`, default 5). */
   readonly segmentsKept?: number;
+  /** Opens a log that ends before its sync mark, with a warning, instead of refusing it (`--force-new-cluster`). */
+  readonly acceptsLostEnd?: boolean | undefined;
 }
+
+type CreateOptions = { readonly dir: string; readonly metadata: Uint8Array } & WalTuning;
+type OpenOptions = { readonly dir: string; readonly snapshot?: SnapshotPoint } & WalTuning;
 
 /** A log opened for writing on, and what was in it. */
 export interface OpenedWal {
@@ -77,28 +84,36 @@ export class Wal extends LogWriter {
   }
 
   /**
-   * Makes a new log, all or nothing: it is built beside `dir` and renamed. `metadata` (an etcdserverpb.Metadata) opens
-   * every segment. Rejects with `EEXIST` when there is a log already.
+   * Makes a new log, all or nothing: its first segment is built under a temporary name and renamed. `dir` may exist, for example as a
+   * mount point. `metadata` (an etcdserverpb.Metadata) opens every segment. Rejects with `EEXIST` when there is a log already.
    */
-  static async create(deps: WalDeps, options: { dir: string; metadata: Uint8Array } & WalTuning): Promise<Wal> {
+  static create(deps: WalDeps, options: CreateOptions): Promise<Wal> {
+    return Wal.#create(deps, options).catch(throwWithRepair);
+  }
+
+  static async #create(deps: WalDeps, options: CreateOptions): Promise<Wal> {
     const { disk } = deps;
     const { dir, metadata } = options;
     if (await Wal.exists(disk, dir)) throw new DiskError(diskErrorCodes.exists, { operation: "create", path: dir });
-    const building = `${dir}.tmp`;
-    await disk.remove(building);
-    await disk.mkdir(building);
+    await disk.mkdir(dir);
+    await removeSyncMark(disk, dir);
     const name = parseSegmentName(formatSegmentName(0, 0))!;
+    const path = `${dir}/${name.name}`;
     const fullAtBytes = Math.min(firstRoomBytes, options.segmentSizeBytes ?? defaultSegmentSizeBytes);
-    const file = await createSegmentFile(disk, `${building}/${name.name}`, fullAtBytes);
+    const file = await createSegmentFile(disk, `${path}.tmp`, fullAtBytes);
     const encoder = new RecordEncoder(0);
     encodeSegmentHead(encoder, { metadata, hardState: emptyState });
     encoder.snapshot({ index: 0, term: 0, confState: undefined });
-    await writeAt(file, 0, [encoder.bytes()]);
-    await file.sync();
-    await disk.syncDirectory(building);
-    await disk.remove(dir);
-    await disk.rename(building, dir);
-    await disk.syncDirectory(parentOf(dir));
+    try {
+      await writeAt(file, 0, [encoder.bytes()]);
+      await file.sync();
+      await disk.rename(`${path}.tmp`, path);
+      await disk.syncDirectory(dir);
+      await syncParent(disk, dir);
+    } catch (error) {
+      await file.close().catch(() => {});
+      throw error;
+    }
     const start = { segments: [{ file, name }], offset: encoder.length, crc: encoder.crc, fullAtBytes };
     return Wal.#writing(deps, options, { ...start, metadata, hardState: emptyState, lastIndex: 0 });
   }
@@ -107,7 +122,11 @@ export class Wal extends LogWriter {
    * Reads the log from a snapshot on (default: from the beginning), repairs a torn end, and goes on writing behind it.
    * Rejects with `WalCorruptionError` when it cannot be trusted, `ELOCKED` when another process writes it.
    */
-  static async open(deps: WalDeps, options: { dir: string; snapshot?: SnapshotPoint } & WalTuning): Promise<OpenedWal> {
+  static open(deps: WalDeps, options: OpenOptions): Promise<OpenedWal> {
+    return Wal.#open(deps, options).catch(throwWithRepair);
+  }
+
+  static async #open(deps: WalDeps, options: OpenOptions): Promise<OpenedWal> {
     const { dir, snapshot = { index: 0, term: 0 } } = options;
     const names = segmentsFrom(await listSegments(deps.disk, dir), dir, snapshot.index);
     const segments = await openSegments(deps.disk, dir, names);
@@ -116,11 +135,12 @@ export class Wal extends LogWriter {
       const reader = new RecordReader((type, data, at) => collector.visit(type, data, at));
       const end = await readSegments(reader, segments);
       collector.assertComplete(dir);
-      const segmentSizeBytes = options.segmentSizeBytes ?? defaultSegmentSizeBytes;
-      const { file } = segments.at(-1)!;
-      const fullAtBytes = await makeWritable(deps, { file, dir, end, segmentSizeBytes });
       const { hardState, entries, lastIndex } = collector;
       const metadata = collector.metadata!;
+      const segmentSizeBytes = options.segmentSizeBytes ?? defaultSegmentSizeBytes;
+      const { acceptsLostEnd = false } = options;
+      const tail = segments.at(-1)!;
+      const fullAtBytes = await makeWritable(deps, { tail, dir, metadata, end, segmentSizeBytes, acceptsLostEnd });
       const start = { segments, offset: end.offset, fullAtBytes, crc: reader.crc, metadata, hardState, lastIndex };
       return { wal: Wal.#writing(deps, options, start), metadata, hardState, entries };
     } catch (error) {
@@ -169,7 +189,7 @@ export class Wal extends LogWriter {
     const previous = this.#released;
     const next = previous.catch(() => {}).then(() => this.#removeBefore(index));
     this.#released = next;
-    return next;
+    return next.catch(throwWithRepair);
   }
 
   /** Waits for what was appended, writes the rest, and gives the files back. Closing twice is closing once. */
@@ -238,6 +258,16 @@ function unbroken(names: readonly SegmentName[]): readonly SegmentName[] {
 
 async function closeAll(segments: readonly Segment[]): Promise<void> {
   for (const { file } of segments) await file.close();
+}
+
+/** Makes the name of the log's directory durable. */
+async function syncParent(disk: Disk, dir: string): Promise<void> {
+  try {
+    await disk.syncDirectory(parentOf(dir));
+  } catch (error) {
+    // This process cannot have created a directory in one that it may not open.
+    if (!(error instanceof DiskError && error.code === diskErrorCodes.denied)) throw error;
+  }
 }
 
 function parentOf(path: string): string {

@@ -9,6 +9,7 @@ import {
 } from "../../membership/index.ts";
 import type { ClusterDiscovery, DiscoveringMember, PeerAnswer } from "../../ports/index.ts";
 import { LonelyNetwork } from "../../testing/index.ts";
+import { Wal } from "../../wal/index.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { baseOptions, FakeHost } from "../testing/fake-host.ts";
@@ -292,7 +293,7 @@ async function madeLogOnly(host: FakeHost): Promise<void> {
     trial.disk.cutPowerAt(operation);
     await Promise.race([trial.begin(flags()), trial.disk.whenOff]);
     const left = trial.disk.cutPower({ survival: "all" });
-    if ((await left.stat(`${baseOptions.dataDir}/member/wal`)) === undefined) continue;
+    if (!(await Wal.exists(left, `${baseOptions.dataDir}/member/wal`))) continue;
     host.disk = left;
     return;
   }
