@@ -1,0 +1,66 @@
+/**
+ * Reconciles the log with the live store at a start. The store holds only committed entries, so it can prove more than the log does:
+ *
+ * - The log's commit index is synced lazily and may be behind the store. It is raised.
+ * - A log that ends before the store has lost entries, and perhaps votes, so the member must not rejoin its cluster. Only with
+ *   `--force-new-cluster`, where no other member counts, does the log go on from a snapshot at the store's position.
+ */
+import { emptyConfState, noBytes } from "@etcd-ts/raft";
+import { ended } from "../../lib/ended.ts";
+import { formatId } from "../../membership/index.ts";
+import { readAppliedTerm } from "../../mvcc/index.ts";
+import { WalCorruptionError } from "../../wal/index.ts";
+import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
+import { recordSnapshot } from "../snapshot/snapshot-inbox.ts";
+import type { MemberState } from "./member-state.ts";
+import type { MemberStorage } from "./open-storage.ts";
+
+/** A member's log and state, opened and not yet running. */
+export interface OpenedMember {
+  readonly ports: Pick<MemberPorts, "log">;
+  readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "forceNewCluster">;
+  readonly storage: MemberStorage;
+  readonly state: Pick<MemberState, "backend" | "store" | "membership">;
+}
+
+/** Makes the log's commit index cover the store, durably. Throws `WalCorruptionError` if the log ends before the store. */
+export async function alignLog(opened: OpenedMember): Promise<void> {
+  const { options, storage, state } = opened;
+  const { raftLog, wal } = storage;
+  const { appliedIndex } = state.store;
+  if (appliedIndex > raftLog.lastIndex()) {
+    if (options.forceNewCluster === true) return continueFromStore(opened);
+    const expected = `entries up to ${appliedIndex}, which the store holds`;
+    const found = `entries up to ${raftLog.lastIndex()}: log segments are missing or truncated`;
+    throw new WalCorruptionError({ file: memberPaths(options).wal, offset: 0, expected, found });
+  }
+  const known = raftLog.initialState().hardState;
+  if (appliedIndex <= known.commit) return;
+  const hardState = { ...known, commit: appliedIndex };
+  await ended((done) => wal.append({ hardState, entries: [], mustSync: true }, done));
+  raftLog.setHardState(hardState);
+}
+
+/** Replaces the log by a snapshot of the store. It counts once its hard state is synced; until then a start finds the old log. */
+async function continueFromStore({ ports, storage, state }: OpenedMember): Promise<void> {
+  const { raftLog, wal, snapshots: files, identity } = storage;
+  const { members } = state.membership;
+  if (!members.some(({ id }) => id === identity.memberId)) {
+    throw new Error(
+      `--force-new-cluster: member ${formatId(identity.memberId)} does not belong to the cluster in its store`,
+    );
+  }
+  const [index, term] = [state.store.appliedIndex, readAppliedTerm(state.backend)];
+  ports.log.warn("the WAL ends before the store; continuing from the store, without any later entries", {
+    "last-index": raftLog.lastIndex(),
+    "applied-index": index,
+  });
+  const idsOf = (isLearner: boolean) => members.filter((one) => one.isLearner === isLearner).map(({ id }) => id);
+  const confState = { ...emptyConfState(), voters: idsOf(false), learners: idsOf(true) };
+  const snapshot = { data: noBytes, metadata: { index, term, confState } };
+  const known = raftLog.initialState().hardState;
+  const hardState = term > known.term ? { term, vote: 0n, commit: index } : { ...known, commit: index };
+  await recordSnapshot({ wal, files }, snapshot, hardState);
+  raftLog.applySnapshot(snapshot);
+  raftLog.setHardState(hardState);
+}
