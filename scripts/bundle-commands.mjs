@@ -1,6 +1,5 @@
-// `node scripts/bundle-commands.mjs FOLDER NAME=FILE…`: makes each command one file of plain script, for which V8 can keep what it compiled
-// (`bin/launch.cjs`). Libraries that every server loads are in it, with their licenses beside it; the others stay outside.
-import { createHash } from "node:crypto";
+// `node scripts/bundle-commands.mjs FOLDER NAME=FILE…`: bundles each command into one CommonJS file, which `bin/launch.cjs`
+// loads. Libraries that every server loads are in it, with their licenses beside it; the others stay outside.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -13,14 +12,8 @@ const loadedAtOnce = ["pino", "lmdb", "@node-rs/crc32", "fs-native-extensions", 
 const requireOf = (name) => `require("node:module").createRequire(pathIn("${name}"))`;
 /** Changes to the text of modules by the end of their paths, so that they find the same things from the one file. */
 const changes = [
-  // What our own modules load late is part of the file, if it is to be; else it is found by `bin/launch.cjs`.
-  [
-    /\/packages\/[^/]+\/dist\/.*\.js$/,
-    (text) =>
-      text
-        .replaceAll("createRequire(import.meta.url)(", "require(")
-        .replace(/\bimport\((?="(?!\.|@etcd-ts\/))/g, "importModule("),
-  ],
+  // The bundler follows a plain `require`, so libraries that our modules load lazily become part of the file too.
+  [/\/packages\/[^/]+\/dist\/.*\.js$/, (text) => text.replaceAll("createRequire(import.meta.url)(", "require(")],
   [/\/lmdb\/dist\/index\.cjs$/, (text) => text.replaceAll("__filename", 'pathIn("lmdb", "dist/index.cjs")')],
   [
     /\/@node-rs\/crc32\/index\.js$/,
@@ -44,7 +37,8 @@ try {
 ];
 
 // `require.resolve` says the same, and loads more of Node for it.
-const banner = `const importMetaUrl = require("node:url").pathToFileURL(__filename).href;
+const banner = `"use strict";
+const importMetaUrl = require("node:url").pathToFileURL(__filename).href;
 function pathIn(name, file = "package.json") {
   const { existsSync, realpathSync } = require("node:fs");
   const paths = require.resolve.paths(name).map((folder) => \`\${folder}/\${name}/\${file}\`);
@@ -62,21 +56,14 @@ const adapt = {
 
 const [folder, ...entries] = process.argv.slice(2);
 const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-const { metafile, outputFiles } = await build({
+const { metafile } = await build({
   entryPoints: Object.fromEntries(entries.map((entry) => entry.split("="))),
   external: Object.keys(dependencies).filter((name) => !loadedAtOnce.includes(name)),
-  ...{ bundle: true, platform: "node", format: "cjs", target: "node20", logLevel: "warning", write: false },
+  ...{ bundle: true, platform: "node", format: "cjs", target: "node20", logLevel: "warning" },
   ...{ outdir: folder, outExtension: { ".js": ".cjs" }, metafile: true, plugins: [adapt], absWorkingDir: root },
   banner: { js: banner },
   define: { "import.meta.url": "importMetaUrl" },
 });
-for (const { path, text } of outputFiles) {
-  const build = createHash("sha256").update(text).digest("hex").slice(0, 16);
-  writeFileSync(
-    path,
-    `// ${build}\n"use strict";\n(function ({ require, module, path: __filename, folder: __dirname, importModule }) {\n${text}\n})`,
-  );
-}
 writeFileSync(join(folder, "licenses.txt"), licensesOf(Object.keys(metafile.inputs)));
 
 /** The licenses of the libraries that these files are from. */

@@ -17,8 +17,6 @@ const commands = {
   "grpc-proxy": "proxy/dist/adapters/main",
   etcdctl: "ctl/dist/etcdctl-main",
   etcdutl: "ctl/dist/etcdutl-main",
-  // Not a program: what `embedded` loads.
-  server: "server/dist/composition/embedded/start-embedded",
 };
 /** Modules to import, by the same; each has types too. */
 const libraries = {

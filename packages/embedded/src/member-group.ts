@@ -3,7 +3,6 @@
  */
 import { type ClientPorts, EtcdClient, type Target } from "@etcd-ts/client";
 import type { EmbeddedMember, EmbeddedOptions, EmbeddedWorld } from "@etcd-ts/server";
-import { keptServer } from "./adapters/index.ts";
 import type { LocalClientOptions } from "./server-options.ts";
 
 /** One member with the settings that it, and every copy of it, is started with. */
@@ -26,7 +25,7 @@ export class MemberGroup {
   /** Starts all members together; rejects, with none left running, when one cannot start. */
   static async start(all: readonly EmbeddedOptions[]): Promise<MemberGroup> {
     // Only now, so that programs which merely connect to a cluster do not load a server.
-    const { EmbeddedWorld, startEmbedded } = keptServer() ?? (await import("@etcd-ts/server"));
+    const { EmbeddedWorld, startEmbedded } = await import("@etcd-ts/server");
     const world = new EmbeddedWorld();
     const outcomes = await Promise.allSettled(all.map((options) => startEmbedded(world, options)));
     const running = outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : []));

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
@@ -142,21 +142,8 @@ async function checkProgram(installed: Installation): Promise<void> {
   const { folder, env } = installed;
   await writeFile(join(folder, "program.ts"), program);
   await npx(installed, ["tsc", "--strict", "--module", "nodenext", "--target", "es2022", "program.ts"]);
-  const run = async () => {
-    const { stdout } = await runFile("node", ["program.js"], { cwd: folder, env, timeout: commandTimeoutMs });
-    assert.equal(stdout, "hello\n");
-    return keptServers(folder);
-  };
-  const kept = await run();
-  assert.notEqual(kept.length, 0, "what was compiled is kept");
-  assert.deepEqual(await run(), kept, "and is good for the next run");
-}
-
-/** Names the files with the compiled code of embedded servers, each with the time when it was written. */
-async function keptServers(folder: string): Promise<string[]> {
-  const place = join(folder, "node_modules/etcd-ts/dist/compiled");
-  const names = (await readdir(place)).filter((name) => name.startsWith("server-"));
-  return Promise.all(names.map(async (name) => `${name} ${(await stat(join(place, name))).mtimeMs}`));
+  const { stdout } = await runFile("node", ["program.js"], { cwd: folder, env, timeout: commandTimeoutMs });
+  assert.equal(stdout, "hello\n");
 }
 
 async function npx({ folder, env }: Installation, command: readonly string[]): Promise<string> {

@@ -1,1 +1,0 @@
-export { keptServer } from "./kept-server.ts";
