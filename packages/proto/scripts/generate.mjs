@@ -80,17 +80,23 @@ function messageCode(message) {
   const { name, pkg, protoName, fields } = message;
   return `/** Message ${pkg.protoName}.${protoName}. */
 export interface ${name} {
-${fields.map((field) => `  ${field.localName}: ${declaredType(message, field)};\n`).join("")}${
+${fields.map((field) => `  ${field.localName}${field.isAdded ? "?" : ""}: ${declaredType(message, field)};\n`).join("")}${
   message.keep
     ? "  /** Fields of later releases, as they were encoded. */\n  unknownFields?: Uint8Array | undefined;\n"
     : ""
 }}
 
 export function create${name}(${fields.length > 0 || message.keep ? `init: Partial<${name}> = {}` : ""}): ${name} {
-  return {
-${fields.map((field) => `    ${field.localName}: init.${field.localName}${defaultOf(message, field) === "undefined" ? "" : ` ?? ${defaultOf(message, field)}`},\n`).join("")}${
+  ${opening(message)} {
+${fields
+  .filter((field) => !field.isAdded)
+  .map(
+    (field) =>
+      `    ${field.localName}: init.${field.localName}${defaultOf(message, field) === "undefined" ? "" : ` ?? ${defaultOf(message, field)}`},\n`,
+  )
+  .join("")}${
   message.keep ? "    unknownFields: init.unknownFields,\n" : ""
-}  };
+}  };${closing(message, (field) => `init.${field.localName}`)}
 }
 
 ${sizeCode(message)}
@@ -100,6 +106,19 @@ ${readCode(message)}
 export const ${name}: Codec<${name}> = defineMessage<${name}>("${pkg.protoName}.${protoName}", [
 ${fields.map((field) => `  ${fieldInfo(message, field)},\n`).join("")}], { create: create${name}, size: size${name}, write: write${name}, read: read${name} });
 `;
+}
+
+/** Begins the statement with the object literal of a message. */
+function opening({ name, fields }) {
+  return fields.some((field) => field.isAdded) ? `const result: ${name} =` : "return";
+}
+
+/** Statements after that literal: an added field becomes a property only when it has a value. */
+function closing({ fields }, sourceOf) {
+  const added = fields.filter((field) => field.isAdded);
+  if (added.length === 0) return "";
+  const set = (field) => `\n  if (${sourceOf(field)} !== undefined) result.${field.localName} = ${sourceOf(field)};`;
+  return `${added.map(set).join("")}\n  return result;`;
 }
 
 function fieldInfo(message, field) {
@@ -292,12 +311,12 @@ function readCode(message) {
   if (fields.length > 0) lines.push(`      default: ${skip}`, "    }");
   else lines.push(`    ${skip}`);
   lines.push("  }");
-  const results = fields.map((field) => ` ${resultOf(message, field)},`);
+  const results = fields.filter((field) => !field.isAdded).map((field) => ` ${resultOf(message, field)},`);
   if (message.keep) {
     const before = message.merged ? "base?.unknownFields" : "undefined";
     results.push(` unknownFields: unknown === undefined ? ${before} : joinUnknown(r, unknown, ${before}),`);
   }
-  lines.push(`  return {${results.join("")} };`);
+  lines.push(`  ${opening(message)} {${results.join("")} };${closing(message, (field) => field.localName)}`);
   return `export function read${name}(r: Reader, end: number${fields.length > 0 || message.keep ? base : base.replace("base", "_base")}): ${name} {
 ${lines.join("\n")}
 }

@@ -89,7 +89,7 @@ function parseField(message, words, fail) {
   const rest = [...words];
   const oneof = rest[0] === "oneof" ? rest.splice(0, 2)[1].replace(":", "") : undefined;
   const number = Number(rest.shift());
-  const modifier = ["repeated", "always", "optional"].includes(rest[0]) ? rest.shift() : undefined;
+  const modifier = ["repeated", "always", "optional", "added"].includes(rest[0]) ? rest.shift() : undefined;
   const [typeName, protoName] = rest;
   if (!(number > 0) || protoName === undefined || rest.length !== 2) fail("not a field");
   if (message.fields.some((field) => field.number >= number)) fail("field numbers must ascend");
@@ -101,7 +101,13 @@ function parseField(message, words, fail) {
     goName: goNameOf(protoName),
     oneof,
     repeated: modifier === "repeated",
-    presence: modifier === "always" ? "always" : modifier === "optional" || oneof ? "optional" : "implicit",
+    isAdded: modifier === "added",
+    presence:
+      modifier === "always"
+        ? "always"
+        : modifier === "optional" || modifier === "added" || oneof
+          ? "optional"
+          : "implicit",
   };
 }
 

@@ -105,5 +105,8 @@ for (const [newName, leaderName] of [
       await leader.client.call("Cluster.MemberPromote", { ID: member.ID });
       return true;
     });
+    await eventually("it has applied its promotion", async () =>
+      (await late.client.call("Cluster.MemberList", {})).members.length > 0 ? true : undefined,
+    );
     await check(late, { leader, lease });
   });

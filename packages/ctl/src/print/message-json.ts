@@ -33,6 +33,8 @@ export function membersOf<T>(type: MessageType<T>, message: T): string[] {
   const values = message as Readonly<Record<string, unknown>>;
   const members: string[] = [];
   for (const field of type.fields) {
+    // The output is that of etcdctl 3.7, which does not know this field of response headers.
+    if (field.protoName === "leader_id") continue;
     const value = values[field.localName];
     if (!isEmpty(value)) members.push(`"${field.protoName}":${valueJson(field, value)}`);
   }

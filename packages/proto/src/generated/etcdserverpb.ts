@@ -111,15 +111,18 @@ export interface ResponseHeader {
   memberId: bigint;
   revision: number;
   raftTerm: number;
+  leaderId?: bigint | undefined;
 }
 
 export function createResponseHeader(init: Partial<ResponseHeader> = {}): ResponseHeader {
-  return {
+  const result: ResponseHeader = {
     clusterId: init.clusterId ?? 0n,
     memberId: init.memberId ?? 0n,
     revision: init.revision ?? 0,
     raftTerm: init.raftTerm ?? 0,
   };
+  if (init.leaderId !== undefined) result.leaderId = init.leaderId;
+  return result;
 }
 
 export function sizeResponseHeader(message: ResponseHeader): number {
@@ -128,11 +131,13 @@ export function sizeResponseHeader(message: ResponseHeader): number {
   { const v = message.memberId; if (v !== 0n) { size += 1 + sizeOfVarintBig(v); } }
   { const v = message.revision; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   { const v = message.raftTerm; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
+  { const v = message.leaderId; if (v !== undefined) { size += 1 + sizeOfVarintBig(v); } }
   return size;
 }
 
 export function writeResponseHeader(message: ResponseHeader, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.leaderId; if (v !== undefined) { p = writeVarintBig(bytes, p, v); bytes[--p] = 40; } }
   { const v = message.raftTerm; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 32; } }
   { const v = message.revision; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 24; } }
   { const v = message.memberId; if (v !== 0n) { p = writeVarintBig(bytes, p, v); bytes[--p] = 16; } }
@@ -145,6 +150,7 @@ export function readResponseHeader(r: Reader, end: number, base?: ResponseHeader
   let memberId: bigint = base === undefined ? 0n : base.memberId;
   let revision: number = base === undefined ? 0 : base.revision;
   let raftTerm: number = base === undefined ? 0 : base.raftTerm;
+  let leaderId: bigint | undefined = base?.leaderId;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -152,10 +158,13 @@ export function readResponseHeader(r: Reader, end: number, base?: ResponseHeader
       case 16: memberId = readUid64(r, end); break;
       case 24: revision = readInt64(r, end); break;
       case 32: raftTerm = readUint64(r, end); break;
+      case 40: leaderId = readUid64(r, end); break;
       default: skipField(r, tag, { end, type: ResponseHeader });
     }
   }
-  return { clusterId, memberId, revision, raftTerm, };
+  const result: ResponseHeader = { clusterId, memberId, revision, raftTerm, };
+  if (leaderId !== undefined) result.leaderId = leaderId;
+  return result;
 }
 
 /** Codec of etcdserverpb.ResponseHeader. */
@@ -164,6 +173,7 @@ export const ResponseHeader: Codec<ResponseHeader> = defineMessage<ResponseHeade
   { number: 2, protoName: "member_id", localName: "memberId", goName: "MemberId", type: "uint64", repeated: false, packed: false, presence: "implicit", integer64: "bigint" },
   { number: 3, protoName: "revision", localName: "revision", goName: "Revision", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 4, protoName: "raft_term", localName: "raftTerm", goName: "RaftTerm", type: "uint64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
+  { number: 5, protoName: "leader_id", localName: "leaderId", goName: "LeaderId", type: "uint64", repeated: false, packed: false, presence: "optional", integer64: "bigint" },
 ], { create: createResponseHeader, size: sizeResponseHeader, write: writeResponseHeader, read: readResponseHeader });
 
 /** Message etcdserverpb.RangeRequest. */

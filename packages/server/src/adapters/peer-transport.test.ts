@@ -211,7 +211,7 @@ test("a Go member is known by its probes, and sent the database file in its own 
   assert.deepEqual([outcomes, taken], [[true], ["/raft/snapshot", undefined]]);
 });
 
-test("a snapshot is taken when it names this server's form, or carries the v2 tree as Go's do, and not otherwise", async () => {
+test("a snapshot is taken when it names this server's form, or names none as Go's do, and not otherwise", async () => {
   const { one, two } = await open();
   assert.equal(await one.network.takesPairs(2n), true);
   const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_000 });
@@ -220,7 +220,8 @@ test("a snapshot is taken when it names this server's form, or carries the v2 tr
   const cases = [
     { data: "", headers: form, status: 204 },
     { data: "the v2 tree", headers: {}, status: 204 },
-    { data: "", headers: {}, status: 400 },
+    { data: "", headers: {}, status: 204 },
+    { data: "", headers: { "X-Etcd-Snapshot-Format": "store-pairs-9" }, status: 400 },
     { data: "the v2 tree", headers: form, status: 400 },
   ];
   for (const { data, headers, status } of cases) {
@@ -234,7 +235,7 @@ test("a snapshot is taken when it names this server's form, or carries the v2 tr
     const answer = await connector.request(two.url, { ...request, timeoutMs: 5_000 });
     assert.equal(answer.status, status, `${data} ${JSON.stringify(headers)}`);
   }
-  assert.equal(two.snapshots.length, 2);
+  assert.equal(two.snapshots.length, 3);
 });
 
 /** The message in front of a snapshot's content. */

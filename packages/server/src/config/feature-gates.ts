@@ -1,4 +1,4 @@
-/** Names for `--feature-gates`, as etcd 3.7 has them, and what this server does about each. */
+/** Names for `--feature-gates`, as etcd 3.7 and 3.8 have them, and what this server does about each. */
 import type { Settings } from "./settings.ts";
 
 interface Gate {
@@ -20,9 +20,15 @@ const gates: Readonly<Record<string, Gate>> = {
   SetMemberLocalAddr: { on: false },
   FastLeaseKeepAlive: { on: true },
   PriorityRequest: { on: false, missed: "all requests are equal" },
+  NonBlockingDefrag: { on: true, missed: "the gate does not change how this server defragments" },
 };
 
-const betaGates: ReadonlySet<string> = new Set(["AllBeta", "TxnModeWriteWithSharedBuffer", "FastLeaseKeepAlive"]);
+const betaGates: ReadonlySet<string> = new Set([
+  "AllBeta",
+  "TxnModeWriteWithSharedBuffer",
+  "FastLeaseKeepAlive",
+  "NonBlockingDefrag",
+]);
 
 /** A feature as metrics show it. */
 export interface Feature {

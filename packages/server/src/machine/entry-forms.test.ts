@@ -59,13 +59,22 @@ test("entries that every release reads are passed on as they are, and those of a
     entry(fromHex(digits)),
   );
   same.push({ ...entry(fromHex(old.v2Version)), type: EntryType.confChange });
-  for (const form of ["3.4.23", "3.7.1", undefined] as const) assert.equal(entriesForRelease(same, form), same);
+  for (const form of ["3.4.23", "3.7.1"]) assert.equal(entriesForRelease(same, form), same);
+  const ofKeys = same.slice(0, 3);
+  assert.equal(entriesForRelease(ofKeys, undefined), ofKeys);
   const own = [entry(fromHex(old.v2Version))];
   assert.equal(entriesForRelease(own, "3.4.23"), own);
 });
 
-test("while nobody knows what the reader is, nothing is written that might end it", () => {
-  for (const said of [old.v2Attributes, old.v2Version, young.clusterMemberAttrSet, young.clusterVersionSet])
+test("while nobody knows what the reader is, nothing is written that might end it or that it might skip", () => {
+  for (const said of [
+    old.v2Attributes,
+    old.v2Version,
+    young.clusterMemberAttrSet,
+    young.clusterVersionSet,
+    young.authEnable,
+    young.downgradeInfoSet,
+  ])
     assert.equal(entriesForRelease([entry(fromHex(young.put)), entry(fromHex(said), 2)], undefined), undefined);
 });
 

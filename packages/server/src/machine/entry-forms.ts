@@ -11,6 +11,9 @@
  *
  * Carried: inside a `range`, which has no effect. Members of this make read everything and apply all forms alike, so it does not
  * matter through whose log an entry came: one that a member of 3.7 passes on still has the request of v2 inside.
+ *
+ * The exception is this server's first release (commit 0d187ec). It skips carried requests and those about auth and downgrades, and would
+ * diverge. It is sent the former unwrapped, and the latter not at all.
  */
 import {
   AuthUserAddRequest,
@@ -24,7 +27,7 @@ import { type Entry, EntryType } from "@etcd-ts/raft";
 import { compareMinor } from "../lib/compare-minor.ts";
 import { recordAttributes, recordClusterVersion } from "../v2/index.ts";
 import { clusterRecordOf } from "./cluster-record.ts";
-import { carry, type LogRequest, readLogRequest } from "./log-request.ts";
+import { carriedData, carry, type LogRequest, readLogRequest } from "./log-request.ts";
 
 /** Tags of `put` to `lease_checkpoint`: nearly every entry begins with one of them, and they have one form. */
 const [putTag, leaseCheckpointTag] = [0x22, 0x5a];
@@ -36,6 +39,21 @@ const withSeveralForms: ReadonlySet<string | undefined> = new Set<LogRequest["fi
   "authUserAdd",
   "authUserChangePassword",
 ]);
+/** Requests that change state, and that the first release skips. */
+const skippedByFirstRelease: ReadonlySet<string | undefined> = new Set<LogRequest["field"]>([
+  "authEnable",
+  "authDisable",
+  "authUserAdd",
+  "authUserDelete",
+  "authUserChangePassword",
+  "authUserGrantRole",
+  "authUserRevokeRole",
+  "authRoleAdd",
+  "authRoleDelete",
+  "authRoleGrantPermission",
+  "authRoleRevokePermission",
+  "downgradeInfoSet",
+]);
 /** As much of a hash as every release takes for a password. */
 const passwordCharsMax = 60;
 
@@ -44,17 +62,42 @@ const passwordCharsMax = 60;
  * same array when nothing has to change; else every entry is a new object, because encoders know a run of entries by its first one.
  */
 export function entriesForRelease(entries: Entry[], release: string | undefined): Entry[] | undefined {
+  return rewriteEntries(entries, (request, data) => {
+    if (release === undefined && isSkippedByFirstRelease(request.field)) return undefined;
+    if (!withSeveralForms.has(request.field)) return data;
+    if (release === undefined) return undefined;
+    const isOld = compareMinor(release, "3.6.0") < 0;
+    return (isOld ? inOldForm(request, { data, release }) : inNewForm(request, data)) ?? data;
+  });
+}
+
+/** Returns the entries as this server's first release reads them, like `entriesForRelease`; undefined if it would skip one. */
+export function entriesForFirstRelease(entries: Entry[]): Entry[] | undefined {
+  return rewriteEntries(entries, ({ field, isCarried }, data) => {
+    if (isSkippedByFirstRelease(field)) return undefined;
+    return isCarried === true ? carriedData(data) : data;
+  });
+}
+
+/** Returns whether a request changes state and this server's first release would skip it. */
+export function isSkippedByFirstRelease(field: LogRequest["field"]): boolean {
+  return skippedByFirstRelease.has(field);
+}
+
+/** Replaces the data of each entry that may have several forms by the result of `rewrite`; undefined as soon as one result is. */
+function rewriteEntries(
+  entries: Entry[],
+  rewrite: (request: LogRequest, data: Uint8Array) => Uint8Array | undefined,
+): Entry[] | undefined {
   let changed: Entry[] | undefined;
   for (let i = 0; i < entries.length; i++) {
     const { type, data } = entries[i]!;
     const hasOneForm = data.length === 0 || (data[0]! >= putTag && data[0]! <= leaseCheckpointTag);
     if (type !== EntryType.normal || hasOneForm) continue;
     const request = readOrUndefined(data);
-    if (request === undefined || !withSeveralForms.has(request.field)) continue;
-    if (release === undefined) return undefined;
-    const rewritten =
-      compareMinor(release, "3.6.0") < 0 ? inOldForm(request, { data, release }) : inNewForm(request, data);
-    if (rewritten === undefined) continue;
+    const rewritten = request === undefined ? data : rewrite(request, data);
+    if (rewritten === undefined) return undefined;
+    if (rewritten === data) continue;
     changed ??= entries.map((entry) => ({ ...entry }));
     changed[i]!.data = rewritten;
   }

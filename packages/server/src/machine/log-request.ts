@@ -46,6 +46,11 @@ export function carry(data: Uint8Array, headerId: bigint): Uint8Array {
   return wrapInternalRequest({ headerId, field: "range", raw });
 }
 
+/** Returns the data that `carry` wrapped, given an entry that `readLogRequest` reports as carried. */
+export function carriedData(data: Uint8Array): Uint8Array {
+  return RangeRequest.decode(peekInternalRequest(data).raw).key;
+}
+
 function carriedIn(raw: Uint8Array): LogRequest | undefined {
   const { key, rangeEnd } = RangeRequest.decode(raw);
   return equalBytes(rangeEnd, carrierEnd) ? { ...readLogRequest(key), isCarried: true } : undefined;

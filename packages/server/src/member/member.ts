@@ -18,8 +18,10 @@ import type { Timer } from "../ports/index.ts";
 import { isReadAlike, type V2Store } from "../v2/index.ts";
 import type { MemberCluster } from "./cluster/member-cluster.ts";
 import { publishSelf } from "./cluster/publish.ts";
+import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { InnerParts, OuterParts } from "./member-parts.ts";
+import { type FirstReleaseSurroundings, refusalForFirstRelease } from "./requests/first-release-refusal.ts";
 import type { ProposalDone } from "./requests/pending-requests.ts";
 import type { Proposer, RequestDone } from "./requests/proposer.ts";
 import type { Quota } from "./requests/quota.ts";
@@ -42,6 +44,8 @@ export class Member {
   /** Reads the state as of one index while the member goes on. */
   readonly stateReader: StateReader;
   readonly #proposer: Proposer;
+  readonly #surroundings: FirstReleaseSurroundings;
+  readonly #leaderHint: LeaderHint;
   readonly #parts: InnerParts;
   readonly #outer: () => OuterParts;
   #ticker: Timer | undefined;
@@ -52,6 +56,8 @@ export class Member {
     this.#proposer = parts.proposer;
     this.#parts = parts;
     this.#outer = outer;
+    this.#surroundings = { membership: state.membership, network: parts.network, log: parts.ports.log };
+    this.#leaderHint = createLeaderHint(options.version);
     this.options = options;
     this.store = state.store;
     this.lessor = state.lessor;
@@ -140,7 +146,8 @@ export class Member {
 
   /** The header of an answer at a store revision; 0 leaves the revision out. */
   header(revision: number): ResponseHeader {
-    return { clusterId: this.clusterId, memberId: this.memberId, revision, raftTerm: this.term };
+    const leaderId = this.#leaderHint(this.leaderId);
+    return { clusterId: this.clusterId, memberId: this.memberId, revision, raftTerm: this.term, leaderId };
   }
 
   /**
@@ -153,6 +160,8 @@ export class Member {
     done: RequestDone<Field>,
     { username, authRevision }: Requester = nobody,
   ): void {
+    const refusal = refusalForFirstRelease(field, this.#surroundings);
+    if (refusal !== undefined) return done(refusal);
     const id = this.#parts.ids.next();
     const data = wrapInternalRequest({ headerId: id, username, authRevision, field, raw });
     this.#proposer.add({ id, field, data }, done as ProposalDone);

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Request, wrapInternalRequest } from "@etcd-ts/proto";
 import { type Entry, EntryType, type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import { joined } from "../lib/bytes.ts";
+import { entriesForRelease } from "../machine/index.ts";
 import {
   type LinkHeaders,
   type LogFields,
@@ -60,8 +62,8 @@ test("each peer gets what members say of themselves in the form that its release
   const { network, connect, send } = fixture();
   const seen: Record<string, string> = {};
   for (const [name, headers] of [
-    ["etcd 3.4", { "x-server-version": "3.4.23" }],
-    ["etcd 3.7", { "x-server-version": "3.7.1" }],
+    ["etcd 3.4", { "x-server-version": "3.4.37" }],
+    ["etcd 3.7", { "x-server-version": "3.7.4" }],
     ["ours", { "x-server-version": "3.4.45", "x-server-release": "3.7.1" }],
   ] as const) {
     const { read } = connect(headers);
@@ -77,6 +79,54 @@ test("each peer gets what members say of themselves in the form that its release
     ours: "request of v2,request of v3",
   });
   assert.deepEqual(network.releaseOf(2n), { version: "3.7.1", isOurs: true });
+});
+
+/** A peer that sends no release header, and whose probe responses are released one by one. */
+function probedFixture() {
+  const probes: ((isOurs: boolean) => void)[] = [];
+  const request: PeerConnector["request"] = () =>
+    new Promise((resolve) =>
+      probes.push((isOurs) => {
+        const headers = isOurs ? { "x-etcd-snapshot-format": "store-pairs-1" } : {};
+        resolve({ status: 200, headers, body: new Uint8Array(0) });
+      }),
+    );
+  const respond = async (isOurs: boolean) => {
+    probes.shift()!(isOurs);
+    for (let hop = 0; hop < 10; hop++) await undefined;
+  };
+  return { ...fixture({ ...nobody, request }), respond };
+}
+
+const v2Write = Request.encode(Request.create({ id: 7n, method: "PUT", path: "/1/key", val: "value" }));
+const authEnable = wrapInternalRequest({ headerId: 8n, field: "authEnable", raw: new Uint8Array(0) });
+
+for (const version of ["3.7.1", "3.4.23"]) {
+  test(`the first release, which reports ${version} as etcd does, gets v2 writes unwrapped and no auth change`, async () => {
+    const { network, connect, send, respond } = probedFixture();
+    const { read } = connect({ "x-server-version": version });
+    for (const data of [v2Write, authEnable]) send(entry(toHex(data)));
+    assert.deepEqual([read, network.releaseOf(2n)], [[], undefined], "nothing is assumed before the probe returns");
+    await respond(true);
+    assert.deepEqual(network.releaseOf(2n), { version, isOurs: true, isFirstRelease: true });
+    const carried = entriesForRelease([entry(toHex(v2Write))], "3.7.1")![0]!.data;
+    for (const data of [v2Write, carried, authEnable]) send(entry(toHex(data)));
+    assert.deepEqual(dataIn(read), [toHex(v2Write), toHex(v2Write)]);
+  });
+}
+
+test("a peer is identified again on each stream, and a late probe of the process before is ignored", async () => {
+  const { network, connect, send, respond } = probedFixture();
+  connect({ "x-server-version": "3.7.1" });
+  const { read } = connect({ "x-server-version": "3.7.1" });
+  await respond(true);
+  send(entry(toHex(v2Write)));
+  assert.deepEqual(read, []);
+  await respond(false);
+  assert.deepEqual(network.releaseOf(2n), { version: "3.7.1", isOurs: false });
+  for (const data of [v2Write, authEnable]) send(entry(toHex(data)));
+  assert.match(dataIn(read)[0]!, /^1a/, "etcd 3.7 would panic at a v2 request that is not carried in a range");
+  assert.equal(dataIn(read)[1], toHex(authEnable));
 });
 
 test("a peer that went away may come back as another release: until it tells, nothing is sent that could end it", () => {

@@ -5,7 +5,7 @@
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import { formatGoDuration } from "../lib/go-duration.ts";
-import { entriesForRelease } from "../machine/index.ts";
+import { entriesForFirstRelease, entriesForRelease } from "../machine/index.ts";
 import { formatId } from "../membership/index.ts";
 import {
   type Clock,
@@ -22,11 +22,11 @@ import {
 } from "../ports/index.ts";
 import { AppendDecoder, AppendEncoder } from "./append-codec.ts";
 import type { EntriesEncoder } from "./entries-encoder.ts";
-import { releaseIn } from "./peer-headers.ts";
 import { type PeerMetrics, peerMetrics } from "./peer-metrics.ts";
 import type { PeerStats } from "./peer-stats.ts";
 import { PeerStatus } from "./peer-status.ts";
 import { Pipeline } from "./pipeline.ts";
+import { ReleaseTracker } from "./release-tracker.ts";
 import { sendSnapshot, takesPairs } from "./snapshot-sender.ts";
 import { MessageDecoder, MessageEncoder, type StreamEncoder } from "./stream-codec.ts";
 import { StreamReader } from "./stream-reader.ts";
@@ -72,7 +72,8 @@ export class Peer {
   #roundTripMs: number | undefined;
   /** Whether the peer's calendar is far from ours. */
   #hasOtherTime = false;
-  #release: PeerRelease | undefined;
+  readonly #release: ReleaseTracker;
+  #hasWarnedOfWithholding = false;
   #stopped = false;
   #unreachable = false;
 
@@ -82,6 +83,11 @@ export class Peer {
     this.urls = new UrlPicker(parts.urls);
     this.metrics = peerMetrics(metrics, { local: self.memberId, remote });
     this.status = new PeerStatus({ clock, log, metrics: this.metrics, remote });
+    this.#release = new ReleaseTracker({
+      clock,
+      isOurs: () => this.takesPairs(),
+      isConnected: () => this.status.activeSinceMs !== undefined,
+    });
     this.#writers = {
       msgapp: this.#createWriter(() => new AppendEncoder(entries)),
       message: this.#createWriter(() => new MessageEncoder()),
@@ -99,6 +105,7 @@ export class Peer {
   stop(): void {
     this.#stopped = true;
     this.#probe?.cancel();
+    this.#release.cancelProbe();
     for (const reader of this.#readers) reader.stop();
     for (const kind of streamKinds) this.#writers[kind].close("closed by this member");
     this.#pipeline.stop();
@@ -117,14 +124,14 @@ export class Peer {
     return this.#roundTripMs;
   }
 
-  /** The release that the peer last said it runs. */
+  /** The release that the peer was last identified as. */
   get release(): PeerRelease | undefined {
-    return this.#release;
+    return this.#release.latest;
   }
 
-  /** Takes what the peer says of itself, in a request or an answer; to be called before a stream of it counts as open. */
+  /** Identifies the peer by the headers of a stream; to be called before the stream counts as open. */
   heard(headers: LinkHeaders): void {
-    this.#release = releaseIn(headers) ?? this.#release;
+    this.#release.heard(headers);
   }
 
   /** Sends a message by the best way there is, or drops it and says so. */
@@ -142,14 +149,27 @@ export class Peer {
     this.#failed(message);
   }
 
-  /** The message with its entries as the peer reads them; undefined while nobody knows what runs there, if that matters. */
+  /** Returns the message with its entries as the peer reads them; undefined if the peer cannot, or may not be able to, apply them. */
   #readable(message: Message): Message | undefined {
     // One that went away may come back as another release.
-    const release = this.status.activeSinceMs === undefined ? undefined : this.#release;
-    if (release?.isOurs === true) return message;
-    const entries = entriesForRelease(message.entries, release?.version);
+    const release = this.#release.connected;
+    const isFirstRelease = release?.isFirstRelease === true;
+    if (release?.isOurs === true && !isFirstRelease) return message;
+    const entries = isFirstRelease
+      ? entriesForFirstRelease(message.entries)
+      : entriesForRelease(message.entries, release?.version);
     if (entries === message.entries) return message;
+    if (entries === undefined && isFirstRelease) this.#warnOfWithholding();
     return entries && { ...message, entries };
+  }
+
+  #warnOfWithholding(): void {
+    if (this.#hasWarnedOfWithholding) return;
+    this.#hasWarnedOfWithholding = true;
+    this.#parts.log.warn("paused replication to a member whose release cannot apply auth or downgrade requests", {
+      "remote-peer-id": formatId(this.#parts.remote),
+      advice: "upgrade that member",
+    });
   }
 
   /** Asks the peer whether it takes a snapshot in this server's own form. Rejects when it does not answer. */

@@ -87,11 +87,12 @@ export class RaftEndpoint implements PeerEndpoint {
       const { message, rest } = await readAnnouncement(content);
       const refusal = this.#refuseMessage(message, receiver);
       if (refusal !== undefined) return this.#refuse(request, refusal);
-      // Go members name no form: the v2 tree in the message tells that their database follows.
-      const form = request.headers[snapshotFormatHeader.toLowerCase()];
-      if (form !== (carriesTree(message) ? undefined : snapshotFormat))
+      // Go members name no format, and send their database: before 3.8 with a v2 tree in the message.
+      const format = request.headers[snapshotFormatHeader.toLowerCase()];
+      const isDatabase = format === undefined;
+      if (!isDatabase && (format !== snapshotFormat || carriesTree(message)))
         return this.#refuse(request, { status: 400, text: unknownForm });
-      await this.#receive(message, { receiver, content: remaining(rest, content) });
+      await this.#receive(message, { receiver, content: remaining(rest, content), isDatabase });
       return emptyAnswer(self, 204);
     } catch (error) {
       const text = error instanceof Error ? error.message : String(error);
@@ -102,7 +103,11 @@ export class RaftEndpoint implements PeerEndpoint {
 
   async #receive(
     message: Message,
-    { receiver, content }: { receiver: PeerReceiver; content: AsyncIterable<Uint8Array> },
+    {
+      receiver,
+      content,
+      isDatabase,
+    }: { receiver: PeerReceiver; content: AsyncIterable<Uint8Array>; isDatabase: boolean },
   ): Promise<void> {
     const { clock, log } = this.#parts;
     const metrics = this.#parts.peer(message.from)?.metrics;
@@ -114,7 +119,7 @@ export class RaftEndpoint implements PeerEndpoint {
     log.info("receiving database snapshot", fields);
     metrics?.snapshotReceive.inflight.inc();
     try {
-      await receiver.onSnapshot(message, content);
+      await receiver.onSnapshot(message, content, { isDatabase });
       metrics?.snapshotReceive.success.inc();
       metrics?.snapshotReceive.seconds.observe((clock.nowMs() - startedMs) / 1000);
       log.info("received and saved database snapshot", fields);
@@ -166,7 +171,8 @@ export class RaftEndpoint implements PeerEndpoint {
       return this.#refuse(request, { status: 400, text: "wrong raft message type" });
     const peer = this.#parts.peer(message.from);
     peer?.metrics.receivedBytes.inc(body.length);
-    peer?.heard(request.headers);
+    // A probe for every posted message would double the requests; streams identify a peer that restarted.
+    if (peer?.release === undefined) peer?.heard(request.headers);
     this.#parts.stats.received(message);
     receiver.onMessages([message]);
     return emptyAnswer(self, 204);

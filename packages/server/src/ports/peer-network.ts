@@ -27,9 +27,14 @@ export interface PeerReceiver {
   onMessages(messages: readonly Message[]): void;
   /**
    * Takes a snapshot: the message that announces it and the content, read as fast as it can be stored. Resolves when the
-   * member has it in safety; a rejection makes the sender report that it failed.
+   * member has it in safety; a rejection makes the sender report that it failed. The content is etcd's database file if the
+   * message has data or `isDatabase` is set (etcd 3.8 sends no data), and otherwise the pairs of a live store.
    */
-  onSnapshot(message: Message, content: AsyncIterable<Uint8Array>): Promise<void>;
+  onSnapshot(
+    message: Message,
+    content: AsyncIterable<Uint8Array>,
+    form?: { readonly isDatabase: boolean },
+  ): Promise<void>;
   /** Messages to this member are being lost. */
   onUnreachable(id: bigint): void;
   /** Nobody listens where the peer should, and no connection with it is left: its process has ended. A guess, repeated as long as it holds. */
@@ -61,8 +66,10 @@ export const releaseHeader = "x-server-release";
 export interface PeerRelease {
   /** The release by its own word, `3.6.5`. */
   readonly version: string;
-  /** Whether it is a server of this make: these read every form of log entry. */
+  /** Whether it is this server and not Go's etcd. It has a v2 store then, and reads every form of log entry unless `isFirstRelease`. */
   readonly isOurs: boolean;
+  /** Set for this server's first release (commit 0d187ec), which silently skips entries that it does not know: auth, downgrades, carried ones. */
+  readonly isFirstRelease?: true;
 }
 
 /** Asks members by address: also those that are no peers yet. */

@@ -21,7 +21,7 @@ export {
 export type { NodeView } from "./node.ts";
 export { cleanPath, nameOf, namespaces, parentPath } from "./paths.ts";
 export { isReadAlike } from "./read-alike.ts";
-export { type SnapshotRecords, snapshotRecords } from "./snapshot-records.ts";
+export { recordsOfRequests, type SnapshotRecords, snapshotRecords } from "./snapshot-records.ts";
 export type { V2Stats } from "./stats.ts";
 export { storedKeysPieces, storedSnapshotPieces, type TreeReader, type TreeView } from "./stored-tree.ts";
 export { type CountedV2, declareV2Metrics } from "./v2-metrics.ts";

@@ -47,8 +47,12 @@ export class MemberPeers implements PeerReceiver {
     this.#parts.driver.step(messages);
   }
 
-  onSnapshot(message: Message, content: AsyncIterable<Uint8Array>): Promise<void> {
-    return this.#parts.snapshots.receive(message, content);
+  onSnapshot(
+    message: Message,
+    content: AsyncIterable<Uint8Array>,
+    form?: { readonly isDatabase: boolean },
+  ): Promise<void> {
+    return this.#parts.snapshots.receive(message, content, form);
   }
 
   onUnreachable(id: bigint): void {

@@ -1,9 +1,9 @@
 /**
  * Snapshots as members of the Go etcd send and take them: the announcing message carries the v2 tree, in which the members stand too,
  * and etcd's database file follows. The tree is what releases before 3.6 take the members from, and some of them kept the file's
- * own list of members badly, so it decides here as well.
+ * own list of members badly, so it decides here as well. From 3.8 on the message carries no tree: it is built from the file's members.
  *
- * Source: rafthttp/snapshot_sender.go and etcdserver/snapshot_merge.go of 3.4 to 3.7.
+ * Source: rafthttp/snapshot_sender.go and etcdserver/snapshot_merge.go of 3.4 to 3.8.
  */
 import { BoltFile } from "@etcd-ts/bbolt";
 import type { Snapshot } from "@etcd-ts/raft";
@@ -13,8 +13,9 @@ import { joined } from "../../lib/bytes.ts";
 import { encodeMember, formatId } from "../../membership/index.ts";
 import { appliedPairs, readAppliedIndex } from "../../mvcc/index.ts";
 import { type BackendPair, type BackendView, buckets, type Clock, type DiskFile } from "../../ports/index.ts";
-import { type SnapshotRecords, snapshotRecords, storedSnapshotPieces } from "../../v2/index.ts";
+import { recordsOfRequests, type SnapshotRecords, snapshotRecords, storedSnapshotPieces } from "../../v2/index.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
+import { clusterRequestsIn } from "../start/members-in-database.ts";
 import { membersIn } from "../start/members-in-tree.ts";
 import { paced } from "./state-reader.ts";
 
@@ -78,8 +79,8 @@ async function* closing(view: BackendView, pieces: AsyncGenerator<Uint8Array>): 
  * the snapshot.
  */
 export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: DiskFile): AsyncGenerator<BackendPair> {
-  const records = snapshotRecords(data);
   const database = await BoltFile.open(file);
+  const records = data.length > 0 ? snapshotRecords(data) : recordsOfRequests(await clusterRequestsIn(database));
   const notes = await database.bucket(buckets.meta);
   const storedIndex = await notes?.get(new TextEncoder().encode("consistent_index"));
   const index = storedIndex === undefined ? 0 : readAppliedIndex({ get: () => storedIndex });

@@ -11,7 +11,7 @@ function check({
   isHolding,
   third,
 }: {
-  sender: PeerRelease;
+  sender: PeerRelease | undefined;
   isHolding: boolean;
   third?: boolean;
 }): Promise<void> {
@@ -31,6 +31,10 @@ test("a snapshot without keys of v2 is taken where nobody holds any", async () =
     /of etcd 3\.7\.1 have no keys of version 2, and this member holds some/,
   );
   await assert.rejects(check({ sender, isHolding: false, third: true }), /and m3 holds some/);
+});
+
+test("a snapshot is not taken from a sender whose release is unknown", async () => {
+  await assert.rejects(check({ sender: undefined, isHolding: true }), /release of the sender is not known yet/);
 });
 
 test("snapshots of members that keep v2 are taken in any case", async () => {

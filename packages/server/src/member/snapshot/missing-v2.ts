@@ -24,16 +24,20 @@ export async function checkNoV2Missing(
   { memberId, membership, network, v2 }: MissingV2Parts,
 ): Promise<void> {
   const sender = network.releaseOf(from);
-  if (sender === undefined || keepsV2(sender)) return;
-  const refuse = (who: string): never => {
+  // The leader sends the snapshot again.
+  if (sender === undefined) throw new Error("the release of the sender is not known yet");
+  if (keepsV2(sender)) return;
+  const refuse = (reason: string): never => {
     throw new Error(
-      `snapshots of etcd ${sender.version} have no keys of version 2, and ${who} holds some: let a member of its make lead`,
+      `snapshots of etcd ${sender.version} have no keys of version 2, and ${reason}: let a member of its make lead`,
     );
   };
-  if (v2.hasKeys) refuse("this member");
+  if (v2.hasKeys) refuse("this member holds some");
   for (const { id, name } of membership.members) {
     if (id === memberId || network.releaseOf(id)?.isOurs !== true) continue;
     const { body } = await network.request(id, { method: "GET", path: holdsV2Path, body: new Uint8Array(0) });
-    if (new TextDecoder().decode(body).trim() === "true") refuse(name);
+    const word = new TextDecoder().decode(body).trim();
+    // Earlier releases respond with 404.
+    if (word !== "false") refuse(word === "true" ? `${name} holds some` : `${name} may hold some`);
   }
 }

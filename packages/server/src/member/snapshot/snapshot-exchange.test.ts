@@ -12,6 +12,7 @@ function fixture() {
   const state = { openViews: 0, commitFails: false, metadataFails: false };
   const contents: AsyncIterable<Uint8Array>[] = [];
   const notSent: bigint[] = [];
+  const auth = { isEnabled: false };
   const view = () => {
     state.openViews++;
     const get = () => {
@@ -21,8 +22,9 @@ function fixture() {
     return { get, slice: () => [], close: () => void state.openViews-- };
   };
   const exchange = new SnapshotExchange({
-    state: { backend: { view } },
+    state: { backend: { view }, auth: { store: auth } },
     network: {
+      releaseOf: (id: bigint) => ({ version: "3.7.1", isOurs: true, isFirstRelease: id === 3n || undefined }),
       takesPairs: async () => true,
       sendSnapshot: (_message: Message, content: AsyncIterable<Uint8Array>) => void contents.push(content),
     },
@@ -36,8 +38,17 @@ function fixture() {
     exchange.send(newMessage(MessageType.snap, to));
     for (let hop = 0; hop < 20; hop++) await undefined;
   };
-  return { state, contents, notSent, exchange, send };
+  return { state, contents, notSent, exchange, send, auth };
 }
+
+test("with authentication enabled, the first release gets no snapshot: it would apply writes that the others deny", async () => {
+  const { state, contents, notSent, send, auth } = fixture();
+  auth.isEnabled = true;
+  await send(3n);
+  assert.deepEqual([notSent, contents.length, state.openViews], [[3n], 0, 0]);
+  await send(2n);
+  assert.equal(contents.length, 1);
+});
 
 test("a snapshot that a peer cannot take, asked for again and again, holds no view of the store", async () => {
   const { state, exchange, send } = fixture();

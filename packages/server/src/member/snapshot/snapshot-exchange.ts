@@ -95,18 +95,17 @@ export class SnapshotExchange {
   }
 
   /** Takes a snapshot from the leader into safety, then tells the consensus core of it. */
-  async receive(message: Message, content: AsyncIterable<Uint8Array>): Promise<void> {
+  async receive(message: Message, content: AsyncIterable<Uint8Array>, form = { isDatabase: false }): Promise<void> {
     const { snapshot } = message;
     if (snapshot === undefined) throw new Error("a snapshot message without a snapshot");
     const { inbox, state, step, storage, network } = this.#parts;
-    // Etcd's form, in which the tree of v2 comes with the message.
-    if (snapshot.data.length > 0) {
+    if (form.isDatabase || snapshot.data.length > 0) {
       const { memberId } = storage.identity;
       await checkNoV2Missing(message.from, { ...state, memberId, network });
     }
     // Each is as large as the store, and one that the core had no use for is never installed.
     await inbox.forgetUpTo(state.store.appliedIndex);
-    await inbox.receive(snapshot, content);
+    await inbox.receive(snapshot, content, form);
     this.#receivedIndex = Math.max(this.#receivedIndex, snapshot.metadata.index);
     // What is in the data is in the store, too.
     step({ ...message, snapshot: { ...snapshot, data: noBytes } });
@@ -152,11 +151,14 @@ export class SnapshotExchange {
       confState: readConfState(view) ?? confState(),
     };
     assert(metadata.index >= (message.snapshot?.metadata.index ?? 0), "the store is behind the log's snapshot");
+    const peer = network.releaseOf(message.to);
+    if (state.auth.store.isEnabled && (peer === undefined || peer.isFirstRelease === true))
+      throw new Error("authentication is enabled, and the member is not known to support it: upgrade that member");
     if (takesPairs) {
       const content = this.#content(encodeContent(view), sending);
       return network.sendSnapshot({ ...message, snapshot: { data: noBytes, metadata } }, content);
     }
-    const release = network.releaseOf(message.to)?.version;
+    const release = peer?.version;
     if (release === undefined) throw new Error("the member has not told its release yet");
     const { clusterVersion } = state.membership;
     const { data, content } = await encodeEtcdSnapshot({ view, clock, release, clusterVersion });

@@ -52,15 +52,15 @@ export class SnapshotInbox {
   }
 
   /**
-   * Stores the content of a snapshot, checked and durable: pairs, or etcd's database file if the snapshot has data. Rejects when it is
-   * not whole; nothing is left of it then.
+   * Stores the content of a snapshot, checked and durable: pairs, or etcd's database file if the snapshot has data or `isDatabase` is
+   * set. Rejects when it is not whole; nothing is left of it then.
    */
-  async receive(snapshot: Snapshot, content: AsyncIterable<Uint8Array>): Promise<void> {
+  async receive(snapshot: Snapshot, content: AsyncIterable<Uint8Array>, form = { isDatabase: false }): Promise<void> {
     const { disk, dir, clock } = this.#parts;
     const startedMs = clock.nowMs();
     const path = this.#pathOf(snapshot);
     const partial = `${path}.${this.#receiving++}.tmp`;
-    const isOurs = snapshot.data.length === 0;
+    const isOurs = !form.isDatabase && snapshot.data.length === 0;
     const pairs = isOurs ? content : this.#converted(snapshot, { database: `${partial}.db`, content });
     try {
       const file = await disk.open(partial, "create");

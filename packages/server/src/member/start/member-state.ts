@@ -2,6 +2,7 @@
  * Opens the replicated state from the live store: each part reads its own buckets, then the parts that refer to each
  * other are tied together (keys to their leases, writes to the watchers).
  */
+
 import { KeyValue } from "@etcd-ts/proto";
 import { Alarms } from "../../alarm/index.ts";
 import { type Auth, openAuth, reloadAuth } from "../../auth/index.ts";
@@ -12,6 +13,7 @@ import { MvccStore } from "../../mvcc/index.ts";
 import { WatchHub } from "../../mvcc/watch/index.ts";
 import type { Backend } from "../../ports/index.ts";
 import { declareV2Metrics, V2Store } from "../../v2/index.ts";
+import { createLeaderHint } from "../election/leader-hint.ts";
 import { electionTicks, type MemberOptions, type MemberPorts } from "../member-options.ts";
 import type { Identity } from "./open-storage.ts";
 
@@ -36,6 +38,8 @@ export interface StateSource {
   readonly identity: Identity;
   /** The current raft term, for the headers of watch answers. */
   term(): number;
+  /** The current leader, for the same headers; 0n while there is none. */
+  leaderId?(): bigint;
 }
 
 /** Opens every part; throws when stored state cannot be read. */
@@ -54,9 +58,15 @@ export function openState(ports: MemberPorts, options: MemberOptions, source: St
   const v2 = V2Store.open({ backend });
   declareV2Metrics(metrics, v2);
   const { memberId, clusterId } = source.identity;
+  const leaderHint = createLeaderHint(options.version);
   const watchHub = new WatchHub({
     ...{ history: store, clock, log, metrics },
-    headers: { at: (revision) => ({ clusterId, memberId, revision, raftTerm: source.term() }) },
+    headers: {
+      at: (revision) => {
+        const leaderId = leaderHint(source.leaderId?.() ?? 0n);
+        return { clusterId, memberId, revision, raftTerm: source.term(), leaderId };
+      },
+    },
     options: {
       maxRequestBytes: options.maxRequestBytes,
       progressIntervalMs: options.watchProgressNotifyIntervalMs,

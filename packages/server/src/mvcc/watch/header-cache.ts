@@ -1,6 +1,6 @@
 /**
  * The field `header` of a WatchResponse, encoded once for a revision and shared by all responses that carry it.
- * The ids of a member never change, so that revision and term tell two headers apart.
+ * The ids of a member never change, so that revision, term and leader tell two headers apart.
  */
 import { ResponseHeader } from "@etcd-ts/proto";
 
@@ -16,6 +16,7 @@ const slotCount = 64;
 interface Slot {
   readonly revision: number;
   readonly raftTerm: number;
+  readonly leaderId: bigint | undefined;
   readonly field: Uint8Array;
 }
 
@@ -37,11 +38,12 @@ export class HeaderCache {
   field(revision: number): Uint8Array {
     const header = this.#source.at(revision);
     const slot = this.#slots[revision % slotCount];
-    if (slot !== undefined && slot.revision === revision && slot.raftTerm === header.raftTerm) return slot.field;
+    const { raftTerm, leaderId } = header;
+    if (slot?.revision === revision && slot.raftTerm === raftTerm && slot.leaderId === leaderId) return slot.field;
     const message = ResponseHeader.encode(header);
-    // A header has at most 44 bytes, so that its length takes one.
+    // A header has at most 55 bytes, so that its length takes one.
     const field = Uint8Array.of(tagHeader, message.length, ...message);
-    this.#slots[revision % slotCount] = { revision, raftTerm: header.raftTerm, field };
+    this.#slots[revision % slotCount] = { revision, raftTerm, leaderId, field };
     return field;
   }
 }

@@ -1,0 +1,34 @@
+/** Reads the members and the cluster version from etcd's database file, the only place where etcd 3.8 stores them. */
+import type { BoltFile } from "@etcd-ts/bbolt";
+import type { Request } from "@etcd-ts/proto";
+import { decodeMember, parseId } from "../../membership/index.ts";
+import { buckets } from "../../ports/index.ts";
+import { recordAddedMember, recordAttributes, recordClusterVersion, recordRemovedMember } from "../../v2/index.ts";
+
+/** Returns the v2 requests that record the file's members, removed members and cluster version. Throws when it has no members, or one is corrupt. */
+export async function clusterRequestsIn(database: BoltFile): Promise<Request[]> {
+  const requests: Request[] = [];
+  for await (const { id, value } of entriesById(database, buckets.members)) {
+    const member = decodeMember(value, id);
+    if (!member.ok) throw new Error(`the database has a corrupt member record: ${member.error}`);
+    requests.push(recordAddedMember(member.value), recordAttributes(member.value));
+  }
+  if (requests.length === 0) throw new Error("the database lists no members");
+  for await (const { id } of entriesById(database, buckets.membersRemoved)) requests.push(...recordRemovedMember(id));
+  const version = await (await database.bucket(buckets.cluster))?.get(new TextEncoder().encode("clusterVersion"));
+  if (version !== undefined) requests.push(recordClusterVersion(new TextDecoder().decode(version)));
+  return requests;
+}
+
+async function* entriesById(database: BoltFile, name: string): AsyncGenerator<{ id: bigint; value: Uint8Array }> {
+  const bucket = await database.bucket(name);
+  if (bucket === undefined) return;
+  for await (const entries of bucket.slices()) {
+    for (const { key, value } of entries) {
+      const text = new TextDecoder().decode(key);
+      const id = parseId(text);
+      if (id === undefined) throw new Error(`bucket ${name} of the database has the invalid member ID "${text}"`);
+      yield { id, value };
+    }
+  }
+}
