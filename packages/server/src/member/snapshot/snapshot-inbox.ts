@@ -13,6 +13,7 @@ import { readAppliedIndex } from "../../mvcc/index.ts";
 import type { Backend, Clock, Disk, DiskFile, Histogram, Logger, Metrics } from "../../ports/index.ts";
 import type { SnapshotFiles, Wal } from "../../wal/index.ts";
 import { readEtcdSnapshot } from "./etcd-snapshot.ts";
+import { requireRoom } from "./require-room.ts";
 import { decodeContent, encodePairs } from "./store-content.ts";
 
 const readBytes = 1024 * 1024;
@@ -61,7 +62,8 @@ export class SnapshotInbox {
     const path = this.#pathOf(snapshot);
     const partial = `${path}.${this.#receiving++}.tmp`;
     const isOurs = !form.isDatabase && snapshot.data.length === 0;
-    const pairs = isOurs ? content : this.#converted(snapshot, { database: `${partial}.db`, content });
+    const fitting = requireRoom(content, { disk, dir });
+    const pairs = isOurs ? fitting : this.#converted(snapshot, { database: `${partial}.db`, content: fitting });
     try {
       const file = await disk.open(partial, "create");
       try {

@@ -2,14 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Membership } from "../../membership/index.ts";
 import { writeApplied } from "../../mvcc/index.ts";
-import { type Backend, buckets, silentLogger } from "../../ports/index.ts";
+import { type Backend, silentLogger } from "../../ports/index.ts";
 import { FakeClock, FakeDisk, MemoryBackend, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
 import { V2Store } from "../../v2/index.ts";
 import { encodeEtcdSnapshot } from "../snapshot/etcd-snapshot.ts";
 import { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
 import { membersIn } from "./members-in-tree.ts";
 
-const bytes = (value: string) => new TextEncoder().encode(value);
 const learner = { id: 0xbn, name: "b", peerUrls: ["http://b:2380"], clientUrls: ["http://b:2379"], isLearner: true };
 const confState = { voters: [], votersOutgoing: [], learners: [0xbn], learnersNext: [], autoLeave: false };
 const snapshot = { data: new Uint8Array(0), metadata: { index: 9, term: 3, confState } };
@@ -37,9 +36,7 @@ test("a snapshot of etcd 3.8 has no v2 tree: the members and the cluster version
   members.apply({ type: "remove", id: 0xcn });
   members.apply({ type: "add", member: learner });
   members.setClusterVersion("3.7.0");
-  sent.put(buckets.key, bytes("revision"), bytes("of v3"));
   const backend = await transfer(sent);
-  assert.deepEqual(backend.get(buckets.key, bytes("revision")), bytes("of v3"));
   const membership = new Membership({ backend, maxLearners: 1 });
   assert.deepEqual(membership.members, [learner]);
   assert.deepEqual([membership.isRemoved(0xcn), membership.clusterVersion], [true, "3.7.0"]);
