@@ -17,6 +17,9 @@ import type { AutoCompaction, ClientListenUrl, LogConfig, ServerConfig } from ".
 import type { Settings } from "./settings.ts";
 import { readTracing } from "./tracing-config.ts";
 
+/** etcd raises a shorter interval of progress notifications to this. */
+const progressIntervalMsMin = 100;
+
 const gib = 2 ** 30;
 const quotaBytesDefault = 2 * gib;
 const quotaBytesAdvised = 8 * gib;
@@ -169,7 +172,7 @@ function readLimits(settings: Settings, { warn }: BuildOptions) {
     maxTxnOps: settings.number("max-txn-ops"),
     maxRequestBytes: Math.min(settings.number("max-request-bytes"), requestBytesMax),
     maxConcurrentStreams: settings.number("max-concurrent-streams"),
-    compactionBatchLimit: settings.number("compaction-batch-limit") || 1000,
+    compactionBatchLimit: Math.max(0, settings.number("compaction-batch-limit")) || 1000,
     authTokenTtlSeconds: settings.number("auth-token-ttl"),
     bcryptCost: costIsValid ? cost : bcryptCostDefault,
   };
@@ -190,6 +193,7 @@ function readChecks(settings: Settings) {
 }
 
 function readTimes(settings: Settings) {
+  const progressMs = settings.number("watch-progress-notify-interval");
   return {
     heartbeatMs: settings.number("heartbeat-interval"),
     electionMs: settings.number("election-timeout"),
@@ -201,7 +205,7 @@ function readTimes(settings: Settings) {
     compactionSleepMs: settings.number("compaction-sleep-interval") || 10,
     warningApplyMs: settings.number("warning-apply-duration"),
     warningUnaryRequestMs: settings.number("warning-unary-request-duration") || 300,
-    watchProgressNotifyIntervalMs: settings.number("watch-progress-notify-interval") || 600_000,
+    watchProgressNotifyIntervalMs: progressMs > 0 ? Math.max(progressMs, progressIntervalMsMin) : 600_000,
   };
 }
 
