@@ -110,7 +110,13 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
     await recordLegacyMachine(member, { config, ...ports });
     const release = options.version;
     peers.showPages(
-      createPeerPages(config, { ...v2, ops: opsFor(config.compat), release, dashboard: clients.dashboard }),
+      createPeerPages(config, {
+        ...v2,
+        ops: opsFor(config.compat),
+        release,
+        dashboard: clients.dashboard,
+        access: clients.access,
+      }),
     );
     await clients.open();
     keeper?.start();
