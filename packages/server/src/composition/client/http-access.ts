@@ -53,7 +53,8 @@ export class HttpAccess {
       linearizableRead: (done) => member.linearizableRead(done),
     });
     this.#gate = new AccessGate({ v3, v2: v2Auth.guard, barrier, clock, log });
-    this.onLoginRequired(() => member.v2.endWatches());
+    // Clients poll again when a watch ends, and are then authorized.
+    if (!parts.config.unsafeAuthV3Only) member.auth.store.onEnabled(() => member.v2.endWatches());
   }
 
   /** Returns the handler behind the rules of its routes. */
