@@ -21,7 +21,7 @@ type PeerPagesConfig = Pick<ServerConfig, "compat" | "legacyCluster" | "listenPe
 export interface PeerPagesParts {
   readonly member: V2Member;
   readonly auth: V2Auth;
-  readonly access?: RouteProtection;
+  readonly access: RouteProtection;
   readonly ops: OpsOptions;
   readonly release: string;
   readonly dashboard: Pick<Dashboard, "answerPeer"> | undefined;
@@ -34,7 +34,7 @@ export function createPeerPages(
 ): (request: HttpRequest) => ReturnType<HttpHandler> | undefined {
   const { compat, legacyCluster } = config;
   const routes = { rules: rulesOf(config), redirects: () => member.leaderId() !== member.id };
-  const protect = (handler: HttpHandler) => withBusyAnswer(access?.protect(handler, routes) ?? handler);
+  const protect = (handler: HttpHandler) => withBusyAnswer(access.protect(handler, routes));
   const opsPages = firstRoute(createOpsRoutes(ops));
   const version: HttpRoute = (request) => (request.path === "/version" ? opsPages(request) : undefined);
   const pages = isLegacy(compat)

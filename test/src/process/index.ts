@@ -1,0 +1,2 @@
+export { EtcdProcess, endAll, freshDirectory } from "./etcd-process.ts";
+export { makeCa, makeCert } from "./make-certificates.ts";
