@@ -26,8 +26,10 @@ export class BcryptPasswords {
 
   /** Whether the hash is this password's; what is no hash at all matches nothing. */
   async matches(password: string, stored: string): Promise<boolean> {
+    // Failing to load the library, for lack of descriptors say, is no wrong password.
+    const { verify } = bcrypt();
     try {
-      return await bcrypt().verify(password, stored);
+      return await verify(password, stored);
     } catch {
       return false;
     }

@@ -4,13 +4,15 @@
  */
 import { getHeapStatistics } from "node:v8";
 import { limitOf } from "./prom-metrics.ts";
+import { residentBytes } from "./resident-memory.ts";
 
 /** The name and version of what runs us, such as `v20.19.0`. */
 export const runtimeVersion = process.version;
 
 /** The variables as of now; never throws. */
 export function processVars(): Readonly<Record<string, unknown>> {
-  const { rss, heapTotal, heapUsed } = process.memoryUsage();
+  const { total_heap_size: heapTotal, used_heap_size: heapUsed } = getHeapStatistics();
+  const rss = residentBytes();
   const memstats = { Alloc: heapUsed, Sys: rss, HeapAlloc: heapUsed, HeapSys: heapTotal, HeapInuse: heapUsed };
   return { cmdline: process.argv, memstats, file_descriptor_limit: limitOf("Max open files") };
 }
@@ -27,5 +29,5 @@ export interface ProcessLoad {
 export function processLoad(): ProcessLoad {
   const { user, system } = process.cpuUsage();
   const heapBytes = getHeapStatistics().used_heap_size;
-  return { heapBytes, rssBytes: process.memoryUsage.rss(), cpuSeconds: (user + system) / 1e6 };
+  return { heapBytes, rssBytes: residentBytes(), cpuSeconds: (user + system) / 1e6 };
 }

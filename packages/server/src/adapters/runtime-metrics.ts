@@ -5,6 +5,7 @@
 import { readFileSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
 import type { Metrics } from "../ports/index.ts";
+import { residentBytes } from "./resident-memory.ts";
 
 const figures: readonly [name: string, help: string, read: () => number][] = [
   [
@@ -35,7 +36,7 @@ const figures: readonly [name: string, help: string, read: () => number][] = [
   [
     "go_memstats_sys_bytes",
     "Number of bytes obtained from system. Equals to /memory/classes/total:byte.",
-    () => process.memoryUsage.rss(),
+    residentBytes,
   ],
   ["go_threads", "Number of OS threads created.", threadCount],
 ];

@@ -1,0 +1,13 @@
+/** The resident set size (RSS) of this process. Node opens a file to read it, and throws when no descriptor is free. */
+
+let lastBytes = 0;
+
+/** Returns the RSS in bytes, or the last known value if it cannot be read now; never throws. */
+export function residentBytes(): number {
+  try {
+    lastBytes = process.memoryUsage.rss();
+  } catch {
+    // A statistic must not end the member.
+  }
+  return lastBytes;
+}

@@ -1,0 +1,19 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { messageWithShortage, shortageOf } from "./shortage.ts";
+
+const coded = (code: string | number) => Object.assign(new Error("write a"), { code });
+
+test("a shortage is recognized by code, by number, by text, and as a cause", () => {
+  assert.equal(shortageOf(coded("EMFILE")), "too many open files");
+  assert.equal(shortageOf(coded(28)), "no space left on device");
+  assert.equal(shortageOf(new Error("Too many open files")), "too many open files");
+  assert.equal(shortageOf(new RangeError("Array buffer allocation failed")), "cannot allocate memory");
+  assert.equal(messageWithShortage(new Error("copy", { cause: coded("ENOSPC") })), "copy: no space left on device");
+});
+
+test("other errors are none", () => {
+  for (const error of [coded("EIO"), new RangeError("Invalid array length"), "ENOSPC", undefined])
+    assert.equal(shortageOf(error), undefined);
+  assert.equal(messageWithShortage(coded("EIO")), "write a");
+});
