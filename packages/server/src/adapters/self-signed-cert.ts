@@ -27,6 +27,8 @@ export interface CertificateFiles {
 
 const dayMs = 24 * 3_600_000;
 const yearMs = 365 * dayMs;
+/** The latest date that a certificate can name, which stands for no expiry (RFC 5280, section 4.1.2.5). */
+const lastDateMs = Date.UTC(9999, 11, 31, 23, 59, 59);
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 
 /** Whether a certificate has run out or will within a day: time for a new one. */
@@ -40,7 +42,7 @@ export async function selfSignedCertificate(options: SelfSignedOptions): Promise
   const files = { certFile: join(dir, "cert.pem"), keyFile: join(dir, "key.pem") };
   if (isUsable(files, options)) return files;
   const notBefore = new Date(clock.wallMs());
-  const notAfter = new Date(clock.wallMs() + validityYears * yearMs);
+  const notAfter = new Date(Math.min(clock.wallMs() + validityYears * yearMs, lastDateMs));
   log.warn("automatically generate certificates", { "certificate-validity-bound-not-after": notAfter });
   const { cert, key } = await generate({ hosts, notBefore, notAfter });
   mkdirSync(dir, { recursive: true, mode: 0o700 });

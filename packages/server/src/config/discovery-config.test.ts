@@ -96,3 +96,11 @@ for (const [argv, error] of refusals) {
     assert.equal(result.error, error);
   });
 }
+
+test("v3 discovery: a timeout of zero is none", () => {
+  const zeros = "--discovery-dial-timeout 0 --discovery-request-timeout 0 --discovery-keepalive-timeout 0";
+  const { discovery } = accepted(`--discovery-token t --discovery-endpoints a:1 ${zeros}`);
+  assert.ok(discovery?.kind === "v3");
+  const { dialTimeoutMs, requestTimeoutMs, keepAliveTimeoutMs } = discovery;
+  assert.deepEqual(new Set([dialTimeoutMs, requestTimeoutMs, keepAliveTimeoutMs]), new Set([Number.POSITIVE_INFINITY]));
+});

@@ -105,15 +105,17 @@ function readV3(settings: Settings, endpoints: readonly string[]): V3DiscoveryCo
   const written = settings.text("discovery-user");
   const colon = written.indexOf(":");
   const password = settings.text("discovery-password");
+  // A timeout of zero or less would fail every attempt, so it stands for none.
+  const timeoutMs = (name: string) => (settings.number(name) > 0 ? settings.number(name) : Number.POSITIVE_INFINITY);
   const splits = password === "" && colon >= 0;
   return {
     kind: "v3",
     token: settings.text("discovery-token"),
     endpoints,
-    dialTimeoutMs: settings.number("discovery-dial-timeout"),
-    requestTimeoutMs: settings.number("discovery-request-timeout"),
+    dialTimeoutMs: timeoutMs("discovery-dial-timeout"),
+    requestTimeoutMs: timeoutMs("discovery-request-timeout"),
     keepAliveMs: settings.number("discovery-keepalive-time"),
-    keepAliveTimeoutMs: settings.number("discovery-keepalive-timeout"),
+    keepAliveTimeoutMs: timeoutMs("discovery-keepalive-timeout"),
     insecureTransport: settings.switch("discovery-insecure-transport"),
     insecureSkipTlsVerify: settings.switch("discovery-insecure-skip-tls-verify"),
     certFile: settings.text("discovery-cert"),

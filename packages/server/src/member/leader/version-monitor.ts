@@ -61,7 +61,7 @@ export class VersionMonitor {
     if (isLeader()) await this.#decide();
     this.#looking = false;
     if (this.#stopped) return;
-    const usualMs = membership.downgrade.enabled ? downgradeCheckMs : intervalMs;
+    const usualMs = membership.downgrade.enabled ? Math.max(downgradeCheckMs, firstIntervalMs) : intervalMs;
     const pauseMs = membership.clusterVersion === undefined ? firstIntervalMs : usualMs;
     this.#timer = this.#parts.clock.setTimer(pauseMs, () => void this.#round());
   }

@@ -43,6 +43,8 @@ export interface CompactionPace {
 
 /** Keys looked at and changes dropped per slice: well below two milliseconds. */
 const sliceWork = 500;
+/** Longest wait before the first batch, and for readers or the disk: the configured pause, which may be hours, is between batches. */
+const waitMsMax = 10;
 /** With more than this waiting for the disk, compaction lets it drain first. */
 const stagedBytesMax = 64 * 1024 * 1024;
 
@@ -150,9 +152,9 @@ export class Compactor {
   }
 
   /** Lets requests go first, then does as much as the pace allows between two pauses. */
-  #beginBatch(): void {
+  #beginBatch(pauseMs = Math.min(this.#pace.pauseMs, waitMsMax)): void {
     this.#batchLeft = this.#pace.batchMax;
-    this.#timer = this.#parts.clock.setTimer(this.#pace.pauseMs, () => this.#slice());
+    this.#timer = this.#parts.clock.setTimer(pauseMs, () => this.#slice());
   }
 
   #slice(): void {
@@ -177,7 +179,7 @@ export class Compactor {
     metrics.compactionPauseMs.observe(tookMs);
     job.from = next;
     if (this.#batchLeft > 0) this.#timer = clock.setTimer(0, () => this.#slice());
-    else this.#beginBatch();
+    else this.#beginBatch(this.#pace.pauseMs);
   }
 
   #finish(job: Job): void {
