@@ -40,9 +40,9 @@ export class UploadThrottle {
   readonly #queued = new Map<Http2Stream, Upload>();
   /** Messages whose whole size is reserved: those that were admitted, and complete ones that await their response. */
   readonly #admitted = new Map<Http2Stream, Upload>();
-  /** Received bytes of `#queued`. */
+  /** Sum of the bytes received for the messages in `#queued`. */
   #queuedBytes = 0;
-  /** Sizes of `#admitted`. */
+  /** Sum of the sizes of the messages in `#admitted`. */
   #admittedBytes = 0;
   #isThrottled = false;
 

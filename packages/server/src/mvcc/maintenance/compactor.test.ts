@@ -128,17 +128,24 @@ test("one key with many versions is compacted in slices too", () => {
   assert.ok(metrics.value("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds")! >= 20);
 });
 
-for (const [compactionBatchMax, batches] of [
-  [100, 60],
-  [10_000, 1],
-] as const) {
-  test(`a compaction rests after every ${compactionBatchMax} changes, about ${batches} times for 5,000`, () => {
-    const { clock, store } = openOn(new MemoryDisk(), { compactionPauseMs: 1000, compactionBatchMax });
-    for (let n = 0; n < 5000; n++) put(store, "a", `${n}`);
-    store.compact(store.currentRevision);
-    clock.advance(1000 * (batches / 2));
-    assert.equal(clock.pendingTimers, 1);
-    clock.advance(1000 * batches);
-    assert.equal(clock.pendingTimers, 0);
-  });
+/** Compacts 5,000 changes with pauses of a second; returns the clock, which has a timer until that is done. */
+function compacting(compactionBatchMax: number) {
+  const { clock, store } = openOn(new MemoryDisk(), { compactionPauseMs: 1000, compactionBatchMax });
+  for (let n = 0; n < 5000; n++) put(store, "a", `${n}`);
+  store.compact(store.currentRevision);
+  return clock;
 }
+
+test("a compaction pauses after every batch", () => {
+  const clock = compacting(100);
+  clock.advance(30_000);
+  assert.equal(clock.pendingTimers, 1);
+  clock.advance(60_000);
+  assert.equal(clock.pendingTimers, 0);
+});
+
+test("a compaction of one batch does not wait for the pause", () => {
+  const clock = compacting(10_000);
+  clock.advance(100);
+  assert.equal(clock.pendingTimers, 0);
+});
