@@ -2,36 +2,15 @@
  * The client of a cluster, as programs make it.
  */
 import type { MethodInfo } from "@etcd-ts/proto";
-import { nodePorts, type TlsOptions } from "./adapters/index.ts";
+import { nodePorts } from "./adapters/index.ts";
 import { Access, Maintenance, Members } from "./admin/index.ts";
+import { checkedMethod } from "./arguments/index.ts";
+import { checkClientOptions, checkIdentity, type EtcdClientOptions } from "./client-options.ts";
 import { KeyClient, type SharedParts } from "./key-client.ts";
 import { KeySpace } from "./kv/index.ts";
 import { LeaseKeeper } from "./lease/index.ts";
-import type { ClientPorts } from "./ports/index.ts";
 import { Caller, type CallOptions, type Identity, type MessageStream } from "./rpc/index.ts";
 import { WatchHub } from "./watch/index.ts";
-
-/** How to reach a cluster, and as whom. Only `endpoints` is needed. */
-export interface EtcdClientOptions {
-  /** Members: `http://host:2379`, `https://…`, `host:port`, `unix:///path`. One is enough, more survive its loss. */
-  readonly endpoints: string | readonly string[];
-  /** Certificates; endpoints without a scheme are reached over TLS then. */
-  readonly tls?: TlsOptions;
-  /** Name and password of a user, whose token is renewed when needed, or a token. */
-  readonly auth?: Identity;
-  /** A prefix that every key gets on its way out and loses on its way back. */
-  readonly namespace?: string | Uint8Array;
-  /** How long connecting to a member may take; 5 s. */
-  readonly connectTimeoutMs?: number;
-  /** How long a call without a `timeoutMs` goes on trying while no member is of use; 10 s. */
-  readonly retryTimeoutMs?: number;
-  /** Silence after which a member with calls under way is pinged; 10 s. Members refuse pings every 5 s or more often. */
-  readonly keepaliveIntervalMs?: number;
-  /** How long a ping may stay unanswered before the connection counts as lost; 5 s. */
-  readonly keepaliveTimeoutMs?: number;
-  /** Time, chance and connections of another kind than this process's own, such as a member in the same process. */
-  readonly ports?: Partial<ClientPorts>;
-}
 
 /** Talks to a cluster. Connects when it is first used; `close` lets go of everything. */
 export class EtcdClient extends KeyClient {
@@ -43,14 +22,15 @@ export class EtcdClient extends KeyClient {
   readonly access: Access;
   readonly #caller: Caller;
 
-  readonly #options: EtcdClientOptions;
+  readonly #keys: KeySpace;
   readonly #parts: SharedParts;
 
   constructor(options: EtcdClientOptions, caller: Caller = createCaller(options)) {
     const parts = { caller, hub: new WatchHub(caller), leases: new LeaseKeeper(caller) };
-    super(parts, new KeySpace(options.namespace ?? ""));
+    const keys = new KeySpace(options.namespace ?? "");
+    super(parts, keys);
     this.#caller = caller;
-    this.#options = options;
+    this.#keys = keys;
     this.#parts = parts;
     this.members = new Members(caller);
     this.maintenance = new Maintenance(caller);
@@ -59,8 +39,8 @@ export class EtcdClient extends KeyClient {
 
   /** Returns a client that is somebody else to the cluster, on the connections of this one. Each is to be closed, this one last. */
   as(auth: Identity | undefined): EtcdClient {
-    const { auth: _, ...options } = this.#options;
-    return new EtcdClient(auth === undefined ? options : { ...options, auth }, this.#caller.as(auth));
+    const caller = this.#caller.as(checkIdentity(auth, "auth"));
+    return new EtcdClient({ endpoints: caller.endpoints, namespace: this.#keys.prefix }, caller);
   }
 
   /** Watches with the messages of etcd's API, for programs that pass them on; `remove` it from the hub to end it. */
@@ -87,14 +67,14 @@ export class EtcdClient extends KeyClient {
 
   /**
    * Calls any unary method of etcd: `client.call(services.KV.Put, { key, value })`. What the request leaves out has its default.
-   * Rejects with an EtcdError.
+   * Rejects with an EtcdError, or with a TypeError or RangeError if the request does not fit the method's schema.
    */
-  call<Request, Response>(
+  async call<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Partial<Request>,
     options?: CallOptions,
   ): Promise<Response> {
-    return this.#caller.call(method, request, options);
+    return await this.#caller.call(checkedMethod(method), request, options);
   }
 
   /** Opens any streaming method of etcd: `send` requests, iterate over the answers. */
@@ -102,7 +82,7 @@ export class EtcdClient extends KeyClient {
     method: MethodInfo<Request, Response>,
     options?: CallOptions,
   ): MessageStream<Request, Response> {
-    return this.#caller.stream(method, options);
+    return this.#caller.stream(checkedMethod(method), options);
   }
 
   /** Ends all calls, watches and leases of this client, and drops the connections. */
@@ -115,12 +95,11 @@ export class EtcdClient extends KeyClient {
   }
 }
 
-function createCaller(options: EtcdClientOptions): Caller {
+function createCaller(given: EtcdClientOptions): Caller {
+  const options = checkClientOptions(given);
   const { endpoints, tls, ports } = options;
-  const list = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
-  if (list.length === 0) throw new RangeError("a client needs an endpoint");
   const settings = {
-    endpoints: list,
+    endpoints,
     isSecure: tls !== undefined,
     identity: options.auth,
     connectTimeoutMs: options.connectTimeoutMs ?? 5_000,

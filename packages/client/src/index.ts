@@ -4,7 +4,8 @@
 export { services } from "@etcd-ts/proto";
 export type { TlsOptions } from "./adapters/index.ts";
 export type { Access, Maintenance, Members, Permission } from "./admin/index.ts";
-export { EtcdClient, type EtcdClientOptions } from "./etcd-client.ts";
+export type { EtcdClientOptions } from "./client-options.ts";
+export { EtcdClient } from "./etcd-client.ts";
 export type { KeyClient } from "./key-client.ts";
 export {
   type Attempt,

@@ -1,6 +1,7 @@
 /**
  * Everything that concerns keys below one prefix. A client is that for all keys; `namespace` makes one for some.
  */
+import { checkFunction } from "./arguments/index.ts";
 import { type Bytes, type KeySpace, type KeyTarget, KeyValues } from "./kv/index.ts";
 import type { Lease, LeaseKeeper, LeaseOptions } from "./lease/index.ts";
 import { Election, Lock, type QueueParts, type TurnOptions, takeTurn } from "./lock/index.ts";
@@ -32,7 +33,7 @@ export class KeyClient extends KeyValues {
 
   /** Watches a key or a range: `for await (const event of client.watch({ prefix: "a/" }))`. */
   watch(target: KeyTarget, options: WatchOptions = {}): Watcher {
-    return new Watcher(this.#parts.hub, { ...options, keys: this.#keys, target });
+    return new Watcher(this.#parts.hub, { keys: this.#keys, target, options });
   }
 
   /** Grants a lease and keeps it alive until it is revoked or released. */
@@ -42,17 +43,18 @@ export class KeyClient extends KeyValues {
 
   /** Waits for a lock and holds it until it is released. */
   async lock(name: string, options: TurnOptions = {}): Promise<Lock> {
-    return new Lock((await takeTurn(this.#queue, { ...options, name, value: "", waits: true }))!);
+    return new Lock((await takeTurn(this.#queue, { name, value: "", waits: true, options }))!);
   }
 
   /** Takes a lock if nobody has it; undefined otherwise. */
   async tryLock(name: string, options: TurnOptions = {}): Promise<Lock | undefined> {
-    const turn = await takeTurn(this.#queue, { ...options, name, value: "", waits: false });
+    const turn = await takeTurn(this.#queue, { name, value: "", waits: false, options });
     return turn === undefined ? undefined : new Lock(turn);
   }
 
   /** Runs code while holding a lock, and releases it afterwards. */
   async withLock<Result>(name: string, run: (lock: Lock) => Promise<Result>, options?: TurnOptions): Promise<Result> {
+    checkFunction(run, "run");
     const lock = await this.lock(name, options);
     try {
       return await run(lock);

@@ -10,9 +10,11 @@ import {
   type StatusResponse,
   services,
 } from "@etcd-ts/proto";
+import { checkCount, checkId, checkRecord, optionsCheck } from "../arguments/index.ts";
 import { type Caller, type CallOptions, EtcdError } from "../rpc/index.ts";
 
 const { Maintenance: Methods } = services;
+const checkHashOptions = optionsCheck({ revision: checkCount }, { rev: "use revision" });
 
 /** Looks after members and their stores. */
 export class Maintenance {
@@ -52,19 +54,24 @@ export class Maintenance {
 
   /** Ends an alarm; without one, all of them. */
   async disarm(alarm?: { readonly memberId: bigint; readonly alarm: AlarmType }, options?: CallOptions): Promise<void> {
-    for (const { memberId, alarm: type } of alarm === undefined ? await this.alarms(options) : [alarm]) {
+    for (const { memberId, alarm: type } of alarm === undefined ? await this.alarms(options) : [checkAlarm(alarm)]) {
       const request = { action: AlarmAction.DEACTIVATE, memberId, alarm: type };
       await this.#caller.call(Methods.Alarm, request, options);
     }
   }
 
   /** Hashes a member's keys up to a revision, or all; members with the same data say the same. */
-  hashKeys({ revision = 0, ...options }: { readonly revision?: number } & CallOptions = {}): Promise<HashKVResponse> {
-    return this.#caller.call(Methods.HashKV, { revision }, options);
+  async hashKeys(options: { readonly revision?: number } & CallOptions = {}): Promise<HashKVResponse> {
+    return await this.#caller.call(Methods.HashKV, checkHashOptions(options), options);
   }
 
   /** Hands the lead over to another member; only the leader's own `endpoint` can. */
   async moveLeader(targetId: bigint, options?: CallOptions): Promise<void> {
-    await this.#caller.call(Methods.MoveLeader, { targetId }, options);
+    await this.#caller.call(Methods.MoveLeader, { targetId: checkId(targetId, "targetId") }, options);
   }
+}
+
+function checkAlarm(value: unknown): AlarmMember {
+  const { memberId, alarm } = checkRecord(value, "alarm");
+  return { memberId: checkId(memberId, "alarm.memberId"), alarm: checkCount(alarm, "alarm.alarm") as AlarmType };
 }

@@ -2,7 +2,16 @@
  * Conditions of transactions, as programs write them: `{ key: "a", version: 0 }`, `{ key: "b", value: { not: "x" } }`.
  */
 import { Compare, CompareResult, CompareTarget } from "@etcd-ts/proto";
-import { type Bytes, type KeyRange, type KeySpace, toBytes } from "./key-space.ts";
+import {
+  type Check,
+  checkBoolean,
+  checkInteger,
+  checkLease,
+  checkRecord,
+  copyBytes,
+  isRecord,
+} from "../arguments/index.ts";
+import type { Bytes, Interval, KeyRange, KeySpace } from "./key-space.ts";
 
 /** Equal to a value, or compared with it in another way. */
 export type Comparison<Value> = Value | { readonly not: Value } | { readonly above: Value } | { readonly below: Value };
@@ -20,47 +29,59 @@ export type Condition = ({ readonly key: Bytes } | KeyRange) & {
   readonly lease?: Comparison<bigint>;
 };
 
-/** Returns a condition as etcd's requests have it. */
+/** An `Entry` is a valid condition, so its other properties are allowed too. */
+const properties: ReadonlySet<string> = new Set([
+  ...["key", "prefix", "from", "to", "keyBytes", "valueBytes"],
+  ...["exists", "value", "version", "createRevision", "modRevision", "lease"],
+]);
+
+const operands: readonly (readonly [keyof Compare, CompareTarget, Check<unknown>])[] = [
+  ["value", CompareTarget.VALUE, copyBytes],
+  ["version", CompareTarget.VERSION, checkInteger],
+  ["createRevision", CompareTarget.CREATE, checkInteger],
+  ["modRevision", CompareTarget.MOD, checkInteger],
+  ["lease", CompareTarget.LEASE, checkLease],
+];
+
+const operators: ReadonlyMap<string, CompareResult> = new Map([
+  ["not", CompareResult.NOT_EQUAL],
+  ["above", CompareResult.GREATER],
+  ["below", CompareResult.LESS],
+]);
+
+/** Checks a condition and returns it in etcd's form. An unknown property is an error: ignoring it would weaken the condition. */
 export function comparesOf(condition: Condition, keys: KeySpace): Compare[] {
-  const interval = keys.intervalOf("key" in condition ? condition.key : condition);
-  const { exists, value, version, createRevision, modRevision, lease } = condition;
+  const given = checkRecord(condition, "condition");
+  const unknown = Object.keys(given).find((name) => !properties.has(name) && given[name] !== undefined);
+  if (unknown !== undefined) throw new TypeError(`a condition has no property ${unknown}`);
+  const interval = intervalOf(given, keys);
   const compares: Compare[] = [];
-  const add = (target: CompareTarget, result: CompareResult, operand: Partial<Compare>) =>
-    void compares.push(Compare.create({ ...interval, target, result, ...operand }));
-  if (exists !== undefined) {
-    add(CompareTarget.CREATE, exists ? CompareResult.NOT_EQUAL : CompareResult.EQUAL, { createRevision: 0 });
+  if (given["exists"] !== undefined) {
+    const result = checkBoolean(given["exists"], "exists") ? CompareResult.NOT_EQUAL : CompareResult.EQUAL;
+    compares.push(Compare.create({ ...interval, target: CompareTarget.CREATE, result, createRevision: 0 }));
   }
-  if (value !== undefined) {
-    const [result, operand] = split(value);
-    add(CompareTarget.VALUE, result, { value: toBytes(operand) });
-  }
-  if (version !== undefined) {
-    const [result, operand] = split(version);
-    add(CompareTarget.VERSION, result, { version: operand });
-  }
-  if (createRevision !== undefined) {
-    const [result, operand] = split(createRevision);
-    add(CompareTarget.CREATE, result, { createRevision: operand });
-  }
-  if (modRevision !== undefined) {
-    const [result, operand] = split(modRevision);
-    add(CompareTarget.MOD, result, { modRevision: operand });
-  }
-  if (lease !== undefined) {
-    const [result, operand] = split(lease);
-    add(CompareTarget.LEASE, result, { lease: operand });
+  for (const [name, target, check] of operands) {
+    for (const [result, operand] of split(given[name], name)) {
+      compares.push(Compare.create({ ...interval, target, result, [name]: check(operand, name) }));
+    }
   }
   if (compares.length === 0) throw new TypeError("a condition says nothing about its key");
   return compares;
 }
 
-function split<Value extends Bytes | number | bigint>(comparison: Comparison<Value>): [CompareResult, Value] {
-  if (typeof comparison !== "object" || comparison instanceof Uint8Array) {
-    return [CompareResult.EQUAL, comparison as Value];
+function intervalOf({ key, prefix, from, to }: Readonly<Record<string, unknown>>, keys: KeySpace): Interval {
+  const isRange = prefix !== undefined || from !== undefined || to !== undefined;
+  if (!isRange) return { key: keys.keyOf(key as Bytes), rangeEnd: new Uint8Array() };
+  return keys.intervalOf({ key, prefix, from, to } as KeyRange);
+}
+
+/** Returns each operator of a comparison with its operand; `{ above, below }` has two. */
+function split(comparison: unknown, name: string): [CompareResult, unknown][] {
+  if (comparison === undefined) return [];
+  if (!isRecord(comparison) || (name === "lease" && "id" in comparison)) return [[CompareResult.EQUAL, comparison]];
+  const given = Object.entries(comparison).filter(([, operand]) => operand !== undefined);
+  if (given.length === 0 || given.some(([operator]) => !operators.has(operator))) {
+    throw new TypeError(`${name} must be a value, or an object with not, above or below`);
   }
-  const given = comparison as { not?: Value; above?: Value; below?: Value };
-  if (given.not !== undefined) return [CompareResult.NOT_EQUAL, given.not];
-  if (given.above !== undefined) return [CompareResult.GREATER, given.above];
-  if (given.below !== undefined) return [CompareResult.LESS, given.below];
-  throw new TypeError("a comparison is a value, or has one of not, above and below");
+  return given.map(([operator, operand]) => [operators.get(operator)!, operand]);
 }

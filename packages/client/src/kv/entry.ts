@@ -4,7 +4,8 @@
 import type { KeyValue } from "@etcd-ts/proto";
 import type { KeySpace } from "./key-space.ts";
 
-const utf8 = new TextDecoder();
+/** A leading byte order mark is part of a key or value. */
+const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** A key, its value, and when they came to be. */
 export class Entry {
@@ -40,11 +41,11 @@ export class Entry {
 
   /** Returns the value read as JSON; throws a SyntaxError when it is none. */
   json(): unknown {
-    return JSON.parse(this.value);
+    return JSON.parse(this.value.replace(/^\uFEFF/, ""));
   }
 }
 
 /** A small view keeps all of the chunk alive that it came in; somebody who holds on to an entry does not expect that. */
 function detached(bytes: Uint8Array): Uint8Array {
-  return bytes.buffer.byteLength > 4 * bytes.length + 256 ? bytes.slice() : bytes;
+  return bytes.buffer.byteLength > 4 * bytes.length + 256 ? new Uint8Array(bytes) : bytes;
 }

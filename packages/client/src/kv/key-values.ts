@@ -1,11 +1,12 @@
 /**
  * Everything that can be done with the keys of a key space, except waiting for their changes.
  */
-import { CompactionRequest, services } from "@etcd-ts/proto";
-import { type Caller, type CallOptions, EtcdError } from "../rpc/index.ts";
+import { CompactionRequest, type RangeRequest, SortOrder, services } from "@etcd-ts/proto";
+import { borrowBytes, checkBoolean, checkCount, checkFunction, optionsCheck } from "../arguments/index.ts";
+import { type Caller, type CallOptions, checkCallOptions, EtcdError } from "../rpc/index.ts";
 import type { Condition } from "./condition.ts";
 import type { Entry } from "./entry.ts";
-import { type Bytes, type KeyRange, type KeySpace, type KeyTarget, toBytes } from "./key-space.ts";
+import type { Bytes, KeyRange, KeySpace, KeyTarget } from "./key-space.ts";
 import {
   type DeleteOptions,
   type DeleteResult,
@@ -27,6 +28,8 @@ import { type Operations, Transaction } from "./transaction.ts";
 const { KV } = services;
 const pageSizeDefault = 500;
 const transactTimeoutMs = 30_000;
+const checkPageOptions = optionsCheck({ pageSize: checkCount });
+const checkCompactOptions = optionsCheck({ isPhysical: checkBoolean }, { physical: "use isPhysical" });
 
 /** How to go through a large range. */
 export interface PageOptions extends ReadOptions, CallOptions {
@@ -47,8 +50,7 @@ export class KeyValues {
 
   /** Reads a key; undefined when there is none. */
   async get(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<Entry | undefined> {
-    const answer = await this.#caller.call(KV.Range, rangeRequest(this.#keys, key, options), options);
-    return readPage(answer, this.#keys).entries[0];
+    return (await this.#readKey(key, options)).entry;
   }
 
   /** Reads all keys in a range, in one answer: `pages` is for ranges that may be large. */
@@ -64,30 +66,21 @@ export class KeyValues {
   }
 
   /** Reads a range page by page, in the order of its keys. All pages show one revision, whatever changes meanwhile. */
-  async *pages(range: KeyRange, options: PageOptions = {}): AsyncGenerator<Page, void, undefined> {
-    const { pageSize = pageSizeDefault, ...others } = options;
-    let { key } = this.#keys.intervalOf(range);
-    let { revision } = options;
-    for (;;) {
-      const request = { ...rangeRequest(this.#keys, range, { ...others, revision, limit: pageSize }), key };
-      const answer = await this.#caller.call(KV.Range, request, options);
-      const page = readPage(answer, this.#keys);
-      yield page;
-      const last = answer.kvs.at(-1);
-      if (!answer.more || last === undefined) return;
-      revision ??= page.revision;
-      key = behind(last.key);
-    }
+  pages(range: KeyRange, options: PageOptions = {}): AsyncGenerator<Page, void, undefined> {
+    const { pageSize = pageSizeDefault } = checkPageOptions(options);
+    const request = { ...rangeRequest(this.#keys, range, options), limit: pageSize };
+    if (request.sortOrder !== SortOrder.NONE) throw new TypeError("pages are always in key order: use getAll to sort");
+    return this.#readPages(request, checkCallOptions(options));
   }
 
   /** Reads the entries of a range one after the other, a page at a time. */
-  async *entries(range: KeyRange, options: PageOptions = {}): AsyncGenerator<Entry, void, undefined> {
-    for await (const page of this.pages(range, options)) yield* page.entries;
+  entries(range: KeyRange, options: PageOptions = {}): AsyncGenerator<Entry, void, undefined> {
+    return entriesOf(this.pages(range, options));
   }
 
   /** Writes a key, whether it exists or not. */
   async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<PutResult> {
-    const answer = await this.#caller.call(KV.Put, putRequest(this.#keys, { key, value, ...options }), options);
+    const answer = await this.#caller.call(KV.Put, putRequest(this.#keys, { key, value, options }), options);
     return readPut(answer, this.#keys);
   }
 
@@ -99,7 +92,8 @@ export class KeyValues {
 
   /** Begins a transaction: `client.if({ key: "a", version: 0 }).do(op.put("a", "1")).else(op.get("a")).commit()`. */
   if(...conditions: readonly Condition[]): Transaction {
-    return new Transaction(this.#caller, { keys: this.#keys, plan: { conditions, done: [], otherwise: [] } });
+    const plan = { compares: [], done: [], otherwise: [] };
+    return new Transaction(this.#caller, { keys: this.#keys, plan }).and(...conditions);
   }
 
   /** Begins a transaction without conditions: several operations in one revision. */
@@ -111,7 +105,9 @@ export class KeyValues {
    * Runs code that reads and writes, and commits its writes if nobody has changed what it read; otherwise runs it again. Resolves to
    * what the code returned in the run that was committed. `timeoutMs` is 30 s here unless given.
    */
-  async transact<Result>(run: (attempt: Attempt) => Promise<Result>, options: CallOptions = {}): Promise<Result> {
+  async transact<Result>(run: (attempt: Attempt) => Promise<Result>, given: CallOptions = {}): Promise<Result> {
+    checkFunction(run, "run");
+    const options = checkCallOptions(given);
     const { clock, random } = this.#caller.ports;
     const dueMs = clock.nowMs() + (options.timeoutMs ?? transactTimeoutMs);
     let error: unknown;
@@ -135,17 +131,35 @@ export class KeyValues {
 
   /** Forgets all that was changed before a revision; reads and watches from there on fail with `compacted`. */
   async compact(revision: number, options: { readonly isPhysical?: boolean } & CallOptions = {}): Promise<void> {
-    const request = CompactionRequest.create({ revision, physical: options.isPhysical ?? false });
+    const { isPhysical = false } = checkCompactOptions(options);
+    const request = CompactionRequest.create({ revision: checkCount(revision, "revision"), physical: isPhysical });
     await this.#caller.call(KV.Compact, request, options);
+  }
+
+  async *#readPages(first: RangeRequest, options: CallOptions): AsyncGenerator<Page, void, undefined> {
+    for (let request = first; ; ) {
+      const answer = await this.#caller.call(KV.Range, request, options);
+      const page = readPage(answer, this.#keys);
+      const last = answer.kvs.at(-1);
+      // Before the page is handed out, because its bytes are the reader's then.
+      const next = answer.more && last !== undefined ? behind(last.key) : undefined;
+      yield page;
+      if (next === undefined) return;
+      request = { ...request, key: next, revision: request.revision || page.revision };
+    }
   }
 
   async #readKey(
     key: Bytes,
     options: ReadOptions & CallOptions,
   ): Promise<{ entry: Entry | undefined; revision: number }> {
-    const page = await this.#caller.call(KV.Range, rangeRequest(this.#keys, toBytes(key), options), options);
+    const page = await this.#caller.call(KV.Range, rangeRequest(this.#keys, borrowBytes(key, "key"), options), options);
     return { entry: readPage(page, this.#keys).entries[0], revision: page.header?.revision ?? 0 };
   }
+}
+
+async function* entriesOf(pages: AsyncIterable<Page>): AsyncGenerator<Entry, void, undefined> {
+  for await (const page of pages) yield* page.entries;
 }
 
 function behind(key: Uint8Array): Uint8Array {

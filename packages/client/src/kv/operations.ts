@@ -14,8 +14,18 @@ import {
   SortOrder,
   SortTarget,
 } from "@etcd-ts/proto";
+import {
+  borrowBytes,
+  checkBoolean,
+  checkCount,
+  checkLease,
+  copyBytes,
+  oneOf,
+  optionsCheck,
+  wrongType,
+} from "../arguments/index.ts";
 import { Entry } from "./entry.ts";
-import { type Bytes, type KeyRange, type KeySpace, type KeyTarget, toBytes } from "./key-space.ts";
+import { type Bytes, checkTarget, type KeyRange, type KeySpace, type KeyTarget } from "./key-space.ts";
 
 /** How to read one key or many. */
 export interface ReadOptions {
@@ -88,36 +98,79 @@ export interface Operation<Result> {
   read(response: ResponseOp, keys: KeySpace): Result;
 }
 
-/** Makes the steps of transactions: `op.put("a", "1")`, `op.get("b")`. */
+const useRange = "pass { prefix } or { from, to } in place of the key";
+const useLease = "pass { lease }, with a lease from client.lease(ttlSeconds)";
+
+/** The names that other clients have for options of reads, deletes and watches, and what to use instead. */
+export const rangeHints = { prefix: useRange, rangeEnd: useRange, to: useRange, prevKv: "use wantsPrevious" } as const;
+
+/** Returns a checked copy of the options of a read. */
+export const checkRangeOptions: (options: unknown) => RangeOptions = optionsCheck(
+  {
+    revision: checkCount,
+    serializable: checkBoolean,
+    limit: checkCount,
+    sortBy: oneOf(["key", "version", "createRevision", "modRevision", "value"]),
+    descending: checkBoolean,
+    keysOnly: checkBoolean,
+    minModRevision: checkCount,
+    maxModRevision: checkCount,
+    minCreateRevision: checkCount,
+    maxCreateRevision: checkCount,
+  },
+  { ...rangeHints, rev: "use revision" },
+);
+
+const checkPutFields = optionsCheck(
+  { lease: checkLease, keepsLease: checkBoolean, wantsPrevious: checkBoolean },
+  {
+    ...{ id: useLease, leaseId: useLease, leaseID: useLease, ttl: useLease, ttlSeconds: useLease },
+    ...{ ignoreLease: "use keepsLease", ignoreValue: "use client.call", prevKv: "use wantsPrevious" },
+  },
+);
+
+function checkPutOptions(options: PutOptions | undefined): ReturnType<typeof checkPutFields> {
+  // A key that was meant to expire would stay for ever.
+  if ((options?.lease as unknown) === null) throw wrongType("lease", { wanted: "a lease or its id", value: null });
+  return checkPutFields(options);
+}
+
+const checkDeleteOptions = optionsCheck({ wantsPrevious: checkBoolean }, rangeHints);
+
+/** Makes the steps of transactions: `op.put("a", "1")`, `op.get("b")`. Arguments are checked and copied at once. */
 export const op = {
   /** Reads one key; undefined when there is none. */
   get(key: Bytes, options: ReadOptions = {}): Operation<Entry | undefined> {
+    const [ownKey, checked] = [copyBytes(key, "key"), checkRangeOptions(options)];
     return {
-      request: (keys) => RequestOp.create({ requestRange: rangeRequest(keys, key, options) }),
+      request: (keys) => RequestOp.create({ requestRange: rangeRequest(keys, ownKey, checked) }),
       read: ({ responseRange }, keys) => readPage(responseRange!, keys).entries[0],
     };
   },
 
   /** Reads the keys in a range. */
   getAll(range: KeyRange, options: RangeOptions = {}): Operation<Page> {
+    const [ownRange, checked] = [checkTarget(range, "range"), checkRangeOptions(options)];
     return {
-      request: (keys) => RequestOp.create({ requestRange: rangeRequest(keys, range, options) }),
+      request: (keys) => RequestOp.create({ requestRange: rangeRequest(keys, ownRange, checked) }),
       read: ({ responseRange }, keys) => readPage(responseRange!, keys),
     };
   },
 
   /** Writes one key, whether it exists or not. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): Operation<PutResult> {
+    const put = { key: copyBytes(key, "key"), value: copyBytes(value, "value"), options: checkPutOptions(options) };
     return {
-      request: (keys) => RequestOp.create({ requestPut: putRequest(keys, { key, value, ...options }) }),
+      request: (keys) => RequestOp.create({ requestPut: putRequest(keys, put) }),
       read: ({ responsePut }, keys) => readPut(responsePut!, keys),
     };
   },
 
   /** Deletes one key, or all in a range. */
   delete(target: KeyTarget, options: DeleteOptions = {}): Operation<DeleteResult> {
+    const [ownTarget, checked] = [checkTarget(target, "target"), checkDeleteOptions(options)];
     return {
-      request: (keys) => RequestOp.create({ requestDeleteRange: deleteRequest(keys, target, options) }),
+      request: (keys) => RequestOp.create({ requestDeleteRange: deleteRequest(keys, ownTarget, checked) }),
       read: ({ responseDeleteRange }, keys) => readDelete(responseDeleteRange!, keys),
     };
   },
@@ -131,8 +184,9 @@ const sortTargets = {
   value: SortTarget.VALUE,
 } as const;
 
-/** Returns the request that reads a target. */
-export function rangeRequest(keys: KeySpace, target: KeyTarget, options: RangeOptions): RangeRequest {
+/** Checks the arguments of a read, and returns its request. */
+export function rangeRequest(keys: KeySpace, target: KeyTarget, given: RangeOptions): RangeRequest {
+  const options = checkRangeOptions(given);
   const { sortBy, descending = false, revision = 0, serializable = false, limit = 0, keysOnly = false } = options;
   // Keys come in their order anyway.
   const isSorted = descending || (sortBy !== undefined && sortBy !== "key");
@@ -151,26 +205,24 @@ export function rangeRequest(keys: KeySpace, target: KeyTarget, options: RangeOp
   });
 }
 
-/** Returns the request that writes a key. */
+/** Checks the arguments of a put, and returns its request. The value is borrowed: encode the request at once. */
 export function putRequest(
   keys: KeySpace,
-  { key, value, lease = 0n, keepsLease = false, wantsPrevious = false }: { key: Bytes; value: Bytes } & PutOptions,
+  { key, value, options }: { key: Bytes; value: Bytes; options: PutOptions },
 ): PutRequest {
+  const { lease = 0n, keepsLease = false, wantsPrevious = false } = checkPutOptions(options);
   return PutRequest.create({
     key: keys.keyOf(key),
-    value: toBytes(value),
-    lease: typeof lease === "bigint" ? lease : lease.id,
+    value: borrowBytes(value, "value"),
+    lease,
     ignoreLease: keepsLease,
     prevKv: wantsPrevious,
   });
 }
 
-/** Returns the request that deletes a target. */
-export function deleteRequest(
-  keys: KeySpace,
-  target: KeyTarget,
-  { wantsPrevious = false }: DeleteOptions,
-): DeleteRangeRequest {
+/** Checks the arguments of a delete, and returns its request. */
+export function deleteRequest(keys: KeySpace, target: KeyTarget, options: DeleteOptions): DeleteRangeRequest {
+  const { wantsPrevious = false } = checkDeleteOptions(options);
   return DeleteRangeRequest.create({ ...keys.intervalOf(target), prevKv: wantsPrevious });
 }
 

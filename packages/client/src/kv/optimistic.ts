@@ -2,10 +2,11 @@
  * Transactions written as plain code: read, think, write. What was read is compared when the writes are committed; if somebody changed
  * it meanwhile, the code runs again on what is there then. All reads of a run see one revision.
  */
+import { borrowBytes, copyBytes } from "../arguments/index.ts";
 import type { EtcdError } from "../rpc/index.ts";
 import type { Condition } from "./condition.ts";
 import type { Entry } from "./entry.ts";
-import { type Bytes, toBytes } from "./key-space.ts";
+import type { Bytes } from "./key-space.ts";
 import { type Operation, op, type PutOptions, type ReadOptions } from "./operations.ts";
 
 /** Reads and writes of a run. Writes are kept here until the run is over, and read back from here. */
@@ -28,7 +29,7 @@ interface Write {
   readonly operation: Operation<unknown>;
 }
 
-const utf8 = new TextDecoder();
+const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** One run of a transaction's code. */
 export class Run implements Attempt {
@@ -48,25 +49,26 @@ export class Run implements Attempt {
   }
 
   async getBytes(key: Bytes): Promise<Uint8Array | undefined> {
-    const bytes = toBytes(key);
+    const bytes = copyBytes(key, "key");
     const name = nameOf(bytes);
     const written = this.#writes.get(name);
-    if (written !== undefined) return written.value;
+    if (written !== undefined) return written.value?.slice();
     let known = this.#reads.get(name);
     if (known === undefined) {
       known = { key: bytes, entry: this.#load(bytes) };
       this.#reads.set(name, known);
     }
-    return (await known.entry)?.valueBytes;
+    const entry = await known.entry;
+    return entry === undefined ? undefined : new Uint8Array(entry.valueBytes);
   }
 
   put(key: Bytes, value: Bytes, options?: PutOptions): void {
     const operation = op.put(key, value, options);
-    this.#writes.set(nameOf(toBytes(key)), { value: toBytes(value), operation });
+    this.#writes.set(nameOf(borrowBytes(key, "key")), { value: copyBytes(value, "value"), operation });
   }
 
   delete(key: Bytes): void {
-    this.#writes.set(nameOf(toBytes(key)), { value: undefined, operation: op.delete(key) });
+    this.#writes.set(nameOf(borrowBytes(key, "key")), { value: undefined, operation: op.delete(key) });
   }
 
   /** Returns the changes this run wants. */
@@ -97,5 +99,5 @@ export function isOutdated(error: unknown): boolean {
 }
 
 function nameOf(key: Uint8Array): string {
-  return String.fromCharCode(...key);
+  return key.join();
 }

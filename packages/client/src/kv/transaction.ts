@@ -2,7 +2,8 @@
  * Transactions: conditions, what to do when all of them hold, and what to do otherwise, in one revision. The answer has the types of
  * the operations, in their order.
  */
-import { services, TxnRequest } from "@etcd-ts/proto";
+import { type Compare, services, TxnRequest } from "@etcd-ts/proto";
+import { isRecord, wrongType } from "../arguments/index.ts";
 import type { Caller, CallOptions } from "../rpc/index.ts";
 import { type Condition, comparesOf } from "./condition.ts";
 import type { KeySpace } from "./key-space.ts";
@@ -20,7 +21,7 @@ export type TransactionResult<Done extends readonly unknown[], Else extends read
 
 /** Parts of a transaction, put together by its methods. */
 export interface TransactionPlan {
-  readonly conditions: readonly Condition[];
+  readonly compares: readonly Compare[];
   readonly done: readonly Operation<unknown>[];
   readonly otherwise: readonly Operation<unknown>[];
 }
@@ -39,25 +40,26 @@ export class Transaction<Done extends readonly unknown[] = [], Else extends read
 
   /** Adds conditions; all must hold. */
   and(...conditions: readonly Condition[]): Transaction<Done, Else> {
-    return this.#with({ conditions: [...this.#plan.conditions, ...conditions] });
+    const added = conditions.flatMap((condition) => comparesOf(condition, this.#keys));
+    return this.#with({ compares: [...this.#plan.compares, ...added] });
   }
 
   /** Says what happens when all conditions hold. */
   do<Results extends readonly unknown[]>(...operations: Operations<Results>): Transaction<Results, Else> {
-    return this.#with({ done: operations });
+    return this.#with({ done: checkOperations(operations) });
   }
 
   /** Says what happens when one of the conditions does not hold. */
   else<Results extends readonly unknown[]>(...operations: Operations<Results>): Transaction<Done, Results> {
-    return this.#with({ otherwise: operations });
+    return this.#with({ otherwise: checkOperations(operations) });
   }
 
   /** Carries the transaction out, whole or not at all. */
   async commit(options?: CallOptions): Promise<TransactionResult<Done, Else>> {
-    const { conditions, done, otherwise } = this.#plan;
+    const { compares, done, otherwise } = this.#plan;
     const keys = this.#keys;
     const request: TxnRequest = TxnRequest.create({
-      compare: conditions.flatMap((condition) => comparesOf(condition, keys)),
+      compare: [...compares],
       success: done.map((operation) => operation.request(keys)),
       failure: otherwise.map((operation) => operation.request(keys)),
     });
@@ -70,4 +72,13 @@ export class Transaction<Done extends readonly unknown[] = [], Else extends read
   #with<D extends readonly unknown[], E extends readonly unknown[]>(part: Partial<TransactionPlan>): Transaction<D, E> {
     return new Transaction<D, E>(this.#caller, { keys: this.#keys, plan: { ...this.#plan, ...part } });
   }
+}
+
+function checkOperations(operations: readonly unknown[]): Operation<unknown>[] {
+  return operations.map((value) => {
+    if (!isRecord(value) || typeof value["request"] !== "function" || typeof value["read"] !== "function") {
+      throw wrongType("an operation", { wanted: "the result of op.get, op.getAll, op.put or op.delete", value });
+    }
+    return value as unknown as Operation<unknown>;
+  });
 }

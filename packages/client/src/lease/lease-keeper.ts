@@ -13,6 +13,7 @@ import {
   services,
   wireErrors,
 } from "@etcd-ts/proto";
+import { checkCount, checkId, optionsCheck } from "../arguments/index.ts";
 import { Backoff, type Caller, type CallOptions, EtcdError, isTransient, type StreamCall } from "../rpc/index.ts";
 import { Lease, type LeaseKeeping } from "./lease.ts";
 
@@ -24,6 +25,8 @@ const checkIntervalMs = 20;
 const backoffShareMax = 0.05;
 /** After this many refusals in a row, every unacknowledged lease is tried on its own rather than one per stream. */
 const refusalsMax = 3;
+
+const checkLeaseOptions = optionsCheck({ id: checkId }, { ID: "use id" });
 
 type RenewalStream = StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
 
@@ -75,7 +78,7 @@ export class LeaseKeeper implements LeaseKeeping {
     const { clock } = this.#caller.ports;
     // The member cannot have granted it before the attempt that succeeded; earlier attempts may have taken long.
     let grantedMs = clock.nowMs();
-    const request = { ttl: ttlSeconds, id: options.id ?? 0n };
+    const request = { ttl: checkCount(ttlSeconds, "ttlSeconds"), id: checkLeaseOptions(options).id ?? 0n };
     const { id, ttl } = await this.#caller.call(LeaseGrant, request, options, () => {
       grantedMs = clock.nowMs();
     });

@@ -2,9 +2,9 @@
  * Elections: many campaign, one leads, everybody can see who.
  */
 import { type Condition, type Entry, op } from "../kv/index.ts";
-import { type CallOptions, EtcdError } from "../rpc/index.ts";
+import { type CallOptions, checkCallOptions, EtcdError } from "../rpc/index.ts";
 import { errorOf } from "./patience.ts";
-import { guardOf, type QueueParts, type Turn, type TurnOptions, takeTurn } from "./queue.ts";
+import { checkName, guardOf, type QueueParts, type Turn, type TurnOptions, takeTurn } from "./queue.ts";
 import { retryUnavailable } from "./retry-unavailable.ts";
 
 /** An election by its name. Whoever leads says something about itself, such as its address. */
@@ -13,23 +13,24 @@ export class Election {
   readonly #parts: QueueParts;
 
   constructor(name: string, parts: QueueParts) {
-    this.name = name;
+    this.name = checkName(name);
     this.#parts = parts;
   }
 
   /** Resolves when we lead, after all who came before. */
   async campaign(value: string, options: TurnOptions = {}): Promise<Leadership> {
-    const turn = await takeTurn(this.#parts, { ...options, name: this.name, value, waits: true });
+    const turn = await takeTurn(this.#parts, { name: this.name, value, waits: true, options });
     return new Leadership(turn!, this.#parts);
   }
 
   /** Resolves to the leader's entry, whose value is what it said; undefined when nobody leads. */
   async leader(options: CallOptions = {}): Promise<Entry | undefined> {
-    return (await this.#first(options)).leader;
+    return (await this.#first(checkCallOptions(options))).leader;
   }
 
   /** Tells who leads, now and after each change, also when a leader says something new. Fast changes may be left out, the last never. */
-  async *observe({ signal }: { readonly signal?: AbortSignal } = {}): AsyncGenerator<Entry, void, undefined> {
+  async *observe(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<Entry, void, undefined> {
+    const { signal } = checkCallOptions(options);
     const run = () => this.#first({ signal });
     const isAborted = (): boolean => signal?.aborted === true;
     for (let isFirstRead = true; !isAborted(); isFirstRead = false) {
@@ -40,8 +41,8 @@ export class Election {
       });
       if (first === undefined) return;
       const { leader, revision } = first;
+      const target = leader === undefined ? this.#range : new Uint8Array(leader.keyBytes);
       if (leader !== undefined) yield leader;
-      const target = leader === undefined ? this.#range : leader.keyBytes;
       const watcher = this.#parts.watch(target, {
         startRevision: revision + 1,
         ...(signal === undefined ? {} : { signal }),

@@ -4,9 +4,10 @@
  *
  * Waiters and holders watch their own key. When it is deleted they lose their lease, whose signal is the signal of the turn.
  */
+import { borrowBytes, checkCount, copyBytes, optionsCheck } from "../arguments/index.ts";
 import { type Condition, type KeyTarget, type KeyValues, op } from "../kv/index.ts";
 import type { Lease, LeaseKeeper } from "../lease/index.ts";
-import { Backoff, type Caller, type CallOptions, EtcdError } from "../rpc/index.ts";
+import { Backoff, type Caller, type CallOptions, checkCallOptions, EtcdError } from "../rpc/index.ts";
 import type { Watcher, WatchOptions } from "../watch/index.ts";
 import { errorOf, Patience } from "./patience.ts";
 import { retryUnavailable } from "./retry-unavailable.ts";
@@ -14,6 +15,11 @@ import { retryUnavailable } from "./retry-unavailable.ts";
 const ttlSecondsDefault = 10;
 /** How long a failed wait delays its error so that its key is gone by then. */
 const cleanupMs = 1_000;
+const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const checkTurnOptions = optionsCheck(
+  { ttlSeconds: checkCount },
+  { ttl: "use ttlSeconds", lease: "every lock and campaign gets a lease of its own" },
+);
 
 /** Parts of a client that queues are made of. */
 export interface QueueParts {
@@ -40,15 +46,13 @@ export interface Turn {
 /** Queues up and resolves when it is our turn; `undefined` when somebody else has it and `waits` is false. */
 export async function takeTurn(
   parts: QueueParts,
-  {
-    name,
-    value,
-    waits,
-    ...options
-  }: TurnOptions & { readonly name: string; readonly value: string; readonly waits: boolean },
+  request: { readonly name: string; readonly value: string; readonly waits: boolean; readonly options: TurnOptions },
 ): Promise<Turn | undefined> {
-  const { ttlSeconds = ttlSecondsDefault } = options;
-  const patience = new Patience(parts.caller.ports.clock, options);
+  const { waits, options } = request;
+  const name = checkName(request.name);
+  const value = copyBytes(request.value, "value");
+  const { ttlSeconds = ttlSecondsDefault } = checkTurnOptions(options);
+  const patience = new Patience(parts.caller.ports.clock, checkCallOptions(options));
   let lease: Lease | undefined;
   try {
     lease = await parts.leases.grant(ttlSeconds, patience.callOptions);
@@ -75,6 +79,12 @@ export async function takeTurn(
   }
 }
 
+/** Checks the name of a lock or an election. Integers and UTF-8 bytes are accepted as their text. */
+export function checkName(name: unknown): string {
+  if (typeof name === "bigint" || Number.isSafeInteger(name)) return String(name);
+  return utf8.decode(borrowBytes(name, "name"));
+}
+
 /** Returns what is true as long as the turn lasts, for transactions that must not happen later. */
 export function guardOf({ key, revision }: Turn): Condition {
   return { key, createRevision: revision };
@@ -89,7 +99,7 @@ interface Place {
 /** Puts our key. The key is ours alone, so this may be done again when nobody knows whether it was done. */
 async function enter(
   { values, caller }: QueueParts,
-  { lease, name, value, patience }: { lease: Lease; name: string; value: string; patience: Patience },
+  { lease, name, value, patience }: { lease: Lease; name: string; value: Uint8Array; patience: Patience },
 ): Promise<Place> {
   const key = `${name}/${lease.id.toString(16)}`;
   const first = op.getAll({ prefix: `${name}/` }, { sortBy: "createRevision", limit: 1 });

@@ -3,7 +3,7 @@
  */
 import { grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
 import type { ClientPorts } from "../ports/index.ts";
-import type { CallOptions } from "./call-options.ts";
+import { type CallOptions, checkCallOptions } from "./call-options.ts";
 import type { Connection, ConnectionSettings } from "./connection.ts";
 import { ConnectionPool } from "./connection-pool.ts";
 import { Credentials, type Identity } from "./credentials.ts";
@@ -75,11 +75,12 @@ export class Caller {
   call<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Partial<Request>,
-    options: CallOptions = {},
+    given?: CallOptions,
     onSend?: () => void,
   ): Promise<Response> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) return reject(closedError());
+      const options = checkCallOptions(given);
       const message = method.request.encode(method.request.create(request));
       const only = this.#only(options);
       new UnaryCall(this.#context, { method, message, options, only, resolve, reject, onSend }).start();
@@ -90,9 +91,10 @@ export class Caller {
   open<Request, Response>(
     method: MethodInfo<Request, Response>,
     listener: StreamListener<Response>,
-    options: CallOptions = {},
+    given?: CallOptions,
   ): StreamCall<Request, Response> {
     if (this.#isClosed) throw closedError();
+    const options = checkCallOptions(given);
     const call = new StreamCall(this.#context, { method, options, only: this.#only(options), listener });
     call.start();
     return call;

@@ -1,5 +1,6 @@
 /** One watch, independent of the stream that carries it at the moment. */
-import type { Event, WatchCreateRequest } from "@etcd-ts/proto";
+import { type Event, WatchCreateRequest } from "@etcd-ts/proto";
+import { checkFunction, checkMessage, checkRecord } from "../arguments/index.ts";
 import type { EtcdError } from "../rpc/index.ts";
 
 /** Callbacks of one watch. `onEnd` is called at most once, and last. */
@@ -28,8 +29,12 @@ export class Subscription {
   isCancelled = false;
 
   constructor(request: WatchCreateRequest, listener: WatchListener) {
-    this.request = request;
+    const checked = checkMessage(WatchCreateRequest, { value: request, name: "request" });
+    const callbacks = checkRecord(listener, "listener");
+    for (const name of ["onStart", "onEvents", "onEnd"]) checkFunction(callbacks[name], `listener.${name}`);
+    // It is sent again with every new stream.
+    this.request = { ...checked, key: new Uint8Array(checked.key), rangeEnd: new Uint8Array(checked.rangeEnd) };
     this.listener = listener;
-    this.nextRevision = request.startRevision;
+    this.nextRevision = checked.startRevision;
   }
 }

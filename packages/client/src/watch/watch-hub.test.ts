@@ -149,3 +149,26 @@ test("releases that tell progress ahead of changes are not asked for it", () => 
   const unsound = ["3.4.23", "3.3.27", "3.5.7", "3.2.0"];
   assert.deepEqual([...sound, ...unsound].filter(tellsProgressInOrder), sound);
 });
+
+test("an unread watch is bounded in bytes, also within one fragmented response, and resumes without a gap", async () => {
+  const member = new WatchMember();
+  using client = new EtcdClient({ endpoints: "one", ports: member.members.ports });
+  const [unread, other] = [client.watch("a"), client.watch("b")];
+  await member.until(() => member.created.length === 2);
+  for (const watchId of [0, 1]) member.send({ created: true, watchId, header: header(0) });
+  const value = new Uint8Array(1024 * 1024);
+  for (let revision = 1; revision <= 24; revision++) {
+    const event = Event.create({ kv: KeyValue.create({ key: text.encode("a"), value, modRevision: revision }) });
+    member.send({ watchId: 0, header: header(24), fragment: true, events: [event] });
+  }
+  member.send({ watchId: 1, header: header(25), events: [put("b", 25)] });
+  assert.equal((await other.next()).value?.revision, 25);
+  // The member reads requests in order, so it has seen any cancellation by the time it sees this watch.
+  client.watch("c");
+  await member.until(() => member.created.length === 3);
+  assert.deepEqual(member.cancelledIds, [0]);
+  for (let revision = 1; revision <= 16; revision++) assert.equal((await unread.next()).value?.revision, revision);
+  unread.next().catch(() => {});
+  await member.until(() => member.created.length === 4);
+  assert.equal(member.created[3]?.startRevision, 17);
+});

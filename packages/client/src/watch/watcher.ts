@@ -3,7 +3,8 @@
  * and created again from the next revision once the reader has caught up. Other watches on the stream are not held up.
  */
 import { type Event, FilterType, grpcCodes, WatchCreateRequest } from "@etcd-ts/proto";
-import type { KeySpace, KeyTarget } from "../kv/index.ts";
+import { checkBoolean, checkCount, checkSignal, oneOf, optionsCheck } from "../arguments/index.ts";
+import { type KeySpace, type KeyTarget, rangeHints } from "../kv/index.ts";
 import { EtcdError } from "../rpc/index.ts";
 import { Subscription } from "./subscription.ts";
 import { WatchEvent } from "./watch-event.ts";
@@ -20,6 +21,11 @@ export interface WatchOptions {
   /** Ends the watch; the loop over it ends then, well. */
   readonly signal?: AbortSignal;
 }
+
+const checkWatchOptions = optionsCheck(
+  { startRevision: checkCount, wantsPrevious: checkBoolean, only: oneOf(["put", "delete"]), signal: checkSignal },
+  { ...rangeHints, revision: "use startRevision", rev: "use startRevision" },
+);
 
 const waitingEventsMax = 10_000;
 const waitingBytesMax = 16 * 1024 * 1024;
@@ -43,8 +49,8 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   #wakers: (() => void)[] = [];
   readonly #onAbort = (): void => this.cancel();
 
-  constructor(hub: WatchHub, { keys, target, ...options }: WatchOptions & { keys: KeySpace; target: KeyTarget }) {
-    const { startRevision = 0, wantsPrevious = false, only, signal } = options;
+  constructor(hub: WatchHub, { keys, target, options }: { keys: KeySpace; target: KeyTarget; options: WatchOptions }) {
+    const { startRevision = 0, wantsPrevious = false, only, signal } = checkWatchOptions(options);
     this.#hub = hub;
     this.#keys = keys;
     this.#signal = signal;
@@ -65,8 +71,8 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
     });
     if (signal?.aborted === true) this.#end = { error: undefined };
     else {
-      signal?.addEventListener("abort", this.#onAbort);
       hub.add(this.#subscription);
+      signal?.addEventListener("abort", this.#onAbort);
     }
   }
 

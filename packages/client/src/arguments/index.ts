@@ -1,0 +1,23 @@
+export { checkedMethod, checkMessage } from "./message.ts";
+export { optionsCheck } from "./options.ts";
+export {
+  borrowBytes,
+  type Check,
+  checkBoolean,
+  checkCount,
+  checkFunction,
+  checkHeaderValue,
+  checkId,
+  checkInteger,
+  checkLease,
+  checkMilliseconds,
+  checkRecord,
+  checkSignal,
+  checkString,
+  checkStrings,
+  copyBytes,
+  isBytes,
+  isRecord,
+  oneOf,
+  wrongType,
+} from "./values.ts";

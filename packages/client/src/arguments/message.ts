@@ -1,0 +1,81 @@
+/**
+ * Checks of raw requests against their schema. The encoder trusts its input: it would write a string in a bytes field as zeros, and
+ * a range from "\0" to "\0" is every key.
+ */
+import type { FieldInfo, MessageType, MethodInfo } from "@etcd-ts/proto";
+import {
+  borrowBytes,
+  checkBoolean,
+  checkId,
+  checkInteger,
+  checkRecord,
+  checkString,
+  isBytes,
+  wrongType,
+} from "./values.ts";
+
+/** Returns a method that checks each request before it is encoded. */
+export function checkedMethod<Request, Response>(method: MethodInfo<Request, Response>): MethodInfo<Request, Response> {
+  const { path, request } = checkRecord(method, "method") as Partial<MethodInfo<Request, Response>>;
+  if (typeof path !== "string" || typeof request?.encode !== "function") {
+    throw wrongType("method", { wanted: "a method of `services`, such as services.KV.Put", value: method });
+  }
+  // A codec without fields has nothing to check, and may pass encoded bytes through.
+  if (request.fields.length === 0) return method;
+  const create = (init: unknown = {}): Request => checkMessage(request, { value: init, name: "request" });
+  return { ...method, request: { ...request, create } };
+}
+
+/** Returns a whole message, with defaults for what is left out at any depth. Bytes are borrowed. */
+export function checkMessage<Message>(
+  type: MessageType<Message>,
+  { value, name }: { readonly value: unknown; readonly name: string },
+): Message {
+  const given = checkRecord(value, name);
+  const init: Record<string, unknown> = {};
+  for (const field of type.fields) {
+    const { localName, protoName, repeated } = field;
+    if (protoName !== localName && given[protoName] !== undefined) {
+      throw new TypeError(`${name}.${protoName} is not a field: use ${localName}`);
+    }
+    const item = given[localName];
+    if (item === undefined || item === null) continue;
+    const check = (each: unknown): unknown => checkField(field, { value: each, name: `${name}.${localName}` });
+    if (repeated && !Array.isArray(item)) throw wrongType(`${name}.${localName}`, { wanted: "an array", value: item });
+    init[localName] = repeated ? Array.from(item as unknown[], check) : check(item);
+  }
+  return type.create(init as Partial<Message>);
+}
+
+function checkField(field: FieldInfo, { value, name }: { value: unknown; name: string }): unknown {
+  switch (field.type) {
+    case "message":
+      return checkMessage(field.message!(), { value, name });
+    case "bytes":
+      if (!isBytes(value)) throw wrongType(name, { wanted: "a Uint8Array", value });
+      return borrowBytes(value, name);
+    case "string":
+      return checkString(value, name);
+    case "bool":
+      return checkBoolean(value, name);
+    case "int64":
+    case "uint64":
+      if (field.integer64 === "bigint") return checkId(value, name);
+      return checkInteger(field.integer64 === "saturating" ? saturated(value) : value, name);
+    case "enum":
+    case "int32":
+    case "uint32": {
+      const integer = checkInteger(value, name);
+      if (integer === (field.type === "uint32" ? integer >>> 0 : integer | 0)) return integer;
+      throw new RangeError(`${name} must fit in 32 bits, but is ${integer}`);
+    }
+    default:
+      return field.type satisfies never;
+  }
+}
+
+/** A member decodes larger values of such a field to the same bounds. */
+function saturated(value: unknown): unknown {
+  if (!Number.isInteger(value)) return value;
+  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value as number));
+}

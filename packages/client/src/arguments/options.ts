@@ -1,0 +1,35 @@
+/**
+ * Checks of option objects. Unknown properties are ignored, because one object is often passed to several calls. The exceptions are
+ * names that other etcd clients use: ignoring `ttl` or `prefix` would do something other than the caller meant.
+ */
+import { type Check, checkRecord } from "./values.ts";
+
+type Checks = Readonly<Record<string, Check<unknown>>>;
+
+/** The options that a table of checks lets through. */
+export type Checked<Table extends Checks> = { -readonly [Name in keyof Table]?: ReturnType<Table[Name]> };
+
+/**
+ * Returns a function that checks an options object and copies its known properties. An option that is undefined or null is absent.
+ * `refused` maps the names that must not be given to what to do instead.
+ */
+export function optionsCheck<Table extends Checks>(
+  table: Table,
+  refused: Readonly<Record<string, string>> = {},
+): (options: unknown) => Checked<Table> {
+  const checks = Object.entries(table);
+  const hints = Object.entries(refused);
+  return (options) => {
+    const checked: Record<string, unknown> = {};
+    if (options === undefined || options === null) return checked as Checked<Table>;
+    const given = checkRecord(options, "options");
+    for (const [name, hint] of hints) {
+      if (given[name] !== undefined) throw new TypeError(`${name} is not an option of this call: ${hint}`);
+    }
+    for (const [name, check] of checks) {
+      const value = given[name];
+      if (value !== undefined && value !== null) checked[name] = check(value, name);
+    }
+    return checked as Checked<Table>;
+  };
+}

@@ -1,0 +1,119 @@
+/** The options of a client, and their checks. */
+import type { TlsOptions } from "./adapters/index.ts";
+import {
+  type Check,
+  checkBoolean,
+  checkFunction,
+  checkHeaderValue,
+  checkMilliseconds,
+  checkRecord,
+  checkString,
+  checkStrings,
+  copyBytes,
+  optionsCheck,
+} from "./arguments/index.ts";
+import type { ClientPorts } from "./ports/index.ts";
+import type { Identity } from "./rpc/index.ts";
+
+/** How to reach a cluster, and as which user. Only `endpoints` is required. */
+export interface EtcdClientOptions {
+  /** Members: `http://host:2379`, `https://…`, `host:port`, `unix:///path`. With several, the client fails over. */
+  readonly endpoints: string | readonly string[];
+  /** Certificates; endpoints without a scheme then use TLS. */
+  readonly tls?: TlsOptions;
+  /** Name and password of a user, who is logged in again when needed, or a fixed token. */
+  readonly auth?: Identity;
+  /** A prefix that is added to every key in requests and removed in responses. */
+  readonly namespace?: string | Uint8Array;
+  /** Timeout for connecting to a member; 5 s. 0 disables it. */
+  readonly connectTimeoutMs?: number;
+  /** How long a call without a `timeoutMs` is retried while no member is available; 10 s. */
+  readonly retryTimeoutMs?: number;
+  /** Silence after which a member with open calls is pinged; 10 s. 0 disables pings. Members refuse an interval under 5 s. */
+  readonly keepaliveIntervalMs?: number;
+  /** Timeout of a ping, after which the connection is dropped; 5 s. 0 disables it. */
+  readonly keepaliveTimeoutMs?: number;
+  /** Replaces the clock, the random source or the transport, for example to reach a member in the same process. */
+  readonly ports?: Partial<ClientPorts>;
+}
+
+const checkDuration: Check<number> = (value, name) => {
+  const durationMs = checkMilliseconds(value, name);
+  if (durationMs < 0) throw new RangeError(`${name} must not be negative, but is ${durationMs}`);
+  return durationMs;
+};
+
+const checkLimit: Check<number> = (value, name) => checkDuration(value, name) || Number.POSITIVE_INFINITY;
+const checkPem: Check<string | Uint8Array> = (value, name) =>
+  typeof value === "string" ? value : copyBytes(value, name);
+
+const checkTlsFields = optionsCheck({
+  ca: (value, name) => (Array.isArray(value) ? value.map((item) => checkPem(item, name)) : checkPem(value, name)),
+  cert: checkPem,
+  key: checkPem,
+  passphrase: checkString,
+  serverName: checkString,
+  insecureSkipVerify: checkBoolean,
+});
+
+const checkTls: Check<TlsOptions | undefined> = (value, name) => {
+  if (typeof value === "boolean") return value ? {} : undefined;
+  return checkTlsFields(checkRecord(value, name));
+};
+
+const checkPorts = optionsCheck({
+  clock: (value, name) => {
+    const clock = checkRecord(value, name);
+    for (const method of ["nowMs", "setTimer", "endOfTurn"]) checkFunction(clock[method], `${name}.${method}`);
+    return value as ClientPorts["clock"];
+  },
+  transport: (value, name) => {
+    checkFunction(checkRecord(value, name)["connect"], `${name}.connect`);
+    return value as ClientPorts["transport"];
+  },
+  random: (value, name) => {
+    checkFunction(value, name);
+    return value as ClientPorts["random"];
+  },
+});
+
+/** Checks credentials and copies them. An object without values, as from unset environment variables, means none. */
+export const checkIdentity: Check<Identity | undefined> = (value, name) => {
+  if (value === undefined || value === null) return undefined;
+  const given = checkRecord(value, name);
+  const { username, password, token } = given;
+  if ([username, password, token, ...Object.values(given)].every((item) => item === undefined)) return undefined;
+  const fixed = token === undefined ? undefined : { token: checkString(token, `${name}.token`) };
+  if (fixed !== undefined && password === undefined) return fixed;
+  return {
+    ...fixed,
+    username: checkString(username, `${name}.username`),
+    password: checkString(password, `${name}.password`),
+  };
+};
+
+const checkFields = optionsCheck(
+  {
+    tls: checkTls,
+    auth: (value, name) => {
+      const identity = checkIdentity(value, name);
+      if (identity !== undefined && "token" in identity) checkHeaderValue(identity.token, `${name}.token`);
+      return identity;
+    },
+    namespace: copyBytes,
+    connectTimeoutMs: checkLimit,
+    retryTimeoutMs: checkDuration,
+    keepaliveIntervalMs: checkLimit,
+    keepaliveTimeoutMs: checkLimit,
+    ports: (value, name) => checkPorts(checkRecord(value, name)),
+  },
+  { credentials: "use tls", username: "use auth: { username, password }" },
+);
+
+/** Returns a checked copy of a client's options, with the endpoints as a list. */
+export function checkClientOptions(options: unknown): ReturnType<typeof checkFields> & { endpoints: string[] } {
+  const { endpoints: given } = checkRecord(options, "options");
+  const endpoints = typeof given === "string" ? given.split(",") : checkStrings(given, "endpoints");
+  if (endpoints.length === 0) throw new RangeError("a client needs an endpoint");
+  return { ...checkFields(options), endpoints };
+}
