@@ -102,7 +102,7 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
   watchDescriptors({ clock, log });
   clock.setTimer(settledMs, () => {
     metrics.observeProcess();
-    // `bin/launch.cjs` keeps what was compiled until now.
+    // `bin/launch.cjs` tunes V8 for a long-running process on this event.
     (process as EventEmitter).emit("settled");
   });
 }

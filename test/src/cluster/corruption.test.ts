@@ -3,9 +3,10 @@
  * right.
  */
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { exportDirectory } from "@etcd-ts/server/node";
 import { type ClusterMember, eventually, ProcessCluster } from "../harness/index.ts";
 
 const flags = ["--corrupt-check-time", "300ms", "--log-level", "warn"];
@@ -30,25 +31,22 @@ async function idOf({ client }: ClusterMember): Promise<string> {
   return header.memberId;
 }
 
-/** Changes a letter of a stored value, wherever the file of the live store holds it. */
-function damage(dataDir: string): void {
-  const store = join(dataDir, "member", "store");
-  const [file = ""] = readdirSync(store, { recursive: true })
-    .map(String)
-    .filter((name) => name.endsWith("data.mdb"));
-  const bytes = readFileSync(join(store, file));
-  const places: number[] = [];
-  for (let at = bytes.indexOf(marker); at >= 0; at = bytes.indexOf(marker, at + 1)) places.push(at);
-  assert.ok(places.length > 0, "the value is in the file");
-  for (const at of places) bytes.write("X", at);
-  writeFileSync(join(store, file), bytes);
+/** Changes a letter of a stored value where no checksum sees it: in an exported database, which the next start takes over. */
+async function damage(dataDir: string): Promise<void> {
+  const { path } = await exportDirectory({ dataDir, walDir: undefined, dropsV2: false }, 0);
+  rmSync(join(dataDir, "member", "store"), { recursive: true });
+  const bytes = readFileSync(path);
+  assert.ok(bytes.includes(marker), "the value is in the file");
+  bytes.write("X", bytes.indexOf(marker));
+  writeFileSync(path, bytes);
 }
 
 test("a member whose store was damaged is named, everybody refuses writes and says why, and reads go on", async () => {
   await put(cluster.members[0]!, "kept", marker);
+  await cluster.agree();
   const memberID = await idOf(bad);
   await bad.process!.stop();
-  damage(bad.process!.dataDir);
+  await damage(bad.process!.dataDir);
   await cluster.spawn(bad, "new");
   const good = cluster.members.find((member) => member !== bad)!;
   const { alarms } = await eventually("the alarm is raised", async () => {

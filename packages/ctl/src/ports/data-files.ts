@@ -50,6 +50,8 @@ export interface DataFiles {
   restore(file: BoltFile, restoring: Restoring): Promise<void>;
   /** Gives free space back to the disk. Rejects when the member runs for longer than `timeoutMs`. */
   defragment(dataDir: string, timeoutMs: number): Promise<void>;
+  /** Makes a member rebuild its store at its next start. Rejects when the member runs for longer than `timeoutMs`. */
+  rebuild(dataDir: string, timeoutMs: number): Promise<void>;
   /** Makes Go's etcd start on the directory of a member. Rejects when the member runs for longer than `timeoutMs`. */
   exportStore(from: Exporting, timeoutMs: number): Promise<Exported>;
   /** Copies what a stopped member has of API 2. */

@@ -12,6 +12,7 @@ import {
 } from "../cli/index.ts";
 import type { DataFiles, Shell } from "../ports/index.ts";
 import { formats } from "../print/index.ts";
+import { rebuildCommand } from "./rebuild-command.ts";
 import {
   backupCommand,
   defragCommand,
@@ -46,6 +47,7 @@ const rootCommand: Command<UtlSession> = {
     snapshotCommand,
     hashKvCommand,
     exportCommand,
+    rebuildCommand,
     {
       use: "version",
       short: "Prints the version of etcdutl",

@@ -10,6 +10,7 @@ export {
   defragmentDirectory,
   exportDirectory,
   type RestoredMember,
+  rebuildDirectory,
   restoreDirectory,
 } from "./offline/index.ts";
 export { type ClientDiscovery, discoverClients } from "./process/discover-clients.ts";

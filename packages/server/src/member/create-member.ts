@@ -87,6 +87,7 @@ export function createMember(given: MemberParts): Member {
   const member: Member = new Member(inner, () => outer);
   const outer: OuterParts = createOuter(member, inner);
   declareGauges(ports.metrics, member);
+  state.backend.onCorruption?.(later.onFatal);
   return member;
 }
 

@@ -9,5 +9,6 @@ export { declareAnswerTimes, type RequestTimes } from "./requests/request-times.
 export { backUpV2 } from "./start/back-up-v2.ts";
 export { type ExportedStore, type ExportOptions, exportStore } from "./start/export-store.ts";
 export { refuseIncomplete } from "./start/new-directory.ts";
+export { scheduleRebuild } from "./start/rebuild-store.ts";
 export { type RestoreOptions, type RestorePorts, restoreMember } from "./start/restore-member.ts";
 export { startMember } from "./start/start-member.ts";

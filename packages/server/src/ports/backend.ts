@@ -30,6 +30,21 @@ export type Bucket = (typeof buckets)[keyof typeof buckets];
 /** The longest key a backend takes; a longer one is a bug of the caller. */
 export const backendKeyBytesMax = 1978;
 
+/** The store's file is damaged. The message names the file, the damage and the repair. */
+export class StoreCorruptionError extends Error {
+  override readonly name = "StoreCorruptionError";
+  readonly path: string;
+
+  constructor(path: string, reason: string) {
+    const dataDir = /^(.*)\/member\/store(\/|$)/.exec(path)?.[1] ?? "DIR";
+    super(
+      `${path} is corrupt: ${reason}. To rebuild this member from its peers, run "etcdutl rebuild --data-dir ${dataDir}" and start it ` +
+        `again. If no healthy member is left, restore a backup with "etcdutl snapshot restore"`,
+    );
+    this.path = path;
+  }
+}
+
 /** One entry of a bucket; key and value belong to the backend. */
 export interface BackendEntry {
   readonly key: Uint8Array;
@@ -116,6 +131,13 @@ export interface Backend {
   readonly sizeInUseBytes: number;
   /** Gives free pages back where the implementation can; readers and writers go on meanwhile. */
   defragment(): Promise<void>;
+  /**
+   * Registers a listener for damage that is found while the store is open; absent where there is no file to damage. The read that finds
+   * it throws `StoreCorruptionError` after the listeners have run, and so does every later read and commit.
+   */
+  onCorruption?(listener: (error: StoreCorruptionError) => void): void;
+  /** Reports damage that only the caller can see, such as a missing record, to those listeners; returns the error to throw. */
+  reportCorruption?(reason: string): StoreCorruptionError;
   /** Waits for a running commit; what is staged beyond it is dropped. */
   close(): Promise<void>;
 }

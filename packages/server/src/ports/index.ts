@@ -1,5 +1,5 @@
 export type { Backend, BackendEntry, BackendPair, BackendView, Bucket, SliceRange, VisitEntry } from "./backend.ts";
-export { backendKeyBytesMax, buckets, isCutSlice } from "./backend.ts";
+export { backendKeyBytesMax, buckets, isCutSlice, StoreCorruptionError } from "./backend.ts";
 export type { BackendCase, BackendUnderTest, ContractAssert } from "./backend-contract.ts";
 export { backendContract } from "./backend-contract.ts";
 export type { Clock, Timer } from "./clock.ts";

@@ -4,7 +4,13 @@
 import { createHash } from "node:crypto";
 import { open, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { backUpDirectory, defragmentDirectory, exportDirectory, restoreDirectory } from "@etcd-ts/server/node";
+import {
+  backUpDirectory,
+  defragmentDirectory,
+  exportDirectory,
+  rebuildDirectory,
+  restoreDirectory,
+} from "@etcd-ts/server/node";
 import type { DataFile, DataFiles } from "../../ports/index.ts";
 
 const pieceBytes = 1024 * 1024;
@@ -46,6 +52,8 @@ export const nodeDataFiles: DataFiles = {
   async defragment(dataDir, timeoutMs) {
     await defragmentDirectory(dataDir, timeoutMs);
   },
+
+  rebuild: rebuildDirectory,
 
   exportStore: (from, timeoutMs) => exportDirectory(from, timeoutMs),
 

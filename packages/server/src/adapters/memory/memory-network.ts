@@ -104,8 +104,14 @@ export class MemoryNetwork {
     }
     if (this.#draws(this.faults.lossPerMille)) return true;
     const copies = this.#draws(this.faults.duplicatePerMille) ? 2 : 1;
-    for (let i = 0; i < copies; i++) this.later(() => this.receiverOf(message.to)?.onMessages([message]));
+    for (let i = 0; i < copies; i++) this.later(() => this.#deliver(message));
     return true;
+  }
+
+  #deliver(message: Message): void {
+    const end = this.#ends.get(message.to);
+    end?.senders.set(message.from, this.#ends.get(message.from)?.self.advertisePeerUrls ?? []);
+    end?.receiver?.onMessages([message]);
   }
 
   /** Carries a question and its answer; `from` is undefined for who has not joined. */
@@ -161,6 +167,8 @@ class NetworkEnd implements PeerNetwork {
   readonly self: PeerIdentity;
   receiver: PeerReceiver | undefined;
   joinedMs: number | undefined;
+  /** URLs of the members that sent messages; as with the real transport, they can be asked without having been added. */
+  readonly senders = new Map<bigint, readonly string[]>();
   /** Rejects when this member ends. */
   readonly ended: Promise<never>;
   #end: (error: Error) => void = () => {};
@@ -210,10 +218,11 @@ class NetworkEnd implements PeerNetwork {
 
   removePeer(id: bigint): void {
     this.#peers.delete(id);
+    this.senders.delete(id);
   }
 
   async request(id: bigint, request: PeerRequest): Promise<PeerAnswer> {
-    const [url] = this.#peers.get(id) ?? [];
+    const [url] = this.#peers.get(id) ?? this.senders.get(id) ?? [];
     if (url === undefined) throw new Error(`member ${id.toString(16)} is unknown`);
     return this.ask(url, request);
   }

@@ -67,7 +67,7 @@ export interface MemberClusterParts {
   readonly pending: PendingRequests;
   readonly ids: RequestIds;
   readonly lifetime: Lifetime;
-  readonly snapshots: Pick<SnapshotExchange, "receive" | "sent">;
+  readonly snapshots: Pick<SnapshotExchange, "receive" | "sent" | "send" | "isSendingTo">;
   readonly counters: MemberCounters;
   readonly timeoutMs: number;
   /** The member was removed from its cluster. */

@@ -8,6 +8,7 @@ import type { PeerAnswer, PeerNetwork, PeerReceiver, PeerRequest } from "../../p
 import type { EarlyElection } from "../election/early-election.ts";
 import type { RaftDriver } from "../requests/raft-driver.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
+import { answerSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
 import { answerPeer, type PeerAnswerParts } from "./peer-requests.ts";
 
 /** Collaborators of `MemberPeers`: the network, and the parts of this member that take what arrives. */
@@ -16,7 +17,7 @@ export interface MemberPeersParts extends PeerAnswerParts {
   readonly network: PeerNetwork;
   readonly membership: Membership;
   readonly driver: Pick<RaftDriver, "run" | "step">;
-  readonly snapshots: Pick<SnapshotExchange, "receive" | "sent">;
+  readonly snapshots: Pick<SnapshotExchange, "receive" | "sent" | "send" | "isSendingTo">;
   readonly earlyElection: Pick<EarlyElection, "gone">;
   /** Other members say that this one was removed. */
   onRemoved(): void;
@@ -69,6 +70,9 @@ export class MemberPeers implements PeerReceiver {
   }
 
   onRequest(request: PeerRequest): Promise<PeerAnswer> {
+    if (request.method === "POST" && request.path.startsWith(snapshotRequestPrefix)) {
+      return Promise.resolve(answerSnapshotRequest(this.#parts, request.path));
+    }
     return answerPeer(this.#parts, request);
   }
 

@@ -68,6 +68,11 @@ export class SnapshotExchange {
     return this.#sending.length > 0;
   }
 
+  /** Returns whether a snapshot is on its way to this member. */
+  isSendingTo(id: bigint): boolean {
+    return this.#sending.some(({ to }) => to === id);
+  }
+
   /** Sends the present state to a member that the log no longer reaches. */
   send(message: Message): void {
     const sending: Sending = { to: message.to, view: undefined, isBegun: false };

@@ -8,7 +8,7 @@
  */
 import { Membership } from "../../membership/index.ts";
 import { readAppliedIndex, writeApplied } from "../../mvcc/index.ts";
-import type { Backend } from "../../ports/index.ts";
+import { type Backend, StoreCorruptionError } from "../../ports/index.ts";
 import { V2Store } from "../../v2/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
@@ -35,7 +35,7 @@ export async function importSnapshot({ ports, options, storage, backend }: Impor
   if (data.length === 0) return false;
   const v2 = V2Store.open({ backend });
   v2.restoreSnapshot(data);
-  await checkNoV3(v2, { ports, path: `${memberPaths(options).snapshots}/db` });
+  await checkNoV3(v2, { ports, options });
   v2.stage();
   takeMembers(v2, new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY }));
   writeConfState(backend, snapshot.metadata.confState);
@@ -47,11 +47,16 @@ export async function importSnapshot({ ports, options, storage, backend }: Impor
 }
 
 /** A directory of our own whose live store was lost looks alike, but has no bbolt file and is not of a release before 3.0. */
-async function checkNoV3(v2: V2Store, { ports, path }: { ports: Import["ports"]; path: string }): Promise<void> {
+async function checkNoV3(v2: V2Store, { ports, options }: Pick<Import, "ports" | "options">): Promise<void> {
+  const paths = memberPaths(options);
+  const path = `${paths.snapshots}/db`;
   const { disk } = ports;
   if ((await disk.stat(path)) === undefined) {
     if (v2.peek(versionPath)?.value?.startsWith("2.") === true) return;
-    throw new Error("the live store is missing, and the snapshot file has the v2 keys only");
+    throw new StoreCorruptionError(
+      paths.store,
+      "the live store is missing, and the snapshot file has the v2 keys only",
+    );
   }
   const file = await disk.open(path, "read");
   try {

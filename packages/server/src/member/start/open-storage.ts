@@ -8,7 +8,7 @@
 import { etcdserverpb } from "@etcd-ts/proto";
 import { MemoryStorage, type Snapshot } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
-import { type DirectoryLock, type Disk, DiskError, diskErrorCodes } from "../../ports/index.ts";
+import { type DirectoryLock, type Disk, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
 import { type OpenedWal, SnapshotFiles, Wal, WalCorruptionError, type WalTuning } from "../../wal/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 
@@ -22,7 +22,7 @@ export interface Identity {
 export type StoragePorts = Pick<MemberPorts, "disk" | "clock" | "log" | "metrics">;
 
 /** The settings that storage needs. */
-export type StorageOptions = Pick<MemberOptions, "dataDir" | "walDir" | "maxWals" | "walTuning">;
+export type StorageOptions = Pick<MemberOptions, "dataDir" | "walDir" | "maxWals" | "walTuning" | "forceNewCluster">;
 
 /** The opened log and snapshot files of a member, and who it is. */
 export interface MemberStorage {
@@ -57,7 +57,11 @@ export async function openStorage(
     await disk.mkdir(paths.snapshots);
     const snapshots = new SnapshotFiles(ports, { dir: paths.snapshots });
     const { maxWals, walTuning } = options;
-    const tuning = { segmentsKept: maxWals > 0 ? maxWals : Number.POSITIVE_INFINITY, ...walTuning };
+    const tuning = {
+      segmentsKept: maxWals > 0 ? maxWals : Number.POSITIVE_INFINITY,
+      acceptsLostEnd: options.forceNewCluster,
+      ...walTuning,
+    };
     // The Go etcd locks the log, not the directory.
     if (await Wal.exists(disk, paths.wal))
       return await whenFree(ports, options.dataDir, () => reopen({ ports, paths, lock, snapshots, tuning }));
@@ -156,8 +160,13 @@ async function openAtNewest(reopening: Reopening): Promise<OpenedLog | undefined
 /** Reads the whole log for the snapshots it knows, then from the newest of them that has its file; refuses what is damaged. */
 async function openAtKnown(reopening: Reopening): Promise<OpenedLog> {
   const { ports, paths, snapshots } = reopening;
-  const snapshot = await snapshots.loadNewest(await Wal.validSnapshots(ports, { dir: paths.wal }));
-  return { snapshot, opened: await openLog(reopening, snapshot) };
+  const known = await Wal.validSnapshots(ports, { dir: paths.wal });
+  const snapshot = await snapshots.loadNewest(known);
+  try {
+    return { snapshot, opened: await openLog(reopening, snapshot) };
+  } catch (error) {
+    throw snapshots.explain(error, { known, snapshot });
+  }
 }
 
 function openLog({ ports, paths, tuning }: Reopening, snapshot: Snapshot | undefined): Promise<OpenedWal> {
@@ -169,16 +178,17 @@ function pointOf(snapshot: Snapshot | undefined): { index: number; term: number 
   return { index, term };
 }
 
-/** Refuses a live store that is ahead of its log; see the invariant above. */
-export function checkStoreBehindLog(raftLog: MemoryStorage, appliedIndex: number): void {
+/** Refuses a live store that is ahead of its log (see the invariant above), or that ends before the log begins. */
+export function checkStoreBehindLog(raftLog: MemoryStorage, appliedIndex: number, storePath: string): void {
   const lastIndex = raftLog.lastIndex();
   if (appliedIndex > lastIndex) {
     throw new Error(`the store holds entry ${appliedIndex} but the log ends at ${lastIndex}: log segments are missing`);
   }
   const firstIndex = raftLog.firstIndex();
   if (appliedIndex < firstIndex - 1) {
-    throw new Error(
-      `the store ends at entry ${appliedIndex} but the log begins at ${firstIndex}: the store is too old`,
+    throw new StoreCorruptionError(
+      storePath,
+      `the store ends at entry ${appliedIndex} but the WAL begins at ${firstIndex}`,
     );
   }
 }

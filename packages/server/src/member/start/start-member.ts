@@ -18,6 +18,7 @@ import { refuseStoreWithoutLog } from "./missing-log.ts";
 import { refuseIncomplete } from "./new-directory.ts";
 import { checkStoreBehindLog, type MemberStorage, openStorage } from "./open-storage.ts";
 import { planStart, type StartPlan } from "./plan-start.ts";
+import { rebuildStore } from "./rebuild-store.ts";
 import { removeStaleDatabases } from "./stale-databases.ts";
 
 /** Told when a started member cannot go on. */
@@ -84,18 +85,20 @@ interface Opening {
 
 type Forcing = Pick<Opening, "ports" | "options"> & { readonly state: MemberState };
 
-async function openMember({ ports, options, events, storage, network }: Opening): Promise<Member> {
-  const { memberId, clusterId } = storage.identity;
+async function openMember(opening: Opening): Promise<Member> {
+  const { ports, options, events } = opening;
+  const { memberId, clusterId } = opening.storage.identity;
   const { store, snapshots: dir } = memberPaths(options);
   let backend = ports.openBackend(store);
   const inbox = new SnapshotInbox({ ...ports, dir });
-  await inbox.complete(storage.snapshot, backend);
+  await inbox.complete(opening.storage.snapshot, backend);
+  const { storage, network } = await rebuildStore({ ...opening, inbox, backend });
   const left = { ports, options, storage, backend };
   if ((await importDatabase(left)) || (await importSnapshot(left))) backend = ports.openBackend(store);
   let member: Member | undefined;
   const state = openState(ports, options, { backend, identity: storage.identity, term: () => member?.term ?? 0 });
   try {
-    checkStoreBehindLog(storage.raftLog, state.store.appliedIndex);
+    checkStoreBehindLog(storage.raftLog, state.store.appliedIndex, store);
     await removeStaleDatabases({ ports, options, storage });
     await force(storage, { ports, options, state });
     await compareData({ ports, options, storage, network, state });

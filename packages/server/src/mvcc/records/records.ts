@@ -3,7 +3,6 @@
  * out as they are stored and must not be changed; they may be kept.
  */
 import { etcdError, KeyValue } from "@etcd-ts/proto";
-import { assert } from "../../lib/assert.ts";
 import { type Backend, buckets } from "../../ports/index.ts";
 import type { Revision } from "../key-index/key-index.ts";
 import { RecordCache } from "./record-cache.ts";
@@ -104,10 +103,10 @@ export class Records {
     writeRevision(this.#lookup, main, sub);
     const backend = this.#backend;
     const record = isLent ? backend.peek(buckets.key, this.#lookup) : backend.get(buckets.key, this.#lookup);
-    if (record === undefined && this.#isRetired) throw etcdError("compacted");
-    // A record that is in the index and not in the store would be corruption.
-    assert(record !== undefined, () => `revision ${main}.${sub} is in the index, but not in the live store`);
-    return record;
+    if (record !== undefined) return record;
+    if (this.#isRetired) throw etcdError("compacted");
+    const reason = `revision ${main}.${sub} is in the index, but not in the live store`;
+    throw backend.reportCorruption?.(reason) ?? new Error(reason);
   }
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type DiskDone, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
+import { type DiskDone, DiskError, type DiskFile, diskErrorCodes } from "../../../ports/index.ts";
 import { BackgroundWriter } from "./background-writer.ts";
 
 const failure = new DiskError(diskErrorCodes.io, { operation: "datasync", path: "data.mdb" });

@@ -7,8 +7,8 @@ import { after, test } from "node:test";
 import fc from "fast-check";
 import { compareBytes } from "../../lib/bytes.ts";
 import { type BackendEntry, type BackendPair, type Bucket, backendKeyBytesMax, buckets } from "../../ports/index.ts";
-import { LmdbBackend } from "../lmdb-backend.ts";
-import { pageKinds } from "./format.ts";
+import { pageKinds } from "./file/format.ts";
+import { LmdbBackend } from "./lmdb-backend.ts";
 
 const root = mkdtempSync(join(tmpdir(), "lmdb-file-"));
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -85,7 +85,7 @@ test("no branch has a single child, which LMDB could not delete from", async () 
     const { backend, path } = await storeOf(pairsOf(buckets.key, all));
     assert.equal(backend.slice(buckets.key, everything).length, count);
     await backend.close();
-    const file = readFileSync(join(path, "live.2", "data.mdb"));
+    const file = readFileSync(join(path, "format2.2", "data.mdb"));
     for (let at = 2 * pageBytes; at < file.length; at += pageBytes) {
       if (file.readUInt16LE(at + 18) === pageKinds.branch) assert.ok(file.readUInt16LE(at + 20) / 2 >= 2);
     }

@@ -1,5 +1,5 @@
 /**
- * The format of LMDB's data file, as lmdb 3.5.6 reads it: pages of one size, numbers in the order of the machine's bytes (little endian on
+ * The format of LMDB's data file, as lmdb 3.5.9 reads it: pages of one size, numbers in the order of the machine's bytes (little endian on
  * all that lmdb is built for), a B+tree for each database.
  *
  *   page       number 8 | transaction 8 | 0 2 | kind 2 | end of places 2 | start of nodes 2 | places of nodes, 2 each… | free | nodes…
@@ -33,9 +33,12 @@ export const metaPages = 2;
 /** The transaction that a new file counts as written by. */
 export const firstTransaction = 1;
 
-const [magic, version] = [0xbeefc0de, 2];
-/** The list of free pages has whole numbers for keys. */
-const freeListFlags = 8;
+/** The number that begins every meta page. */
+export const magic = 0xbeefc0de;
+/** The version of LMDB's own file format. */
+export const version = 2;
+/** Flags of the free list's database, whose keys are integers. */
+export const freeListFlags = 8;
 
 /** The longest node of a leaf, above which its value stands elsewhere: two of them fit into a page. */
 export function nodeBytesMax(pageBytes: number): number {
@@ -53,8 +56,13 @@ export interface DatabaseRecord {
   readonly rootPage: number | undefined;
 }
 
-const emptyDatabase: DatabaseRecord = {
-  ...{ depth: 0, branchPages: 0, leafPages: 0, overflowPages: 0, entries: 0 },
+/** A database without entries, which has no pages. */
+export const emptyDatabase: DatabaseRecord = {
+  depth: 0,
+  branchPages: 0,
+  leafPages: 0,
+  overflowPages: 0,
+  entries: 0,
   rootPage: undefined,
 };
 
@@ -71,6 +79,24 @@ export function encodeDatabase(record: DatabaseRecord, { pageBytes = 0, flags = 
   }
   view.setBigInt64(40, BigInt(rootPage ?? -1), true);
   return bytes;
+}
+
+/** Reads an unsigned 64-bit number; one above 2^53 is rounded, and fails every bounds check. */
+export function readNumber(view: DataView, at: number): number {
+  return view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
+}
+
+/** Decodes the record of a database, with its flags. */
+export function decodeDatabase(view: DataView, at: number): DatabaseRecord & { readonly flags: number } {
+  return {
+    flags: view.getUint16(at + 4, true),
+    depth: view.getUint16(at + 6, true),
+    branchPages: readNumber(view, at + 8),
+    leafPages: readNumber(view, at + 16),
+    overflowPages: readNumber(view, at + 24),
+    entries: readNumber(view, at + 32),
+    rootPage: view.getBigInt64(at + 40, true) === -1n ? undefined : readNumber(view, at + 40),
+  };
 }
 
 /** Encodes both meta pages of a file whose names are in this tree. */

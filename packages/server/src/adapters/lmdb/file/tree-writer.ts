@@ -3,8 +3,8 @@
  * What is held is one page for each level.
  */
 import { BranchLevels, type Child } from "@etcd-ts/bbolt";
-import { assert } from "../../lib/assert.ts";
-import { compareBytes } from "../../lib/bytes.ts";
+import { assert } from "../../../lib/assert.ts";
+import { compareBytes } from "../../../lib/bytes.ts";
 import {
   type DatabaseRecord,
   nodeBytesMax,
@@ -45,9 +45,14 @@ export class TreeWriter {
     this.#nodeBytesMax = nodeBytesMax(output.pageBytes);
   }
 
-  /** Adds an entry; false when its key does not sort behind all before it, and nothing is changed. Keeps the key until the next one. */
-  add(key: Uint8Array, value: Uint8Array, flags: number = nodeFlags.plain): boolean {
-    if (this.#entries > 0 && compareBytes(key, this.#lastKey) <= 0) return false;
+  /** Returns whether a key sorts after all that were added. */
+  accepts(key: Uint8Array): boolean {
+    return this.#entries === 0 || compareBytes(key, this.#lastKey) > 0;
+  }
+
+  /** Adds an entry whose key it `accepts`, and throws if that cannot be stored. The key must not change until the next call. */
+  add(key: Uint8Array, value: Uint8Array, flags: number = nodeFlags.plain): void {
+    assert(this.accepts(key), "the keys of a tree are out of order");
     let head = { low: value.length, high: flags };
     let stored = value;
     if (nodeHeadBytes + key.length + value.length > this.#nodeBytesMax) {
@@ -57,12 +62,11 @@ export class TreeWriter {
     }
     if (!this.#leaf.add(key, stored, head)) {
       this.#finishLeaf();
-      this.#leaf.add(key, stored, head);
+      assert(this.#leaf.add(key, stored, head), "an entry does not fit into an empty page");
     }
-    if (this.#leaf.count === 1) this.#firstKey = key;
+    if (this.#leaf.count === 1) this.#firstKey = key.slice();
     this.#lastKey = key;
     this.#entries++;
-    return true;
   }
 
   /** Writes what is left; returns where the tree is. */
@@ -77,7 +81,7 @@ export class TreeWriter {
 
   #finishLeaf(): void {
     this.#leafPages++;
-    this.#branches.add({ key: this.#firstKey.slice(), page: this.#output.page(this.#leaf) });
+    this.#branches.add({ key: this.#firstKey, page: this.#output.page(this.#leaf) });
   }
 
   #writeBranch(children: readonly Child[]): number {

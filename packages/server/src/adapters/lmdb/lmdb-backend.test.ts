@@ -1,13 +1,11 @@
 import assert from "node:assert/strict";
 import fs, { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import promises from "node:fs/promises";
-import { createRequire, syncBuiltinESMExports } from "node:module";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Database, DatabaseOptions, RootDatabase } from "lmdb";
-import { backendContract, buckets } from "../ports/index.ts";
+import { backendContract, buckets } from "../../ports/index.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
 
 const root = mkdtempSync(join(tmpdir(), "lmdb-backend-"));
@@ -26,6 +24,8 @@ async function open() {
     },
   };
 }
+
+const generationsIn = (path: string) => readdirSync(path).filter((name) => name !== "live.999999999");
 
 for (const { name, run } of backendContract) test(`LmdbBackend ${name}`, () => run(open, assert));
 
@@ -54,59 +54,35 @@ test("LmdbBackend shrinks its file by defragmentation and leaves one generation 
   assert.ok(backend.sizeInUseBytes < before / 10);
   await backend.defragment();
   assert.ok(backend.sizeBytes < before / 10);
-  assert.deepEqual(readdirSync(path), ["live.2"]);
-  assert.ok(statSync(join(path, "live.2", "data.mdb")).size < before / 2);
+  assert.deepEqual(generationsIn(path), ["format2.2"]);
+  assert.ok(statSync(join(path, "format2.2", "data.mdb")).size < before / 2);
   assert.equal(backend.slice(buckets.key, { start: keyOf(0), limit: 100 }).length, 10);
   await backend.close();
 });
 
-test("LmdbBackend closes an environment that it fills only after each write thread has left it", async (t) => {
-  const lmdb = createRequire(import.meta.url)("lmdb") as typeof import("lmdb");
+test("LmdbBackend refuses a replacement with a key that it cannot store, and keeps its content", async () => {
   const { backend } = await open();
-  const { open: openRoot } = lmdb;
-  let [writing, writes] = [0, 0];
-  // Each write thread takes three turns longer to leave than LMDB says: a busy machine does that to them.
-  const linger = (database: Database<Uint8Array, Uint8Array>) => {
-    const put = database.put.bind(database);
-    t.mock.method(database, "put", (...pair: Parameters<typeof put>) => {
-      const commit = put(...pair) as Promise<boolean> & { flushed?: Promise<unknown> };
-      // Written in a transaction of this thread.
-      if (commit.flushed === undefined) return commit;
-      [writing, writes] = [writing + 1, writes + 1];
-      const flushed = commit.flushed.then(async () => {
-        for (let turn = 0; turn < 3; turn++) await nextTurn();
-        writing--;
-      });
-      return Object.assign(
-        commit.then((done) => done),
-        { flushed },
-      );
-    });
-    return database;
-  };
-  t.mock.method(lmdb, "open", (...args: Parameters<typeof openRoot>) => {
-    const root = openRoot(...args) as RootDatabase<Uint8Array, Uint8Array>;
-    const [openDatabase, close] = [root.openDB.bind(root), root.close.bind(root)];
-    t.mock.method(root, "openDB", (options: DatabaseOptions & { name: string }) => linger(openDatabase(options)));
-    t.mock.method(root, "close", () => {
-      assert.equal(writing, 0, "a write thread is still in the environment");
-      return close();
-    });
-    return root;
-  });
-  await backend.replace(
-    (async function* pairs() {
-      // Out of order: only then LMDB gets them pair by pair, all but the first.
-      for (let n = 20; n > 0; n--) {
-        yield { bucket: buckets.key, key: Uint8Array.of(n), value: new Uint8Array(10) };
-        await nextTurn();
-      }
-    })(),
-  );
-  t.mock.restoreAll();
-  assert.equal(writes, 19);
-  assert.equal(backend.slice(buckets.key, { start: Uint8Array.of(0), limit: 100 }).length, 20);
+  await putAll(backend, 1);
+  const long = { bucket: buckets.authRoles, key: new Uint8Array(2500).fill(1), value: Uint8Array.of(1) };
+  for (const before of [[], [{ ...long, key: Uint8Array.of(2) }]]) {
+    const content = (async function* pairs() {
+      yield* [...before, ...before, long];
+    })();
+    await assert.rejects(backend.replace(content), /bucket "authRoles" has a key of 2500 bytes/);
+  }
+  await putAll(backend, 2);
+  assert.equal(contentOf(backend), "2222222222");
   await backend.close();
+});
+
+test("LmdbBackend wastes little space on values just over a page, or half of one", async () => {
+  for (const valueBytes of [2100, 4150, 8300]) {
+    const { backend } = await open();
+    for (let n = 0; n < 1000; n++) backend.put(buckets.key, Uint8Array.of(n >> 8, n & 255), new Uint8Array(valueBytes));
+    await backend.commit();
+    assert.ok(backend.sizeBytes < 1.1 * 1000 * valueBytes, `${backend.sizeBytes} bytes for values of ${valueBytes}`);
+    await backend.close();
+  }
 });
 
 test("LmdbBackend refuses to read a view of a store that was closed meanwhile, and lets it be closed", async () => {
@@ -147,7 +123,7 @@ test("LmdbBackend writes nothing when it opens a store, which a full disk would 
   await backend.commit();
   await backend.defragment();
   await backend.close();
-  const bytes = () => fs.readFileSync(join(path, "live.2", "data.mdb"));
+  const bytes = () => fs.readFileSync(join(path, "format2.2", "data.mdb"));
   const before = bytes();
   const again = LmdbBackend.open(path);
   assert.equal(again.get(buckets.key, Uint8Array.of(1))?.length, 100);
@@ -204,11 +180,11 @@ test("LmdbBackend takes the whole store, old or new, wherever a process died in 
   await again.defragment();
   await putAll(again, 2);
   await again.close();
-  const whole = join(path, "live.2");
+  const whole = join(path, "format2.2");
   const deaths: [string, (dir: string) => void, string][] = [
-    ["the copy was made in part", (dir) => halfCopy(join(dir, "partial.2"), join(dir, "live.1")), "1111111111"],
+    ["the copy was made in part", (dir) => halfCopy(join(dir, "partial.2"), join(dir, "format2.1")), "1111111111"],
     ["the copy had no name yet", (dir) => cpSync(whole, join(dir, "partial.2"), { recursive: true }), "1111111111"],
-    ["the old one was still there", (dir) => cpSync(whole, join(dir, "live.2"), { recursive: true }), "2222222222"],
+    ["the old one was still there", (dir) => cpSync(whole, join(dir, "format2.2"), { recursive: true }), "2222222222"],
   ];
   for (const [name, die, expected] of deaths) {
     const dir = `${path}-${name.replaceAll(" ", "-")}`;
@@ -222,7 +198,7 @@ test("LmdbBackend takes the whole store, old or new, wherever a process died in 
     const reopened = LmdbBackend.open(dir);
     assert.equal(contentOf(reopened), "3333333333", name);
     await reopened.close();
-    assert.equal(readdirSync(dir).length, 1);
+    assert.equal(generationsIn(dir).length, 1);
   }
 });
 
@@ -245,7 +221,7 @@ test("LmdbBackend commits while a view of a replaced store is still open: a slow
   await again;
   assert.equal(contentOf(backend), "3333333333");
   await backend.close();
-  assert.deepEqual(readdirSync(path), ["live.3"]);
+  assert.deepEqual(generationsIn(path), ["format2.3"]);
 });
 
 test("LmdbBackend keeps an open view whole through defragmentations and commits (etcd-io/etcd#20271, #20650)", async () => {
@@ -255,7 +231,7 @@ test("LmdbBackend keeps an open view whole through defragmentations and commits 
   const done: Promise<void>[] = [];
   for (let round = 2; round < 6; round++) done.push(putAll(backend, round), backend.defragment());
   // The first defragmentation makes its copy the store; the next one waits for the view.
-  for (let after = 0; after < 200; after += readdirSync(path).includes("live.2") ? 1 : 0) {
+  for (let after = 0; after < 200; after += readdirSync(path).includes("format2.2") ? 1 : 0) {
     assert.equal(contentOf(view), "1111111111");
     await new Promise<void>((resolve) => setImmediate(resolve));
   }
@@ -280,7 +256,7 @@ test("LmdbBackend leaves nothing behind of a content that ended before it was wh
     throw new Error("the connection was cut off");
   }
   await assert.rejects(backend.replace(half()), { message: "the connection was cut off" });
-  assert.deepEqual(readdirSync(path), ["live.1"]);
+  assert.deepEqual(generationsIn(path), ["format2.1"]);
   assert.equal(contentOf(backend), "1111111111");
   await backend.close();
 });
@@ -316,16 +292,13 @@ function traceNames(t: TestContext, dir: string): string[] {
   return trace;
 }
 
-test("LmdbBackend makes every name of a store durable, that of a smaller copy before the old one goes", async (t) => {
+test("LmdbBackend makes a defragmented copy durable before it removes the old file", async (t) => {
   const { backend, path } = await open();
   const trace = traceNames(t, path);
   await putAll(backend, 1);
-  assert.deepEqual(trace.splice(0), ["sync live.1", "sync .", "sync .."]);
-  await putAll(backend, 2);
-  assert.deepEqual(trace, []);
   await backend.defragment();
-  const copied = ["sync partial.2/data.mdb", "sync partial.2", "rename partial.2 live.2", "sync ."];
-  assert.deepEqual(trace, [...copied, "remove live.1"]);
+  const copied = ["sync partial.2/data.mdb", "sync partial.2", "rename partial.2 format2.2", "sync ."];
+  assert.deepEqual(trace, [...copied, "remove format2.1"]);
   await backend.close();
 });
 

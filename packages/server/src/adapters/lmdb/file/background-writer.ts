@@ -1,6 +1,6 @@
 /** Writes chunks one after another to a file while the next ones are made, and has the disk begin with them at once. */
-import { ended } from "../../lib/ended.ts";
-import type { DiskFile } from "../../ports/index.ts";
+import { ended } from "../../../lib/ended.ts";
+import type { DiskFile } from "../../../ports/index.ts";
 
 export class BackgroundWriter {
   readonly #file: DiskFile;

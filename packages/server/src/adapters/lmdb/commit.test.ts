@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Commit, committed } from "./lmdb-commit.ts";
+import { type Commit, committed } from "./commit.ts";
 
 const listFault = "MDB_BAD_TXN: Transaction must abort: reserved freelist had a data entry with zero-size, last id 7";
 
 /** A commit as lmdb answers it: with what went wrong, or undefined. */
 function commitOf(fault: string | undefined): Commit {
-  if (fault === undefined) return Object.assign(Promise.resolve(true), { flushed: Promise.resolve() });
+  if (fault === undefined) return Promise.resolve(true);
   const commitError = Promise.reject(new Error(fault));
   commitError.catch(() => {});
   return Promise.reject(Object.assign(new Error("Commit failed (see commitError for details)"), { commitError }));

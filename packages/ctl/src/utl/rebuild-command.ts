@@ -1,0 +1,23 @@
+/** `etcdutl rebuild`: the repair for a member whose store is corrupt. */
+import type { Command } from "../cli/index.ts";
+import { ExitError, exitCodes } from "../ports/index.ts";
+import type { UtlSession } from "./utl-session.ts";
+
+/** Describes `etcdutl rebuild` and runs it. */
+export const rebuildCommand: Command<UtlSession> = {
+  use: "rebuild --data-dir {dir}",
+  short: "Makes a stopped member rebuild its corrupt store from its peers",
+  long: `Moves the store of a stopped member to member/store.corrupt. The WAL is kept.
+
+At its next start, with the same flags, the member copies the data from a peer, deletes the corrupt store and rejoins with the same id.`,
+  flags: [{ name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true }],
+  async run({ flags, files, shell }) {
+    const dataDir = flags.text("data-dir");
+    await files.rebuild(dataDir, flags.durationMs("timeout")).catch((error: Error) => {
+      throw new ExitError(exitCodes.error, error.message);
+    });
+    shell.out(
+      `Moved the store to ${dataDir}/member/store.corrupt. Start the member with its usual flags to rebuild it.\n`,
+    );
+  },
+};

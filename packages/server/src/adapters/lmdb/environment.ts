@@ -1,0 +1,93 @@
+/**
+ * One open LMDB environment: a directory with a data file that has been verified or has just been written.
+ *
+ * Commits are LMDB's plain ones: pages, fdatasync, then the meta page with a synchronous write. lmdb's `overlappingSync` is off. It
+ * publishes a transaction before its fsync and syncs again on close, which corrupts the file when the first fsync has failed.
+ */
+import { closeSync, openSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import type { Database, RootDatabase, Transaction } from "lmdb";
+import { DiskError, diskErrorCodes } from "../../ports/index.ts";
+import { freeBytesAt } from "../free-space.ts";
+import { databaseNames } from "./manifest.ts";
+
+/** One LMDB database; lmdb's types leave out the options of `getBinaryFast` and `put`. */
+type Bytes = Omit<Database<Uint8Array, Uint8Array>, "getBinaryFast" | "put"> & {
+  put(key: Uint8Array, value: Uint8Array, options?: { readonly append: boolean }): Promise<boolean>;
+  getBinaryFast(key: Uint8Array, options?: { readonly transaction?: Transaction }): Uint8Array | undefined;
+};
+/** The root database; lmdb's types leave out `isOperational`. */
+type Root = RootDatabase<Uint8Array, Uint8Array> & { isOperational(): boolean };
+
+/** An open environment with its databases by name. */
+export interface Environment {
+  readonly root: Root;
+  readonly databases: ReadonlyMap<string, Bytes>;
+  /** Path of the data file, for error messages. */
+  readonly file: string;
+}
+
+interface TreeStats {
+  readonly treeBranchPageCount: number;
+  readonly treeLeafPageCount: number;
+  readonly overflowPages: number;
+}
+interface FileStats extends TreeStats {
+  readonly lastPageNumber: number;
+  readonly free: TreeStats;
+}
+
+/** Loaded with the first store on disk, so that in-memory members do without it. */
+let lmdb: typeof import("lmdb") | undefined;
+const encodings = { keyEncoding: "binary", encoding: "binary" } as const;
+/** LMDB opens its lock file once and its data file twice. */
+const descriptorsNeeded = 3;
+/** Kept free in addition to what is written, for branch pages and for other writers. */
+const spareBytes = 16 * 1024 * 1024;
+
+/** Returns the path of the data file in an environment's directory. */
+export function dataFileOf(directory: string): string {
+  return join(directory, "data.mdb");
+}
+
+/** Returns the page counts of a database and of its file. */
+export function statsOf(database: Pick<Bytes, "getStats">): FileStats {
+  return database.getStats() as FileStats;
+}
+
+/** Returns the number of pages of a tree. */
+export function pagesOf(stats: TreeStats): number {
+  return stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
+}
+
+/** Opens an environment whose data file exists; writes nothing to that file. */
+export function openEnvironment(directory: string): Environment {
+  const file = dataFileOf(directory);
+  assertOpenable(directory);
+  lmdb ??= createRequire(import.meta.url)("lmdb") as typeof import("lmdb");
+  const options = { ...encodings, noSubdir: false, maxDbs: databaseNames.length, overlappingSync: false };
+  const root = lmdb.open<Uint8Array, Uint8Array>(directory, options) as Root;
+  const open = (name: string): [string, Bytes] => [name, root.openDB({ ...encodings, name }) as unknown as Bytes];
+  return { root, file, databases: root.transactionSync(() => new Map(databaseNames.map(open))) };
+}
+
+/** Throws the system's error (EMFILE, EACCES, EROFS) where LMDB could not open its files: lmdb crashes when an open fails. */
+function assertOpenable(directory: string): void {
+  const descriptors: number[] = [];
+  try {
+    descriptors.push(openSync(join(directory, "lock.mdb"), "a+", 0o600));
+    while (descriptors.length < descriptorsNeeded) descriptors.push(openSync(dataFileOf(directory), "r+"));
+  } finally {
+    for (const descriptor of descriptors) closeSync(descriptor);
+  }
+}
+
+/** Rejects with ENOSPC unless the file system has room for so many bytes and a reserve. */
+export async function assertSpace(
+  path: string,
+  { bytes, operation }: { bytes: number; operation: string },
+): Promise<void> {
+  if ((await freeBytesAt(path)) >= bytes + spareBytes) return;
+  throw new DiskError(diskErrorCodes.noSpace, { operation, path });
+}

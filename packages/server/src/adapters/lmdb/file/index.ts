@@ -1,0 +1,4 @@
+export { BackgroundWriter } from "./background-writer.ts";
+export { DataFileBuilder } from "./data-file-builder.ts";
+export { DataFileReader } from "./data-file-reader.ts";
+export { metaPages, nodeBytesMax, nodeHeadBytes, pageHeadBytes } from "./format.ts";

@@ -1,0 +1,2 @@
+export { declareCommitTimes } from "./commit.ts";
+export { LmdbBackend } from "./lmdb-backend.ts";

@@ -1,0 +1,137 @@
+/**
+ * The directory of a store, and the migration from stored format 1.
+ *
+ *   format2.N/data.mdb   the store. N grows with each defragmentation, snapshot or repair; the highest N is current.
+ *   partial.N/           a generation that is being written. It is renamed when it is complete and synced.
+ *   live.N/data.mdb      a store of format 1. It is only read, and removed once a store of format 2 is durable.
+ *   live.999999999       a plain file. Releases with format 1 take it for their newest generation and fail to start, where they would
+ *                        otherwise begin with an empty store.
+ *
+ * The rename is the only step that changes which data is current, so a crash at any point leaves the old or the new store whole.
+ */
+import { closeSync, fsyncSync, mkdirSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { StoreCorruptionError } from "../../ports/index.ts";
+import { dataFileOf } from "./environment.ts";
+import { DataFileBuilder, DataFileReader } from "./file/index.ts";
+import { databaseNames } from "./manifest.ts";
+import { allBuckets, pageBytes } from "./record-format.ts";
+import { verifyStore } from "./verify-store.ts";
+import { StoreFileBuilder, writeDataFileSync } from "./write-store-file.ts";
+
+const format = 2;
+const guardName = "live.999999999";
+const guardText = "This store has format 2. Releases that read only format 1 cannot open it: see docs/upgrade.md.\n";
+const generationName = /^(?:format(\d+)|live|partial)\.(\d+)$/;
+
+/** Returns the directory of a finished generation. */
+export function generationPath(path: string, generation: number): string {
+  return join(path, `format${format}.${generation}`);
+}
+
+/** Creates the empty directory in which a generation is written, and returns it. */
+export function beginGeneration(path: string, generation: number): string {
+  const partial = join(path, `partial.${generation}`);
+  rmSync(partial, { recursive: true, force: true });
+  mkdirSync(partial, { mode: 0o700 });
+  return partial;
+}
+
+/**
+ * Makes the directory hold one verified store of format 2, and returns its generation. A missing store is created, and one of format 1 is
+ * migrated. Throws `StoreCorruptionError`, with nothing changed, when the store is damaged.
+ */
+export function prepareStore(path: string): number {
+  mkdirSync(path, { recursive: true, mode: 0o700 });
+  const names = readdirSync(path);
+  const newer = names.find((name) => Number(generationName.exec(name)?.[1]) > format);
+  if (newer !== undefined) throw new Error(`${join(path, newer)} was written by a newer release and cannot be read`);
+  let generation = highest(names, `format${format}`);
+  if (generation === 0) {
+    const old = highest(names, "live");
+    generation = 1;
+    writeGeneration(path, generation, (file) =>
+      old === 0 ? writeEmpty(file) : migrate(join(path, `live.${old}`), file),
+    );
+    syncDirectory(dirname(path));
+  } else {
+    const current = dataFileOf(generationPath(path, generation));
+    if (!verifyStore(current).isWritable) writeGeneration(path, ++generation, (file) => copyRecords(current, file));
+    // A killed process may have left its rename unsynced, and the older generation is about to be removed.
+    else if (names.length > 2) syncDirectory(path);
+  }
+  for (const name of names) {
+    const isOutdated = generationName.test(name) && name !== guardName && name !== `format${format}.${generation}`;
+    if (isOutdated) rmSync(join(path, name), { recursive: true, force: true });
+  }
+  return generation;
+}
+
+/** Returns the highest generation among the names with a prefix; 0 when there is none. */
+function highest(names: readonly string[], prefix: string): number {
+  const own = names.filter((name) => name.startsWith(`${prefix}.`) && name !== guardName);
+  return Math.max(0, ...own.map((name) => Number(generationName.exec(name)?.[2] ?? 0)));
+}
+
+function writeGeneration(path: string, generation: number, write: (file: string) => void): void {
+  const partial = beginGeneration(path, generation);
+  try {
+    write(dataFileOf(partial));
+    syncDirectory(partial);
+    writeFileSync(join(path, guardName), guardText, { mode: 0o600 });
+    renameSync(partial, generationPath(path, generation));
+  } catch (error) {
+    rmSync(partial, { recursive: true, force: true });
+    // The store of format 1 is still current, and its release must be able to go on.
+    if (generation === 1) rmSync(join(path, guardName), { force: true });
+    if (error instanceof StoreCorruptionError) throw error;
+    throw new Error(`could not write ${dataFileOf(partial)}; the existing data is unchanged`, { cause: error });
+  }
+  syncDirectory(path);
+}
+
+function writeEmpty(file: string): void {
+  const builder = new StoreFileBuilder();
+  writeDataFileSync(file, builder.pages, () => builder.seal());
+}
+
+/** Copies a store of format 1, whose values have no header, as of its last synced transaction. */
+function migrate(directory: string, file: string): void {
+  const builder = new StoreFileBuilder();
+  DataFileReader.with(dataFileOf(directory), { overlappingSync: true }, (reader) =>
+    writeDataFileSync(file, builder.pages, (flush) => {
+      // A store that never committed has no databases.
+      for (const bucket of reader.names.length === 0 ? [] : allBuckets) {
+        reader.walk(bucket, (key, value) => {
+          if (!builder.add(bucket, { key: key.slice(), value })) throw reader.corrupt("keys are out of order");
+          flush();
+        });
+      }
+      builder.seal();
+    }),
+  );
+}
+
+/** Copies all entries as they are, checksums included, into a file with a new free list and new meta pages. */
+function copyRecords(from: string, file: string): void {
+  const pages = new DataFileBuilder(databaseNames, pageBytes);
+  DataFileReader.with(from, { overlappingSync: false }, (reader) =>
+    writeDataFileSync(file, pages, (flush) => {
+      for (const name of databaseNames) {
+        reader.walk(name, (key, value) => {
+          pages.tree(name).add(key.slice(), value);
+          flush();
+        });
+      }
+    }),
+  );
+}
+
+function syncDirectory(path: string): void {
+  const descriptor = openSync(path, "r");
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}

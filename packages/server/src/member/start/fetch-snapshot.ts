@@ -1,0 +1,166 @@
+/**
+ * Gets a snapshot from another member while this one's Raft is not running. The membership was lost with the store, so the first peer
+ * is whoever sends this member a message; it names the others. Any member can send the snapshot, with or without a leader.
+ */
+import type { Message, Snapshot } from "@etcd-ts/raft";
+import { waitMs } from "../../lib/wait.ts";
+import { decodeMembers, formatId } from "../../membership/index.ts";
+import type { Clock, Logger, PeerNetwork, PeerReceiver } from "../../ports/index.ts";
+import type { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
+import { snapshotOnItsWay, snapshotRequest } from "../snapshot/snapshot-request.ts";
+
+/** The member that needs a snapshot, and where it is put. */
+export interface FetchParts {
+  readonly memberId: bigint;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Must not have been started. */
+  readonly network: PeerNetwork;
+  readonly inbox: Pick<SnapshotInbox, "receive">;
+  /** The snapshot must cover the log up to this index. */
+  readonly neededIndex: number;
+}
+
+const retryMs = 500;
+const warnEveryMs = 10_000;
+const peersMax = 64;
+const waiting =
+  "waiting for a snapshot to rebuild the store: another member must be running this release or a later one. Otherwise replace this " +
+  'member with "etcdctl member remove" and "etcdctl member add"';
+
+/**
+ * Resolves when a snapshot is durable in the inbox; rejects when the member turns out to be removed. The returned network is the one
+ * that was passed in, and can be started once more, for the running member.
+ */
+export async function fetchSnapshot(parts: FetchParts): Promise<{ snapshot: Snapshot; network: PeerNetwork }> {
+  const { clock, log } = parts;
+  const fetcher = new SnapshotFetcher(parts);
+  const network = startReplaceable(parts.network, fetcher);
+  log.info("rebuilding the store from a snapshot of another member", { "needed-index": parts.neededIndex });
+  for (let warnAtMs = clock.nowMs() + warnEveryMs; fetcher.snapshot === undefined; await waitMs(clock, retryMs)) {
+    if (fetcher.wasRemoved) throw new Error("the member has been permanently removed from the cluster");
+    if ((await fetcher.ask()) || clock.nowMs() < warnAtMs) continue;
+    log.warn(waiting);
+    warnAtMs = clock.nowMs() + warnEveryMs;
+  }
+  return { snapshot: fetcher.snapshot, network };
+}
+
+class SnapshotFetcher implements PeerReceiver {
+  snapshot: Snapshot | undefined;
+  wasRemoved = false;
+  readonly #parts: FetchParts;
+  /** Members to ask, the next one first. */
+  readonly #peers = new Set<bigint>();
+  #isReceiving = false;
+
+  constructor(parts: FetchParts) {
+    this.#parts = parts;
+  }
+
+  /** Asks the next peer unless a snapshot is arriving; returns whether one is on its way. */
+  async ask(): Promise<boolean> {
+    const { network, memberId } = this.#parts;
+    if (this.#isReceiving) return true;
+    const [peer] = this.#peers;
+    if (peer === undefined) return false;
+    try {
+      await this.#meetMembersOf(peer);
+      if (this.snapshot !== undefined) return true;
+      if ((await network.request(peer, snapshotRequest(memberId))).status === snapshotOnItsWay) return true;
+    } catch (error) {
+      this.#parts.log.debug("failed to ask for a snapshot", { "remote-peer-id": formatId(peer), error: String(error) });
+    }
+    this.#askLast(peer);
+    return false;
+  }
+
+  async #meetMembersOf(peer: bigint): Promise<void> {
+    const { network, memberId } = this.#parts;
+    const { body } = await network.request(peer, { method: "GET", path: "/members", body: new Uint8Array(0) });
+    const members = decodeMembers(new TextDecoder().decode(body));
+    for (const { id, peerUrls } of members.ok ? members.value : []) {
+      if (id === memberId || this.#peers.has(id) || this.#peers.size >= peersMax) continue;
+      network.addPeer(id, peerUrls);
+      this.#peers.add(id);
+    }
+  }
+
+  #askLast(peer: bigint): void {
+    if (this.#peers.delete(peer)) this.#peers.add(peer);
+  }
+
+  onMessages(messages: readonly Message[]): void {
+    for (const { from } of messages) if (this.#peers.size < peersMax) this.#peers.add(from);
+  }
+
+  async onSnapshot(...[{ from, snapshot }, content, form]: Parameters<PeerReceiver["onSnapshot"]>): Promise<void> {
+    const { inbox, neededIndex } = this.#parts;
+    if (this.#isReceiving || this.snapshot !== undefined) throw new Error("another snapshot is being received");
+    this.#isReceiving = true;
+    try {
+      // A snapshot of Go's etcd may lack the v2 keys.
+      if (snapshot === undefined || snapshot.data.length > 0 || form?.isDatabase === true) {
+        throw new Error("a store is not rebuilt from a database file");
+      }
+      if (snapshot.metadata.index < neededIndex) throw new Error(`the snapshot ends before entry ${neededIndex}`);
+      await inbox.receive(snapshot, content);
+      this.snapshot = snapshot;
+    } catch (error) {
+      this.#askLast(from);
+      throw error;
+    } finally {
+      this.#isReceiving = false;
+    }
+  }
+
+  async onRequest(): ReturnType<PeerReceiver["onRequest"]> {
+    return { status: 503, headers: {}, body: new TextEncoder().encode("the member is rebuilding its store\n") };
+  }
+
+  onRemoved(): void {
+    this.wasRemoved = true;
+  }
+
+  isRemoved(): boolean {
+    return false;
+  }
+
+  onUnreachable(): void {}
+
+  onGone(): void {}
+
+  onSnapshotSent(): void {}
+}
+
+/** Starts a network, and returns it with a `start` that replaces the receiver. */
+function startReplaceable(network: PeerNetwork, first: PeerReceiver): PeerNetwork {
+  let receiver = first;
+  network.start({
+    onMessages: (messages) => receiver.onMessages(messages),
+    onSnapshot: (...snapshot) => receiver.onSnapshot(...snapshot),
+    onUnreachable: (id) => receiver.onUnreachable(id),
+    onGone: (id) => receiver.onGone(id),
+    onSnapshotSent: (id, ok) => receiver.onSnapshotSent(id, ok),
+    onRequest: (request) => receiver.onRequest(request),
+    onRemoved: () => receiver.onRemoved(),
+    isRemoved: (id) => receiver.isRemoved(id),
+  });
+  return {
+    start: (next) => {
+      receiver = next;
+    },
+    send: (message) => network.send(message),
+    flush: () => network.flush(),
+    takesPairs: (id) => network.takesPairs(id),
+    sendSnapshot: (message, content) => network.sendSnapshot(message, content),
+    addPeer: (id, urls) => network.addPeer(id, urls),
+    removePeer: (id) => network.removePeer(id),
+    request: (id, request) => network.request(id, request),
+    ask: (url, request) => network.ask(url, request),
+    activeSinceMs: (id) => network.activeSinceMs(id),
+    roundTripMs: (id) => network.roundTripMs?.(id),
+    releaseOf: (id) => network.releaseOf(id),
+    close: () => network.close(),
+  };
+}

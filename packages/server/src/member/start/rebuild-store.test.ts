@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PutRequest } from "@etcd-ts/proto";
+import { MemoryDisk } from "../../testing/index.ts";
+import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
+import { countOf, text } from "../testing/fake-host.ts";
+import { damagedStorePath, scheduleRebuild } from "./rebuild-store.ts";
+
+let keys = 0;
+
+async function putSome(cluster: FakeCluster, count: number): Promise<void> {
+  for (let done = 0; done < count; done++) {
+    await cluster.until(() => cluster.leader !== undefined);
+    const request = PutRequest.encode(PutRequest.create({ key: text(`key ${keys++}`) }));
+    const member = cluster.leader!.member!;
+    assert.ifError(await cluster.finish(new Promise((resolve) => member.propose("put", request, resolve))));
+  }
+}
+
+/** Kills a member, loses its store, and does what `etcdutl rebuild` does. */
+async function loseStore(cluster: FakeCluster, host: ClusterHost): Promise<void> {
+  await cluster.kill(host);
+  Object.assign(host, { store: new MemoryDisk() });
+  await cluster.finish(scheduleRebuild(host.disk, `${host.name}.etcd`));
+}
+
+const isPending = async (cluster: FakeCluster, host: ClusterHost) =>
+  (await cluster.finish(host.disk.stat(damagedStorePath(`${host.name}.etcd`)))) !== undefined;
+
+for (const missed of [0, 30]) {
+  test(`a member that missed ${missed} entries rebuilds its store from a peer, and restarts from it`, async () => {
+    const cluster = await FakeCluster.start(3, { snapshotCount: 10 });
+    await putSome(cluster, 25);
+    await cluster.pass(2_000);
+    const host = cluster.hosts.find((one) => one !== cluster.leader)!;
+    await loseStore(cluster, host);
+    await putSome(cluster, missed);
+    await cluster.run(host);
+    assert.equal(await isPending(cluster, host), false);
+    await putSome(cluster, 1);
+    await cluster.until(() => countOf(host.member!) === 26 + missed);
+    cluster.cutPower(host, "none");
+    await cluster.run(host);
+    await cluster.until(() => countOf(host.member!) === 26 + missed);
+  });
+}
+
+test("a rebuilt member keeps the entries that it acknowledged, although the sender of its snapshot lacks them", async () => {
+  const cluster = await FakeCluster.start(3, { snapshotCount: 10 });
+  await putSome(cluster, 12);
+  await cluster.pass(2_000);
+  const leader = cluster.leader!;
+  const [host, lagging] = cluster.hosts.filter((one) => one !== leader) as [ClusterHost, ClusterHost];
+  await cluster.kill(lagging);
+  await putSome(cluster, 2);
+  await cluster.kill(leader);
+  await loseStore(cluster, host);
+  await cluster.run(lagging);
+  await cluster.run(host);
+  await cluster.until(() => countOf(host.member!) === 14 && countOf(lagging.member!) === 14);
+});
+
+test("a member whose WAL begins at the first entry rebuilds its store alone", async () => {
+  const cluster = await FakeCluster.start(1);
+  await putSome(cluster, 5);
+  const [host] = cluster.hosts as [ClusterHost];
+  await loseStore(cluster, host);
+  await cluster.run(host);
+  await cluster.until(() => countOf(host.member!) === 5);
+});
+
+test("a single member whose WAL was shortened names the restore, and keeps the damaged store", async () => {
+  const cluster = await FakeCluster.start(1, { snapshotCount: 10 });
+  await putSome(cluster, 25);
+  await cluster.pass(2_000);
+  const [host] = cluster.hosts as [ClusterHost];
+  await loseStore(cluster, host);
+  await assert.rejects(cluster.run(host), /no other member to copy from.*etcdutl snapshot restore/);
+  assert.equal(await isPending(cluster, host), true);
+});
