@@ -1,0 +1,145 @@
+/**
+ * Fails the system calls of real LMDB with strace: each write, sync and rename of commits, a defragmentation and a replacement, one per
+ * run, with EIO or ENOSPC. The process must not die of a signal or sync a file again after a failed sync, and the store must then hold its
+ * last durable commit or the one in flight. Last, a real server gets the same faults, must exit with 1, and must lose no acknowledged put.
+ */
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { EtcdClient, numberOption, parseOptions, ServerProcess } from "../harness/index.ts";
+
+const workload = fileURLToPath(
+  new URL("../../../packages/server/dist/adapters/lmdb/testing/commit-workload.js", import.meta.url),
+);
+const calls = ["pwrite64", "pwritev", "writev", "write", "fdatasync", "fsync", "rename"];
+const errors = ["EIO", "ENOSPC"];
+/** strace counts the calls of each thread, so all background work runs on one. */
+const env = { ...process.env, UV_THREADPOOL_SIZE: "1" };
+
+interface Ended {
+  readonly code: number | string;
+  readonly lines: readonly string[];
+  readonly stderr: string;
+}
+
+function run([program = "", ...args]: readonly string[]): Promise<Ended> {
+  return new Promise((resolve) => {
+    execFile(program, args, { env, timeout: 60_000 }, (error, stdout, stderr) =>
+      resolve({ code: error?.signal ?? error?.code ?? 0, lines: stdout.trim().split("\n"), stderr }),
+    );
+  });
+}
+
+/** Returns the strace command that records calls on these paths, and fails one of them if `fault` is given. */
+function strace(trace: string, { paths, fault }: { paths: readonly string[]; fault?: string }): string[] {
+  const only = paths.flatMap((path) => ["-P", path]);
+  const injection = fault === undefined ? [] : ["-e", `inject=${fault}`];
+  return [
+    "strace",
+    "-f",
+    "-qq",
+    "-y",
+    "--seccomp-bpf",
+    "-o",
+    trace,
+    "-e",
+    `trace=${calls.join()}`,
+    ...only,
+    ...injection,
+  ];
+}
+
+/** Runs the workload on a copy of a store, checks the outcome, and returns the recorded calls. */
+async function tryFault(template: string, fault?: string): Promise<string[]> {
+  const store = `${template}-${fault ?? "none"}`.replaceAll(/[:=]/g, "-");
+  cpSync(template, store, { recursive: true });
+  const folders = ["format2.1", "format2.2", "format2.3", "partial.2", "partial.3"].map((name) => join(store, name));
+  const paths = [store, ...folders, ...folders.map((folder) => join(folder, "data.mdb"))];
+  const traced = strace(`${store}.trace`, fault === undefined ? { paths } : { paths, fault });
+  const { code, lines, stderr } = await run([...traced, process.execPath, workload, store]);
+  assert.equal(code, lines.includes("commit failed") ? 1 : 0, `${fault}: ${stderr}`);
+  const trace = readFileSync(`${store}.trace`, "utf8").split("\n");
+  const failedAt = trace.findIndex((line) => line.includes("(INJECTED)"));
+  assert.equal(
+    failedAt >= 0,
+    lines.some((line) => line.endsWith("failed")),
+    `${fault}: a failure went unnoticed`,
+  );
+  if (code === 1)
+    assert.deepEqual(
+      trace.slice(failedAt + 1).filter((line) => /sync\(/.test(line)),
+      [],
+      `${fault}: synced again`,
+    );
+  const last = (word: string) => lines.findLast((line) => line.startsWith(word))?.split(" ")[1];
+  const checked = await run([process.execPath, workload, store, "check"]);
+  assert.equal(checked.code, 0, `${fault}: ${checked.stderr}`);
+  assert.ok(
+    [last("durable"), last("begin")].includes(checked.lines[0]!.split(" ")[1]),
+    `${fault}: the content is wrong`,
+  );
+  rmSync(store, { recursive: true });
+  return trace;
+}
+
+/** Returns one fault for each call in a trace and each error. */
+function faultsOf(trace: readonly string[]): string[] {
+  return calls.flatMap((call) => {
+    const threads = trace.filter((line) => line.includes(` ${call}(`)).map((line) => line.split(" ")[0]);
+    const most = Math.max(0, ...threads.map((thread) => threads.filter((other) => other === thread).length));
+    return errors.flatMap((error) => Array.from({ length: most }, (_, at) => `${call}:error=${error}:when=${at + 1}`));
+  });
+}
+
+async function tryServer(binary: string, { dataDir, fault }: { dataDir: string; fault: string }): Promise<void> {
+  const file = join(dataDir, "member", "store", "format2.1", "data.mdb");
+  const via = strace(`${dataDir}.trace`, { paths: [file], fault });
+  const server = await ServerProcess.start({ binary, dataDir, via, env: { UV_THREADPOOL_SIZE: "1" } });
+  const client = new EtcdClient(server.endpoint);
+  let acknowledged = 0;
+  const put = () =>
+    client.call("KV.Put", { key: Buffer.from(`k${acknowledged}`), value: Buffer.alloc(100_000) }, 20_000);
+  while (acknowledged < 5_000 && (await put().catch(() => undefined)) !== undefined) acknowledged++;
+  client.close();
+  assert.ok(acknowledged < 5_000, `${fault}: the server did not notice`);
+  assert.deepEqual(await server.exited, { code: 1, signal: null }, `${fault}: ${server.output}`);
+  assert.ok(server.output.includes(file), server.output);
+  const again = await ServerProcess.start({ binary, dataDir });
+  const reader = new EtcdClient(again.endpoint);
+  const { count } = await reader.call("KV.Range", {
+    key: Buffer.from("k"),
+    rangeEnd: Buffer.from("l"),
+    countOnly: true,
+  });
+  reader.close();
+  await again.stop();
+  assert.ok(Number(count) >= acknowledged, `${fault}: ${count} of ${acknowledged} puts are left`);
+}
+
+/** Runs the suite, with every `--every`th fault; rejects at the first violation. */
+export async function main(args: readonly string[], binary: string): Promise<void> {
+  const every = numberOption(parseOptions(args, ["every"]), "every", 1);
+  const root = realpathSync(mkdtempSync(join(tmpdir(), "etcd-faults-")));
+  try {
+    const template = join(root, "store");
+    assert.equal((await run([process.execPath, workload, template, "check"])).code, 0);
+    const faults = faultsOf(await tryFault(template)).filter(
+      (fault, at) => at % every === 0 || fault.startsWith("fdatasync"),
+    );
+    assert.ok(faults.length >= 10, "strace recorded too few calls: is it installed, and may it trace?");
+    const waiting = [...faults];
+    const lane = async () => {
+      for (let fault = waiting.pop(); fault !== undefined; fault = waiting.pop()) await tryFault(template, fault);
+    };
+    await Promise.all([lane(), lane()]);
+    const ofServer = ["fdatasync:error=EIO:when=4", "writev:error=ENOSPC:when=3"];
+    for (const [at, fault] of ofServer.entries())
+      await tryServer(binary, { dataDir: join(root, `member${at}`), fault });
+    console.log(`faults: ${faults.length + ofServer.length} passed, 0 failed`);
+  } finally {
+    rmSync(root, { recursive: true, force: true });
+  }
+}
