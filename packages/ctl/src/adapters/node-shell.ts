@@ -3,7 +3,7 @@
  * should be quick.
  */
 import { readFileSync } from "node:fs";
-import { open, readFile, rename, rm } from "node:fs/promises";
+import { open, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Ending, FileWriter, Line, PageAnswer, PageQuestion, Piece, Shell } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
@@ -117,21 +117,34 @@ export class NodeShell implements Shell {
   }
 
   async createFile(path: string): Promise<FileWriter> {
-    const file = await open(path, "w", ownerOnly);
+    // A new inode: a second writer of the same path must not truncate the first one's file.
+    await rm(path, { force: true });
+    const file = await open(path, "wx", ownerOnly);
     return {
       async write(bytes) {
         for (let at = 0; at < bytes.length; ) at += (await file.write(bytes, at)).bytesWritten;
       },
       async finish() {
         await file.sync();
+        const [written, named] = await Promise.all([file.stat(), stat(path).catch(() => undefined)]);
+        if (written.ino !== named?.ino) throw new Error(`${path} was replaced by another process`);
         await file.close();
       },
       close: () => file.close(),
     };
   }
 
-  rename(from: string, to: string): Promise<void> {
-    return rename(from, to);
+  async rename(from: string, to: string): Promise<void> {
+    await rename(from, to);
+    // The new name survives a power cut once its directory is synced. Some systems cannot open or sync a directory.
+    const directory = await open(dirname(to), "r").catch(() => undefined);
+    try {
+      await directory?.sync();
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "EIO") throw error;
+    } finally {
+      await directory?.close();
+    }
   }
 
   removeFile(path: string): Promise<void> {

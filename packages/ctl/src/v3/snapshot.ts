@@ -1,6 +1,6 @@
-/** `etcdctl snapshot save`: copies a member's data into a file. */
+/** `etcdctl snapshot save`, and the `restore` and `status` subcommands that etcd 3.6 moved to `etcdutl`. */
 import { services } from "@etcd-ts/client";
-import type { Command } from "../cli/index.ts";
+import type { Command, Flag } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
 import { errorText } from "./error-text.ts";
@@ -73,11 +73,39 @@ async function saveSnapshot(session: Session, path: string): Promise<string> {
   }
 }
 
+const restoreFlags: readonly Flag[] = [
+  ...["data-dir", "wal-dir", "name", "initial-cluster", "initial-cluster-token", "initial-advertise-peer-urls"].map(
+    (name): Flag => ({ name, kind: "string", preset: "", usage: "As in etcdutl" }),
+  ),
+  { name: "bump-revision", kind: "string", preset: "", usage: "As in etcdutl" },
+  { name: "skip-hash-check", kind: "bool", preset: "false", usage: "As in etcdutl" },
+  { name: "mark-compacted", kind: "bool", preset: "false", usage: "As in etcdutl" },
+];
+
+/** Runs a subcommand through `etcdutl`. An unknown one would print the help and exit with 0, which a script takes for success. */
+function forwarded(name: string, own: readonly Flag[]): Command<Session> {
+  return {
+    use: `${name} <filename>`,
+    short: `Runs etcdutl snapshot ${name}`,
+    flags: own,
+    isHidden: true,
+    isWhole: true,
+    async run({ shell, flags, args }) {
+      const words = own
+        .filter((flag) => flags.isSet(flag.name))
+        .map((flag) => `--${flag.name}=${flag.kind === "bool" ? flags.isOn(flag.name) : flags.text(flag.name)}`);
+      const command = [shell.besides("etcdutl"), "snapshot", name, `--write-out=${flags.text("write-out")}`];
+      const { code = exitCodes.error } = await shell.run([...command, ...words, "--", ...args], {});
+      if (code !== 0) throw new ExitError(code);
+    },
+  };
+}
+
 /** Describes `etcdctl snapshot` and runs it. */
 export const snapshotCommand: Command<Session> = {
   use: "snapshot <subcommand>",
   short: "Manages etcd node snapshots",
   example,
   group: helpTitles.cluster,
-  commands: [saveCommand],
+  commands: [saveCommand, forwarded("restore", restoreFlags), forwarded("status", [])],
 };
