@@ -169,3 +169,53 @@ test("a database without its log is no empty directory", async () => {
   host.disk.place(`${snapshots}/db`, end);
   await assert.rejects(host.begin(), /belongs to a member whose log is not in m1\.etcd\/member\/wal: .*--wal-dir/);
 });
+
+test("a database that an earlier release left after its take-over is removed at the next start", async () => {
+  const { host, middle, end, state } = await leave();
+  host.disk.place(`${snapshots}/db`, end);
+  await (await host.start()).stop();
+  host.disk.place(`${snapshots}/db`, middle);
+  assert.deepEqual(await stateOf(await host.start()), state);
+  assert.equal(await host.disk.stat(`${snapshots}/db`), undefined);
+});
+
+test("a database that is ahead of the log is not this member's, and is set aside instead of removed", async () => {
+  const { end } = await leave();
+  const host = new FakeHost();
+  await (await host.start()).stop();
+  host.disk.place(`${snapshots}/db`, end);
+  assert.equal(countOf(await host.start()), 0);
+  assert.deepEqual(await host.disk.readdir(snapshots), ["db.ignored"]);
+});
+
+test("a database that Go's etcd has advanced replaces the store from before, whatever that holds", async () => {
+  const { host, end, state } = await leave();
+  const before = new MemoryBackend({ disk: host.store });
+  writeApplied(before, { index: 7, term: 2 });
+  await before.commit();
+  host.disk.place(`${snapshots}/db`, end);
+  assert.deepEqual(await stateOf(await host.start()), state);
+});
+
+/** A store that takes a hundred times the space of its content. */
+class WastefulBackend extends MemoryBackend {
+  override get sizeBytes(): number {
+    return 100 * super.sizeBytes;
+  }
+}
+
+test("growth by the import does not count against the quota, also after a restart; growth by writes does", async () => {
+  const { host, end } = await leave();
+  host.disk.place(`${snapshots}/db`, end);
+  host.openBackend = () => new WastefulBackend({ disk: host.store });
+  const options = { quotaBackendBytes: end.length + 1000 };
+  const first = await host.start(options);
+  assert.ok(first.sizes.sizeBytes > options.quotaBackendBytes);
+  assert.ok(first.admits(500));
+  await first.stop();
+  const second = await host.start(options);
+  assert.ok(second.admits(500));
+  await put(host, second, "k".repeat(500));
+  await second.stop();
+  assert.ok(!(await host.start(options)).admits(500));
+});

@@ -6,7 +6,7 @@ import { encodeRevisionKey } from "../../mvcc/index.ts";
 import { type BackendPair, buckets, silentLogger } from "../../ports/index.ts";
 import { MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
 import { FakeCluster } from "../testing/fake-cluster.ts";
-import { countOf, FakeHost, text } from "../testing/index.ts";
+import { countOf, FakeHost, put, text } from "../testing/index.ts";
 import type { Identity } from "./open-storage.ts";
 import { type RestoreOptions, restoreMember } from "./restore-member.ts";
 
@@ -100,6 +100,10 @@ for (const [what, changes, complaint] of [
   ["a name that founds nothing", { name: "m2" }, /couldn't find local name "m2"/],
   ["addresses that others do not know", { advertisePeerUrls: ["http://localhost:1"] }, /missing from/],
   ["no URL", { initialCluster: "m1=nonsense" }, /URL scheme must be/],
+  ["a bump beyond 2^53", { revisionBump: 1e16 }, /--bump-revision is too large/],
+  ["a bump that leaves no headroom", { revisionBump: 2 ** 53 - 100 }, /--bump-revision is too large/],
+  ["a bump that passes the limit with the snapshot's revision", { revisionBump: 9e15 - 4 }, /is too large/],
+  ["a snapshot that fails its check", { verify: () => Promise.reject(new Error("sha256")) }, /sha256/],
 ] as const) {
   test(`restoreMember() refuses ${what} and writes nothing`, async () => {
     const host = new FakeHost();
@@ -131,3 +135,61 @@ for (const [where, isThere] of [
     await restore(host);
   });
 }
+
+test("the largest bump leaves exact revisions", async () => {
+  const host = new FakeHost();
+  await restore(host, { revisionBump: 9e15 - 5 });
+  const member = await host.start();
+  await put(host, member, "later");
+  assert.equal(KeyValue.decode(member.store.get(text("later"), 9e15 + 1)!).modRevision, 9e15 + 1);
+});
+
+test("a bump passes a compaction that removed the last record", async () => {
+  const host = new FakeHost();
+  async function* compacted() {
+    yield* snapshot([2]);
+    const value = encodeRevisionKey({ main: 500, sub: 0, tombstone: false });
+    for (const name of ["finishedCompactRev", "scheduledCompactRev"]) {
+      yield { bucket: buckets.meta, key: text(name), value };
+    }
+  }
+  await restore(host, { revisionBump: 100 }, compacted());
+  assert.equal((await host.start()).store.currentRevision, 600);
+});
+
+test("while the snapshot is being checked, neither a member nor a second restore takes the directory", async () => {
+  const host = new FakeHost();
+  const verify = async () => {
+    await assert.rejects(host.begin(), /has not finished/);
+    await assert.rejects(restore(host), /another restore is writing/);
+  };
+  await restore(host, { verify });
+  assert.equal(countOf(await host.start()), 1);
+});
+
+test("a directory whose member was removed by hand is restored into, unless that member still runs", async () => {
+  const host = new FakeHost();
+  await host.start();
+  await host.disk.remove("m1.etcd/member");
+  await assert.rejects(restore(host), /is in use by another process/);
+  assert.deepEqual(await host.disk.readdir("m1.etcd"), ["LOCK"]);
+  host.disk = host.disk.killProcess();
+  await restore(host);
+});
+
+for (const isRetry of [false, true]) {
+  test(`${isRetry ? "a retry" : "a restore"} never empties a WAL directory that it did not write`, async () => {
+    const host = new FakeHost();
+    if (isRetry) host.disk.place("m1.etcd/RESTORE_INCOMPLETE", text("wal-dir /mine\n"));
+    const segment = "/other/0000000000000000-0000000000000000.wal";
+    host.disk.place(segment, text("log"));
+    await assert.rejects(restore(host, { walDir: "/other" }), /wal-dir "\/other" exists/);
+    assert.deepEqual(host.disk.contents(segment), text("log"));
+  });
+}
+
+test("what a killed restore of an earlier release left does not start as an empty cluster", async () => {
+  const host = new FakeHost();
+  await host.disk.mkdir("m1.etcd/member/store");
+  await assert.rejects(host.begin(), /a restore was interrupted: remove m1.etcd\/member/);
+});

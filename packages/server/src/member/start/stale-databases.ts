@@ -10,10 +10,13 @@ import { type DatabaseImport, openDatabase } from "./import-database.ts";
 const databaseName = /^(db|db\.tmp(\.\d+)?|tmp\d+|[0-9a-f]{16}\.snap\.db)$/;
 
 /** Call this only after the live store has been opened and checked against the log. A failure is logged, and the member starts anyway. */
-export async function removeStaleDatabases(opened: Omit<DatabaseImport, "backend">): Promise<void> {
+export async function removeStaleDatabases(opened: DatabaseImport): Promise<void> {
   const { disk, log } = opened.ports;
   const dir = memberPaths(opened.options).snapshots;
-  for (const name of (await disk.readdir(dir)).filter((one) => databaseName.test(one))) {
+  const names = (await disk.readdir(dir)).filter((name) => databaseName.test(name));
+  // The process that imported the store may have been killed before it synced the store's directory.
+  if (names.length > 0) await opened.backend.commit();
+  for (const name of names) {
     const path = `${dir}/${name}`;
     try {
       if (name === "db" && (await isAheadOfLog(path, opened))) {
@@ -34,7 +37,7 @@ export async function removeStaleDatabases(opened: Omit<DatabaseImport, "backend
 }
 
 /** Such a file was put there by hand and holds data that the member does not have. */
-async function isAheadOfLog(path: string, { ports, storage }: Omit<DatabaseImport, "backend">): Promise<boolean> {
+async function isAheadOfLog(path: string, { ports, storage }: DatabaseImport): Promise<boolean> {
   const found = await openDatabase(ports.disk, path).catch(() => undefined);
   await found?.file.close();
   return found !== undefined && found.appliedIndex > storage.raftLog.lastIndex();

@@ -138,7 +138,7 @@ test("a store from a longer log than the one at hand is refused: synced writes w
   await put(host, first, "a");
   await first.stop();
   await host.disk.remove("m1.etcd/member/wal");
-  await assert.rejects(host.start(), /log ends at 0: log segments are missing/);
+  await assert.rejects(host.start(), /entries up to 0: log segments are missing/);
 });
 
 test("a store whose log is elsewhere is no empty directory, and gets no log of its own", async () => {

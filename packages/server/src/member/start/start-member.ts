@@ -10,6 +10,7 @@ import { PeerHashes } from "../integrity/peer-hashes.ts";
 import type { Member } from "../member.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
+import { alignLog } from "./align-log.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { importDatabase, refuseDatabaseWithoutLog } from "./import-database.ts";
 import { importSnapshot } from "./import-snapshot.ts";
@@ -96,10 +97,16 @@ async function openMember(opening: Opening): Promise<Member> {
   const left = { ports, options, storage, backend };
   if ((await importDatabase(left)) || (await importSnapshot(left))) backend = ports.openBackend(store);
   let member: Member | undefined;
-  const state = openState(ports, options, { backend, identity: storage.identity, term: () => member?.term ?? 0 });
+  const state = openState(ports, options, {
+    backend,
+    identity: storage.identity,
+    term: () => member?.term ?? 0,
+    leaderId: () => member?.leaderId ?? 0n,
+  });
   try {
+    await alignLog({ ports, options, storage, state });
     checkStoreBehindLog(storage.raftLog, state.store.appliedIndex, store);
-    await removeStaleDatabases({ ports, options, storage });
+    await removeStaleDatabases({ ports, options, storage, backend });
     await force(storage, { ports, options, state });
     await compareData({ ports, options, storage, network, state });
   } catch (error) {

@@ -1,2 +1,3 @@
 export { type ClusterHost, FakeCluster } from "./fake-cluster.ts";
 export { baseOptions, countOf, FakeHost, put, text } from "./fake-host.ts";
+export { StoreVersions } from "./store-versions.ts";

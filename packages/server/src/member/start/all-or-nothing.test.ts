@@ -1,0 +1,244 @@
+/**
+ * Restore, v2 backup, take-over and export are interrupted at every file operation: by a kill, by a power cut that loses unsynced
+ * writes, and by an I/O error. Afterwards the old state or the new one is whole, and running the operation again completes it.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { BoltFile } from "@etcd-ts/bbolt";
+import { LeaseGrantRequest, Request } from "@etcd-ts/proto";
+import { readDatabase } from "../../bolt/index.ts";
+import { isFailure } from "../../mvcc/index.ts";
+import { diskErrorCodes } from "../../ports/index.ts";
+import { type DiskOperation, FakeDisk, PowerCutError, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
+import type { Member } from "../member.ts";
+import type { MemberOptions } from "../member-options.ts";
+import { baseOptions, FakeHost, put, StoreVersions } from "../testing/index.ts";
+import { backUpV2 } from "./back-up-v2.ts";
+import { exportStore } from "./export-store.ts";
+import { restoreMember } from "./restore-member.ts";
+
+const versions = new StoreVersions();
+const { dataDir } = baseOptions;
+const [store, snap] = [`${dataDir}/member/store`, `${dataDir}/member/snap`];
+/** Releases up to 3.5 keep v2 keys, so an export does too. */
+const settings = {
+  ...{ version: "3.4.23", snapshotCount: 5, snapshotCatchupEntries: 1 },
+  walTuning: { segmentSizeBytes: 8192 },
+};
+
+function hostOn(disk: FakeDisk, storePath = store): FakeHost {
+  const host = new FakeHost();
+  host.disk = disk;
+  host.openBackend = () => versions.open(host.disk, storePath);
+  return host;
+}
+
+const emptyDisk = () => new FakeDisk({ random: new SeededRandom(1) });
+/** Returns a copy of a disk, and turns the original off. */
+const copyOf = (disk: FakeDisk) => disk.cutPower({ survival: "all", fault: () => undefined });
+const portsOf = ({ clock, disk, log, random, openBackend }: FakeHost) => ({
+  ...{ clock, disk, log, random, openBackend },
+  metrics: new RecordedMetrics(),
+});
+
+async function stateOf({ store: keys, lessor, v2 }: Member) {
+  const hashed = await keys.hashKv(0);
+  assert.ok(!isFailure(hashed));
+  const tree = v2.read({ path: "/1", recursive: true, sorted: true, nowMs: 0 }).event?.node.nodes ?? [];
+  const v3 = { hash: hashed.hash, revision: keys.currentRevision, leases: lessor.leases() };
+  return { v3, v2: tree.map(({ key, value }) => [key, value]) };
+}
+
+/** Starts a member on a copy of the disk; returns its state and the disk, or the message that refuses it. */
+async function startedOn(disk: FakeDisk, options: Partial<MemberOptions> = {}) {
+  const host = hostOn(copyOf(disk), `${options.dataDir ?? dataDir}/member/store`);
+  try {
+    return { state: await stateOf(await host.start({ ...settings, ...options })), disk: host.disk };
+  } catch (error) {
+    return { refusal: (error as Error).message };
+  }
+}
+
+/** Returns the disk of a stopped member with keys of both APIs, a lease and a log that begins at a snapshot. */
+async function stoppedMember() {
+  const host = hostOn(emptyDisk());
+  const member = await host.start(settings);
+  await host.done((done) => void member.published().then(() => done()));
+  await host.done((done) => member.propose("leaseGrant", LeaseGrantRequest.encode({ id: 7n, ttl: 600 }), done));
+  for (let at = 0; at < 6; at++) {
+    await put(host, member, `k${at}`);
+    await host.done((done) => member.proposeV2(Request.create({ method: "PUT", path: `/1/k${at}`, val: "v" }), done));
+  }
+  const state = await stateOf(member);
+  await member.stop();
+  return { disk: host.disk, state };
+}
+
+function runExport(host: FakeHost): Promise<unknown> {
+  const options = { dataDir, walDir: undefined, dropsV2: false };
+  return exportStore(portsOf(host), { options, backend: host.openBackend() });
+}
+
+/** Returns the disk as Go's etcd would have it: with a database and without a live store. */
+async function withoutStore(disk: FakeDisk): Promise<FakeDisk> {
+  const copy = copyOf(disk);
+  await copy.remove(store);
+  return copyOf(copy);
+}
+
+async function goMember() {
+  const { disk, state } = await stoppedMember();
+  const host = hostOn(copyOf(disk));
+  await runExport(host);
+  return { disk: await withoutStore(host.disk), state };
+}
+
+/** A partial power cut keeps a random part of the unsynced writes; the other one keeps none. */
+const interruptions = ["a kill", "a power cut", "a partial power cut", "an I/O error"] as const;
+
+interface Outcome {
+  readonly disk: FakeDisk;
+  /** "failed": the operation reported the I/O error. */
+  readonly end: "crashed" | "failed" | "done";
+}
+
+/** Yields what the operation leaves when it is interrupted at its first file operation, at its second, and so on to its end. */
+async function* interrupted(
+  before: FakeDisk,
+  { by, run }: { by: (typeof interruptions)[number]; run(host: FakeHost): Promise<unknown> },
+): AsyncGenerator<Outcome> {
+  for (let at = 1, isReached = true; isReached; at++) {
+    assert.ok(at < 1000, "the operation ends");
+    // A failed append to a segment ends the member, and is the subject of the WAL's own tests.
+    const fault = ({ kind, path }: DiskOperation) =>
+      disk.operationCount === at && !(path.endsWith(".wal") && ["write", "datasync"].includes(kind))
+        ? diskErrorCodes.io
+        : undefined;
+    const disk: FakeDisk = before.cutPower({ survival: "all", fault, random: new SeededRandom(at) });
+    if (by !== "an I/O error") disk.cutPowerAt(at);
+    const running = run(hostOn(disk)).then(
+      () => "done" as const,
+      (error) => {
+        if (error instanceof PowerCutError) return "crashed" as const;
+        assert.match(String(error), /EIO/);
+        return "failed" as const;
+      },
+    );
+    const end = await Promise.race([running, disk.whenOff.then(() => "crashed" as const)]);
+    isReached = disk.operationCount >= at;
+    assert.ok(isReached || (end === "done" && at > 10));
+    // These leave the disk as it is, so a crash at the next operation covers them.
+    if (end === "crashed" && /^(open|lock|close) .*\n$/.test(disk.trace().split(/^/m).at(-1)!)) continue;
+    const survival = ({ "a power cut": "none", "a partial power cut": "mixed" } as const)[by as never];
+    yield { disk: disk.cutPower({ survival: survival ?? "all", fault: () => undefined }), end };
+  }
+}
+
+/** Returns the files below a directory. */
+async function filesIn(disk: FakeDisk, path: string): Promise<string[]> {
+  const found = await disk.stat(path);
+  if (found?.kind !== "directory") return found === undefined ? [] : [path];
+  return (await Promise.all((await disk.readdir(path)).map((name) => filesIn(disk, `${path}/${name}`)))).flat();
+}
+
+interface Layout {
+  readonly title: string;
+  readonly walDir: string | undefined;
+  /** Files that the directories hold from the start. */
+  readonly volumes: readonly string[];
+  readonly ends: readonly (typeof interruptions)[number][];
+}
+
+const layouts: readonly Layout[] = [
+  { title: "a new directory", walDir: undefined, volumes: [], ends: ["a partial power cut", "an I/O error"] },
+  { title: "a new directory with --wal-dir", walDir: "fast/wal", volumes: [], ends: ["a power cut"] },
+  {
+    title: "two volumes",
+    walDir: "fast",
+    volumes: [`${dataDir}/lost+found/#1`, "fast/lost+found/#1"],
+    ends: ["a kill", "a partial power cut"],
+  },
+];
+
+for (const { title, walDir, volumes, ends } of layouts) {
+  for (const by of ends) {
+    test(`a restore into ${title} that ends by ${by} never starts empty, and can be run again`, async () => {
+      const source = await goMember();
+      const file = await BoltFile.open(await source.disk.open(`${snap}/db`, "read"));
+      const options = { ...baseOptions, walDir, revisionBump: 0 };
+      const run = (host: FakeHost) => restoreMember(portsOf(host), options, readDatabase(file));
+      const before = emptyDisk();
+      for (const path of volumes) before.place(path, Uint8Array.of(1));
+      let refusals = 0;
+      for await (const { disk, end } of interrupted(before, { by, run })) {
+        const { state, refusal } = await startedOn(disk, { walDir });
+        if (state !== undefined && state.v3.revision > 1) assert.deepEqual(state.v3, source.state.v3);
+        else {
+          assert.notEqual(end, "done");
+          // Only a disk without any trace of the restore may start a new cluster.
+          if (refusal === undefined) assert.deepEqual((await filesIn(copyOf(disk), ".")).length, volumes.length);
+          else assert.match(refusal, /the restore into data-dir "m1.etcd" has not finished/, `refusal ${++refusals}`);
+          const again = hostOn(copyOf(disk));
+          await run(again);
+          assert.deepEqual(
+            (await startedOn(again.disk.cutPower({ survival: "none" }), { walDir })).state?.v3,
+            source.state.v3,
+          );
+          for (const path of volumes) assert.ok(await copyOf(again.disk).stat(path), `${path} is kept`);
+        }
+      }
+      assert.ok(refusals > 0);
+    });
+  }
+}
+
+for (const by of ["a partial power cut"] as const) {
+  test(`a v2 backup that ends by ${by} never starts with keys missing, and can be run again`, async () => {
+    const source = await stoppedMember();
+    const [from, to] = [dataDir, "copy"].map((dir) => ({ dataDir: dir, walDir: undefined }));
+    const run = (host: FakeHost) => backUpV2(portsOf(host), { from: from!, to: to! });
+    const forced = { dataDir: "copy", forceNewCluster: true };
+    for await (const { disk, end } of interrupted(source.disk, { by, run })) {
+      const isUntouched = (await filesIn(copyOf(disk), "copy")).length === 0;
+      const { state, refusal = "" } = isUntouched ? {} : await startedOn(disk, forced);
+      if (state !== undefined) assert.deepEqual(state.v2, source.state.v2);
+      else {
+        assert.notEqual(end, "done");
+        if (!isUntouched) assert.match(refusal, /has not finished/);
+        const again = hostOn(copyOf(disk));
+        await run(again);
+        assert.deepEqual((await startedOn(again.disk, forced)).state?.v2, source.state.v2);
+      }
+    }
+  });
+}
+
+for (const by of interruptions) {
+  test(`a take-over that ends by ${by} is completed by the next start, which leaves no database`, async () => {
+    const source = await goMember();
+    const before = copyOf(source.disk);
+    for (const name of ["0000000000000003.snap.db", "db.tmp.123"]) before.place(`${snap}/${name}`, Uint8Array.of(1));
+    const run = async (host: FakeHost) => void (await host.begin(settings));
+    for await (const { disk } of interrupted(before, { by, run })) {
+      const started = await startedOn(disk);
+      assert.deepEqual(started.state ?? started.refusal, source.state);
+      assert.deepEqual(
+        (await started.disk!.readdir(snap)).filter((name) => name.includes("db")),
+        [],
+      );
+    }
+  });
+
+  test(`an export that ends by ${by} keeps the member whole, and gives Go's etcd everything or nothing`, async () => {
+    const source = await stoppedMember();
+    for await (const { disk, end } of interrupted(source.disk, { by, run: runExport })) {
+      assert.deepEqual((await startedOn(disk)).state, source.state);
+      const { state, refusal } = await startedOn(await withoutStore(disk));
+      if (refusal === undefined || end === "done") assert.deepEqual(state, source.state);
+      else assert.equal(await copyOf(disk).stat(`${snap}/db`), undefined);
+      const again = hostOn(copyOf(disk));
+      await runExport(again);
+      assert.deepEqual((await startedOn(await withoutStore(again.disk))).state, source.state);
+    }
+  });
+}
