@@ -98,7 +98,7 @@ function createOuter(member: Member, inner: InnerParts): OuterParts {
   const timeoutMs = requestTimeoutMs(options);
   const cluster = new MemberCluster({
     ...{ member, ports, network, node, driver, pace, pending: proposer.pending, ids, lifetime, snapshots, counters },
-    ...{ timeoutMs, onRemoved: inner.onRemoved },
+    ...{ timeoutMs, raftLog: inner.storage.raftLog, onRemoved: inner.onRemoved },
   });
   const compacting = {
     ...{ clock, log },

@@ -1,5 +1,5 @@
 /** A member as the pages for operators see it. */
-import { AlarmType, RangeRequest } from "@etcd-ts/proto";
+import { AlarmType, etcdError, RangeRequest } from "@etcd-ts/proto";
 import { Role } from "@etcd-ts/raft";
 import { alarmName } from "../../alarm/index.ts";
 import type { Member } from "../../member/index.ts";
@@ -22,6 +22,8 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
     read: async ({ serializable }) => {
       // It has to pass through everything a client's read passes through; what it finds does not matter.
       if (!serializable) {
+        // A probe would time out before the read does.
+        if (member.cluster.isolation.isActive) return etcdError("noLeader").text;
         const error = await new Promise<Error | undefined>((resolve) => member.linearizableRead(resolve));
         if (error !== undefined) return error.message;
       }

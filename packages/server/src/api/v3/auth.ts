@@ -14,6 +14,7 @@ import type { UnaryCall } from "@etcd-ts/wire";
 import type { AppliedResponses, AuthResponses } from "../../machine/index.ts";
 import { type Logger, type Passwords, PasswordsBusyError } from "../../ports/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
+import type { LocalLogins } from "./local-logins.ts";
 import { caughtUp, logIn } from "./log-in.ts";
 import { completed, serveUnary, type V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
@@ -28,6 +29,7 @@ export interface AuthServiceParts {
   readonly member: V3Member;
   readonly passwords: Passwords;
   readonly tokens: CallerTokens;
+  readonly local?: LocalLogins | undefined;
 }
 
 /** Registers the calls of the Auth service. */

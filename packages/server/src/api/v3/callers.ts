@@ -8,17 +8,27 @@ import { etcdError, type TxnRequest } from "@etcd-ts/proto";
 import type { Metadata, ServerCall } from "@etcd-ts/wire";
 import { type Auth, type AuthRefusal, type NamedKeys, nobody, type Requester } from "../../auth/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
+import type { LocalLogins } from "./local-logins.ts";
 
 /** The part of a call that tells of its caller. */
-export type Calling = Pick<ServerCall, "metadata" | "peer">;
+export type Calling = Pick<ServerCall, "metadata" | "peer"> & { readonly path?: string };
+
+/** The credentials that identify a caller. */
+export interface CallersOptions {
+  readonly tokens: CallerTokens;
+  readonly local?: LocalLogins | undefined;
+  readonly trustsCertificates: boolean;
+}
 
 /** See the top of this file. Methods that judge throw an `EtcdError` for a caller who may not. */
 export class Callers {
   readonly #auth: Auth;
   readonly #tokens: CallerTokens;
   readonly #trustsCertificates: boolean;
+  readonly #local: LocalLogins | undefined;
 
-  constructor(auth: Auth, options: { readonly tokens: CallerTokens; readonly trustsCertificates: boolean }) {
+  constructor(auth: Auth, options: CallersOptions) {
+    this.#local = options.local;
     this.#auth = auth;
     this.#tokens = options.tokens;
     this.#trustsCertificates = options.trustsCertificates;
@@ -40,7 +50,7 @@ export class Callers {
     if (!this.#auth.store.isEnabled) return nobody;
     const token = tokenIn(call.metadata);
     if (token === undefined) return this.#certified(call);
-    const requester = this.#tokens.requesterOf(token);
+    const requester = this.#tokens.requesterOf(token) ?? this.#local?.requesterOf(token, call.path);
     if (requester === undefined) throw etcdError("invalidAuthToken");
     return requester;
   }

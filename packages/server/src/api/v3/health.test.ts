@@ -8,17 +8,17 @@ import { registerHealth } from "./health.ts";
 import { LocalCalls } from "./local-calls.ts";
 
 const { Health } = services;
-const { SERVING, SERVICE_UNKNOWN } = healthpb.ServingStatus;
+const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = healthpb.ServingStatus;
 const asked = (service: string) => healthpb.HealthCheckRequest.create({ service });
 
 /** The service alone: it needs no member. */
-function start() {
+function start(isolation: Parameters<typeof registerHealth>[1] = { isActive: false, onEnd: () => () => {} }) {
   const handlers = { unary: new Map(), stream: new Map() };
   const gate = {
     unary: (path: string, handler: unknown) => void handlers.unary.set(path, handler),
     stream: (path: string, handler: unknown) => void handlers.stream.set(path, handler),
   };
-  registerHealth({ gate, log: silentLogger });
+  registerHealth({ gate, log: silentLogger }, isolation);
   const calls = new LocalCalls(handlers);
   const leaving = new AbortController();
   const caller: Caller = {
@@ -52,3 +52,21 @@ for (const [service, status] of [
     leaving.abort();
     await assert.rejects(next);
   });
+
+test("an isolated member is NOT_SERVING, and Watch reports when it has rejoined", async () => {
+  let rejoin = () => {};
+  const onEnd = (run: () => void) => {
+    rejoin = run;
+    return () => {};
+  };
+  const isolation = { isActive: true, onEnd };
+  const { calls, caller } = start(isolation);
+  assert.deepEqual(await calls.call(Health.Check, asked(""), caller), { status: NOT_SERVING });
+  const stream = calls.open(Health.Watch, caller);
+  stream.send(asked(""));
+  const reports = stream[Symbol.asyncIterator]();
+  assert.deepEqual((await reports.next()).value, { status: NOT_SERVING });
+  isolation.isActive = false;
+  rejoin();
+  assert.deepEqual((await reports.next()).value, { status: SERVING });
+});

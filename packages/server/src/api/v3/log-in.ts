@@ -11,6 +11,7 @@ import {
 import { ended } from "../../lib/ended.ts";
 import type { Logger, Passwords } from "../../ports/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
+import type { LocalLogins } from "./local-logins.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** How often a password is checked while users and roles go on changing. */
@@ -21,6 +22,8 @@ export interface LogInParts {
   readonly member: Pick<V3Member, "auth" | "linearizableRead" | "propose">;
   readonly passwords: Pick<Passwords, "matches">;
   readonly tokens: CallerTokens;
+  /** Issues the tokens while the member is isolated. */
+  readonly local?: LocalLogins | undefined;
   readonly log: Logger;
 }
 
@@ -33,7 +36,8 @@ export interface LogInRequest extends Pick<AuthenticateRequest, "name" | "passwo
 export async function logIn(parts: LogInParts, request: LogInRequest): Promise<AuthenticateResponse> {
   const { name } = request;
   const { member, tokens, log } = parts;
-  await caughtUp(member);
+  const local = parts.local?.isActive === true ? parts.local : undefined;
+  if (local === undefined) await caughtUp(member);
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const { revision } = member.auth.store;
     try {
@@ -41,6 +45,10 @@ export async function logIn(parts: LogInParts, request: LogInRequest): Promise<A
     } catch (error) {
       if (member.auth.store.isEnabled) log.warn("invalid authentication was requested", { user: name, error });
       throw error;
+    }
+    if (local !== undefined) {
+      if (member.auth.store.revision === revision) return { header: undefined, token: local.issue(name) };
+      continue;
     }
     const response = await propose(parts, InternalAuthenticateRequest.create({ name, simpleToken: tokens.prefix() }));
     if (member.auth.store.revision === revision)

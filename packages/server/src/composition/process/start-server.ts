@@ -1,7 +1,7 @@
 /**
  * A running server: a member, the addresses it listens on and the services there. Order of starting: peer listeners, member, its
  * membership published, listeners for clients; so whoever can connect is served from a joined and caught-up state. Stopping is the
- * reverse.
+ * reverse. The exception is a restarted member that finds no leader: see `member/cluster/isolation.ts`.
  */
 import type { ByteStream } from "@etcd-ts/wire";
 import { BcryptPasswords, declareCommitTimes, LmdbBackend, PasswordChecks } from "../../adapters/index.ts";
@@ -18,6 +18,7 @@ import { discoveryPorts } from "../peer/discovery-ports.ts";
 import { createPeerPages } from "../peer/peer-pages.ts";
 import { PeerServer, type PeerSide } from "../peer/peer-server.ts";
 import { recordLegacyMachine } from "./legacy-machine-record.ts";
+import { ListenerOpening } from "./listener-opening.ts";
 import { logServing } from "./server-log.ts";
 
 /** The configuration, the ports to the world, and whom to tell when the server cannot go on. */
@@ -102,11 +103,12 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
     await peers.close();
     log.info("closed etcd server", identity);
   };
+  const listeners = new ListenerOpening(member, clients);
   try {
-    await Promise.race([member.published(), removal.asError(member)]);
     const { reportedVersion: serverVersion, features } = config;
     const versions = { serverVersion, runtimeVersion: parts.runtime, features };
     declareVersionMetrics(metrics, { ...versions, memberId: member.memberId });
+    await Promise.race([member.published(), removal.asError(member), listeners.openWhenIsolated()]);
     await recordLegacyMachine(member, { config, ...ports });
     const release = options.version;
     peers.showPages(
@@ -118,10 +120,11 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
         access: clients.access,
       }),
     );
-    await clients.open();
+    await listeners.open();
     keeper?.start();
     removal.endStart(member);
   } catch (error) {
+    await listeners.giveUp();
     await stop(0);
     throw error;
   }

@@ -30,6 +30,7 @@ import type { ReadDone } from "../requests/read-queue.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { ChangeProposals } from "./change-proposals.ts";
 import { Downgrades } from "./downgrades.ts";
+import { Isolation, type IsolationParts } from "./isolation.ts";
 import { LeaseCalls } from "./lease-calls.ts";
 import { MemberPeers } from "./member-peers.ts";
 import { MembershipChanges } from "./membership-changes.ts";
@@ -52,6 +53,7 @@ export interface ClusterMember {
   readonly leaderId: bigint;
   readonly isLeader: boolean;
   readonly term: number;
+  readonly appliedIndex: number;
   readonly propose: Propose;
   linearizableRead(done: ReadDone): void;
 }
@@ -62,6 +64,7 @@ export interface MemberClusterParts {
   readonly ports: Pick<MemberPorts, "clock" | "random" | "log">;
   readonly network: PeerNetwork;
   readonly node: Pick<RawNode, "status">;
+  readonly raftLog: IsolationParts["raftLog"];
   readonly driver: RaftDriver;
   readonly pace: Pick<HeartbeatPace, "reset">;
   readonly pending: PendingRequests;
@@ -90,6 +93,7 @@ export class MemberCluster {
   readonly leadership: Leadership;
   /** Remembers who led since when, and explains requests that timed out. */
   readonly leaders: LeaderHistory;
+  readonly isolation: Isolation;
   readonly #parts: MemberClusterParts;
   readonly #changeProposals: ChangeProposals;
   readonly #peers: MemberPeers;
@@ -114,6 +118,7 @@ export class MemberCluster {
       status: () => node.status(),
       campaign: () => void driver.run((core) => core.campaign()),
     };
+    this.isolation = new Isolation({ ...shared, appliedIndex: () => member.appliedIndex });
     this.#changeProposals = new ChangeProposals(shared);
     this.changes = new MembershipChanges({
       ...shared,

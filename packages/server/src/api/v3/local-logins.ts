@@ -1,0 +1,61 @@
+/**
+ * Logins on an isolated member, which cannot put a token into the log. The password is checked against local data that may be stale,
+ * so the token only reads that same data: it works on this member alone, for reads, status and snapshots, and only while there is no
+ * leader and the users and roles are unchanged.
+ */
+import { etcdError, services } from "@etcd-ts/proto";
+import { type Requester, SimpleTokens } from "../../auth/index.ts";
+import type { Clock, Random } from "../../ports/index.ts";
+import type { V3Member } from "./v3-member.ts";
+
+const { Cluster, KV, Maintenance } = services;
+const allowedPaths: ReadonlySet<string> = new Set(
+  [KV.Range, KV.RangeStream, Cluster.MemberList, Maintenance.Status, Maintenance.HashKV, Maintenance.Snapshot].map(
+    ({ path }) => path,
+  ),
+);
+const tokenPrefix = "local-";
+const ttlSecondsDefault = 300;
+
+type IsolatedMember = Pick<V3Member, "auth" | "cluster" | "leaderId" | "options">;
+
+/** Issues and checks the read-only tokens of an isolated member. */
+export class LocalLogins {
+  readonly #member: IsolatedMember;
+  readonly #random: Random;
+  readonly #tokens: SimpleTokens;
+  /** The auth revision at which the tokens were issued. */
+  #authRevision = 0;
+
+  constructor(member: IsolatedMember, { random, clock }: { random: Random; clock: Pick<Clock, "wallMs"> }) {
+    this.#member = member;
+    this.#random = random;
+    const ttlMs = (member.options.authTokenTtlSeconds || ttlSecondsDefault) * 1000;
+    this.#tokens = new SimpleTokens({ nowMs: () => clock.wallMs() }, { ttlMs, countMax: 10_000 });
+  }
+
+  /** Whether logins are local at the moment. */
+  get isActive(): boolean {
+    return this.#member.cluster.isolation.isActive && this.#member.leaderId === 0n;
+  }
+
+  /** Returns a token for a user whose password matched at the current auth revision. */
+  issue(username: string): string {
+    const { revision } = this.#member.auth.store;
+    if (revision !== this.#authRevision) this.#tokens.clear();
+    this.#authRevision = revision;
+    const secret = [this.#random.uint64(), this.#random.uint64()].map((part) => part.toString(16).padStart(16, "0"));
+    const token = `${tokenPrefix}${secret.join("")}`;
+    this.#tokens.assign(token, username);
+    return token;
+  }
+
+  /** Returns the user of a valid local token, or undefined. Throws "no leader" if the token does not cover the method. */
+  requesterOf(token: string, path: string | undefined): Requester | undefined {
+    if (!this.isActive || this.#member.auth.store.revision !== this.#authRevision) return undefined;
+    const username = this.#tokens.use(token);
+    if (username === undefined) return undefined;
+    if (path === undefined || !allowedPaths.has(path)) throw etcdError("noLeader");
+    return { username, authRevision: this.#authRevision };
+  }
+}

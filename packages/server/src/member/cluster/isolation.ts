@@ -1,0 +1,82 @@
+/**
+ * The state of a restarted member that cannot find a leader. It opens its client listeners anyway, so that an operator can read and
+ * back up the last copy of the data. It stays isolated, and reports that it is not ready, until it has published itself.
+ */
+import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
+import { readLogRequest } from "../../machine/index.ts";
+import type { Membership } from "../../membership/index.ts";
+import type { Logger } from "../../ports/index.ts";
+import { namespaces } from "../../v2/index.ts";
+
+/** The member's state, and the log that may be ahead of it. */
+export interface IsolationParts {
+  readonly memberId: bigint;
+  readonly membership: Pick<Membership, "member" | "clusterVersion">;
+  readonly raftLog: Pick<MemoryStorage, "entries" | "lastIndex">;
+  readonly log: Logger;
+  appliedIndex(): number;
+}
+
+const authReads: ReadonlySet<string> = new Set([
+  ...["authenticate", "authStatus"],
+  ...["authUserGet", "authUserList", "authRoleGet", "authRoleList"],
+]);
+
+/** Decides whether the member may serve without a quorum, and tracks whether it does. */
+export class Isolation {
+  readonly #parts: IsolationParts;
+  readonly #listeners = new Set<() => void>();
+  #isActive = false;
+
+  constructor(parts: IsolationParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether clients are being served before the member has rejoined its cluster. */
+  get isActive(): boolean {
+    return this.#isActive;
+  }
+
+  /** Enters the state and returns true, unless the member has never served or cannot tell who may read. */
+  begin(): boolean {
+    const { memberId, membership, raftLog, log, appliedIndex } = this.#parts;
+    const hasServed = (membership.member(memberId)?.clientUrls.length ?? 0) > 0;
+    if (!hasServed || membership.clusterVersion === undefined) return false;
+    const [first, end] = [appliedIndex() + 1, raftLog.lastIndex() + 1];
+    const unapplied = first < end ? raftLog.entries(first, end, Number.POSITIVE_INFINITY) : [];
+    // The entry may have been committed and acknowledged: serving without it could undo `auth enable` or a revocation.
+    if (typeof unapplied === "string" || unapplied.some(changesAuth)) {
+      log.warn(
+        "no leader, and the log ends with an auth change that may be committed: clients are not served until a quorum " +
+          "is back. If the other members are lost, restart with --force-new-cluster",
+      );
+      return false;
+    }
+    log.warn("no leader: serving only serializable reads, status and snapshots until a quorum is back", {
+      "applied-index": first - 1,
+      "unapplied-entries": unapplied.length,
+    });
+    this.#isActive = true;
+    return true;
+  }
+
+  /** Leaves the state for good. */
+  end(): void {
+    this.#isActive = false;
+    for (const run of [...this.#listeners]) run();
+    this.#listeners.clear();
+  }
+
+  /** Calls `run` when the state ends; returns a function that cancels the call. */
+  onEnd(run: () => void): () => void {
+    this.#listeners.add(run);
+    return () => this.#listeners.delete(run);
+  }
+}
+
+function changesAuth({ type, data }: Entry): boolean {
+  if (type !== EntryType.normal || data.length === 0) return false;
+  const found = readLogRequest(data);
+  if ("request" in found) return found.request.method !== "QGET" && found.request.path.startsWith(namespaces.auth);
+  return found.field?.startsWith("auth") === true && !authReads.has(found.field);
+}
