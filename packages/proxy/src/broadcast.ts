@@ -4,6 +4,7 @@
  */
 import { type EtcdError, type Interval, Subscription, type WatchHub } from "@etcd-ts/client";
 import { type Event, FilterType, WatchCreateRequest as WatchCreate, type WatchCreateRequest } from "@etcd-ts/proto";
+import { bytesName } from "./bytes-name.ts";
 
 /** A client's watch, as a broadcast sees it. */
 export interface Listener {
@@ -151,5 +152,5 @@ export class Broadcasts {
 }
 
 function nameOf({ key, rangeEnd }: Interval): string {
-  return `${key.length}:${String.fromCharCode(...key)}${String.fromCharCode(...rangeEnd)}`;
+  return `${key.length}:${bytesName(key)}${bytesName(rangeEnd)}`;
 }

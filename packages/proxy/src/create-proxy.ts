@@ -1,7 +1,7 @@
 /**
  * All services of the proxy on one gRPC server.
  */
-import { type EtcdClient, KeySpace } from "@etcd-ts/client";
+import type { EtcdClient } from "@etcd-ts/client";
 import { services } from "@etcd-ts/proto";
 import type { GrpcServer, WireClock } from "@etcd-ts/wire";
 import type { SharingCounts } from "./broadcast.ts";
@@ -10,6 +10,8 @@ import { forwardStream, forwardUnary } from "./forward.ts";
 import { Identities } from "./identities.ts";
 import { KvProxy } from "./kv-proxy.ts";
 import { LeaseProxy } from "./lease-proxy.ts";
+import { serveLocks } from "./lock-proxy.ts";
+import { Namespace } from "./namespace.ts";
 import { RangeCache } from "./range-cache.ts";
 import { WatchProxy } from "./watch-proxy.ts";
 
@@ -33,16 +35,16 @@ export interface GrpcProxy {
 /** Puts every service in place. */
 export function createProxy({ server, client, clock, namespace, registration }: ProxyParts): GrpcProxy {
   const identities = new Identities(client);
-  const keys = new KeySpace(namespace);
   const cache = new RangeCache();
   const counts: SharingCounts = { coalescedWatchers: 0, coalescedEvents: 0 };
-  const parts = { server, identities, clock, keys, cache, counts };
+  const parts = { server, identities, clock, namespace: new Namespace(namespace), cache, counts };
   new KvProxy(parts);
   new WatchProxy(parts);
   new LeaseProxy(parts);
+  serveLocks(parts);
   serveCluster({ ...parts, client }, registration);
-  const { Maintenance, Auth, Health, Lock, Election } = services;
-  for (const service of [Maintenance, Auth, Health, Lock, Election]) {
+  const { Maintenance, Auth, Health } = services;
+  for (const service of [Maintenance, Auth, Health]) {
     for (const method of Object.values(service)) {
       if (method.kind === "unary") forwardUnary(parts, method);
       else forwardStream(parts, method);

@@ -1,8 +1,8 @@
 /**
- * Passes calls on as they are: bytes in, bytes out, with the caller's token, deadline and patience. What a member answers, errors
- * included, is what the caller gets.
+ * Forwards calls with the caller's token and deadline, unchanged or through a translation of their messages. The caller gets what the
+ * member responds, errors included.
  */
-import { EtcdError, type MessageStream } from "@etcd-ts/client";
+import { EtcdError } from "@etcd-ts/client";
 import { grpcCodes, type MessageType, type MethodInfo } from "@etcd-ts/proto";
 import type { GrpcServer, ServerCall, StreamCall, UnaryCall, WireClock } from "@etcd-ts/wire";
 import type { Identities } from "./identities.ts";
@@ -22,7 +22,7 @@ const asTheyAre: MessageType<Uint8Array> = {
 };
 
 /** Returns a method whose messages are not decoded. */
-export function rawMethod({
+function rawMethod({
   path,
   kind,
 }: Pick<MethodInfo<never, never>, "path" | "kind">): MethodInfo<Uint8Array, Uint8Array> {
@@ -70,27 +70,41 @@ export function answerUnary<Request, Response>(
   });
 }
 
-/** Passes on the calls of a unary method. */
-export function forwardUnary(
+/** A method, and how its messages change on their way to the cluster and back; by default they do not. Both may throw. */
+export interface Translation<Request, Response> {
+  readonly method: MethodInfo<Request, Response>;
+  readonly outward?: (request: Request) => Request;
+  readonly inward?: (response: Response) => Response;
+}
+
+const same = <Message>(message: Message): Message => message;
+
+/** Forwards the calls of a unary method without decoding them. */
+export function forwardUnary(parts: ForwardParts, method: Pick<MethodInfo<never, never>, "path" | "kind">): void {
+  translateUnary(parts, { method: rawMethod(method) });
+}
+
+/** Forwards the calls of a server-streaming method without decoding them. */
+export function forwardStream(parts: ForwardParts, method: Pick<MethodInfo<never, never>, "path" | "kind">): void {
+  translateStream(parts, { method: rawMethod(method) });
+}
+
+/** Forwards the calls of a unary method through a translation. */
+export function translateUnary<Request, Response>(
   { server, identities, clock }: ForwardParts,
-  method: Pick<MethodInfo<never, never>, "path" | "kind">,
+  { method, outward = same, inward = same }: Translation<Request, Response>,
 ): void {
-  const raw = rawMethod(method);
-  server.unary(method.path, (call: UnaryCall) => {
+  answerUnary(server, method, async (request, call) => {
     const { client } = identities.of(call.metadata);
-    client.call(raw, call.message, optionsOf(call, clock)).then(
-      (answer) => call.reply(answer),
-      (error: unknown) => call.fail(statusOf(error)),
-    );
+    return inward(await client.call(method, outward(request), optionsOf(call, clock)));
   });
 }
 
-/** Passes on the calls of a method that answers one request with a stream. */
-export function forwardStream(
+/** Forwards the calls of a server-streaming method through a translation. */
+export function translateStream<Request, Response>(
   { server, identities, clock }: ForwardParts,
-  method: Pick<MethodInfo<never, never>, "path" | "kind">,
+  { method, outward = same, inward = same }: Translation<Request, Response>,
 ): void {
-  const raw = rawMethod(method);
   server.stream(method.path, (call: StreamCall) => {
     const { client } = identities.of(call.metadata);
     let isAsked = false;
@@ -98,16 +112,20 @@ export function forwardStream(
       if (isAsked) return;
       isAsked = true;
       const options = optionsOf(call, clock);
-      const stream = client.stream(raw, options);
-      void stream.send(message);
-      stream.finish();
-      void copy(stream, { call, signal: options.signal });
+      async function* responses(): AsyncGenerator<Uint8Array> {
+        const request = outward(method.request.decode(message));
+        const stream = client.stream(method, options);
+        void stream.send(request);
+        stream.finish();
+        for await (const response of stream) yield method.response.encode(inward(response));
+      }
+      void copy(responses(), { call, signal: options.signal });
     });
   });
 }
 
 async function copy(
-  stream: MessageStream<Uint8Array, Uint8Array>,
+  stream: AsyncIterable<Uint8Array>,
   { call, signal }: { readonly call: StreamCall; readonly signal: AbortSignal },
 ): Promise<void> {
   let goOn = (): void => {};

@@ -38,11 +38,9 @@ export class Identities {
     for (const { client } of this.#speakers.values()) client.close();
   }
 
+  /** The client is not closed: its watches and keep-alives run on, and it holds nothing once they have ended. */
   #forgetOldest(): void {
-    for (const [token, { client }] of this.#speakers) {
-      this.#speakers.delete(token);
-      client.close();
-      return;
-    }
+    const [oldest = ""] = this.#speakers.keys();
+    this.#speakers.delete(oldest);
   }
 }

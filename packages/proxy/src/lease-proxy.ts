@@ -1,31 +1,36 @@
 /**
- * The Lease service of the proxy. Signs of life of all clients go over one stream to the cluster; one for a lease that is under way
- * already answers everybody who asks meanwhile.
+ * The Lease service of the proxy. Keep-alives of all clients with the same token share one stream to the cluster; a refused keep-alive
+ * fails only the client that sent it.
  */
-import { EtcdError, type KeySpace, type MessageStream } from "@etcd-ts/client";
-import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, services } from "@etcd-ts/proto";
-import type { StreamCall } from "@etcd-ts/wire";
-import { answerUnary, type ForwardParts, forwardUnary, optionsOf, statusOf } from "./forward.ts";
+import { type EtcdClient, EtcdError, type MessageStream } from "@etcd-ts/client";
+import { grpcCodes, type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, services } from "@etcd-ts/proto";
+import type { StreamCall, WireClock } from "@etcd-ts/wire";
+import { type ForwardParts, forwardUnary, statusOf, translateUnary } from "./forward.ts";
 import type { Speaker } from "./identities.ts";
+import type { Namespace } from "./namespace.ts";
 
 const { Lease } = services;
 const retryMs = 100;
-/** Breaks of the way to the cluster after which those who wait are told. */
+/** Consecutive connection failures after which the waiting clients get the error. */
 const attemptCountMax = 50;
+/** Keep-alives of one client that may wait for their response; beyond that it is not read. */
+const pendingCountMax = 1_000;
 
 /** Serves every method of the Lease service. */
 export class LeaseProxy {
   readonly #parts: ForwardParts;
   readonly #renewers = new WeakMap<Speaker, Renewer>();
 
-  constructor(parts: ForwardParts & { readonly keys: KeySpace }) {
+  constructor(parts: ForwardParts & { readonly namespace: Namespace }) {
     this.#parts = parts;
-    const { server, identities, clock, keys } = parts;
+    const { server, namespace } = parts;
     for (const method of [Lease.LeaseGrant, Lease.LeaseRevoke, Lease.LeaseLeases]) forwardUnary(parts, method);
-    answerUnary(server, Lease.LeaseTimeToLive, async (request, call) => {
-      const { client } = identities.of(call.metadata);
-      const answer = await client.call(Lease.LeaseTimeToLive, request, optionsOf(call, clock));
-      return { ...answer, keys: answer.keys.map((key) => keys.ownKeyOf(key)) };
+    translateUnary(parts, {
+      method: Lease.LeaseTimeToLive,
+      inward: (response) => {
+        const keys = response.keys.filter((key) => namespace.contains(key)).map((key) => namespace.ownKeyOf(key));
+        return { ...response, keys };
+      },
     });
     server.stream(Lease.LeaseKeepAlive.path, (call) => this.#keepAlive(call));
   }
@@ -33,92 +38,115 @@ export class LeaseProxy {
   #keepAlive(call: StreamCall): void {
     const { identities, clock } = this.#parts;
     const speaker = identities.of(call.metadata);
-    let renewer = this.#renewers.get(speaker);
-    if (renewer === undefined) {
-      renewer = new Renewer(speaker, (run) => void clock.setTimer(retryMs, run));
-      this.#renewers.set(speaker, renewer);
-    }
-    const known = renewer;
-    const waiting = new Set<bigint>();
-    const answer: Answer = (id, result) => {
-      waiting.delete(id);
-      if (result instanceof EtcdError) call.end(statusOf(result));
-      else call.send(Lease.LeaseKeepAlive.response.encode(result));
+    const renewer = this.#renewers.get(speaker) ?? new Renewer(speaker.client, clock);
+    this.#renewers.set(speaker, renewer);
+    let [pendingCount, isHalfClosed] = [0, false];
+    const end = (error?: unknown): void => {
+      renewer.leave(listener);
+      call.end(error === undefined ? undefined : statusOf(error));
     };
+    const listener: Listener = (result) => {
+      if (result instanceof EtcdError) return end(result);
+      call.send(Lease.LeaseKeepAlive.response.encode(result));
+      if (--pendingCount === 0 && isHalfClosed) end();
+      else if (pendingCount === pendingCountMax - 1) call.resumeReading();
+    };
+    renewer.join(listener);
     call.limitStalls();
     call.onMessage((message) => {
       try {
-        const { id } = Lease.LeaseKeepAlive.request.decode(message);
-        waiting.add(id);
-        known.renew(id, answer);
+        renewer.renew(Lease.LeaseKeepAlive.request.decode(message).id, listener);
+        if (++pendingCount >= pendingCountMax) call.pauseReading();
       } catch (error) {
-        call.end(statusOf(error));
+        end(error);
       }
     });
-    const leave = (): void => {
-      for (const id of waiting) known.forget(id, answer);
-    };
-    call.onCancel(leave);
-    // Answers that are under way still go out.
-    call.onHalfClose(() => call.end());
+    call.onCancel(() => renewer.leave(listener));
+    // Some clients send one request and half-close at once, and still expect the response.
+    call.onHalfClose(() => {
+      isHalfClosed = true;
+      if (pendingCount === 0) end();
+    });
   }
 }
 
-/** Receives the answer to a sign of life, or why there is none. */
-type Answer = (id: bigint, result: LeaseKeepAliveResponse | EtcdError) => void;
+/** Receives the responses to one client's keep-alives in order, or the error that ends its stream. */
+type Listener = (result: LeaseKeepAliveResponse | EtcdError) => void;
 
-/** Gives signs of life for all who are the same to the cluster. */
+type Stream = MessageStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
+
+/** The keep-alive stream of one token, open while that token has clients. A member responds in the order of the requests. */
 class Renewer {
-  readonly #speaker: Speaker;
-  readonly #later: (run: () => void) => void;
-  readonly #waiting = new Map<bigint, Set<Answer>>();
-  #stream: MessageStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> | undefined;
+  readonly #client: EtcdClient;
+  readonly #clock: WireClock;
+  readonly #listeners = new Set<Listener>();
+  /** Requests without a response, the oldest first. */
+  readonly #pending = new Set<{ readonly id: bigint; readonly listener: Listener }>();
+  #stream: Stream | undefined;
+  #timer: { cancel(): void } | undefined;
   #failureCount = 0;
 
-  constructor(speaker: Speaker, later: (run: () => void) => void) {
-    this.#speaker = speaker;
-    this.#later = later;
+  constructor(client: EtcdClient, clock: WireClock) {
+    this.#client = client;
+    this.#clock = clock;
   }
 
-  renew(id: bigint, answer: Answer): void {
-    const known = this.#waiting.get(id);
-    if (known !== undefined) return void known.add(answer);
-    this.#waiting.set(id, new Set([answer]));
+  join(listener: Listener): void {
+    this.#listeners.add(listener);
+  }
+
+  leave(listener: Listener): void {
+    this.#listeners.delete(listener);
+    if (this.#listeners.size > 0) return;
+    this.#pending.clear();
+    this.#stream?.cancel();
+    this.#stream = undefined;
+  }
+
+  renew(id: bigint, listener: Listener): void {
+    this.#pending.add({ id, listener });
     if (this.#stream !== undefined) void this.#stream.send({ id });
-    else if (this.#waiting.size === 1) this.#open();
+    else if (this.#timer === undefined) this.#open();
   }
 
-  forget(id: bigint, answer: Answer): void {
-    this.#waiting.get(id)?.delete(answer);
-  }
-
+  /** Sends again what is pending for the clients that are still there; a second renewal does no harm. */
   #open(): void {
-    const stream = this.#speaker.client.stream(Lease.LeaseKeepAlive);
+    this.#timer = undefined;
+    for (const request of this.#pending) if (!this.#listeners.has(request.listener)) this.#pending.delete(request);
+    if (this.#pending.size === 0 || this.#client.isClosed) return;
+    const stream = this.#client.stream(Lease.LeaseKeepAlive);
     this.#stream = stream;
-    for (const id of this.#waiting.keys()) void stream.send({ id });
+    for (const { id } of this.#pending) void stream.send({ id });
     void this.#read(stream);
   }
 
-  async #read(stream: MessageStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>): Promise<void> {
-    let error: unknown;
+  async #read(stream: Stream): Promise<void> {
+    let error = new EtcdError({ grpc: grpcCodes.unavailable, text: "the member closed the keep-alive stream" });
     try {
       for await (const response of stream) {
         this.#failureCount = 0;
-        const answers = this.#waiting.get(response.id) ?? [];
-        this.#waiting.delete(response.id);
-        for (const answer of answers) answer(response.id, response);
+        if (this.#stream === stream) this.#settleOldest(response);
       }
     } catch (cause) {
-      error = cause;
+      if (cause instanceof EtcdError) error = cause;
     }
+    if (this.#stream !== stream) return;
     this.#stream = undefined;
-    if (this.#waiting.size === 0) return;
-    // Asking twice does no harm, so who waits need not know of the break.
-    const isPassing = !(error instanceof EtcdError) || error.grpc === 14;
-    if (isPassing && ++this.#failureCount < attemptCountMax) return this.#later(() => this.#open());
-    this.#failureCount = 0;
-    const waiting = [...this.#waiting];
-    this.#waiting.clear();
-    for (const [id, answers] of waiting) for (const answer of answers) answer(id, error as EtcdError);
+    if (error.grpc !== grpcCodes.unavailable) {
+      this.#settleOldest(error);
+      return this.#open();
+    }
+    if (++this.#failureCount < attemptCountMax) this.#timer = this.#clock.setTimer(retryMs, () => this.#open());
+    else {
+      this.#failureCount = 0;
+      while (this.#pending.size > 0) this.#settleOldest(error);
+    }
+  }
+
+  #settleOldest(result: LeaseKeepAliveResponse | EtcdError): void {
+    const [oldest] = this.#pending;
+    if (oldest === undefined) return;
+    this.#pending.delete(oldest);
+    if (this.#listeners.has(oldest.listener)) oldest.listener(result);
   }
 }

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { durationMsOf, effectlessFlags, parseProxyFlags } from "./proxy-config.ts";
+import { effectlessFlags, parseProxyFlags } from "./proxy-config.ts";
 
 test("flags are read as etcd's own proxy reads them", () => {
   const parsed = parseProxyFlags(["start", "--endpoints=a:1,b:2", "--listen-addr", "c:3", "--debug", "--enable-pprof"]);
   assert.ok("flags" in parsed);
   const { endpoints, "listen-addr": address, debug, "max-send-bytes": size } = parsed.flags;
-  assert.deepEqual([endpoints, address, debug, size], ["a:1,b:2", "c:3", true, "1572864"]);
+  assert.deepEqual([endpoints, address, debug, size], [["a:1", "b:2"], "c:3", true, 1_572_864]);
   assert.deepEqual(effectlessFlags(parsed.flags), ["enable-pprof"]);
   assert.ok("help" in parseProxyFlags([]));
 });
@@ -28,7 +28,10 @@ for (const [words, error] of [
   [["start", "--tls-min-version", "TLS1.3", "--tls-max-version", "TLS1.2"], /is greater than max version/],
   [["start", "--tls-min-version", "TLS1.3", "--listen-cipher-suites", "x"], /^cipher suites cannot be configured/],
   [["start", "--tls-min-version", "SSL3"], /^unexpected TLS version "SSL3"$/],
-  [["start", "--dial-keepalive-time", "soon"], /^invalid duration "soon"/],
+  [["start", "--dial-keepalive-time", "soon"], /^invalid argument "soon" for "--dial-keepalive-time" flag/],
+  [["start", "--auto-tls=yes"], /^invalid argument "yes" for "--auto-tls" flag/],
+  [["start", "--max-recv-bytes=1MB"], /^invalid argument "1MB" for "--max-recv-bytes" flag/],
+  [["start", "--max-concurrent-streams=-1"], /^invalid argument "-1" for "--max-concurrent-streams" flag/],
 ] as const) {
   test(`\`${words.join(" ")}\` is refused with the reason`, () => {
     const parsed = parseProxyFlags(words);
@@ -37,6 +40,19 @@ for (const [words, error] of [
   });
 }
 
-test("durations are read as Go writes them", () => {
-  assert.deepEqual(["0s", "1h30m", "500ms", "1.5s", "0"].map(durationMsOf), [0, 5_400_000, 500, 1_500, 0]);
-});
+for (const [words, name, value] of [
+  [["--auto-tls=True"], "auto-tls", true],
+  [["--auto-tls=T"], "auto-tls", true],
+  [["--auto-tls", "--auto-tls=FALSE"], "auto-tls", false],
+  [["--max-recv-bytes=010"], "max-recv-bytes", 8],
+  [["--dial-keepalive-time=1h30m"], "dial-keepalive-time", 5_400_000],
+  [["--dial-keepalive-time=.5s500us"], "dial-keepalive-time", 500.5],
+  [["--endpoints=a:1", "--endpoints=b:2,c:3"], "endpoints", ["a:1", "b:2", "c:3"]],
+  [["--namespace", "-h"], "namespace", "-h"],
+] as const) {
+  test(`\`${words.join(" ")}\` is parsed as Go parses it`, () => {
+    const parsed = parseProxyFlags(["start", ...words]);
+    assert.ok("flags" in parsed);
+    assert.deepEqual(parsed.flags[name], value);
+  });
+}

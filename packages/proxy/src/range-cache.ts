@@ -1,84 +1,75 @@
 /**
- * Answers to ranges, kept for clients that are content with what any member has (`serializable`). Writes through this proxy take away what
- * they touch; writes that go elsewhere do not, so an answer may be old, as `serializable` allows.
+ * Cached responses to range requests, all from one revision of the store. The proxy cannot see writes that bypass it, expired leases,
+ * expired tokens or revoked permissions, so an entry is served only after a member has authorized the caller and reported that revision.
  */
-import type { Interval } from "@etcd-ts/client";
+import type { ResponseHeader } from "@etcd-ts/proto";
+import { bytesName } from "./bytes-name.ts";
 
-const answerCountMax = 2048;
+const entryCountMax = 2_048;
+const totalBytesMax = 64 * 1024 * 1024;
+/** Longer requests are rare, and slow as keys of a `Map`. */
+const requestBytesMax = 4_096;
 
-interface Answer extends Interval {
-  readonly bytes: Uint8Array;
-  readonly revision: number;
-}
-
-/** Answers by the text of their question, the one used longest ago first. */
+/** Encoded responses by their encoded request, with LRU eviction. */
 export class RangeCache {
-  readonly #answers = new Map<string, Answer>();
-  #compactedRevision = 0;
+  /** The least recently used comes first. */
+  readonly #responses = new Map<string, Uint8Array>();
+  #totalBytes = 0;
+  #header: ResponseHeader | undefined;
   hitCount = 0;
   missCount = 0;
 
-  /** Number of answers that are kept. */
+  /** Number of responses in the cache. */
   get size(): number {
-    return this.#answers.size;
+    return this.#responses.size;
   }
 
-  /** Whether a revision was compacted through this proxy. */
-  isCompacted(revision: number): boolean {
-    return revision > 0 && revision < this.#compactedRevision;
-  }
-
-  /** Returns the answer to a question, if it is known. */
-  get(question: string): Uint8Array | undefined {
-    const answer = this.#answers.get(question);
-    if (answer === undefined) {
-      this.missCount++;
-      return undefined;
+  /**
+   * Returns the cached response to a request if it is still current. `validate` reads the range's header from a member as the caller,
+   * and its rejection is passed on.
+   */
+  async get(request: Uint8Array, validate: () => Promise<ResponseHeader | undefined>): Promise<Uint8Array | undefined> {
+    const name = request.length > requestBytesMax ? undefined : bytesName(request);
+    if (name !== undefined && this.#responses.has(name)) {
+      this.observe(await validate());
+      const response = this.#responses.get(name);
+      if (response !== undefined) {
+        this.hitCount++;
+        this.#responses.delete(name);
+        this.#responses.set(name, response);
+        return response;
+      }
     }
-    this.hitCount++;
-    this.#answers.delete(question);
-    this.#answers.set(question, answer);
-    return answer.bytes;
+    this.missCount++;
+    return undefined;
   }
 
-  /** Keeps an answer; its bytes are copied. */
-  set(question: string, { bytes, ...about }: Answer): void {
-    this.#answers.delete(question);
-    this.#answers.set(question, { ...about, bytes: bytes.slice() });
-    if (this.#answers.size <= answerCountMax) return;
-    for (const oldest of this.#answers.keys()) {
-      this.#answers.delete(oldest);
-      return;
-    }
-  }
-
-  /** Forgets the answers that a change of these keys makes old. Those of a fixed revision stay right. */
-  invalidate(changed: Interval): void {
-    for (const [question, answer] of this.#answers) {
-      if (answer.revision === 0 && overlap(answer, changed)) this.#answers.delete(question);
+  /** Stores a copy of the response that came with a header. */
+  set(request: Uint8Array, { header, response }: { header: ResponseHeader | undefined; response: Uint8Array }): void {
+    this.observe(header);
+    if (header === undefined || request.length > requestBytesMax || response.length > totalBytesMax) return;
+    const name = bytesName(request);
+    this.#delete(name);
+    this.#responses.set(name, new Uint8Array(response));
+    this.#totalBytes += response.length;
+    for (const oldest of this.#responses.keys()) {
+      if (this.#responses.size <= entryCountMax && this.#totalBytes <= totalBytesMax) return;
+      this.#delete(oldest);
     }
   }
 
-  /** Forgets all that a compaction makes unreadable. */
-  compact(revision: number): void {
-    this.#compactedRevision = Math.max(this.#compactedRevision, revision);
-    for (const [question, answer] of this.#answers)
-      if (this.isCompacted(answer.revision)) this.#answers.delete(question);
+  /** Empties the cache if a response's header shows another state of the store. A restored cluster may repeat a revision. */
+  observe(header: ResponseHeader | undefined): void {
+    const known = this.#header;
+    this.#header = header;
+    const isSameCluster = header?.clusterId === known?.clusterId && header?.raftTerm === known?.raftTerm;
+    if (isSameCluster && header?.revision === known?.revision) return;
+    this.#responses.clear();
+    this.#totalBytes = 0;
   }
-}
 
-function overlap(one: Interval, two: Interval): boolean {
-  return isBeforeEnd(one.key, two) && isBeforeEnd(two.key, one);
-}
-
-/** Tells whether a key lies before the end of an interval; an interval without an end is its one key. */
-function isBeforeEnd(key: Uint8Array, { key: from, rangeEnd }: Interval): boolean {
-  if (rangeEnd.length === 0) return compare(key, from) <= 0;
-  return (rangeEnd.length === 1 && rangeEnd[0] === 0) || compare(key, rangeEnd) < 0;
-}
-
-function compare(one: Uint8Array, two: Uint8Array): number {
-  const length = Math.min(one.length, two.length);
-  for (let at = 0; at < length; at++) if (one[at] !== two[at]) return one[at]! - two[at]!;
-  return one.length - two.length;
+  #delete(name: string): void {
+    this.#totalBytes -= this.#responses.get(name)?.length ?? 0;
+    this.#responses.delete(name);
+  }
 }

@@ -1,11 +1,12 @@
 /**
  * The Watch service of the proxy: any number of clients, few watches at the cluster.
  */
-import type { EtcdError, KeySpace } from "@etcd-ts/client";
+import { type EtcdError, isStaleToken } from "@etcd-ts/client";
 import {
   type Event,
   formatStatus,
   type GrpcCode,
+  grpcCodes,
   type ResponseHeader,
   services,
   type WatchCreateRequest,
@@ -16,43 +17,41 @@ import type { StreamCall } from "@etcd-ts/wire";
 import { Broadcasts, type Listener, type SharingCounts } from "./broadcast.ts";
 import { type ForwardParts, statusOf } from "./forward.ts";
 import type { Speaker } from "./identities.ts";
+import type { Namespace } from "./namespace.ts";
 
 /** The watch id of answers that are about no watch. */
 const noWatch = -1;
 
 /** Serves the watches of all clients. */
 export class WatchProxy {
-  readonly #parts: ForwardParts & { readonly keys: KeySpace; readonly counts: SharingCounts };
+  readonly #parts: ForwardParts & { readonly namespace: Namespace; readonly counts: SharingCounts };
   readonly #broadcasts = new WeakMap<Speaker, Broadcasts>();
 
-  constructor(parts: ForwardParts & { readonly keys: KeySpace; readonly counts: SharingCounts }) {
+  constructor(parts: ForwardParts & { readonly namespace: Namespace; readonly counts: SharingCounts }) {
     this.#parts = parts;
     parts.server.stream(services.Watch.Watch.path, (call) => this.#serve(call));
   }
 
   #serve(call: StreamCall): void {
-    const { identities, counts, keys } = this.#parts;
+    const { identities, counts, namespace } = this.#parts;
     const speaker = identities.of(call.metadata);
     let broadcasts = this.#broadcasts.get(speaker);
     if (broadcasts === undefined) {
       broadcasts = new Broadcasts(speaker.client.watches, counts);
       this.#broadcasts.set(speaker, broadcasts);
     }
-    const stream = new ProxiedStream(call, { speaker, broadcasts, keys });
+    const stream = new ProxiedStream(call, { speaker, broadcasts, namespace });
     call.limitStalls();
     call.onMessage((message) => stream.receive(message));
+    // A half-close ends nothing: as on a member, the watches go on.
     call.onCancel(() => stream.close());
-    call.onHalfClose(() => {
-      stream.close();
-      call.end();
-    });
   }
 }
 
 /** The watches of one stream of a client. */
 class ProxiedStream {
   readonly #call: StreamCall;
-  readonly #parts: { readonly speaker: Speaker; readonly broadcasts: Broadcasts; readonly keys: KeySpace };
+  readonly #parts: { readonly speaker: Speaker; readonly broadcasts: Broadcasts; readonly namespace: Namespace };
   readonly #listeners = new Map<number, Listener>();
   readonly #needsLeader: boolean;
   #nextId = 0;
@@ -60,7 +59,7 @@ class ProxiedStream {
   /** Creations are answered in the order in which they were asked for: clients find their watches by that. */
   #creating: Promise<void> = Promise.resolve();
 
-  constructor(call: StreamCall, parts: { speaker: Speaker; broadcasts: Broadcasts; keys: KeySpace }) {
+  constructor(call: StreamCall, parts: { speaker: Speaker; broadcasts: Broadcasts; namespace: Namespace }) {
     this.#call = call;
     this.#parts = parts;
     this.#needsLeader = call.metadata.get("hasleader") === "true";
@@ -88,33 +87,26 @@ class ProxiedStream {
   /** A read of the range asks whether the client may see it, and tells which revision is now. */
   async #create(wanted: WatchCreateRequest): Promise<void> {
     if (this.#isClosed) return;
-    const { speaker, keys, broadcasts } = this.#parts;
+    const { speaker, namespace, broadcasts } = this.#parts;
     const { key, rangeEnd, startRevision } = wanted;
     try {
-      const interval = this.#intervalOf({ key, rangeEnd });
+      // In a watch, an empty key means the first key there is.
+      const interval = namespace.rangeOf({ key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd });
       const { header } = await speaker.client.call(services.KV.Range, { ...interval, countOnly: true, limit: 1 });
       if (this.#isClosed) return;
       const watchId = wanted.watchId > 0 && !this.#listeners.has(wanted.watchId) ? wanted.watchId : this.#freeId();
       const nextRevision = startRevision > 0 ? startRevision : (header?.revision ?? 0) + 1;
       const request = { ...wanted, ...interval };
-      const listener = this.#listener({ request, watchId, nextRevision, header: header!, keys });
+      const listener = this.#listener({ request, watchId, nextRevision, header: header!, namespace });
       this.#listeners.set(watchId, listener);
       this.#send({ header, watchId, created: true });
       broadcasts.add(listener);
     } catch (error) {
       const { code, message } = statusOf(error);
+      if (code === grpcCodes.unavailable) return this.#askToReconnect(message);
       const cancelReason = formatStatus({ grpc: code as GrpcCode, text: message });
       this.#send({ header: emptyHeader, watchId: noWatch, created: true, canceled: true, cancelReason });
     }
-  }
-
-  #intervalOf({ key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }): { key: Uint8Array; rangeEnd: Uint8Array } {
-    const { keys } = this.#parts;
-    // An empty key with an end means the first key there is.
-    const from = key.length === 1 && key[0] === 0 ? new Uint8Array() : key;
-    if (rangeEnd.length === 0) return keys.prefix.length === 0 ? { key, rangeEnd } : keys.intervalOf(key);
-    const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
-    return keys.intervalOf(isOpen ? { from } : { from, to: rangeEnd });
   }
 
   #listener(about: {
@@ -122,18 +114,20 @@ class ProxiedStream {
     watchId: number;
     nextRevision: number;
     header: ResponseHeader;
-    keys: KeySpace;
+    namespace: Namespace;
   }): Listener {
-    const { request, watchId, nextRevision, keys } = about;
+    const { request, watchId, nextRevision, namespace } = about;
     const headerOf = (revision: number): ResponseHeader => ({ ...about.header, revision });
     return {
       request,
       nextRevision,
-      tell: (events, revision) => this.#send({ header: headerOf(revision), watchId, events: ownEvents(events, keys) }),
+      tell: (events, revision) =>
+        this.#send({ header: headerOf(revision), watchId, events: ownEvents(events, namespace) }),
       progress: (revision) => {
         if (request.progressNotify) this.#send({ header: headerOf(revision), watchId });
       },
       end: (error: EtcdError) => {
+        if (isStaleToken(error)) return this.#askToReconnect(`the proxy cannot resume the watch: ${error.message}`);
         this.#listeners.delete(watchId);
         const { grpc, message, compactRevision = 0 } = error;
         const cancelReason = compactRevision > 0 ? message : formatStatus({ grpc: grpc as GrpcCode, text: message });
@@ -145,6 +139,16 @@ class ProxiedStream {
         this.#call.end(statusOf(error));
       },
     };
+  }
+
+  /**
+   * Clients take a canceled watch for final, but resume their watches when the stream is unavailable. They log in again as they do,
+   * which the proxy cannot do for them.
+   */
+  #askToReconnect(reason: string): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#call.end({ code: grpcCodes.unavailable, message: reason });
   }
 
   #cancel(watchId: number): void {
@@ -167,11 +171,11 @@ class ProxiedStream {
 
 const emptyHeader: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
 
-function ownEvents(events: readonly Event[], keys: KeySpace): Event[] {
-  if (keys.prefix.length === 0) return [...events];
+function ownEvents(events: readonly Event[], namespace: Namespace): Event[] {
+  if (namespace.isRoot) return [...events];
   return events.map((event) => ({
     ...event,
-    kv: event.kv && { ...event.kv, key: keys.ownKeyOf(event.kv.key) },
-    prevKv: event.prevKv && { ...event.prevKv, key: keys.ownKeyOf(event.prevKv.key) },
+    kv: event.kv && namespace.ownPairOf(event.kv),
+    prevKv: event.prevKv && namespace.ownPairOf(event.prevKv),
   }));
 }

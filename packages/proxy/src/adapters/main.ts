@@ -22,10 +22,12 @@ import {
 import { type ByteStream, GrpcServer } from "@etcd-ts/wire";
 import { register } from "../cluster-proxy.ts";
 import { createProxy } from "../create-proxy.ts";
-import { durationMsOf, effectlessFlags, type ProxyFlags, parseProxyFlags, proxyUsage } from "../proxy-config.ts";
+import { effectlessFlags, type ProxyFlags, parseProxyFlags, proxyUsage } from "../proxy-config.ts";
 import { proxyPages } from "./http-pages.ts";
 
 const stopGraceMs = 2_000;
+/** Stands for a limit of 0, which means none. */
+const int32Max = 2 ** 31 - 1;
 
 /** Runs the command with the words behind `etcd grpc-proxy`. */
 async function main(words: readonly string[]): Promise<void> {
@@ -45,7 +47,7 @@ async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
   const registration = {
     advertisedUrl: flags["advertise-client-url"],
     resolverPrefix: flags["resolver-prefix"],
-    ttlSeconds: Number(flags["resolver-ttl"]),
+    ttlSeconds: flags["resolver-ttl"],
     hostName: hostname(),
   };
   const proxy = createProxy({ server, client, clock, namespace: flags.namespace, registration });
@@ -60,7 +62,7 @@ async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
   const pages = metrics === "" ? undefined : await open(placeOfPages(metrics, flags), (stream) => stream.destroy());
   const stopSync = syncEndpoints(client, {
     ...{ clock, log },
-    intervalMs: durationMsOf(flags["endpoints-auto-sync-interval"]),
+    intervalMs: flags["endpoints-auto-sync-interval"],
   });
   const pause = (delayMs: number) => new Promise<void>((resolve) => void clock.setTimer(delayMs, resolve));
   const onRegistered = () => log.info("registered session with lease", { addr: registration.advertisedUrl });
@@ -68,7 +70,7 @@ async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
   log.info("started gRPC proxy", { address: listener.address });
   const tell = (state: ServiceState) => tellServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
   tell("READY=1");
-  // `bin/launch.cjs` keeps what was compiled until now.
+  // `bin/launch.cjs` tunes V8 for a long-running process on this event.
   (process as EventEmitter).emit("settled");
   const stop = async (): Promise<void> => {
     tell("STOPPING=1");
@@ -101,8 +103,8 @@ function placeOfPages(url: string, flags: ProxyFlags): Place {
 }
 
 /** Returns the members to begin with: those that are named, or those that a domain has records of. */
-async function endpointsOf(flags: ProxyFlags, log: Logger): Promise<string | string[]> {
-  if (flags["discovery-srv"] === "") return flags.endpoints;
+async function endpointsOf(flags: ProxyFlags, log: Logger): Promise<readonly string[]> {
+  if (flags["discovery-srv"] === "") return flags.endpoints.map((endpoint) => endpoint.trim());
   const discovery = {
     discoverySrv: flags["discovery-srv"],
     discoverySrvName: flags["discovery-srv-name"],
@@ -114,27 +116,27 @@ async function endpointsOf(flags: ProxyFlags, log: Logger): Promise<string | str
 }
 
 function limitsOf(flags: ProxyFlags): ConstructorParameters<typeof GrpcServer>[0]["limits"] & object {
-  const orNever = (milliseconds: number): number => (milliseconds === 0 ? Number.POSITIVE_INFINITY : milliseconds);
+  const orNever = (milliseconds: number): number => (milliseconds <= 0 ? Number.POSITIVE_INFINITY : milliseconds);
   return {
-    messageSizeMax: Number(flags["max-recv-bytes"]),
-    streamCountMax: Math.min(2 ** 31 - 1, Number(flags["max-concurrent-streams"])),
-    pingIntervalMinMs: durationMsOf(flags["grpc-keepalive-min-time"]),
-    keepaliveIntervalMs: orNever(durationMsOf(flags["grpc-keepalive-interval"])),
-    keepaliveTimeoutMs: orNever(durationMsOf(flags["grpc-keepalive-timeout"])),
+    messageSizeMax: flags["max-recv-bytes"] > 0 ? flags["max-recv-bytes"] : int32Max,
+    streamCountMax: Math.min(int32Max, flags["max-concurrent-streams"] || int32Max),
+    pingIntervalMinMs: flags["grpc-keepalive-min-time"],
+    keepaliveIntervalMs: Math.max(1_000, orNever(flags["grpc-keepalive-interval"])),
+    keepaliveTimeoutMs: orNever(flags["grpc-keepalive-timeout"]),
   };
 }
 
 function openClient(
   flags: ProxyFlags,
-  { tls, endpoints }: { readonly tls: TlsOptions | undefined; readonly endpoints: string | string[] },
+  { tls, endpoints }: { readonly tls: TlsOptions | undefined; readonly endpoints: readonly string[] },
 ): EtcdClient {
-  const keepaliveIntervalMs = durationMsOf(flags["dial-keepalive-time"]);
-  return new EtcdClient({
-    endpoints,
-    ...(tls === undefined ? {} : { tls }),
-    ...(keepaliveIntervalMs === 0 ? {} : { keepaliveIntervalMs }),
-    ...(keepaliveIntervalMs === 0 ? {} : { keepaliveTimeoutMs: durationMsOf(flags["dial-keepalive-timeout"]) }),
-  });
+  const { "dial-keepalive-time": intervalMs, "dial-keepalive-timeout": timeoutMs } = flags;
+  // The lower bound and the default are those of grpc-go.
+  const keepalive = {
+    keepaliveIntervalMs: Math.max(10_000, intervalMs),
+    keepaliveTimeoutMs: timeoutMs > 0 ? timeoutMs : 20_000,
+  };
+  return new EtcdClient({ endpoints, ...(tls === undefined ? {} : { tls }), ...(intervalMs > 0 && keepalive) });
 }
 
 function clientTls(flags: ProxyFlags): TlsOptions | undefined {
@@ -151,7 +153,7 @@ function clientTls(flags: ProxyFlags): TlsOptions | undefined {
 
 /** Members take the common name of a certificate for a user: with one, clients without a token would be that user. */
 function refuseCommonName(path: string): void {
-  const [, name] = /^CN=(.+)$/m.exec(new X509Certificate(readFileSync(path)).subject ?? "") ?? [];
+  const [, name] = /(?:^| \+ )CN=(.+)$/m.exec(new X509Certificate(readFileSync(path)).subject ?? "") ?? [];
   if (name !== undefined) throw new Error(`cert has non empty Common Name (${name}): ${path}`);
 }
 
@@ -162,9 +164,9 @@ function serverTls(flags: ProxyFlags): ProxyTls {
     trustedCaFile: flags["trusted-ca-file"],
     crlFile: flags["client-crl-file"],
     autoTls: flags["auto-tls"],
-    selfSignedValidityYears: Number(flags["self-signed-cert-validity"]),
+    selfSignedValidityYears: flags["self-signed-cert-validity"],
     fixturesDir: `${flags["data-dir"]}/fixtures/proxy`,
-    cipherSuites: flags["listen-cipher-suites"].split(",").filter((name) => name !== ""),
+    cipherSuites: flags["listen-cipher-suites"].filter((name) => name !== ""),
     minVersion: flags["tls-min-version"] === "TLS1.3" ? "TLS1.3" : "TLS1.2",
     maxVersion: flags["tls-max-version"] === "TLS1.2" ? "TLS1.2" : "TLS1.3",
   };
@@ -175,7 +177,7 @@ function syncEndpoints(
   client: EtcdClient,
   { clock, log, intervalMs }: { clock: NodeClock; log: Logger; intervalMs: number },
 ): () => void {
-  if (intervalMs === 0) return () => {};
+  if (intervalMs <= 0) return () => {};
   let timer: { cancel(): void } | undefined;
   const sync = async (): Promise<void> => {
     const before = client.endpoints.sort().join();

@@ -1,0 +1,58 @@
+/**
+ * The `--namespace` prefix: added to every key on its way to the cluster, and removed on its way back. With an empty prefix nothing changes.
+ */
+import { EtcdError, type Interval, KeySpace } from "@etcd-ts/client";
+import { type KeyValue, wireErrors } from "@etcd-ts/proto";
+
+/** Translates keys and ranges between clients and the cluster. */
+export class Namespace {
+  readonly #keys: KeySpace;
+  /** The first key after the namespace. */
+  readonly #end: Uint8Array;
+
+  constructor(prefix: string) {
+    this.#keys = new KeySpace(prefix);
+    this.#end = this.#keys.intervalOf({ from: Uint8Array.of(0) }).rangeEnd;
+  }
+
+  /** Whether there is no prefix, so that messages can pass unchanged. */
+  get isRoot(): boolean {
+    return this.#keys.prefix.length === 0;
+  }
+
+  /** Returns the cluster's key for a client's. Throws etcd's error for an empty key, which the prefix would hide from the member. */
+  keyOf(key: Uint8Array): Uint8Array {
+    if (key.length === 0 && !this.isRoot) throw new EtcdError(wireErrors.emptyKey);
+    return this.#keys.keyOf(key);
+  }
+
+  /** Returns the cluster's name for a lock or an election; it may be empty. */
+  nameOf(name: Uint8Array): Uint8Array {
+    return this.#keys.keyOf(name);
+  }
+
+  /** Moves the range of a request into the namespace; a range without an end stops at the end of the namespace. */
+  rangeOf<Request extends Interval>(request: Request): Request {
+    if (this.isRoot) return request;
+    const { key, rangeEnd } = request;
+    if (rangeEnd.length === 0) return { ...request, key: this.keyOf(key) };
+    const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
+    const end = isOpen ? this.#end : this.keyOf(rangeEnd);
+    return { ...request, key: this.keyOf(key), rangeEnd: end };
+  }
+
+  /** Returns whether one of the cluster's keys lies in the namespace. */
+  contains(key: Uint8Array): boolean {
+    return this.#keys.prefix.every((byte, at) => key[at] === byte);
+  }
+
+  /** Returns the client's key for one of the cluster's that lies in the namespace. */
+  ownKeyOf(key: Uint8Array): Uint8Array {
+    return this.#keys.ownKeyOf(key);
+  }
+
+  /** Returns a key-value pair under the client's key. */
+  ownPairOf(kv: KeyValue): KeyValue {
+    return this.isRoot ? kv : { ...kv, key: this.ownKeyOf(kv.key) };
+  }
+}

@@ -1,0 +1,173 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { EtcdClient, services } from "@etcd-ts/client";
+import { Compare, CompareTarget, RequestOp, TxnRequest, WatchCreateRequest } from "@etcd-ts/proto";
+import { ServerProcess } from "../harness/index.ts";
+import { type ProxyProcess, startProxy } from "./proxy-process.ts";
+
+const { KV, Lease, Lock, Election, Watch, Auth } = services;
+const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const options = { timeout: 60_000 };
+const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
+const text = (value: Uint8Array | undefined): string => new TextDecoder().decode(value);
+const everything = { key: bytes("\0"), rangeEnd: bytes("\0") };
+/** Keys on both sides of the namespace `t1/`. */
+const neighbours = ["a", "t1", "t10", "t2/a"];
+let server: ServerProcess;
+let proxy: ProxyProcess;
+let direct: EtcdClient;
+let tenant: EtcdClient;
+
+before(async () => {
+  server = await ServerProcess.start({ binary, flags: ["--bcrypt-cost", "4"] });
+  proxy = await startProxy(["--endpoints", server.endpoint, "--namespace", "t1/"]);
+  direct = new EtcdClient({ endpoints: server.endpoint });
+  tenant = new EtcdClient({ endpoints: proxy.endpoint });
+  for (const key of neighbours) await direct.put(key, "outside");
+});
+after(async () => {
+  for (const client of [direct, tenant] as (EtcdClient | undefined)[]) client?.close();
+  await (proxy as ProxyProcess | undefined)?.stop();
+  await server.stop();
+});
+
+/** Checks that the store holds the neighbours and these keys of the tenant. */
+async function assertStore(own: readonly string[]): Promise<void> {
+  const { kvs } = await direct.call(KV.Range, everything);
+  assert.deepEqual(
+    kvs.map(({ key }) => text(key)),
+    [...neighbours, ...own.map((key) => `t1/${key}`)].sort(),
+  );
+}
+
+test("a lock stays inside the namespace", options, async () => {
+  await tenant.call(Lease.LeaseGrant, { id: 1n, ttl: 600 });
+  const { key } = await tenant.call(Lock.Lock, { name: bytes("job"), lease: 1n });
+  assert.equal(text(key), "job/1");
+  await assertStore(["job/1"]);
+  for (const one of [key, bytes("t2/a")]) await tenant.call(Lock.Unlock, { key: one });
+  await assertStore([]);
+});
+
+test("an election stays inside the namespace", options, async () => {
+  await tenant.call(Lease.LeaseGrant, { id: 2n, ttl: 600 });
+  const name = bytes("office");
+  const { leader } = await tenant.call(Election.Campaign, { name, lease: 2n, value: bytes("first") });
+  assert.deepEqual([text(leader?.name), text(leader?.key)], ["office", "office/2"]);
+  await assertStore(["office/2"]);
+  await tenant.call(Election.Proclaim, { leader, value: bytes("second") });
+  const stream = tenant.stream(Election.Observe);
+  void stream.send({ name });
+  for (const response of [await tenant.call(Election.Leader, { name }), (await stream.next()).value]) {
+    assert.deepEqual([text(response?.kv?.key), text(response?.kv?.value)], ["office/2", "second"]);
+  }
+  stream.cancel();
+  await tenant.call(Election.Resign, { leader });
+  await assertStore([]);
+});
+
+test("a lease lists only the keys of the namespace", options, async () => {
+  await direct.call(Lease.LeaseGrant, { id: 3n, ttl: 600 });
+  for (const key of ["t1/own", "t3/secret"]) await direct.call(KV.Put, { key: bytes(key), lease: 3n });
+  assert.deepEqual((await tenant.call(Lease.LeaseTimeToLive, { id: 3n, keys: true })).keys.map(text), ["own"]);
+  await direct.call(Lease.LeaseRevoke, { id: 3n });
+});
+
+test("open ranges, range streams, nested transactions and watches end at the namespace", options, async () => {
+  const watch = tenant.stream(Watch.Watch);
+  void watch.send({ createRequest: WatchCreateRequest.create({ ...everything, prevKv: true }) });
+  watch.finish();
+  await watch.next();
+  await direct.put("t2/a", "outside");
+  await tenant.put("a", "inside");
+  const stream = tenant.stream(KV.RangeStream);
+  void stream.send(everything);
+  stream.finish();
+  const streamed: string[] = [];
+  for await (const { rangeResponse } of stream)
+    streamed.push(...(rangeResponse?.kvs ?? []).map(({ key }) => text(key)));
+  assert.deepEqual(streamed, ["a"]);
+  const requestTxn = TxnRequest.create({
+    compare: [Compare.create({ ...everything, target: CompareTarget.VALUE, value: bytes("inside") })],
+    success: [RequestOp.create({ requestDeleteRange: { ...everything, prevKv: true } })],
+  });
+  const { responses } = await tenant.call(KV.Txn, { success: [RequestOp.create({ requestTxn })] });
+  const deleted = responses[0]?.responseTxn?.responses[0]?.responseDeleteRange?.prevKvs;
+  assert.deepEqual(
+    deleted?.map(({ key }) => text(key)),
+    ["a"],
+  );
+  await assertStore([]);
+  const events = [(await watch.next()).value?.events[0], (await watch.next()).value?.events[0]];
+  assert.deepEqual([events[0]?.kv?.key, events[1]?.kv?.key, events[1]?.prevKv?.key].map(text), ["a", "a", "a"]);
+  watch.cancel();
+});
+
+test("an empty key is refused, as by a member", options, async () => {
+  await assert.rejects(tenant.call(KV.Put, { value: bytes("v") }), { code: "emptyKey" });
+  await assert.rejects(tenant.call(KV.DeleteRange, { rangeEnd: bytes("\0") }), { code: "emptyKey" });
+  await assertStore([]);
+});
+
+test("a key of 200 kB can be written, read and watched", options, async () => {
+  const key = "k".repeat(200_000);
+  const watcher = tenant.watch(key);
+  await watcher.started();
+  await tenant.put(key, "1");
+  assert.equal((await tenant.get(key, { serializable: true }))?.value, "1");
+  assert.equal((await watcher.next()).value?.key, key);
+  watcher.cancel();
+  await tenant.delete(key);
+});
+
+test("the cache serves repeated reads, and never a value that was overwritten elsewhere", options, async () => {
+  const read = async () => (await tenant.get("cached", { serializable: true }))?.value;
+  await direct.put("t1/cached", "1");
+  assert.deepEqual([await read(), await read()], ["1", "1"]);
+  assert.match(await (await fetch(`http://${proxy.endpoint}/proxy/metrics`)).text(), /cache_hits_total 1\n/);
+  await direct.put("t1/cached", "2");
+  assert.equal(await read(), "2");
+});
+
+test("a keep-alive is answered after its sender has half-closed", options, async () => {
+  const stream = tenant.stream(Lease.LeaseKeepAlive);
+  for (const id of [1n, 1n, 99n]) void stream.send({ id });
+  stream.finish();
+  const ttls: number[] = [];
+  for await (const { ttl } of stream) ttls.push(ttl);
+  assert.deepEqual(ttls, [600, 600, 0]);
+});
+
+// It enables authentication, and so comes last.
+test("with authentication, the cache and the shared streams follow each caller's permissions", options, async () => {
+  await direct.call(KV.Put, { key: bytes("t1/forbidden"), lease: 2n });
+  for (const name of ["root", "app"]) {
+    await direct.call(Auth.UserAdd, { name, password: name });
+    await direct.access.addRole(name);
+    await direct.access.grantRole(name, { role: name });
+  }
+  const perm = { permType: 2, key: bytes("t1/cached"), rangeEnd: bytes("") } as const;
+  await direct.call(Auth.RoleGrantPermission, { name: "app", perm });
+  await tenant.get("cached", { serializable: true });
+  await direct.access.enable();
+  await assert.rejects(tenant.get("cached", { serializable: true }), { code: "userEmpty" });
+
+  using app = tenant.as({ username: "app", password: "app" });
+  assert.equal((await app.get("cached", { serializable: true }))?.value, "2");
+  await app.watch("cached").started();
+  const renewals = [2n, 1n].map((id) => {
+    const stream = app.stream(Lease.LeaseKeepAlive);
+    void stream.send({ id });
+    return stream.next().then(
+      ({ value }) => value?.ttl,
+      (error: { code: string }) => error.code,
+    );
+  });
+  assert.deepEqual(await Promise.all(renewals), ["permissionDenied", 600]);
+
+  using root = direct.as({ username: "root", password: "root" });
+  await root.access.revokeRole("app", { role: "app" });
+  await assert.rejects(app.get("cached", { serializable: true }), { code: "permissionDenied" });
+  await assert.rejects(app.watch("cached").started(), { code: "permissionDenied" });
+});
