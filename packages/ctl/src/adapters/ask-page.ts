@@ -5,6 +5,9 @@
 import { readFileSync } from "node:fs";
 import type { PageAnswer, PageQuestion, PageTls } from "../ports/index.ts";
 
+/** Node runs a timer with a longer delay at once. */
+export const timerMaxMs = 2 ** 31 - 1;
+
 /** Asks for a page; rejects when there is no answer. */
 export async function askPage(question: PageQuestion): Promise<PageAnswer> {
   const { url, method = "GET", headers = {}, body, timeoutMs = 0, tls } = question;
@@ -26,7 +29,7 @@ export async function askPage(question: PageQuestion): Promise<PageAnswer> {
       response.on("error", reject);
     });
     const late = (): void => void asked.destroy(new Error("net/http: timeout awaiting response headers"));
-    const timer = timeoutMs > 0 ? setTimeout(late, timeoutMs) : undefined;
+    const timer = timeoutMs > 0 ? setTimeout(late, Math.min(timeoutMs, timerMaxMs)) : undefined;
     asked.on("error", (error) => {
       clearTimeout(timer);
       reject(inGoWords(error));

@@ -2,7 +2,7 @@
  * Standard input of this process: whole, by lines, or a secret typed at the terminal. It is opened when somebody first asks, so that
  * a command that reads nothing leaves it to others.
  */
-import type { Line } from "../ports/index.ts";
+import { type Line, passwordOf } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
 
 const newline = 10;
@@ -12,10 +12,22 @@ const interrupt = 3;
 const backspaces = new Set(["\b", "\u007f"]);
 const killLine = "\u0015";
 
+/** The part of standard input that is used here; only a terminal has `setRawMode`. */
+export interface InputStream extends AsyncIterable<Uint8Array> {
+  readonly isTTY?: boolean;
+  setRawMode?(isRaw: boolean): unknown;
+}
+
 /** Reads what is typed or piped in. */
 export class Input {
+  readonly #open: () => InputStream;
+  #isAtStart = true;
   #chunks: AsyncIterator<Uint8Array> | undefined;
   #rest: Uint8Array = new Uint8Array();
+
+  constructor(open: () => InputStream = () => process.stdin) {
+    this.#open = open;
+  }
 
   /** Reads everything up to the end. */
   async readAll(): Promise<Uint8Array> {
@@ -25,8 +37,15 @@ export class Input {
     return Buffer.concat(parts);
   }
 
-  /** Reads one line; undefined at the end. */
+  /** Reads one line; undefined at the end. Skips the byte order mark that Windows tools write at the start of a text file. */
   async readLine(): Promise<Line | undefined> {
+    const line = await this.#readRawLine();
+    const hasMark = this.#isAtStart && line?.text.startsWith("\ufeff") === true;
+    this.#isAtStart = false;
+    return hasMark ? { ...line, text: line.text.slice(1) } : line;
+  }
+
+  async #readRawLine(): Promise<Line | undefined> {
     const parts: Uint8Array[] = [];
     for (let chunk: Uint8Array | undefined = this.#rest; chunk !== undefined; chunk = await this.#next()) {
       const end = chunk.indexOf(newline);
@@ -43,12 +62,12 @@ export class Input {
    * so that whoever types at once, a program say, is not read along. Lines that come together are read one after the other.
    */
   async readSecret(ask: () => void): Promise<string> {
-    const { stdin } = process;
-    if (!stdin.isTTY) {
+    const stdin = this.#open();
+    if (stdin.isTTY !== true) {
       ask();
-      return (await this.readLine())?.text.trim() ?? "";
+      return passwordOf(await this.readLine());
     }
-    stdin.setRawMode(true);
+    stdin.setRawMode?.(true);
     ask();
     const typed: Uint8Array[] = [];
     try {
@@ -61,12 +80,12 @@ export class Input {
       }
       return edited(textOf(Buffer.concat(typed)));
     } finally {
-      stdin.setRawMode(false);
+      stdin.setRawMode?.(false);
     }
   }
 
   async #next(): Promise<Uint8Array | undefined> {
-    this.#chunks ??= process.stdin[Symbol.asyncIterator]();
+    this.#chunks ??= this.#open()[Symbol.asyncIterator]();
     const { value, done } = await this.#chunks.next();
     return done === true ? undefined : value;
   }

@@ -7,7 +7,7 @@ import { open, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Ending, FileWriter, Line, PageAnswer, PageQuestion, Piece, Shell } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
-import { askPage } from "./ask-page.ts";
+import { askPage, timerMaxMs } from "./ask-page.ts";
 import { Input } from "./input.ts";
 import { Output } from "./output.ts";
 
@@ -16,7 +16,7 @@ const ownerOnly = 0o600;
 /** Gives commands the world of this process. */
 export class NodeShell implements Shell {
   readonly words: readonly string[] = wordsOfProcess();
-  readonly env = process.env;
+  readonly env: Shell["env"] = environmentOfProcess();
   readonly #output = new Output();
   readonly #input = new Input();
 
@@ -72,19 +72,10 @@ export class NodeShell implements Shell {
     return () => process.off("SIGINT", listener).off("SIGTERM", listener);
   }
 
-  async run([program = "", ...args]: readonly string[], env: Readonly<Record<string, string>>): Promise<Ending> {
-    const { spawn } = await import("node:child_process");
+  async run(command: readonly string[], env: Readonly<Record<string, string>>, stop?: AbortSignal): Promise<Ending> {
+    const { runChild } = await import("./run-child.ts");
     this.#output.flush();
-    return new Promise((resolve) => {
-      const child = spawn(program, args, { env: { ...process.env, ...env }, stdio: ["ignore", "inherit", "inherit"] });
-      child.on("error", (error: NodeJS.ErrnoException) =>
-        resolve({ code: undefined, reason: whyNotStarted(program, error) }),
-      );
-      child.on("exit", (code, signal) => {
-        if (signal !== null) resolve({ code: undefined, reason: `signal: ${signalWords[signal] ?? signal}` });
-        else resolve({ code: code ?? undefined, reason: code === 0 ? undefined : `exit status ${code}` });
-      });
-    });
+    return runChild(command, { env, stop });
   }
 
   elapsedMs(): number {
@@ -102,7 +93,13 @@ export class NodeShell implements Shell {
         signal?.removeEventListener("abort", finish);
         resolve();
       };
-      const timer = setTimeout(finish, ms);
+      const wait = (leftMs: number): NodeJS.Timeout =>
+        leftMs <= timerMaxMs
+          ? setTimeout(finish, leftMs)
+          : setTimeout(() => {
+              timer = wait(leftMs - timerMaxMs);
+            }, timerMaxMs);
+      let timer = wait(ms);
       signal?.addEventListener("abort", finish);
       if (signal?.aborted === true) finish();
     });
@@ -161,35 +158,33 @@ export class NodeShell implements Shell {
   }
 }
 
-/** Go's words for the signals that end a program. */
-const signalWords: Readonly<Record<string, string>> = {
-  SIGHUP: "hangup",
-  SIGINT: "interrupt",
-  SIGKILL: "killed",
-  SIGSEGV: "segmentation fault",
-  SIGTERM: "terminated",
-  SIGABRT: "aborted",
-};
-
-function whyNotStarted(program: string, { code, message }: NodeJS.ErrnoException): string {
-  if (code === "ENOENT" && !program.includes("/")) return `exec: "${program}": executable file not found in $PATH`;
-  const words = { ENOENT: "no such file or directory", EACCES: "permission denied" }[code ?? ""];
-  return `fork/exec ${program}: ${words ?? message}`;
-}
-
 /**
  * Node reads arguments as UTF-8 and puts U+FFFD where they are none. Where that may have happened Linux still knows their bytes.
  */
 function wordsOfProcess(): string[] {
   const words = process.argv.slice(2);
   if (!words.some((word) => word.includes("\ufffd"))) return words;
+  return readProcList("cmdline")?.slice(-words.length) ?? words;
+}
+
+/** The same holds for the values of environment variables. */
+function environmentOfProcess(): Shell["env"] {
+  const env = { ...process.env };
+  const lossy = Object.keys(env).filter((name) => name.startsWith("ETCDCTL_") && env[name]?.includes("\ufffd"));
+  for (const name of lossy) {
+    const entry = readProcList("environ")?.find((one) => one.startsWith(`${name}=`));
+    if (entry !== undefined) env[name] = entry.slice(name.length + 1);
+  }
+  return env;
+}
+
+/** Reads a list of NUL-terminated texts about this process; undefined on systems other than Linux. */
+function readProcList(name: "cmdline" | "environ"): string[] | undefined {
   try {
-    const all = readFileSync("/proc/self/cmdline");
-    const parts: Uint8Array[] = [];
-    for (let at = 0, end = all.indexOf(0); end >= 0; at = end + 1, end = all.indexOf(0, at))
-      parts.push(all.subarray(at, end));
-    return parts.slice(-words.length).map(textOf);
+    return textOf(readFileSync(`/proc/self/${name}`))
+      .split("\0")
+      .slice(0, -1);
   } catch {
-    return words;
+    return undefined;
   }
 }

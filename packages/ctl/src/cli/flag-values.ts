@@ -2,7 +2,15 @@
  * The values of a command's flags: presets at first, then what was typed or found in the environment. A value is read when it is
  * set, so that a command meets only values it can use.
  */
-import { formatDuration, goQuote, parseBoolean, parseDuration, parseInteger, type Read } from "../text/index.ts";
+import {
+  clampInteger,
+  formatDuration,
+  goQuote,
+  parseBoolean,
+  parseDuration,
+  parseInteger,
+  type Read,
+} from "../text/index.ts";
 import type { Flag, FlagKind } from "./command.ts";
 import { parseCsvLine } from "./csv-line.ts";
 
@@ -74,6 +82,11 @@ export class FlagValues {
   /** Returns the whole number of a flag. */
   integer(name: string): bigint {
     return this.#value(name, "int", "int64", "uint") as bigint;
+  }
+
+  /** Returns the whole number of a flag, clamped to the integers that a `number` holds exactly. */
+  number(name: string): number {
+    return clampInteger(this.integer(name));
   }
 
   /** Returns a duration in milliseconds. */

@@ -9,5 +9,6 @@ export {
   type PageQuestion,
   type PageTls,
   type Piece,
+  passwordOf,
   type Shell,
 } from "./shell.ts";

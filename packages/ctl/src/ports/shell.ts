@@ -20,6 +20,11 @@ export interface Line {
   readonly isWhole: boolean;
 }
 
+/** Returns the password on a piped line: all of it, spaces included, without the CR of a CRLF ending. */
+export function passwordOf(line: Line | undefined): string {
+  return line?.text.replace(/\r$/, "") ?? "";
+}
+
 /** A file that is being written. */
 export interface FileWriter {
   write(bytes: Uint8Array): Promise<void>;
@@ -41,14 +46,17 @@ export interface Shell {
   err(piece: Piece): void;
   /** Reads what is typed or piped in, to its end. */
   readInput(): Promise<Uint8Array>;
-  /** Reads the next line; undefined at the end. */
+  /** Reads the next line; undefined at the end. A byte order mark at the start of the input is skipped. */
   readLine(): Promise<Line | undefined>;
-  /** Asks for a secret, which is not shown; rejects where there is no terminal. */
+  /** Asks for a secret without echoing it; from a pipe, reads a whole line. */
   askSecret(prompt: string): Promise<string>;
   /** Calls back when the user interrupts or ends the program, instead of ending it; returns how to take that back. */
   onInterrupt(listener: () => void): () => void;
-  /** Runs another program with our input and output, and with more environment variables. */
-  run(command: readonly string[], env: Readonly<Record<string, string>>): Promise<Ending>;
+  /**
+   * Runs another program with our output, and with more environment variables. When `stop` aborts, the program and its descendants
+   * get SIGTERM and then SIGKILL; it resolves once they are gone.
+   */
+  run(command: readonly string[], env: Readonly<Record<string, string>>, stop?: AbortSignal): Promise<Ending>;
   /** Returns the path of another program of ours, which lies beside this one. */
   besides(program: string): string;
   /** Ends the program at once, when everything is written. */

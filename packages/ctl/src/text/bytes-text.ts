@@ -32,6 +32,11 @@ export function bytesOf(text: string): Uint8Array {
   return Uint8Array.from(parts);
 }
 
+/** Returns whether the bytes of a text are valid UTF-8. */
+export function isUtf8(text: string): boolean {
+  return !/\p{Surrogate}/u.test(text);
+}
+
 /** One character of UTF-8, or one byte that belongs to none: then `rune` is undefined. */
 export interface Rune {
   readonly rune: string | undefined;
@@ -57,4 +62,15 @@ function decodeOne(bytes: Uint8Array): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Concatenates byte arrays of any length into a new one. */
+export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
+  const all = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
+  let at = 0;
+  for (const part of parts) {
+    all.set(part, at);
+    at += part.length;
+  }
+  return all;
 }

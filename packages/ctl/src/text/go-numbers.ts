@@ -29,13 +29,18 @@ export function parseInteger(text: string, { base, signed }: IntegerKind): Read<
   if (base === 0) {
     const prefix = prefixes[digits.slice(0, 2).toLowerCase()];
     actual = prefix ?? (/^0./.test(digits) ? 8 : 10);
-    const isSpaced = /^(0[xob])?_?[\da-f]+(_[\da-f]+)*$/i.test(digits);
+    const isSpaced = /^(0[xob]_?)?[\da-f]+(_[\da-f]+)*$/i.test(digits);
     digits = (isSpaced ? digits.replaceAll("_", "") : digits).slice(prefix === undefined ? 0 : 2);
   }
   if (!digitsOf[actual]!.test(digits)) return refuse("invalid syntax");
   const size = BigInt(`${{ 2: "0b", 8: "0o", 10: "", 16: "0x" }[actual]}${digits}`);
   const most = signed ? (sign < 0n ? 2n ** 63n : 2n ** 63n - 1n) : 2n ** 64n - 1n;
   return size > most ? refuse("value out of range") : { ok: true, value: sign * size };
+}
+
+/** Converts to the nearest integer that a `number` holds exactly. No revision, TTL or limit comes near that bound. */
+export function clampInteger(value: bigint): number {
+  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, Number(value)));
 }
 
 /** Reads what Go takes for a truth value. */

@@ -1,7 +1,7 @@
 /**
  * Texts in double quotes as Go's `%q` writes them and `strconv.Unquote` reads them. Source: the documentation of `strconv`.
  */
-import { bytesOf, runesOf, textOf } from "./bytes-text.ts";
+import { bytesOf, joinBytes, runesOf, textOf } from "./bytes-text.ts";
 
 const named: Readonly<Record<string, string>> = {
   "\u0007": "\\a",
@@ -81,15 +81,5 @@ export function readQuoted(input: string): Unquoted | undefined {
     else return undefined;
     at += whole.length;
   }
-  return { text: textOf(joined(parts)), rest: input.slice(at + 1) };
-}
-
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    all.set(part, at);
-    at += part.length;
-  }
-  return all;
+  return { text: textOf(joinBytes(parts)), rest: input.slice(at + 1) };
 }

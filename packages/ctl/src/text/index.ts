@@ -1,6 +1,7 @@
-export { bytesOf, textOf } from "./bytes-text.ts";
+export { bytesOf, isUtf8, joinBytes, textOf } from "./bytes-text.ts";
 export { fileErrorText } from "./file-error-text.ts";
 export { formatDuration, parseDuration } from "./go-duration.ts";
-export { type IntegerKind, parseBoolean, parseInteger, type Read } from "./go-numbers.ts";
+export { clampInteger, type IntegerKind, parseBoolean, parseInteger, type Read } from "./go-numbers.ts";
 export { goQuote, readQuoted, type Unquoted } from "./go-quote.ts";
+export { trimSpace } from "./go-spaces.ts";
 export { prefixEnd } from "./prefix-end.ts";

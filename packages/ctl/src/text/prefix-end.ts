@@ -4,7 +4,7 @@
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   for (let last = prefix.length - 1; last >= 0; last--) {
     if (prefix[last]! === 0xff) continue;
-    const end = prefix.slice(0, last + 1);
+    const end = new Uint8Array(prefix.subarray(0, last + 1));
     end[last]!++;
     return end;
   }

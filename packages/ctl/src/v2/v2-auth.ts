@@ -1,6 +1,6 @@
 /** Users and roles of etcd 2: `auth`, `user` and `role`. */
 import type { Flag } from "../cli/index.ts";
-import type { V2Client, V2Request } from "./v2-client.ts";
+import { percentEncode, type V2Client, type V2Request } from "./v2-client.ts";
 import { type V2Command, v2Switch, v2Text } from "./v2-command.ts";
 import type { V2Session } from "./v2-session.ts";
 
@@ -24,8 +24,8 @@ async function named(session: V2Session, what: string): Promise<{ client: V2Clie
   return { client: await session.client(), name };
 }
 
-const userPath = (name: string): string => `/auth/users/${encodeURIComponent(name)}`;
-const rolePath = (name: string): string => `/auth/roles/${encodeURIComponent(name)}`;
+const userPath = (name: string): string => `/auth/users/${percentEncode(name)}`;
+const rolePath = (name: string): string => `/auth/roles/${percentEncode(name)}`;
 
 function listCommand(usage: string, what: "users" | "roles"): V2Command {
   return {

@@ -3,6 +3,7 @@
  * does where the others are.
  */
 import type { PageAnswer, PageTls, Shell } from "../ports/index.ts";
+import { bytesOf } from "../text/index.ts";
 
 /** Where the cluster is, and who asks. */
 export interface V2Cluster {
@@ -95,10 +96,9 @@ export class V2Client {
     { path, method = "GET", query = {}, form, json, isPatient }: V2Request,
   ): Promise<PageAnswer> {
     const { tls, user, timeoutMs, isDebug } = this.#cluster;
-    const parameters = new URLSearchParams(query).toString();
+    const parameters = formOf(query);
     const url = `${endpoint.replace(/\/$/, "")}/v2${path}${parameters === "" ? "" : `?${parameters}`}`;
-    const body =
-      form !== undefined ? new URLSearchParams(form).toString() : json === undefined ? undefined : JSON.stringify(json);
+    const body = form !== undefined ? formOf(form) : json === undefined ? undefined : JSON.stringify(json);
     if (isDebug) {
       this.#shell.err(
         `cURL Command: curl -X ${method} ${url}${body === undefined ? "" : ` -d ${JSON.stringify(body)}`}\n`,
@@ -114,7 +114,7 @@ export class V2Client {
           "content-type": type,
           "content-length": String(new TextEncoder().encode(body).length),
         }),
-        ...(user && { authorization: `Basic ${btoa(utf8(`${user.name}:${user.password}`))}` }),
+        ...(user && { authorization: `Basic ${btoa(binaryOf(`${user.name}:${user.password}`))}` }),
       },
       ...(body !== undefined && { body }),
       ...(isPatient !== true && { timeoutMs }),
@@ -122,8 +122,20 @@ export class V2Client {
   }
 }
 
-function utf8(text: string): string {
-  return String.fromCharCode(...new TextEncoder().encode(text));
+/** Returns the bytes of a text as characters, for `btoa`. */
+function binaryOf(text: string): string {
+  return Array.from(bytesOf(text), (byte) => String.fromCharCode(byte)).join("");
+}
+
+/** Percent-encodes the bytes of a text, including those that are not UTF-8. */
+export function percentEncode(text: string): string {
+  const escapeByte = (char: string): string => `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`;
+  return binaryOf(text).replace(/[^\w.~-]/g, escapeByte);
+}
+
+function formOf(fields: Readonly<Record<string, string>>): string {
+  const pairs = Object.entries(fields).map(([name, value]) => `${name}=${percentEncode(value).replaceAll("%20", "+")}`);
+  return pairs.join("&");
 }
 
 /** Reads an answer; throws in etcdctl's words when it is no JSON. */

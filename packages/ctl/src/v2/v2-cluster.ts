@@ -1,7 +1,7 @@
 /** `member` and `cluster-health` of etcdctl in the way of API 2. */
 import { ExitError } from "../ports/index.ts";
 import { goQuote } from "../text/index.ts";
-import type { V2Client } from "./v2-client.ts";
+import { percentEncode, type V2Client } from "./v2-client.ts";
 import { type V2Command, v2Switch, v2Text } from "./v2-command.ts";
 import { type V2Session, v2ExitCodes } from "./v2-session.ts";
 
@@ -98,7 +98,7 @@ const updateCommand: V2Command = {
     const client = await session.client();
     const peerURLs = urls.split(",");
     for (const url of peerURLs) checkPeerUrl(session, url);
-    await session.ask(client, { path: `/members/${encodeURIComponent(id)}`, method: "PUT", json: { peerURLs } }, [204]);
+    await session.ask(client, { path: `/members/${percentEncode(id)}`, method: "PUT", json: { peerURLs } }, [204]);
     session.shell.out(`Updated member with ID ${id} in cluster\n`);
   },
 };

@@ -9,7 +9,7 @@ function read(line: string, isLeading = false): unknown {
   const parsed = parseV2Flags(line.split(" "), { known, isLeading });
   if (!parsed.ok) return parsed.error;
   const { flags, args } = parsed;
-  return [args.join(" "), flags.text("output"), flags.isOn("recursive"), Number(flags.integer("ttl"))];
+  return [args.join(" "), flags.text("output"), flags.isOn("recursive"), flags.number("ttl")];
 }
 
 for (const [line, expected] of [

@@ -1,7 +1,7 @@
 /** Keys of etcd 2: `get`, `ls`, `set`, `mk`, `mkdir`, `update`, `rm` and their kin. */
 import { ExitError } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
-import { parseJson, type V2Client, type V2Request } from "./v2-client.ts";
+import { parseJson, percentEncode, type V2Client, type V2Request } from "./v2-client.ts";
 import { type V2Command, v2Number, v2Switch, v2Text } from "./v2-command.ts";
 import { V2KeysError, type V2Refusal, type V2Session, v2ExitCodes } from "./v2-session.ts";
 
@@ -32,7 +32,7 @@ export function keyPath(key: string): string {
   const parts: string[] = [];
   for (const part of key.split("/")) {
     if (part === "..") parts.pop();
-    else if (part !== "" && part !== ".") parts.push(encodeURIComponent(part));
+    else if (part !== "" && part !== ".") parts.push(percentEncode(part));
   }
   return `/keys/${parts.join("/")}${isFolder && parts.length > 0 ? "/" : ""}`;
 }
@@ -294,7 +294,7 @@ const afterFlag = v2Number("after-index", "watch after the given index");
 
 async function watcherOf(session: V2Session, key: string): Promise<V2Watcher> {
   session.shell.onInterrupt(() => session.shell.end(0));
-  const after = Number(session.flags.integer("after-index"));
+  const after = session.flags.number("after-index");
   return new V2Watcher(await session.client(), { key, isRecursive: session.flags.isOn("recursive"), after });
 }
 

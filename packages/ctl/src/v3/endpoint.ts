@@ -114,7 +114,7 @@ const hashKvCommand: Command<Session> = {
   short: "Prints the KV history hash for each endpoint in --endpoints",
   commonFlags: [numberFlag("rev", "maximum revision to hash (default: latest revision)")],
   async run(session) {
-    const request = { revision: Number(session.flags.integer("rev")) };
+    const request = { revision: session.flags.number("rev") };
     const { list, failure } = await askEach(session, { method: services.Maintenance.HashKV, request, what: "hash" });
     session.show(hashKvView(list));
     if (failure !== undefined) throw new ExitError(exitCodes.error, failure);

@@ -63,11 +63,15 @@ const rootCommand: Command<Session> = {
 
 /** Runs one command line; returns its exit code, and rejects with an ExitError that says why it failed. */
 export function runEtcdctl(shell: Shell): Promise<number> {
+  let session: Session | undefined;
   const program: Program<Session> = {
     root: rootCommand,
     helpNote: 'Use "etcdctl options" for a list of global command-line options (applies to all commands).',
     output: shell,
-    contextOf: (invocation) => new Session(invocation, { shell, program }),
+    contextOf: (invocation) => {
+      session = new Session(invocation, { shell, program });
+      return session;
+    },
   };
-  return runProgram(program, shell.words);
+  return runProgram(program, shell.words).finally(() => session?.close());
 }

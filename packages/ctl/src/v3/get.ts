@@ -66,7 +66,7 @@ export function rangeRequest(flags: FlagValues, args: readonly string[]): Partia
   if (end !== undefined && (isPrefix || isFromKey)) {
     refuse("too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
   }
-  const positive = (name: string): number => Math.max(0, Number(flags.integer(name)));
+  const positive = (name: string): number => Math.max(0, flags.number(name));
   const [minCreateRevision, maxCreateRevision] = [positive("min-create-rev"), positive("max-create-rev")];
   const [minModRevision, maxModRevision] = [positive("min-mod-rev"), positive("max-mod-rev")];
   const { sortOrder, sortTarget } = sortingOf(flags);
@@ -79,7 +79,7 @@ export function rangeRequest(flags: FlagValues, args: readonly string[]): Partia
   orderProblem("Mod", [minModRevision, maxModRevision]);
   return {
     ...keyRange(first, { end, isPrefix, isFromKey }),
-    limit: Number(flags.integer("limit")),
+    limit: flags.number("limit"),
     revision: positive("rev"),
     sortTarget,
     sortOrder,

@@ -107,24 +107,30 @@ export function variableOf(flagName: string): string {
 }
 
 /**
- * Sets the flags that only the environment gives. A flag given in both ways ends the program, as one of them would be ignored; a
- * value that does not fit is ignored, and so are variables that mean nothing, with a warning.
+ * Sets the inherited flags that only the environment gives. Setting both a flag and its variable is an error, as one would be ignored.
+ * An invalid value causes a warning. So does an unknown variable, whose value is not printed because it may hold a password.
  */
-export function readEnvironment(flags: FlagValues, { env, err }: Pick<Shell, "env" | "err">): void {
+export function readEnvironment(
+  flags: FlagValues,
+  { inherited, shell }: { readonly inherited: readonly Flag[]; readonly shell: Pick<Shell, "env" | "err"> },
+): void {
   const known = new Set<string>(others);
-  for (const flag of flags.flags) {
+  for (const flag of inherited) {
     const name = variableOf(flag.name);
-    const value = env[name];
-    if (value === undefined || !globalFlags.some((one) => one.name === flag.name)) continue;
+    const value = shell.env[name];
+    if (value === undefined) continue;
     known.add(name);
     if (flags.isSet(flag.name)) {
       const reason = "conflicting environment variable is shadowed by corresponding command-line flag";
       throw new ExitError(exitCodes.error, `${name}: ${reason} (either unset environment variable or disable flag)`);
     }
-    if (value !== "") flags.set(flag, value);
+    const problem = value === "" ? undefined : flags.set(flag, value);
+    if (problem === undefined) continue;
+    // As in etcd, an invalid boolean is false: `ETCDCTL_INSECURE_TRANSPORT=no` must not leave TLS off.
+    if (flag.kind === "bool") flags.set(flag, "false");
+    shell.err(`Warning: ${name}: ${problem}; using ${flags.describe(flag.name)}\n`);
   }
-  for (const name of Object.keys(env)) {
-    if (name.startsWith(prefix) && !known.has(name))
-      err(`Warning: unrecognized environment variable ${name}=${env[name]}\n`);
+  for (const name of Object.keys(shell.env)) {
+    if (name.startsWith(prefix) && !known.has(name)) shell.err(`Warning: unrecognized environment variable ${name}\n`);
   }
 }

@@ -38,7 +38,7 @@ What a compaction took is gone; of the last version before it the value is still
       const oldest = before.kvs[0];
       if (oldest !== undefined && oldest.modRevision < compacted) changes.unshift(putOf(oldest));
     }
-    const limit = Number(session.flags.integer("limit"));
+    const limit = session.flags.number("limit");
     session.show(historyView(limit > 0 ? changes.slice(-limit) : changes));
   },
 };

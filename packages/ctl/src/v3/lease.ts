@@ -1,10 +1,11 @@
 /** `etcdctl lease`: grants, renews, lists and revokes leases. */
-import { EtcdError, services } from "@etcd-ts/client";
-import type { LeaseKeepAliveResponse } from "@etcd-ts/proto";
+import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
+import { grpcCodes, type LeaseKeepAliveResponse } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { grantView, keepAliveView, leaseName, leasesView, revokeView, timeToLiveView } from "../print/index.ts";
-import { parseInteger } from "../text/index.ts";
+import { clampInteger, parseInteger } from "../text/index.ts";
+import { Backoff } from "./backoff.ts";
 import { switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
@@ -12,6 +13,7 @@ import type { Session } from "./session.ts";
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 /** Calls that etcdctl gives no deadline, and whose failure it takes for one of the connection. */
 const unhurried = { timeoutMs: undefined, exitCode: exitCodes.badConnection };
+const renewalTimeoutMaxMs = 10_000;
 
 function leaseOf([text = ""]: readonly string[]): bigint {
   const read = parseInteger(text, { base: 16, signed: true });
@@ -26,7 +28,7 @@ const grantCommand: Command<Session> = {
     if (session.args.length !== 1) throw refuse("lease grant command needs TTL argument");
     const ttl = parseInteger(session.args[0]!, { base: 10, signed: true });
     if (!ttl.ok) throw refuse(`bad TTL (${ttl.error})`);
-    const request = { ttl: Number(ttl.value) };
+    const request = { ttl: clampInteger(ttl.value) };
     session.show(
       grantView(await session.call(services.Lease.LeaseGrant, request, { complaint: "failed to grant lease" })),
     );
@@ -72,36 +74,39 @@ const keepAliveCommand: Command<Session> = {
     if (session.args.length !== 1) throw refuse("lease keep-alive command needs lease ID as argument");
     const id = leaseOf(session.args);
     const isOnce = session.flags.isOn("once");
+    const client = await session.client();
+    const backoff = new Backoff(client, { shell: session.shell });
+    let timeoutMs: number | undefined;
     for (;;) {
-      const response = await renewLease(session, id);
+      const response = await backoff
+        .retry(() => renewLease(client, { id, timeoutMs }))
+        .catch((error: unknown) => Promise.reject(session.failure(error, unhurried)));
       if (response.ttl <= 0) break;
       session.show(keepAliveView(response));
       if (isOnce) return;
-      await session.shell.sleep((response.ttl * 1000) / 3);
+      const intervalMs = (response.ttl * 1000) / 3;
+      // A member that does not respond must leave time to try another one.
+      timeoutMs = Math.min(intervalMs, renewalTimeoutMaxMs);
+      await session.shell.sleep(intervalMs);
     }
     if (isOnce) throw new ExitError(exitCodes.badConnection, "etcdserver: requested lease not found");
     if (session.format === "simple") session.shell.out(`lease ${leaseName(id)} expired or revoked.\n`);
   },
 };
 
-const retryMs = 500;
-
-/** Renews a lease once; goes on trying while no member is there. */
-export async function renewLease(session: Session, id: bigint): Promise<LeaseKeepAliveResponse> {
-  const client = await session.client();
-  for (;;) {
-    const stream = client.stream(services.Lease.LeaseKeepAlive, { requireLeader: true });
-    try {
-      void stream.send({ id });
-      const { value } = await stream.next();
-      if (value !== undefined) return value;
-    } catch (error) {
-      const isPassing = error instanceof EtcdError && (error.code === "unavailable" || error.code === "noLeader");
-      if (!isPassing) throw session.failure(error, { exitCode: exitCodes.badConnection });
-    } finally {
-      stream.cancel();
-    }
-    await session.shell.sleep(retryMs);
+/** Makes one attempt to renew a lease. */
+async function renewLease(
+  client: EtcdClient,
+  { id, timeoutMs }: { readonly id: bigint; readonly timeoutMs: number | undefined },
+): Promise<LeaseKeepAliveResponse> {
+  const stream = client.stream(services.Lease.LeaseKeepAlive, { requireLeader: true, timeoutMs });
+  try {
+    void stream.send({ id });
+    const { value } = await stream.next();
+    if (value !== undefined) return value;
+    throw new EtcdError({ grpc: grpcCodes.unavailable, text: "the keep-alive stream ended without a response" });
+  } finally {
+    stream.cancel();
   }
 }
 

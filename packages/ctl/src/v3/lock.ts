@@ -1,18 +1,18 @@
-/** `etcdctl lock` and `etcdctl elect`: one holder at a time, in the cluster that all of them ask. */
-import { EtcdError, services } from "@etcd-ts/client";
-import type { MethodInfo } from "@etcd-ts/proto";
+/** `etcdctl lock` and `etcdctl elect`: one holder at a time. A holder that loses its turn stops its job and fails. */
+import { services } from "@etcd-ts/client";
 import { RangeResponse } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { rangeView } from "../print/index.ts";
 import { bytesOf, textOf } from "../text/index.ts";
+import { Backoff } from "./backoff.ts";
+import { Contender, type ContenderOptions } from "./contender.ts";
 import { helpTitles } from "./help-titles.ts";
-import { LeaseSession } from "./lease-session.ts";
 import type { Session } from "./session.ts";
 
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
-const electionTtl = 60;
-const retryMs = 500;
+/** TTL of an election's lease, and of a lock's when `--ttl` is not positive, as in etcd. */
+const ttlSecondsDefault = 60;
 
 /** Aborts when the user interrupts the program. */
 function interruptSignal({ shell }: Session): AbortSignal {
@@ -21,37 +21,54 @@ function interruptSignal({ shell }: Session): AbortSignal {
   return interrupt.signal;
 }
 
-/** Resolves when a signal aborts. */
-function aborted(signal: AbortSignal): Promise<"interrupted"> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve("interrupted");
-    signal.addEventListener("abort", () => resolve("interrupted"));
-  });
+/** A turn that has come. */
+interface Turn {
+  readonly key: Uint8Array;
+  /** A fencing token: it is higher for each later holder. */
+  readonly revision: number;
+  readonly lost: AbortSignal;
+  readonly interrupt: AbortSignal;
 }
 
-/**
- * Waits for one's turn; undefined when the user gives up. A cut connection loses nothing: the place in the queue belongs to the lease,
- * and the same request finds it again.
- */
-async function waitForTurn<Request, Response>(
-  session: Session,
-  {
-    method,
-    request,
-    signal,
-  }: { method: MethodInfo<Request, Response>; request: Partial<Request>; signal: AbortSignal },
-): Promise<Response | undefined> {
-  const client = await session.client();
-  while (!signal.aborted) {
-    try {
-      return await client.call(method, request, { signal });
-    } catch (error) {
-      if (signal.aborted) break;
-      if (!(error instanceof EtcdError) || error.code !== "unavailable") throw session.failure(error);
-      await session.shell.sleep(retryMs, signal);
-    }
+/** Which turn to wait for, and what to do with it. */
+interface TurnOptions extends ContenderOptions {
+  /** Runs during the turn, and returns soon after `lost` aborts. */
+  readonly hold: (turn: Turn) => Promise<void>;
+  /** Precedes the reason when the turn is lost. */
+  readonly errorPrefix: string;
+}
+
+/** Waits for the turn, holds it and gives it up. Of several failures it reports a loss first, and a failed release last. */
+async function takeTurn(session: Session, { hold, errorPrefix, ...options }: TurnOptions): Promise<void> {
+  // The password prompt comes first, while Ctrl-C still ends the program.
+  await session.client();
+  const interrupt = interruptSignal(session);
+  const contender = await Contender.create(session, options);
+  const { key, lost } = contender;
+  const failures: unknown[] = [];
+  try {
+    const revision = await contender.win(interrupt);
+    if (revision === undefined) throw new ExitError(exitCodes.error, "context canceled");
+    await hold({ key, revision, lost, interrupt });
+  } catch (error) {
+    failures.push(error);
   }
-  return undefined;
+  await contender.resign().catch((error: unknown) => failures.push(error));
+  if (lost.aborted) throw new ExitError(exitCodes.error, `${errorPrefix}${String(lost.reason)}`);
+  if (failures.length > 0) throw failures[0];
+}
+
+/** Prints the key that holds the turn, and waits until the turn is lost or the user interrupts. */
+async function showAndWait(session: Session, { key, lost, interrupt }: Turn): Promise<void> {
+  const owner = await session.call(services.KV.Range, { key });
+  if (owner.kvs.length === 0) throw new ExitError(exitCodes.error, "lock lost on init");
+  session.show(rangeView(owner));
+  await new Promise<void>((resolve) => {
+    for (const signal of [lost, interrupt]) {
+      if (signal.aborted) resolve();
+      signal.addEventListener("abort", () => resolve());
+    }
+  });
 }
 
 /** Describes `etcdctl lock` and runs it. */
@@ -63,82 +80,45 @@ export const lockCommand: Command<Session> = {
   async run(session) {
     const [name, ...program] = session.args;
     if (name === undefined) throw refuse("lock takes a lock name argument and an optional command to execute");
-    const { shell } = session;
-    const signal = interruptSignal(session);
-    const lease = await LeaseSession.begin(session, Number(session.flags.integer("ttl")));
-    const request = { name: bytesOf(name), lease: lease.id };
-    const revoke = (): Promise<unknown> => session.call(services.Lease.LeaseRevoke, { id: lease.id });
-    const expired = lease.expired.then(() => "expired" as const);
-    const turn = waitForTurn(session, { method: services.Lock.Lock, request, signal });
-    const locked = await Promise.race([turn, expired]);
-    if (locked === "expired" && !signal.aborted) throw new ExitError(exitCodes.error, "session expired");
-    if (locked === undefined || locked === "expired") {
-      lease.end();
-      await revoke();
-      throw new ExitError(exitCodes.error, "context canceled");
-    }
-    const { key, header } = locked;
-    if (program.length > 0) {
-      const revision = String(header?.revision ?? 0);
-      const { code, reason } = await shell.run(program, { ETCD_LOCK_KEY: textOf(key), ETCD_LOCK_REV: revision });
-      lease.end();
-      await revoke();
-      if (reason !== undefined) throw new ExitError(code ?? exitCodes.error, reason);
-      return;
-    }
-    const owner = await session.call(services.KV.Range, { key });
-    if (owner.kvs.length === 0) throw new ExitError(exitCodes.error, "lock lost on init");
-    session.show(rangeView(owner));
-    const end = await Promise.race([aborted(signal), expired]);
-    if (end === "expired") throw new ExitError(exitCodes.error, "session expired");
-    lease.end();
-    await revoke();
+    const ttl = session.flags.number("ttl");
+    await takeTurn(session, {
+      name,
+      value: "",
+      ttlSeconds: ttl > 0 ? ttl : ttlSecondsDefault,
+      errorPrefix: "",
+      async hold(turn) {
+        if (program.length === 0) return showAndWait(session, turn);
+        const env = { ETCD_LOCK_KEY: textOf(turn.key), ETCD_LOCK_REV: String(turn.revision) };
+        const { code, reason } = await session.shell.run(program, env, turn.lost);
+        if (reason !== undefined) throw new ExitError(code ?? exitCodes.error, reason);
+      },
+    });
   },
 };
 
 /** Shows who leads, now and after every change, until the user interrupts. */
 async function observe(session: Session, name: Uint8Array): Promise<void> {
-  const signal = interruptSignal(session);
   const client = await session.client();
+  const signal = interruptSignal(session);
+  const backoff = new Backoff(client, { shell: session.shell, signal });
+  let shownRevision = 0;
   while (!signal.aborted) {
     const stream = client.stream(services.Election.Observe, { signal });
     try {
       void stream.send({ name });
       stream.finish();
       for await (const { header, kv } of stream) {
+        // Every new stream starts with the current leader, who may have been shown already.
+        if (kv?.modRevision === shownRevision) continue;
+        backoff.reset();
+        shownRevision = kv?.modRevision ?? 0;
         session.show(rangeView(RangeResponse.create({ header, kvs: kv === undefined ? [] : [kv] })));
       }
+      await backoff.wait();
     } catch (error) {
-      if (signal.aborted) return;
-      if (!(error instanceof EtcdError) || error.code !== "unavailable") throw session.failure(error);
+      await backoff.recover(error).catch((cause: unknown) => Promise.reject(session.failure(cause)));
     }
-    await session.shell.sleep(retryMs, signal);
   }
-}
-
-/** Stands for election, tells when it is won, and steps back when the user interrupts. */
-async function campaign(
-  session: Session,
-  { name, value }: { readonly name: Uint8Array; readonly value: Uint8Array },
-): Promise<void> {
-  const signal = interruptSignal(session);
-  const lease = await LeaseSession.begin(session, electionTtl);
-  const expired = lease.expired.then(() => "expired" as const);
-  const request = { name, value, lease: lease.id };
-  const won = await Promise.race([
-    waitForTurn(session, { method: services.Election.Campaign, request, signal }),
-    expired,
-  ]);
-  if (won === "expired" && !signal.aborted) throw new ExitError(exitCodes.error, "elect: session expired");
-  const leader = won === "expired" ? undefined : won?.leader;
-  if (leader !== undefined) {
-    session.show(rangeView(await session.call(services.KV.Range, { key: leader.key })));
-    const end = await Promise.race([aborted(signal), expired]);
-    if (end === "expired") throw new ExitError(exitCodes.error, "elect: session expired");
-  }
-  lease.end();
-  await session.call(services.Lease.LeaseRevoke, { id: lease.id });
-  if (leader === undefined) throw new ExitError(exitCodes.error, "context canceled");
 }
 
 /** Describes `etcdctl elect` and runs it. */
@@ -158,6 +138,7 @@ export const electCommand: Command<Session> = {
       return observe(session, bytesOf(name));
     }
     if (isListening) throw refuse("proposal given but -l is set");
-    return campaign(session, { name: bytesOf(name), value: bytesOf(proposal) });
+    const hold = (turn: Turn): Promise<void> => showAndWait(session, turn);
+    return takeTurn(session, { name, value: proposal, ttlSeconds: ttlSecondsDefault, errorPrefix: "elect: ", hold });
   },
 };

@@ -4,7 +4,7 @@ import { AlarmAction, type AlarmMember, DowngradeAction } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { alarmView, downgradeView, moveLeaderView } from "../print/index.ts";
-import { formatDuration, parseInteger } from "../text/index.ts";
+import { clampInteger, formatDuration, parseInteger } from "../text/index.ts";
 import { clusterFlag, endpointsOf } from "./endpoint.ts";
 import { switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
@@ -57,7 +57,7 @@ export const compactionCommand: Command<Session> = {
     const revision = parseInteger(session.args[0]!, { base: 10, signed: true });
     if (!revision.ok) throw new ExitError(exitCodes.error, revision.error);
     await session.call(services.KV.Compact, {
-      revision: Number(revision.value),
+      revision: clampInteger(revision.value),
       physical: session.flags.isOn("physical"),
     });
     session.shell.out(`compacted revision ${revision.value}\n`);

@@ -2,10 +2,11 @@
  * `etcdctl make-mirror`: copies keys to another cluster and then follows every change, for ever.
  */
 import { type EtcdClient, services } from "@etcd-ts/client";
-import { type KeyValue, RequestOp, type WatchResponse } from "@etcd-ts/proto";
+import { type KeyValue, type MethodInfo, RequestOp, type WatchResponse } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
-import { bytesOf, prefixEnd } from "../text/index.ts";
+import { bytesOf, joinBytes, prefixEnd } from "../text/index.ts";
+import { Backoff } from "./backoff.ts";
 import { askIdentity } from "./connect.ts";
 import { numberFlag, switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
@@ -81,10 +82,10 @@ export const makeMirrorCommand: Command<Session> = {
       target,
       from: bytesOf(prefix),
       to: bytesOf(isRoot ? "" : given || prefix),
-      operationsMax: Math.max(1, Number(flags.integer("max-txn-ops"))),
+      operationsMax: Math.max(1, flags.number("max-txn-ops")),
     });
     try {
-      const first = Number(flags.integer("rev"));
+      const first = flags.number("rev");
       await mirror.follow(first > 1 ? first : await mirror.copyAll());
     } catch (error) {
       throw session.failure(error);
@@ -123,13 +124,13 @@ class Mirror {
     let [key, revision] = [this.#key, 0];
     for (let more = true; more; ) {
       const request = { key, rangeEnd: this.#rangeEnd, limit: pageKeys, revision };
-      const page = await this.#options.source.call(services.KV.Range, request);
+      const page = await this.#call(this.#options.source, { method: services.KV.Range, request });
       revision ||= page.header?.revision ?? 0;
       for (const batch of this.#batches(page.kvs)) await this.#commit(batch);
       line.update({ done: this.#copied, total: this.#copied - page.kvs.length + page.count });
       const last = page.kvs.at(-1)?.key;
       more = page.more && last !== undefined;
-      if (last !== undefined) key = Uint8Array.of(...last, 0);
+      if (last !== undefined) key = joinBytes([last, new Uint8Array(1)]);
     }
     line.clear();
     return revision + 1;
@@ -170,8 +171,20 @@ class Mirror {
   }
 
   async #commit(success: RequestOp[]): Promise<void> {
-    await this.#options.target.call(services.KV.Txn, { success });
+    await this.#call(this.#options.target, { method: services.KV.Txn, request: { success } });
     this.#copied += success.length;
+  }
+
+  /**
+   * Repeats a request until its cluster responds; a batch that is applied twice leaves the same keys and values. Before the first key
+   * is copied, an unreachable cluster is more likely a wrong address, and is an error.
+   */
+  #call<Request, Response>(
+    client: EtcdClient,
+    { method, request }: { method: MethodInfo<Request, Response>; request: Partial<Request> },
+  ): Promise<Response> {
+    if (this.#copied === 0) return client.call(method, request);
+    return new Backoff(client, { shell: this.#session.shell }).retry(() => client.call(method, request));
   }
 
   #put({ key, value }: KeyValue): RequestOp {
@@ -185,7 +198,7 @@ class Mirror {
 
   #renamed(key: Uint8Array): Uint8Array {
     const { from, to } = this.#options;
-    return Uint8Array.of(...to, ...key.subarray(from.length));
+    return joinBytes([to, key.subarray(from.length)]);
   }
 
   /** Scripts read the number of copied keys, twice a minute. */

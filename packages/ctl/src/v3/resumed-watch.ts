@@ -1,19 +1,27 @@
 /**
- * A watch that outlives the connection it began on: when a member restarts or the network is cut, it goes on from the revision behind
- * the last event, so that none is missed and none comes twice. Only the server's own refusal ends it.
+ * A watch that outlives its connection and its token: it resumes from the revision after the last event, so that none is missed and
+ * none comes twice. Only a permanent refusal by the server ends it.
  */
 import { type EtcdClient, EtcdError, type MessageStream, services } from "@etcd-ts/client";
 import {
   WatchCreateRequest as CreateType,
+  grpcCodes,
   type WatchCreateRequest,
   WatchProgressRequest,
   type WatchRequest,
   type WatchResponse,
+  wireErrors,
 } from "@etcd-ts/proto";
 import type { Shell } from "../ports/index.ts";
+import { Backoff } from "./backoff.ts";
 
-const firstPauseMs = 100;
-const pauseMsMax = 2_000;
+/** Reasons for refusing a watch that a new token may cure. etcd 3.4 reports a stale token as a denied permission. */
+const authRefusals = [
+  wireErrors.invalidAuthToken,
+  wireErrors.authOldRevision,
+  wireErrors.userEmpty,
+  wireErrors.permissionDenied,
+];
 
 /** A watch to follow, and who is told when it has to begin again. */
 export interface WatchOptions {
@@ -42,26 +50,33 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
   }
 
   /** Tells every answer but the first, which only says that the watch exists; the last one may be a refusal. */
-  async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse> {
+  async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse, void, void> {
     const { signal, shell, onCut } = this.#options;
     const isOver = (): boolean => signal?.aborted === true;
-    let pauseMs = firstPauseMs;
+    const backoff = new Backoff(this.#client, { shell, signal });
     while (!isOver()) {
       try {
         for await (const response of this.#open()) {
-          pauseMs = firstPauseMs;
+          if (response.canceled) {
+            if (await this.#mayRetry(response, backoff)) break;
+            return yield response;
+          }
+          if (!response.created) backoff.reset();
           this.#note(response);
-          if (!response.created || response.canceled) yield response;
-          if (response.canceled) return;
+          if (!response.created) yield response;
         }
+        await backoff.wait();
       } catch (error) {
-        if (isOver()) return;
-        if (!(error instanceof EtcdError) || !isPassing(error)) throw error;
-        onCut?.(error);
+        if (!isOver() && error instanceof EtcdError && error.grpc === grpcCodes.unavailable) onCut?.(error);
+        await backoff.recover(error);
       }
-      await shell.sleep(pauseMs, signal);
-      pauseMs = Math.min(2 * pauseMs, pauseMsMax);
     }
+  }
+
+  /** Logs in again if that may help, and returns whether the range can be read then. */
+  async #mayRetry({ cancelReason }: WatchResponse, backoff: Backoff): Promise<boolean> {
+    if (!authRefusals.some(({ text }) => cancelReason.endsWith(text))) return false;
+    return (await backoff.logInAgain(CreateType.create(this.#options.request))) === undefined;
   }
 
   #open(): MessageStream<WatchRequest, WatchResponse> {
@@ -78,9 +93,4 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
     const told = last ?? (isCaughtUp ? (header?.revision ?? 0) : 0);
     this.#nextRevision = Math.max(this.#nextRevision, told === 0 ? 0 : told + 1);
   }
-}
-
-/** Whether another attempt may succeed: the member was not there, had no leader, or left in the middle. */
-function isPassing({ code, grpc }: EtcdError): boolean {
-  return code === "noLeader" || code === "unavailable" || code === "internal" || grpc === 14;
 }

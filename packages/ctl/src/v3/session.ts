@@ -4,9 +4,10 @@
  */
 import { type CallOptions, type EtcdClient, EtcdError } from "@etcd-ts/client";
 import type { MethodInfo } from "@etcd-ts/proto";
-import type { FlagValues, Invocation, Program } from "../cli/index.ts";
+import { type Flag, type FlagValues, type Invocation, inheritedFlags, type Program } from "../cli/index.ts";
 import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
 import { type Format, formats, showView, type View } from "../print/index.ts";
+import { isUtf8 } from "../text/index.ts";
 import { type Cluster, clusterOf, connectTo, type Patience } from "./connect.ts";
 import { errorText } from "./error-text.ts";
 import { globalFlags, readEnvironment, variableOf } from "./global-flags.ts";
@@ -32,16 +33,19 @@ export class Session {
   readonly program: Program<Session>;
   /** Leaves the keys out of the simple form. */
   valuesOnly = false;
+  readonly #inherited: readonly Flag[];
+  readonly #clients: EtcdClient[] = [];
   #cluster: Promise<Cluster> | undefined;
   #client: Promise<EtcdClient> | undefined;
   #hasEnvironment = false;
   #isAnswered = false;
 
   constructor(
-    { flags, args, dashAt }: Invocation<Session>,
+    { path, flags, args, dashAt }: Invocation<Session>,
     world: { readonly shell: Shell; readonly program: Program<Session> },
   ) {
     this.flags = flags;
+    this.#inherited = inheritedFlags(path);
     this.args = args;
     this.dashAt = dashAt;
     this.shell = world.shell;
@@ -61,13 +65,22 @@ export class Session {
   }
 
   /** Makes another client, with the patience that the global flags ask for. */
-  connect(cluster: Cluster): Promise<EtcdClient> {
+  async connect(cluster: Cluster): Promise<EtcdClient> {
+    // A negative duration means no limit, like 0.
+    const limitMs = (name: string): number => Math.max(0, this.flags.durationMs(name));
     const patience: Patience = {
-      dialTimeoutMs: this.flags.durationMs("dial-timeout"),
-      keepaliveIntervalMs: this.flags.durationMs("keepalive-time"),
-      keepaliveTimeoutMs: this.flags.durationMs("keepalive-timeout"),
+      dialTimeoutMs: limitMs("dial-timeout"),
+      keepaliveIntervalMs: limitMs("keepalive-time"),
+      keepaliveTimeoutMs: limitMs("keepalive-timeout"),
     };
-    return connectTo(cluster, { shell: this.shell, patience });
+    const client = await connectTo(cluster, { shell: this.shell, patience });
+    this.#clients.push(client);
+    return client;
+  }
+
+  /** Closes every client, which ends the watches and keep-alives that the command has left running. */
+  close(): void {
+    for (const client of this.#clients) client.close();
   }
 
   /** The form of answers; ends the program when there is none of that name. */
@@ -90,6 +103,9 @@ export class Session {
     { exitCode, complaint, ...options }: SessionCall = {},
   ): Promise<Response> {
     const client = await this.client();
+    // Encoding would replace the bytes with U+FFFD, and so make different names or passwords equal.
+    const [field] = Object.entries(request).find(([, value]) => typeof value === "string" && !isUtf8(value)) ?? [];
+    if (field !== undefined) throw new ExitError(exitCodes.error, `the ${field} contains invalid UTF-8`);
     try {
       const response = await client.call(method, request, { timeoutMs: this.timeoutMs, ...options });
       this.#isAnswered = true;
@@ -149,6 +165,6 @@ export class Session {
   #readEnvironment(): void {
     if (this.#hasEnvironment) return;
     this.#hasEnvironment = true;
-    readEnvironment(this.flags, this.shell);
+    readEnvironment(this.flags, { inherited: this.#inherited, shell: this.shell });
   }
 }

@@ -5,7 +5,8 @@
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { readQuoted } from "../text/index.ts";
 
-const word = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\s]\S*[^'"\s]?/g;
+/** Only ASCII white space separates words, as in Go's regular expressions: a no-break space is part of a key. */
+const word = /"[^"\\]*(?:\\[^\n][^"\\]*)*"|'[^']*'|[^'" \t\n\f\r][^ \t\n\f\r]*/g;
 
 /** Returns the words of a line; a wrong escape ends the program. */
 export function splitLine(line: string): string[] {

@@ -7,7 +7,7 @@ import type { inspectpb, WatchResponse } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { formatTable } from "../print/index.ts";
-import { bytesOf, goQuote, prefixEnd, textOf } from "../text/index.ts";
+import { bytesOf, goQuote, joinBytes, prefixEnd, textOf } from "../text/index.ts";
 import { helpTitles } from "./help-titles.ts";
 import { type MemberFigures, readMemberFigures } from "./member-figures.ts";
 import { ResumedWatch } from "./resumed-watch.ts";
@@ -54,19 +54,23 @@ there. Requests come from the members' metrics; a member that serves none at its
   async run(session) {
     const { flags, shell, args } = session;
     if (args.length > 1) throw new ExitError(exitCodes.badArgs, "top command takes one prefix");
-    const depth = Number(flags.integer("depth"));
+    const depth = flags.number("depth");
     const intervalMs = flags.durationMs("interval");
     if (depth < 1 || intervalMs <= 0) throw new ExitError(exitCodes.badArgs, "--depth and --interval must be above 0");
     const space = new KeySpace(session, { prefix: bytesOf(args[0] ?? ""), depth });
     const revision = await space.count();
-    void space.follow(revision + 1);
+    let failure: ExitError | undefined;
+    space.follow(revision + 1).catch((error: unknown) => {
+      failure = session.failure(error);
+    });
     const isOnce = flags.isOn("once");
     const rowsMax =
-      Number(flags.integer("rows")) || (shell.isTerminal && !isOnce ? Math.max(1, shell.size.rows - 12) : prefixesMax);
+      flags.number("rows") || (shell.isTerminal && !isOnce ? Math.max(1, shell.size.rows - 12) : prefixesMax);
     let before = await readMemberFigures(session);
     for (;;) {
       await shell.sleep(intervalMs);
       const [after, watched] = await Promise.all([readMemberFigures(session), readWatchedKeys(session)]);
+      if (failure !== undefined) throw failure;
       const screen = `${memberTable({ before, after, intervalMs })}${space.table({ intervalMs, rowsMax, watched })}`;
       shell.out(`${shell.isTerminal && !isOnce ? "\u001b[H\u001b[2J" : ""}${screen}`);
       if (isOnce) return;
@@ -128,7 +132,7 @@ class KeySpace {
       const found = first.kvs[0]?.key;
       if (found === undefined) break;
       const part = this.#partOf(found);
-      const rangeEnd = part.at(-1) === slash ? prefixEnd(part) : Uint8Array.of(...part, 0);
+      const rangeEnd = part.at(-1) === slash ? prefixEnd(part) : joinBytes([part, new Uint8Array(1)]);
       const { count } = await this.#session.call(services.KV.Range, { key: part, rangeEnd, countOnly: true, revision });
       this.#parts.set(textOf(part), { keys: count, puts: 0, deletes: 0 });
       if (rangeEnd.length === 1 && rangeEnd[0] === 0) break;
@@ -137,17 +141,22 @@ class KeySpace {
     return revision;
   }
 
-  /** Counts what changes, for ever. */
-  async follow(startRevision: number): Promise<void> {
-    const all = this.#prefix.length === 0;
-    const request = {
-      key: all ? new Uint8Array(1) : this.#prefix,
-      rangeEnd: all ? new Uint8Array(1) : prefixEnd(this.#prefix),
-      startRevision,
-    };
+  /** Counts what changes, for ever, and counts all keys anew if changes were compacted unseen. Rejects if the watch is refused. */
+  async follow(firstRevision: number): Promise<never> {
     const { shell } = this.#session;
-    for await (const response of new ResumedWatch(await this.#session.client(), { request, shell }))
-      this.#note(response);
+    const client = await this.#session.client();
+    const range = {
+      key: this.#prefix.length === 0 ? new Uint8Array(1) : this.#prefix,
+      rangeEnd: prefixEnd(this.#prefix),
+    };
+    for (let startRevision = firstRevision; ; startRevision = (await this.count()) + 1) {
+      for await (const response of new ResumedWatch(client, { request: { ...range, startRevision }, shell })) {
+        const { canceled, compactRevision, cancelReason } = response;
+        if (canceled && compactRevision === 0) throw new ExitError(exitCodes.error, cancelReason);
+        this.#note(response);
+      }
+      this.#parts.clear();
+    }
   }
 
   /** Shows the parts where most is written, then the largest, and begins to count writes anew. */

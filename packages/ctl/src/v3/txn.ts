@@ -7,7 +7,7 @@ import { Compare, CompareResult, CompareTarget, RequestOp } from "@etcd-ts/proto
 import { type Command, FlagValues, findCommand, flagsOf, lastOf, nameOf, parseFlags } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { txnView } from "../print/index.ts";
-import { bytesOf, parseInteger, readQuoted } from "../text/index.ts";
+import { bytesOf, clampInteger, parseInteger, readQuoted, trimSpace } from "../text/index.ts";
 import { deleteFlags, deleteRequest } from "./del.ts";
 import { getFlags, rangeRequest } from "./get.ts";
 import { helpTitles } from "./help-titles.ts";
@@ -43,35 +43,32 @@ For example:
   async run(session) {
     if (session.args.length > 0) throw new ExitError(exitCodes.badArgs, "txn command does not accept argument");
     await session.client();
-    const part = async (title: string): Promise<string[]> => {
+    const part = <Item>(title: string, parse: (line: string) => Item | Promise<Item>): Promise<Item[]> => {
       if (session.flags.isOn("interactive")) session.shell.out(`${title}\n`);
-      return readPart(session);
+      return readPart(session, parse);
     };
-    const compare = (await part("compares:")).map(parseCompare);
-    const success = await requestsOf(session, await part("success requests (get, put, del):"));
-    const failure = await requestsOf(session, await part("failure requests (get, put, del):"));
+    const compare = await part("compares:", parseCompare);
+    const success = await part("success requests (get, put, del):", (line) => parseRequest(session, line));
+    const failure = await part("failure requests (get, put, del):", (line) => parseRequest(session, line));
     const request = { compare, success, failure };
     session.show(txnView(await session.call(services.KV.Txn, request, { timeoutMs: undefined })));
   },
 };
 
 /** Reads lines up to an empty one, which must be there: half a transaction would do something else than the whole. */
-async function readPart({ shell }: Session): Promise<string[]> {
-  const lines: string[] = [];
+async function readPart<Item>({ shell }: Session, parse: (line: string) => Item | Promise<Item>): Promise<Item[]> {
+  const items: Item[] = [];
   for (;;) {
     const line = await shell.readLine();
     if (line === undefined || !line.isWhole) throw invalid("EOF");
-    const text = line.text.trim();
-    if (text === "") return lines;
-    lines.push(text);
+    const text = trimSpace(line.text);
+    if (text === "") return items;
+    items.push(await parse(text));
   }
 }
 
-async function requestsOf(session: Session, lines: readonly string[]): Promise<RequestOp[]> {
-  const requests: RequestOp[] = [];
-  for (const line of lines) requests.push(await parseRequest(session, line));
-  return requests;
-}
+/** Standard input holds the transaction, so a `put` without a value must not take the rest of it as one. */
+const noInput = { readInput: () => Promise.resolve(new Uint8Array()) };
 
 const requestCommands: Command<Session> = {
   use: "txn",
@@ -94,7 +91,7 @@ async function parseRequest({ shell }: Session, line: string): Promise<RequestOp
   switch (nameOf(lastOf(path))) {
     case "put":
       return RequestOp.create({
-        requestPut: services.KV.Put.request.create(await putRequest(flags, parsed.args, shell)),
+        requestPut: services.KV.Put.request.create(await putRequest(flags, parsed.args, noInput)),
       });
     case "get":
       return RequestOp.create({ requestRange: services.KV.Range.request.create(rangeRequest(flags, parsed.args)) });
@@ -117,12 +114,12 @@ const shortTargets: Readonly<Record<string, string>> = { ver: "version", c: "cre
 export function parseCompare(line: string): Compare {
   const malformed = (why = ""): ExitError => invalid(`malformed comparison: ${line}${why}`);
   const open = line.indexOf("(");
-  const key = open < 0 ? undefined : readQuoted(line.slice(open + 1).trimStart());
-  const operator = /^\s*\)\s*(!=|[=<>])\s*/.exec(key?.rest ?? "");
+  const key = open < 0 ? undefined : readQuoted(trimSpace(line.slice(open + 1)));
+  const operator = /^\p{White_Space}*\)\p{White_Space}*(!=|[=<>])\p{White_Space}*/u.exec(key?.rest ?? "");
   if (key === undefined || operator === null) throw malformed();
   const value = readQuoted(key.rest.slice(operator[0].length));
   if (value === undefined) throw malformed();
-  const target = line.slice(0, open).trim();
+  const target = trimSpace(line.slice(0, open));
   const common = { key: bytesOf(key.text), result: results[operator[1]!]! };
   const number = (base: 10 | 16): bigint => {
     const read = parseInteger(value.text, { base, signed: true });
@@ -131,11 +128,11 @@ export function parseCompare(line: string): Compare {
   };
   switch (shortTargets[target] ?? target) {
     case "version":
-      return Compare.create({ ...common, target: CompareTarget.VERSION, version: Number(number(10)) });
+      return Compare.create({ ...common, target: CompareTarget.VERSION, version: clampInteger(number(10)) });
     case "create":
-      return Compare.create({ ...common, target: CompareTarget.CREATE, createRevision: Number(number(10)) });
+      return Compare.create({ ...common, target: CompareTarget.CREATE, createRevision: clampInteger(number(10)) });
     case "mod":
-      return Compare.create({ ...common, target: CompareTarget.MOD, modRevision: Number(number(10)) });
+      return Compare.create({ ...common, target: CompareTarget.MOD, modRevision: clampInteger(number(10)) });
     case "value":
       return Compare.create({ ...common, target: CompareTarget.VALUE, value: bytesOf(value.text) });
     case "lease":

@@ -2,7 +2,7 @@
 import { services } from "@etcd-ts/client";
 import { authpb } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
-import { ExitError, exitCodes } from "../ports/index.ts";
+import { ExitError, exitCodes, passwordOf } from "../ports/index.ts";
 import { doneView, roleView, userListView, userView } from "../print/index.ts";
 import { switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
@@ -13,12 +13,9 @@ const { Auth } = services;
 /** Changes of users and roles have no deadline in etcdctl. */
 const unhurried = { timeoutMs: undefined };
 
-/** Gets a new password: typed twice at the terminal, or with `--interactive=false` the first word of the input. */
+/** Gets a new password: typed twice at the terminal, or with `--interactive=false` the first line of the input. */
 async function newPassword({ shell, flags }: Session, name: string): Promise<string> {
-  if (!flags.isOn("interactive")) {
-    const line = await shell.readLine();
-    return /\S+/.exec(line?.text ?? "")?.[0] ?? "";
-  }
+  if (!flags.isOn("interactive")) return passwordOf(await shell.readLine());
   const first = await shell.askSecret(`Password of ${name}: `);
   if (first === "") throw refuse("empty password");
   const second = await shell.askSecret(`Type password of ${name} again for confirmation: `);

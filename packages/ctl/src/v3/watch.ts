@@ -21,6 +21,7 @@ const watchFlags: readonly Flag[] = [
   switchFlag("progress-notify", "get periodic watch progress notification from server"),
 ];
 const badNumber = "bad number of arguments";
+const endWithPrefix = "`range_end` and `--prefix` are mutually exclusive";
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 
 /** Describes `etcdctl watch` and runs it. */
@@ -62,14 +63,17 @@ function splitArguments(
   return { range, program };
 }
 
-function watchRequest(flags: FlagValues, [first = "", end]: readonly string[]): Partial<WatchCreateRequest> {
+function watchRequest(flags: FlagValues, range: readonly string[]): Partial<WatchCreateRequest> {
+  const [first = ""] = range;
+  // etcd takes the second argument for the end only when there is no third.
+  const end = range.length === 2 ? range[1] : undefined;
   const isPrefix = flags.isOn("prefix");
-  if (end !== undefined && isPrefix) throw refuse("`range_end` and `--prefix` are mutually exclusive");
+  if (end !== undefined && isPrefix) throw refuse(endWithPrefix);
   const key = first === "" ? new Uint8Array(1) : bytesOf(first);
   return {
     key,
     rangeEnd: isPrefix ? (first === "" ? key : prefixEnd(key)) : bytesOf(end ?? ""),
-    startRevision: Number(flags.integer("rev")),
+    startRevision: flags.number("rev"),
     prevKv: flags.isOn("prev-kv"),
     progressNotify: flags.isOn("progress-notify"),
   };
@@ -91,7 +95,8 @@ async function followWatch(session: Session, { request, program, onOpen }: Follo
     if (!isCut) shell.err(`Warning: the watch goes on once a member can be reached: ${message}\n`);
     isCut = true;
   };
-  const watch = new ResumedWatch(await session.client(), { request, shell, onCut });
+  const client = await session.client();
+  const watch = new ResumedWatch(client, { request, shell, onCut });
   onOpen?.(watch);
   try {
     for await (const response of watch) {
@@ -104,7 +109,7 @@ async function followWatch(session: Session, { request, program, onOpen }: Follo
     }
   } catch (error) {
     if (error instanceof ExitError) throw error;
-    shell.err(`watch was canceled (${errorText(error)})\n`);
+    if (!client.isClosed) shell.err(`watch was canceled (${errorText(error)})\n`);
   }
 }
 
@@ -133,13 +138,17 @@ async function runForEvents(
   }
 }
 
-/** Reads `watch …` and `progress` line by line; several watches go on at once. */
+/** Reads `watch …` and `progress` line by line; several watches go on at once, and a program that fails ends them all. */
 async function readWatches(session: Session): Promise<void> {
   const { shell } = session;
   const open = new Set<ResumedWatch>();
   await session.client();
+  let fail: (error: unknown) => void = () => {};
+  const failed = new Promise<never>((_, reject) => {
+    fail = reject;
+  });
   for (;;) {
-    const line = await shell.readLine();
+    const line = await Promise.race([shell.readLine(), failed]);
     if (line === undefined || !line.isWhole) {
       throw new ExitError(exitCodes.invalidInput, "error reading watch request line: EOF");
     }
@@ -147,19 +156,22 @@ async function readWatches(session: Session): Promise<void> {
     if (words.length === 0) shell.err(`Invalid command: ${line.text} (watch and progress supported)\n`);
     else if (words[0] === "progress") for (const watch of open) watch.requestProgress();
     else if (words[0] !== "watch") shell.err(`Invalid command ${line.text} (only support watch)\n`);
-    else if (words.length < 2 && (shell.env["ETCDCTL_WATCH_KEY"] ?? "") === "") {
-      shell.err(`Invalid command ${line.text} (command type or key is not provided)\n`);
-    } else {
-      const flags = new FlagValues(watchFlags);
-      const parsed = parseFlags(words.slice(1), flags);
-      if (!parsed.ok) throw refuse(parsed.error);
-      const { range, program } = splitArguments(session, parsed);
-      const following = {
-        request: watchRequest(flags, range),
-        program,
-        onOpen: (watch: ResumedWatch) => void open.add(watch),
-      };
-      void followWatch(session, following);
+    else {
+      const following = parseWatchLine(session, words);
+      if (typeof following === "string") shell.err(`Invalid command ${line.text} (${following})\n`);
+      else followWatch(session, { ...following, onOpen: (watch) => void open.add(watch) }).catch(fail);
     }
   }
+}
+
+/** Returns the watch that a typed line describes, or the reason why the line is skipped. Wrong flags end the program. */
+function parseWatchLine(session: Session, words: readonly string[]): Following | string {
+  const hasKey = words.length >= 2 || (session.shell.env["ETCDCTL_WATCH_KEY"] ?? "") !== "";
+  if (!hasKey) return "command type or key is not provided";
+  const flags = new FlagValues(watchFlags);
+  const parsed = parseFlags(words.slice(1), flags);
+  if (!parsed.ok) throw refuse(parsed.error);
+  const { range, program } = splitArguments(session, parsed);
+  if (range.length === 2 && flags.isOn("prefix")) return endWithPrefix;
+  return { request: watchRequest(flags, range), program };
 }

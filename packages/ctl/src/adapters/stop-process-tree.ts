@@ -1,0 +1,71 @@
+/**
+ * Stops a job together with the processes it has started: a shell script that gets SIGTERM leaves its current command running. The job
+ * stays in our process group, so that Ctrl-C and the terminal reach it, and its descendants are therefore found in the process table.
+ */
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+
+/** Time between SIGTERM and SIGKILL. It is short because the next holder of a lost lock may be running already. */
+const graceMs = 2_000;
+const pollMs = 50;
+
+/** Sends SIGTERM to a process and its descendants, and SIGKILL to those that remain after the grace period. */
+export async function stopProcessTree(root: number): Promise<void> {
+  let pids = withDescendants([root]);
+  signalAll(pids, "SIGTERM");
+  const dueMs = performance.now() + graceMs;
+  while (pids.length > 0 && performance.now() < dueMs) {
+    await sleep(pollMs);
+    pids = withDescendants(pids);
+  }
+  signalAll(pids, "SIGKILL");
+}
+
+function signalAll(pids: readonly number[], signal: NodeJS.Signals): void {
+  for (const pid of pids) {
+    try {
+      process.kill(pid, signal);
+    } catch {
+      // It has exited meanwhile, or belongs to another user.
+    }
+  }
+}
+
+/** Returns those of the processes that still run, and their descendants, parents first. */
+function withDescendants(pids: readonly number[]): number[] {
+  const parents = readParents();
+  if (parents === undefined) return [...pids];
+  const found = new Set(pids.filter((pid) => parents.has(pid)));
+  for (const known of found) for (const [pid, parent] of parents) if (parent === known) found.add(pid);
+  return [...found];
+}
+
+/** Returns the parent of every process that is not a zombie; undefined where the system does not tell. */
+function readParents(): Map<number, number> | undefined {
+  try {
+    const rows = process.platform === "linux" ? rowsOfProc() : rowsOfPs();
+    const running = rows.filter(([, state]) => state !== undefined && !state.startsWith("Z"));
+    return new Map(running.map(([pid, , parent]) => [Number(pid), Number(parent)]));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Rows are pid, state, parent's pid. */
+function rowsOfProc(): string[][] {
+  const pids = readdirSync("/proc").filter((name) => /^\d+$/.test(name));
+  return pids.map((pid) => {
+    try {
+      const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
+      return [pid, ...stat.slice(stat.lastIndexOf(")") + 2).split(" ", 2)];
+    } catch {
+      return [pid];
+    }
+  });
+}
+
+function rowsOfPs(): string[][] {
+  const table = execFileSync("ps", ["-A", "-o", "pid=", "-o", "state=", "-o", "ppid="], { encoding: "utf8" });
+  return table.split("\n").map((line) => line.trim().split(/ +/));
+}

@@ -1,0 +1,60 @@
+/** Runs `etcdctl` inside the calling process, for tests of many command lines. Input is parsed by the same code as in a real process. */
+import { Input, NodeShell } from "../adapters/index.ts";
+import { ExitError, type Piece, type Shell } from "../ports/index.ts";
+import { runEtcdctl } from "../run-etcdctl.ts";
+import { bytesOf, joinBytes, textOf } from "../text/index.ts";
+
+/** Describes how a process would be started. Arguments and variables are bytes, or text that stands for its UTF-8. */
+export interface CommandLine {
+  readonly args: readonly Piece[];
+  readonly env?: Readonly<Record<string, Piece>>;
+  readonly stdin?: Piece;
+  /** Whether standard input stays open after its content, like a terminal. */
+  readonly keepsStdinOpen?: boolean;
+}
+
+/** Holds the output and the exit code of a command line. */
+export interface Outcome {
+  readonly code: number;
+  readonly stdout: Uint8Array;
+  readonly stderr: string;
+}
+
+const asText = (piece: Piece): string => (typeof piece === "string" ? piece : textOf(piece));
+const asBytes = (piece: Piece): Uint8Array => (typeof piece === "string" ? bytesOf(piece) : piece);
+/** Delays are cut short, such as the one before a range is deleted. */
+const sleepMaxMs = 10;
+
+/** Runs one command line to its end; rejects where the process would have crashed. */
+export async function runInProcess({ args, env = {}, stdin = "", keepsStdinOpen }: CommandLine): Promise<Outcome> {
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    yield asBytes(stdin);
+    if (keepsStdinOpen === true) await new Promise(() => {});
+  }
+  const input = new Input(chunks);
+  const stdout: Uint8Array[] = [];
+  let stderr = "";
+  const real = new NodeShell();
+  const overrides: Partial<Shell> = {
+    words: args.map(asText),
+    env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, asText(value)])),
+    out: (piece) => void stdout.push(asBytes(piece)),
+    err: (piece) => {
+      stderr += asText(piece);
+    },
+    readInput: () => input.readAll(),
+    readLine: () => input.readLine(),
+    askSecret: (prompt) => input.readSecret(() => stdout.push(bytesOf(`${prompt}\n`))),
+    onInterrupt: () => () => {},
+    sleep: (ms, signal) => real.sleep(Math.min(ms, sleepMaxMs), signal),
+  };
+  let code: number;
+  try {
+    code = await runEtcdctl(Object.assign(new NodeShell(), overrides));
+  } catch (error) {
+    if (!(error instanceof ExitError)) throw error;
+    if (error.message !== "") stderr += `Error: ${error.message}\n`;
+    code = error.exitCode;
+  }
+  return { code, stdout: joinBytes(stdout), stderr };
+}

@@ -1,0 +1,149 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { after, before, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { EtcdClient, services } from "@etcd-ts/client";
+import { type CommandLine, runInProcess } from "@etcd-ts/ctl/testing";
+import { ServerProcess } from "../harness/index.ts";
+import { CtlProcess } from "./ctl-process.ts";
+
+const bin = fileURLToPath(new URL("../../../bin/", import.meta.url));
+let server: ServerProcess;
+let client: EtcdClient;
+
+before(async () => {
+  server = await ServerProcess.start({ binary: `${bin}etcd`, flags: ["--bcrypt-cost", "4", "--enable-v2"] });
+  client = new EtcdClient({ endpoints: server.endpoint });
+});
+after(async () => {
+  client.close();
+  await server.stop();
+});
+
+async function run(line: string, more: Omit<CommandLine, "args"> = {}) {
+  const outcome = await runInProcess({ args: ["--endpoints", server.endpoint, ...line.split(" ")], ...more });
+  return { ...outcome, stdout: Buffer.from(outcome.stdout).toString() };
+}
+
+for (const char of "\u000b\u0085\u00a0\u2003\u2028\u3000\ufeff") {
+  test(`U+${char.codePointAt(0)!.toString(16)} does not separate the words of txn and watch`, async () => {
+    const key = `a${char}z`;
+    await client.put("m", "keep");
+    const { revision } = await client.put(key, "gone");
+    assert.equal((await run("txn", { stdin: `\ndel ${key}\n\n\n` })).stdout, "SUCCESS\n\n1\n");
+    assert.deepEqual([(await client.get("m"))?.value, await client.get(key)], ["keep", undefined]);
+    const stdin = `watch ${key} --rev ${revision - 1} -- false\n`;
+    const watched = await run("watch -i", { stdin, keepsStdinOpen: true });
+    assert.equal(watched.code, 1);
+    assert.ok(watched.stdout.startsWith(`PUT\n${key}\ngone\n`), watched.stdout);
+  });
+}
+
+test("txn reads a file with a BOM and CRLF, and keeps bytes that are not UTF-8 and a later U+FEFF", async () => {
+  const lines = ['\xef\xbb\xbfmod("no") = "0"', "", 'put "b\xff" v\xfe\xef\xbb\xbf', "", "", ""];
+  assert.equal((await run("txn", { stdin: Buffer.from(lines.join("\r\n"), "latin1") })).code, 0);
+  const { kvs } = await client.call(services.KV.Range, { key: Buffer.from("b\xff", "latin1") });
+  assert.equal(Buffer.from(kvs[0]!.value).toString("latin1"), "v\xfe\xef\xbb\xbf");
+});
+
+test("a put without a value in a txn does not take the rest of the input for one", async () => {
+  assert.equal((await run("txn", { stdin: "\n\nput valueless\n\n\n" })).code, 128);
+});
+
+test("an unknown variable causes a warning without its value", async () => {
+  assert.deepEqual(await run("put a 1", { env: { ETCDCTL_USERNAME: "root:secret" } }), {
+    code: 0,
+    stdout: "OK\n",
+    stderr: "Warning: unrecognized environment variable ETCDCTL_USERNAME\n",
+  });
+});
+
+test("an invalid boolean in the environment is false, so that nothing is sent without TLS", async () => {
+  const { code, stderr } = await run("put secret 1 --command-timeout 200ms", {
+    env: { ETCDCTL_INSECURE_TRANSPORT: "no" },
+  });
+  assert.match(stderr, /^Warning: ETCDCTL_INSECURE_TRANSPORT: .*invalid syntax; using false\n/);
+  assert.deepEqual([code, await client.get("secret")], [1, undefined]);
+});
+
+test("a real process warns of an unknown variable, and reads bytes that are not UTF-8 from its environment", async () => {
+  const { revision } = await client.put(Buffer.from("e\xff", "latin1"), "seen");
+  await client.put("e\ufffd", "another key");
+  const script = `ETCDCTL_CA_FILE=x ETCDCTL_WATCH_KEY=$'e\\xff' exec "$@" watch --rev ${revision} -- false`;
+  const args = ["-c", script, "bash", `${bin}etcdctl`, "--endpoints", server.endpoint];
+  assert.equal(spawnSync("bash", args, { encoding: "latin1" }).stdout, "PUT\ne\xff\nseen\n");
+});
+
+test("a number must not start with an underscore", async () => {
+  assert.deepEqual([(await run("get a --limit _1")).code, (await run("get a --limit 0x_1_0")).code], [1, 0]);
+});
+
+test("the largest numbers are not read as negative ones", async () => {
+  const most = 2n ** 63n - 1n;
+  assert.match((await run(`get a --rev ${most}`)).stderr, /future revision/);
+  assert.match((await run(`compaction ${most}`)).stderr, /future revision/);
+  assert.match((await run(`lease grant ${most}`)).stderr, /too large lease TTL/);
+  assert.match((await run("txn", { stdin: `mod("a") < "${most}"\n\n\n\n` })).stdout, /^SUCCESS/);
+});
+
+test("a lease of a year is renewed once, not every millisecond", async () => {
+  await client.call(services.Lease.LeaseGrant, { id: 7n, ttl: 365 * 86_400 });
+  using keeper = new CtlProcess(["--endpoints", server.endpoint, "lease", "keep-alive", "7"]);
+  await keeper.printed(/keepalived/);
+  for (let round = 0; round < 20; round++) await client.put("meanwhile", "");
+  assert.deepEqual([keeper.stdout, keeper.stderr], ["lease 0000000000000007 keepalived with TTL(31536000)\n", ""]);
+});
+
+test("a program that cannot be started fails the lock command with a message", async () => {
+  const { code, stderr } = await runInProcess({ args: ["--endpoints", server.endpoint, "lock", "name", ""] });
+  assert.deepEqual(
+    [
+      code,
+      stderr.startsWith("Error: fork/exec "),
+      await client.getAll({ prefix: "name/" }).then((page) => page.entries),
+    ],
+    [1, true, []],
+  );
+});
+
+test("API 2 sends a key that is not UTF-8 as it is", async () => {
+  const set = (key: string, value: string) =>
+    runInProcess({
+      args: ["--endpoints", server.endpoint, "mk", Buffer.from(key, "latin1"), value],
+      env: { ETCDCTL_API: "2" },
+    });
+  assert.deepEqual([(await set("k\xff", "a b+c")).code, (await set("k\xff", "again")).code], [0, 4]);
+});
+
+test("a password that is not UTF-8 is refused, not altered", async () => {
+  const { code, stderr } = await run("user add latin --interactive=false", {
+    stdin: Buffer.from("caf\xe9\n", "latin1"),
+  });
+  assert.deepEqual([code, stderr], [1, "Error: the password contains invalid UTF-8\n"]);
+});
+
+// It enables authentication, and so comes last.
+test("a piped password is the whole line, at every prompt", async () => {
+  const password = " four words\u00a0as one ";
+  const v2 = { ETCDCTL_API: "2" };
+  await run("user add root", { stdin: `${password}\r\n`, env: v2 });
+  await run("auth enable", { env: v2 });
+  const v2Status = async (text: string) => {
+    const headers = { authorization: `Basic ${Buffer.from(`root:${text}`).toString("base64")}` };
+    return (await fetch(`http://${server.endpoint}/v2/auth/users`, { headers })).status;
+  };
+  assert.deepEqual([await v2Status(password), await v2Status(password.trim())], [200, 401]);
+  assert.equal((await run("--username root user list", { stdin: password, env: v2 })).stdout, "Password: \nroot\n");
+
+  await run("user add root --interactive=false", { stdin: `\ufeff${password}\r\nnext line\n` });
+  await run("user add prompted", { stdin: `${password}\n${password}\n` });
+  await run("user add changed:old");
+  await run("user passwd changed --interactive=false", { stdin: password });
+  await run("user grant-role root root");
+  await run("auth enable");
+  for (const name of ["root", "prompted", "changed"]) {
+    await client.call(services.Auth.Authenticate, { name, password });
+    await assert.rejects(client.call(services.Auth.Authenticate, { name, password: "four" }), { code: "authFailed" });
+  }
+  assert.equal((await run("--user root get a", { stdin: `${password}\n` })).code, 0);
+});

@@ -1,0 +1,101 @@
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { EtcdClient, services } from "@etcd-ts/client";
+import { eventually, ServerProcess } from "../harness/index.ts";
+import { CtlProcess } from "./ctl-process.ts";
+
+const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const options = { timeout: 90_000 };
+let server: ServerProcess;
+let client: EtcdClient;
+
+before(async () => {
+  server = await ServerProcess.start({ binary });
+  client = new EtcdClient({ endpoints: server.endpoint });
+});
+after(async () => {
+  client.close();
+  await server.stop();
+});
+
+const start = (...args: string[]): CtlProcess => new CtlProcess(["--endpoints", server.endpoint, ...args]);
+/** The shell waits for a child of its own, which holds the output open until it is signalled too. */
+const job = ["--", "sh", "-c", "trap 'echo terminated; exit 0' TERM; sleep 600 & echo started; wait"];
+
+/** Waits until a queue has a length, and returns the lease of its last key. */
+async function lastLease(name: string, count: number): Promise<bigint> {
+  return eventually(`${count} keys below ${name}/`, async () => {
+    const { entries } = await client.getAll({ prefix: `${name}/` }, { sortBy: "createRevision" });
+    return entries.length === count ? BigInt(`0x${entries.at(-1)!.key.slice(name.length + 1)}`) : undefined;
+  });
+}
+
+describe("a lock or an election that is lost", { concurrency: true }, () => {
+  test("a revoked lease stops the job and its children, and fails although the job exits with 0", options, async () => {
+    using holder = start("lock", "--ttl=600", "revoked", ...job);
+    await holder.printed(/started/);
+    await client.call(services.Lease.LeaseRevoke, { id: await lastLease("revoked", 1) });
+    assert.equal(await holder.closed, 1);
+    assert.equal(holder.stdout, "started\nterminated\n");
+    assert.match(holder.stderr, /^Error: session expired/);
+  });
+
+  test("a deleted key kills a job that ignores SIGTERM", options, async () => {
+    using holder = start(
+      "lock",
+      "--ttl=600",
+      "deleted",
+      "--",
+      "sh",
+      "-c",
+      "trap '' TERM; sleep 600 & echo started; wait",
+    );
+    await holder.printed(/started/);
+    await client.delete({ prefix: "deleted/" });
+    assert.equal(await holder.closed, 1);
+    assert.match(holder.stderr, /^Error: session expired: key "deleted\/[0-9a-f]+" was deleted\n$/);
+  });
+
+  test("the job is stopped when the lease cannot be renewed within its TTL", options, async (t) => {
+    const own = await ServerProcess.start({ binary });
+    t.after(() => own.stop());
+    using holder = new CtlProcess(["--endpoints", own.endpoint, "lock", "--ttl=4", "alone", ...job]);
+    await holder.printed(/started/);
+    await own.kill();
+    assert.equal(await holder.closed, 1);
+    assert.deepEqual([holder.stdout, holder.stderr], ["started\nterminated\n", "Error: session expired\n"]);
+  });
+
+  test("a candidate whose lease has ended never wins, and a leader notices its own loss", options, async () => {
+    using leader = start("elect", "office", "first");
+    await leader.printed(/first/);
+    using candidate = start("elect", "office", "second");
+    const id = await lastLease("office", 2);
+    // It learns of both events at once: that its predecessor is gone, and that it is gone itself.
+    candidate.signal("SIGSTOP");
+    await client.delete({ prefix: "office/" });
+    await client.call(services.Lease.LeaseRevoke, { id });
+    candidate.signal("SIGCONT");
+    assert.deepEqual([await candidate.closed, candidate.stdout, await leader.closed], [1, "", 1]);
+    assert.match(candidate.stderr, /^Error: elect: session expired/);
+  });
+
+  test(
+    "an interrupted waiter leaves the queue, and the next job starts once the holder has gone",
+    options,
+    async () => {
+      using holder = start("lock", "--ttl=600", "queue");
+      await holder.printed(/queue\//);
+      using impatient = start("lock", "--ttl=600", "queue", "--", "echo", "never");
+      await lastLease("queue", 2);
+      using next = start("lock", "--ttl=600", "queue", "--", "sh", "-c", "echo next; exit 7");
+      await lastLease("queue", 3);
+      impatient.signal("SIGINT");
+      assert.deepEqual([await impatient.closed, impatient.stdout, next.stdout], [1, "", ""]);
+      holder.signal("SIGTERM");
+      assert.deepEqual([await holder.closed, await next.closed, next.stdout], [0, 7, "next\n"]);
+      assert.deepEqual((await client.getAll({ prefix: "queue/" })).entries, []);
+    },
+  );
+});
