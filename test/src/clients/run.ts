@@ -15,6 +15,7 @@ import { protections, showSecured } from "./etcdctl-secured.ts";
 import { checkSnapshot } from "./etcdctl-snapshot.ts";
 import { showAllV2 } from "./etcdctl-v2.ts";
 import { checkBackup } from "./etcdctl-v2-backup.ts";
+import { compareGenerated } from "./generated-etcdctl.ts";
 import { checkNpmEtcd3 } from "./npm-etcd3.ts";
 import { compareEtcdctl } from "./own-etcdctl.ts";
 import { checkPatroni, patroniMissing } from "./patroni.ts";
@@ -77,6 +78,24 @@ function ownEtcdctlCheck(real: string): ClientCheck {
       const { count, differences } = await compareEtcdctl(binary, { ours: [ownEtcdctl], real: [real] });
       console.log(`clients: own etcdctl, ${count} calls compared`);
       return differences;
+    },
+  };
+}
+
+/** Compares the same two on generated lines; `--seed` and `--lines` choose others and more. */
+function generatedCheck(options: Options): ClientCheck {
+  const real = textOption(options, "etcdctl", "etcdctl");
+  const [seed, count] = [numberOption(options, "seed", 1), numberOption(options, "lines", 400)];
+  return {
+    name: "generated etcdctl",
+    missing: () => (works(real, "version") ? undefined : real),
+    run: async (_, binary) => {
+      const { comparedCount, succeededCount, differences } = await compareGenerated({ binary, real, seed, count });
+      console.log(
+        `clients: generated etcdctl, ${comparedCount} of ${count} lines compared, ${succeededCount} succeeded`,
+      );
+      const isVacuous = differences.length === 0 && succeededCount < count / 4;
+      return isVacuous ? ["generated etcdctl: too few lines succeeded to compare anything"] : differences;
     },
   };
 }
@@ -224,6 +243,7 @@ function checksOf(options: Options): ClientCheck[] {
   const checks = [
     etcdctlCheck(options["with-perf"] === true),
     ownEtcdctlCheck(textOption(options, "etcdctl", "etcdctl")),
+    generatedCheck(options),
     clusterCheck,
     securedCheck,
     mirrorCheck,
@@ -242,7 +262,7 @@ function checksOf(options: Options): ClientCheck[] {
   return checks.filter(({ name }) => name.includes(textOption(options, "only", "")));
 }
 
-const known = ["exec", "etcdctl", "with-perf", "only", "exactly", "cuts"];
+const known = ["exec", "etcdctl", "with-perf", "only", "exactly", "cuts", "seed", "lines"];
 
 /** Names of those checks, for `--exactly`. */
 export function namesOfChecks(args: readonly string[]): string[] {

@@ -1,0 +1,40 @@
+/** Where our `etcdctl` differs from a real one on purpose. The differential test leaves such lines out; `test/src/ctl` covers ours. */
+import { isUtf8 } from "node:buffer";
+import type { GeneratedLine } from "./generated-lines.ts";
+
+/** One difference, and how to recognize the lines that may show it. */
+export interface IntendedDifference {
+  readonly why: string;
+  /** Whether ours behaves as 3.7 does, so that only older releases differ. */
+  readonly onlyOlder?: true;
+  readonly applies: (line: GeneratedLine) => boolean;
+}
+
+const readsLines = ({ args }: GeneratedLine): boolean => args[0] === "txn" || args[0] === "watch";
+
+/** Lists every intended difference that generated lines can show. */
+export const intendedDifferences: readonly IntendedDifference[] = [
+  {
+    why: "A piped password is the whole line; Go takes its first word.",
+    applies: ({ args, stdin }) => args[0] === "user" && stdin.includes(" "),
+  },
+  {
+    why: "A byte order mark at the start of the input is skipped; Go refuses the line.",
+    applies: (line) => readsLines(line) && line.stdin.startsWith("\xef\xbb\xbf"),
+  },
+  {
+    why: "Bytes that are not UTF-8 are kept inside double quotes; Go replaces them with U+FFFD and so names another key.",
+    applies: (line) =>
+      readsLines(line) &&
+      (line.stdin.match(/"[^"\n]*(?=")/g) ?? []).some((text) => !isUtf8(Buffer.from(text, "latin1"))),
+  },
+  {
+    why: "ETCDCTL_COMMAND_TIMEOUT always applies, and an invalid one causes a warning; Go reads it too late for most commands.",
+    applies: ({ env }) => ["30", "1d", "0", "-1s"].includes(env["ETCDCTL_COMMAND_TIMEOUT"] ?? ""),
+  },
+  {
+    why: "3.4 cuts a word in single quotes at the wrong length.",
+    onlyOlder: true,
+    applies: (line) => readsLines(line) && /(^|[ \t\n\f\r"])'[^'\n]*'/.test(line.stdin),
+  },
+];
