@@ -1,9 +1,15 @@
 /** Our `etcdctl` as a child process, for commands that run until they are stopped. */
 import { type ChildProcess, spawn } from "node:child_process";
+import { after } from "node:test";
 import { fileURLToPath } from "node:url";
 import { eventually } from "../harness/index.ts";
 
 const binary = fileURLToPath(new URL("../../../bin/etcdctl", import.meta.url));
+/** Commands that are not disposed of yet, because their test has timed out for example. */
+const running = new Set<CtlProcess>();
+after(() => {
+  for (const one of running) one[Symbol.dispose]();
+});
 
 /** A running command and its output so far. Disposing of it kills it and the job it has started. */
 export class CtlProcess {
@@ -21,6 +27,7 @@ export class CtlProcess {
     this.#child.stderr?.on("data", (chunk: Buffer) => {
       this.stderr += chunk.toString();
     });
+    running.add(this);
     this.closed = new Promise((resolve) => this.#child.once("close", resolve));
   }
 
@@ -44,6 +51,7 @@ export class CtlProcess {
   }
 
   [Symbol.dispose](): void {
+    running.delete(this);
     const { pid, stdout } = this.#child;
     if (pid === undefined || stdout?.closed === true) return;
     try {
