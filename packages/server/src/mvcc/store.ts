@@ -6,10 +6,11 @@
  * watchers, compaction and hashes. Everything is synchronous and single-threaded: a write transaction is atomic because
  * nothing can run in between. Long work (large ranges, compaction, hashes) proceeds in slices.
  */
-import type { RangeRequest } from "@etcd-ts/proto";
+import { etcdError, type RangeRequest } from "@etcd-ts/proto";
 import { assert } from "../lib/assert.ts";
 import { compareBytes } from "../lib/bytes.ts";
 import { SampledTimer } from "../lib/sampled-timer.ts";
+import { Semaphore } from "../lib/semaphore.ts";
 import type { Backend, Clock, Histogram, Logger, Metrics } from "../ports/index.ts";
 import { type Failure, failure, isFailure } from "./failure.ts";
 import { readHistory } from "./history.ts";
@@ -30,6 +31,9 @@ import { Records } from "./records/records.ts";
 import { restoreIndex } from "./restore.ts";
 import type { RevisionEvents } from "./stored-event.ts";
 import { type LeaseAttachments, WriteTxn } from "./write-txn.ts";
+
+/** Each running hash holds one of the backend's read transactions, of which LMDB has 126; without a free one every read fails. */
+const hashLimits = { runningMax: 4, waitingMax: 256, tooMany: () => etcdError("requestTooManyRequests") };
 
 /** Collaborators of the store; the backend belongs to the caller. */
 export interface StoreParts {
@@ -61,6 +65,7 @@ export interface RangeResult {
 /** The keys of one member in all their versions; see the top of this file. */
 export class MvccStore {
   readonly #parts: StoreParts;
+  readonly #hashing = new Semaphore(hashLimits);
   readonly #options: StoreOptions;
   readonly #metrics: StoreMetrics;
   /** Of ranges that are read at once. */
@@ -284,9 +289,17 @@ export class MvccStore {
 
   /**
    * Returns etcd's HashKV at a revision, 0 for the current one. Of a compacted revision it is the one taken before the compaction, as
-   * long as that is kept.
+   * long as that is kept. Hashes run a few at a time; rejects when too many wait, or when `isWanted` is false at its turn.
    */
-  async hashKv(revision: number): Promise<HashKv | Failure> {
+  hashKv(revision: number, isWanted?: () => boolean): Promise<HashKv | Failure> {
+    return this.#inTurn(() => this.#hashKv(revision), isWanted);
+  }
+
+  #inTurn<Result>(hash: () => Promise<Result>, isWanted = () => true): Promise<Result> {
+    return this.#hashing.run(() => (isWanted() ? hash() : Promise.reject(etcdError("canceled"))));
+  }
+
+  async #hashKv(revision: number): Promise<HashKv | Failure> {
     const taken = this.#hashes.at(revision);
     if (taken !== undefined) return { ...taken, currentRevision: this.#revision };
     const { backend, clock } = this.#parts;
@@ -294,13 +307,13 @@ export class MvccStore {
     const parts = { backend, clock, index, pins: this.#pins, metrics: this.#metrics };
     const outcome = await hashKv(parts, { revision, current: this.#revision, compacted: this.compactRevision });
     // When a snapshot has replaced the content meanwhile, the hash is of neither the old nor the new one.
-    return index === this.#index ? outcome : this.hashKv(revision);
+    return index === this.#index ? outcome : this.#hashKv(revision);
   }
 
-  /** Computes etcd's Hash: of all that the live store holds, keys and everything else. */
-  async hash(): Promise<number> {
+  /** Computes etcd's Hash: of all that the live store holds, keys and everything else. Waits and rejects as `hashKv` does. */
+  async hash(isWanted?: () => boolean): Promise<number> {
     const startMs = this.#parts.clock.nowMs();
-    const hash = await hashStore(this.#parts);
+    const hash = await this.#inTurn(() => hashStore(this.#parts), isWanted);
     this.#metrics.hashSeconds.observe((this.#parts.clock.nowMs() - startMs) / 1000);
     return hash;
   }

@@ -33,8 +33,10 @@ export function registerMaintenance(router: V3Router, member: V3Member): void {
     });
   });
   serveUnary(router, Maintenance.Defragment, (_request, reply) => defragment(member, reply));
-  serveUnary(router, Maintenance.Hash, (_request, reply) => hash(member, reply));
-  serveUnary(router, Maintenance.HashKV, (request, reply) => hashKv(member, request.revision, reply));
+  serveUnary(router, Maintenance.Hash, (_request, reply, call) => hash(member, () => !call.cancelled, reply));
+  serveUnary(router, Maintenance.HashKV, ({ revision }, reply, call) =>
+    hashKv(member, { revision, isWanted: () => !call.cancelled }, reply),
+  );
   serveUnary(router, Maintenance.Downgrade, (request, reply) => downgrade(member, request, reply));
   serveUnary(router, Maintenance.MoveLeader, (request, reply) => moveLeader(member, request.targetId, reply));
 }
@@ -74,16 +76,20 @@ function defragment(member: V3Member, reply: Reply<{ header: undefined }>): void
   member.defragment().then(() => reply(undefined, { header: undefined }), reply);
 }
 
-function hash(member: V3Member, reply: Reply<HashResponse>): void {
+function hash(member: V3Member, isWanted: () => boolean, reply: Reply<HashResponse>): void {
   const { store } = member;
-  store.hash().then((hash) => reply(undefined, { header: member.header(store.currentRevision), hash }), reply);
+  store.hash(isWanted).then((hash) => reply(undefined, { header: member.header(store.currentRevision), hash }), reply);
 }
 
-function hashKv(member: V3Member, revision: number, reply: Reply<HashKVResponse>): void {
+function hashKv(
+  member: V3Member,
+  { revision, isWanted }: { revision: number; isWanted: () => boolean },
+  reply: Reply<HashKVResponse>,
+): void {
   const { store } = member;
   // From 3.5 on the compacted revision itself can be hashed.
   if (revision > 0 && revision === store.compactRevision && isOf34(member)) throw etcdError("compacted");
-  store.hashKv(revision).then((outcome) => {
+  store.hashKv(revision, isWanted).then((outcome) => {
     if (isFailure(outcome)) return reply(etcdError(outcome.error));
     const { hash, compactRevision } = outcome;
     const hashRevision = isOf34(member) ? 0 : outcome.hashRevision;

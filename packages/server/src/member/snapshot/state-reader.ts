@@ -5,7 +5,9 @@
  *
  * A view keeps its space in the store until it is closed, so whoever opens one closes it.
  */
+import { etcdError } from "@etcd-ts/proto";
 import type { ConfState } from "@etcd-ts/raft";
+import { Semaphore } from "../../lib/semaphore.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { readAppliedIndex, readAppliedTerm } from "../../mvcc/index.ts";
 import type { Backend, BackendView, Clock, Histogram } from "../../ports/index.ts";
@@ -38,10 +40,13 @@ export interface StateReading {
 
 /** A slice ends once it took this long; one step of it takes well below a millisecond. */
 const sliceMs = 3;
+/** Each download of the keys holds one of the backend's few read transactions for as long as its client takes. */
+const downloadLimits = { runningMax: 8, waitingMax: 256, tooMany: () => etcdError("requestTooManyRequests") };
 
 /** Opens the committed state for reading, for snapshots and backups, without stopping the member. */
 export class StateReader {
   readonly #parts: StateReaderParts;
+  readonly #downloads = new Semaphore(downloadLimits);
 
   constructor(parts: StateReaderParts) {
     this.#parts = parts;
@@ -88,6 +93,15 @@ export class StateReader {
 
   /** The keys of v2's clients as 0.4 wrote them, in pieces. */
   async *keys(): AsyncGenerator<Uint8Array> {
+    await this.#downloads.acquire();
+    try {
+      yield* this.#keys();
+    } finally {
+      this.#downloads.release();
+    }
+  }
+
+  async *#keys(): AsyncGenerator<Uint8Array> {
     const { backend, pacer, v2, clock } = this.#parts;
     await pacer.commit();
     const view = backend.view();

@@ -1,0 +1,47 @@
+/** Limits how many pieces of asynchronous work run at once; the others wait in order, up to a bound. */
+
+/** The two bounds, and the error for work beyond both. */
+export interface SemaphoreOptions {
+  readonly runningMax: number;
+  readonly waitingMax: number;
+  tooMany(): Error;
+}
+
+/** A counting semaphore with a bounded queue. */
+export class Semaphore {
+  readonly #options: SemaphoreOptions;
+  readonly #waiting: (() => void)[] = [];
+  #running = 0;
+
+  constructor(options: SemaphoreOptions) {
+    this.#options = options;
+  }
+
+  /** Takes a slot: returns undefined if one is free, else a promise of the next. Throws when the queue is full. */
+  acquire(): Promise<void> | undefined {
+    if (this.#running < this.#options.runningMax) {
+      this.#running++;
+      return undefined;
+    }
+    if (this.#waiting.length >= this.#options.waitingMax) throw this.#options.tooMany();
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+
+  /** Gives a slot back, or to the first in the queue. */
+  release(): void {
+    const next = this.#waiting.shift();
+    if (next === undefined) this.#running--;
+    else next();
+  }
+
+  /** Runs `work` in a slot, synchronously if one is free; rejects when the queue is full. */
+  async run<Result>(work: () => Promise<Result>): Promise<Result> {
+    const waiting = this.acquire();
+    if (waiting !== undefined) await waiting;
+    try {
+      return await work();
+    } finally {
+      this.release();
+    }
+  }
+}
