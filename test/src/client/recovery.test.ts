@@ -1,0 +1,198 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type EtcdClient, type EtcdError, services, type Watcher } from "@etcd-ts/client";
+import { SimulatedCluster, type TokenKind, tokenTtlMs } from "./simulated-cluster.ts";
+
+const start = (tokens: TokenKind = "jwt") => SimulatedCluster.start({ seed: 1, tokens });
+const bytes = (text: string) => new TextEncoder().encode(text);
+
+async function watching(cluster: SimulatedCluster, { user, key }: { user: EtcdClient; key: string }): Promise<Watcher> {
+  const watcher = user.watch(key);
+  await cluster.finish(watcher.started());
+  return watcher;
+}
+
+/** Puts a key as root, and checks that it is the watcher's next event. */
+async function expectEvent(
+  cluster: SimulatedCluster,
+  { watcher, key }: { watcher: Watcher; key: string },
+): Promise<void> {
+  const { revision } = await cluster.finish(cluster.root.put(key, ""));
+  assert.equal((await cluster.finish(watcher.next(), 1_000)).value?.revision, revision);
+}
+
+const staleTokens: Record<string, (cluster: SimulatedCluster) => Promise<unknown>> = {
+  "the token has expired": (cluster) => cluster.pass(2 * tokenTtlMs),
+  "an unrelated role was added": (cluster) => cluster.finish(cluster.root.access.addRole("other")),
+  "all members have restarted": (cluster) => {
+    for (const host of cluster.hosts) host.crash("kill", 100);
+    return cluster.pass(4_000);
+  },
+};
+
+for (const tokens of ["simple", "jwt"] as const) {
+  for (const [cause, makeStale] of Object.entries(staleTokens)) {
+    test(`with ${tokens} tokens, every stream and wait continues after ${cause}`, async () => {
+      using cluster = await start(tokens);
+      const [ann, bob, waiter] = [cluster.client("ann"), cluster.client("bob"), cluster.client("bob")];
+      const old = await watching(cluster, { user: ann, key: "stable/a" });
+      const leader = await cluster.finish(bob.election("stable/e").campaign("first"));
+      const observer = cluster.client("ann").election("stable/e").observe();
+      assert.equal((await cluster.finish(observer.next())).value?.value, "first");
+      const [observed, second] = [observer.next(), waiter.election("stable/e").campaign("second")];
+      await cluster.pass(100);
+      const before = cluster.requests.length;
+      await makeStale(cluster);
+      await expectEvent(cluster, { watcher: await watching(cluster, { user: ann, key: "stable/b" }), key: "stable/b" });
+      await expectEvent(cluster, { watcher: old, key: "stable/a" });
+      await cluster.pass(12_000);
+      assert.equal(leader.signal.aborted, false);
+      await cluster.finish(leader.resign());
+      await cluster.finish(second, 1_000);
+      assert.equal((await cluster.finish(observed, 1_000)).value?.value, "second");
+      assert.ok(cluster.requests.length - before < 80, `${cluster.requests.length - before} streams and logins`);
+    });
+  }
+}
+
+test("a Lock call that waits longer than its token lasts logs in again and gets the lock", async () => {
+  using cluster = await start();
+  const ann = cluster.client("ann");
+  const first = await cluster.finish(cluster.root.lock("stable/l"));
+  const lease = await cluster.finish(ann.lease(60));
+  const second = ann.call(services.Lock.Lock, { name: bytes("stable/l"), lease: lease.id });
+  await cluster.pass(15_000);
+  await cluster.finish(first.release());
+  assert.deepEqual((await cluster.finish(second)).key, bytes(`stable/l/${lease.id.toString(16)}`));
+});
+
+test("leases whose keys are no longer permitted are lost, with the cause, and the others are kept", async () => {
+  using cluster = await start("simple");
+  const ann = cluster.client("ann");
+  const hold = async (key: string) => {
+    const lease = await ann.lease(3);
+    await ann.put(key, "", { lease });
+    return lease;
+  };
+  const refused = await cluster.finish(Promise.all(Array.from({ length: 150 }, (_, n) => hold(`volatile/${n}`))));
+  const kept = await cluster.finish(hold("stable/a"));
+  await cluster.finish(cluster.setVolatileAccess(false));
+  await cluster.pass(8_000);
+  assert.equal(kept.isHeld, true);
+  for (const { signal } of refused) assert.equal(signal.reason.cause.code, "permissionDenied");
+});
+
+test("a lease survives when its permission is back before it expires", async () => {
+  using cluster = await start();
+  const ann = cluster.client("ann");
+  const lease = await cluster.finish(ann.lease(9));
+  await cluster.finish(ann.put("volatile/a", "", { lease }));
+  await cluster.finish(cluster.setVolatileAccess(false));
+  await cluster.pass(5_000);
+  await cluster.finish(cluster.setVolatileAccess(true));
+  await cluster.pass(10_000);
+  assert.equal(lease.isHeld, true);
+});
+
+test("a new watch that needs a login does not make a quiet one resume from a compacted revision", async () => {
+  using cluster = await start();
+  const ann = cluster.client("ann");
+  const quiet = await watching(cluster, { user: ann, key: "stable/a" });
+  await cluster.finish(cluster.root.put("other", ""));
+  await cluster.finish(cluster.root.put("other", "").then(({ revision }) => cluster.root.compact(revision)));
+  await cluster.pass(2 * tokenTtlMs);
+  await watching(cluster, { user: ann, key: "stable/b" });
+  await expectEvent(cluster, { watcher: quiet, key: "stable/a" });
+});
+
+test("after a change of password, a new watch and a lease fail without a storm, and an established watch continues", async () => {
+  using cluster = await start();
+  const ann = cluster.client("ann");
+  const old = await watching(cluster, { user: ann, key: "stable/a" });
+  const lease = await cluster.finish(ann.lease(6));
+  await cluster.finish(cluster.root.access.changePassword("ann", { password: "new" }));
+  const before = cluster.requests.length;
+  await assert.rejects(cluster.finish(ann.watch("stable/b").next()), { code: "authFailed" });
+  await cluster.until(() => lease.signal.aborted, 6_000);
+  assert.equal(lease.signal.reason.cause.code, "authFailed");
+  assert.ok(cluster.requests.length - before < 20, `${cluster.requests.length - before} streams and logins`);
+  await expectEvent(cluster, { watcher: old, key: "stable/a" });
+});
+
+test("with a fixed token that is outdated, calls and new watches fail at once", async () => {
+  using cluster = await start();
+  const login = cluster.root.call(services.Auth.Authenticate, { name: "ann", password: "ann" });
+  const fixed = cluster.client("ann", { auth: { token: (await cluster.finish(login)).token } });
+  const old = await watching(cluster, { user: fixed, key: "stable/a" });
+  await cluster.finish(cluster.root.access.addRole("other"));
+  await assert.rejects(cluster.finish(fixed.get("stable/a"), 1_000), { code: "authOldRevision" });
+  await assert.rejects(cluster.finish(fixed.watch("stable/b").next(), 1_000), { code: "authOldRevision" });
+  await expectEvent(cluster, { watcher: old, key: "stable/a" });
+});
+
+test("a holder is signalled when its key is deleted, and a waiter whose key is deleted fails", async () => {
+  using cluster = await start();
+  const held = await cluster.finish(cluster.client("ann").lock("stable/l"));
+  const waiting = cluster.client("bob").lock("stable/l");
+  const outcome = waiting.catch((error: EtcdError) => error.code);
+  await cluster.pass(100);
+  await cluster.finish(cluster.root.delete({ prefix: "stable/l/" }));
+  assert.equal(await cluster.finish(outcome, 100), "mutexSessionExpired");
+  await cluster.until(() => held.signal.aborted, 100);
+  assert.equal(held.signal.reason.code, "mutexSessionExpired");
+});
+
+test("a released lease is signalled when it expires", async () => {
+  using cluster = await start();
+  const lease = await cluster.finish(cluster.root.lease(5));
+  lease.release();
+  await cluster.pass(4_000);
+  assert.equal(lease.isHeld, true);
+  await cluster.until(() => lease.signal.aborted, 1_100);
+});
+
+for (const role of ["leader", "follower"]) {
+  /** Returns a client that has used a member in this role, and what freezes that member. */
+  const connect = async (cluster: SimulatedCluster) => {
+    const ann = cluster.client("ann");
+    const isInRole = () => cluster.hostOf(ann).life!.member!.isLeader === (role === "leader");
+    if (!isInRole()) return connect(cluster);
+    await cluster.finish(ann.get("stable/a"));
+    return { ann, freeze: () => cluster.hostOf(ann).pause(600_000) };
+  };
+
+  test(`calls with a short deadline leave a frozen ${role}`, async () => {
+    using cluster = await start();
+    const { ann, freeze } = await connect(cluster);
+    freeze();
+    const read = () => cluster.finish(ann.get("stable/a", { timeoutMs: 200, serializable: true }));
+    await assert.rejects(read(), { code: "deadlineExceeded" });
+    await read();
+  });
+
+  test(`a read without a deadline, a watch and a lease leave a frozen ${role} within seconds`, async () => {
+    using cluster = await start();
+    const { ann, freeze } = await connect(cluster);
+    const watcher = await watching(cluster, { user: ann, key: "stable/a" });
+    const lease = await cluster.finish(ann.lease(6));
+    freeze();
+    await cluster.finish(ann.get("stable/a"), 4_000);
+    await cluster.finish(ann.put("stable/a", "1"), 1_000);
+    assert.equal((await cluster.finish(watcher.next(), 1_000)).value?.value, "1");
+    await cluster.pass(10_000);
+    assert.equal(lease.isHeld, true);
+  });
+
+  test(`an idle watch leaves a frozen ${role}, and a new client does not choose it`, async () => {
+    using cluster = await start("simple");
+    const { ann, freeze } = await connect(cluster);
+    const watcher = await watching(cluster, { user: ann, key: "stable/a" });
+    const endpoints = ann.endpoints;
+    freeze();
+    await cluster.pass(3_000);
+    // Without chance, the first endpoint is tried first.
+    const ports = { random: () => 0 };
+    await cluster.finish(cluster.client("bob", { endpoints, ports }).put("stable/a", "1"), 500);
+    assert.equal((await cluster.finish(watcher.next(), 13_000)).value?.value, "1");
+  });
+}

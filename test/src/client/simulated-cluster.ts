@@ -1,0 +1,209 @@
+/**
+ * Three real members with authentication on a simulated clock, disk and network, and real clients that reach them over in-memory
+ * HTTP/2. Minutes pass in a second, and a seed repeats a run exactly.
+ */
+import assert from "node:assert/strict";
+import { EtcdClient, type EtcdClientOptions, type Target } from "@etcd-ts/client";
+import { type MemberOptions, registerV3, silentLogger } from "@etcd-ts/server";
+import { SeededRandom } from "@etcd-ts/server/testing";
+import { type ByteStream, GrpcServer, streamPair } from "@etcd-ts/wire";
+import { Network } from "../sim/network.ts";
+import { type Life, SimulatedHost } from "../sim/simulated-host.ts";
+import { World } from "../sim/world.ts";
+
+/** Kind of token: one that members keep in memory, or a signed one that any change of a role outdates. */
+export type TokenKind = "simple" | "jwt";
+
+/** Lifetime of both kinds of token. */
+export const tokenTtlMs = 5_000;
+const indexes = [0, 1, 2];
+const latencyMs = 1;
+const passwords = {
+  hash: async (text: string) => `#${text}`,
+  matches: async (text: string, hash: string) => hash === `#${text}`,
+};
+
+interface Listener {
+  readonly life: Life;
+  readonly server: GrpcServer;
+  readonly streams: ByteStream[];
+}
+
+/** A cluster with the user `root`, and the users `ann` and `bob`, who may use the keys below `stable/` and `volatile/`. */
+export class SimulatedCluster {
+  readonly world = new World();
+  readonly hosts: readonly SimulatedHost[];
+  readonly root: EtcdClient;
+  /** Every stream and every login that reached a member. */
+  readonly requests: { readonly path: string; readonly atMs: number }[] = [];
+  readonly #tokens: TokenKind;
+  readonly #random: SeededRandom;
+  readonly #listeners = new Map<number, Listener>();
+  readonly #clients: EtcdClient[] = [];
+
+  private constructor({ seed, tokens }: { seed: number; tokens: TokenKind }) {
+    const { world } = this;
+    const network = new Network(world, seed);
+    this.#tokens = tokens;
+    this.#random = new SeededRandom(seed);
+    this.hosts = indexes.map(
+      (index) =>
+        new SimulatedHost({
+          ...{ world, network, index, seed: 16 * seed + index, options: memberOptions(index), v2Dialect: "2.3" },
+          onServing: (life) => this.#listen(index, life),
+          onEnd: () => this.#disconnect(index),
+          onRemoved: () => assert.fail("a member was removed"),
+          onComplaint: (text) => assert.fail(text),
+        }),
+    );
+    this.root = this.client("root");
+  }
+
+  /** Starts the members and enables authentication. */
+  static async start(options: { readonly seed: number; readonly tokens: TokenKind }): Promise<SimulatedCluster> {
+    const cluster = new SimulatedCluster(options);
+    for (const host of cluster.hosts) host.start();
+    await cluster.until(() => cluster.#listeners.size === indexes.length);
+    await cluster.finish(cluster.#enableAuth());
+    return cluster;
+  }
+
+  /** Simulated time since the start. */
+  get nowMs(): number {
+    return this.world.clock.nowMs();
+  }
+
+  /** Returns a client of all members for a user, whose password is the name. */
+  client(username: string, options: Partial<EtcdClientOptions> = {}): EtcdClient {
+    const transport = { connect: async (target: Target) => this.#connect(target) };
+    const ports = {
+      clock: this.world.clock,
+      random: () => this.#random.below(1000) / 1000,
+      transport,
+      ...options.ports,
+    };
+    const endpoints = indexes.map((index) => `m${index}`);
+    const client = new EtcdClient({ endpoints, auth: { username, password: username }, ...options, ports });
+    this.#clients.push(client);
+    return client;
+  }
+
+  /** Returns the host of the member that a client prefers at present. */
+  hostOf(client: EtcdClient): SimulatedHost {
+    return this.hosts[Number(client.endpoints[0]!.slice(1))]!;
+  }
+
+  /** Grants or revokes the users' permission for the keys below `volatile/`. */
+  setVolatileAccess(isPermitted: boolean): Promise<void> {
+    const target = { prefix: "volatile/" };
+    const { access } = this.root;
+    return isPermitted ? access.permit("app", { type: "readwrite", target }) : access.forbid("app", { target });
+  }
+
+  /** Lets simulated time pass; only one caller may do so at a time. */
+  pass(byMs: number): Promise<void> {
+    return this.world.runUntil(this.nowMs + byMs);
+  }
+
+  /** Resolves after a simulated delay, while another caller lets time pass. */
+  sleep(delayMs: number): Promise<void> {
+    return new Promise((resolve) => this.world.clock.setTimer(delayMs, resolve));
+  }
+
+  /** Lets time pass until a condition holds; fails if that takes longer than `withinMs`. */
+  async until(condition: () => boolean, withinMs = 30_000): Promise<void> {
+    const dueMs = this.nowMs + withinMs;
+    while (!condition()) {
+      assert.ok(this.nowMs < dueMs, `not within ${withinMs} ms: ${condition}`);
+      await this.pass(10);
+    }
+  }
+
+  /** Lets time pass until a promise settles, and returns it. */
+  async finish<Value>(promise: Promise<Value>, withinMs?: number): Promise<Value> {
+    let isSettled = false;
+    const settle = (): void => {
+      isSettled = true;
+    };
+    promise.then(settle, settle);
+    await this.until(() => isSettled, withinMs);
+    return promise;
+  }
+
+  [Symbol.dispose](): void {
+    for (const client of this.#clients) client.close();
+  }
+
+  async #enableAuth(): Promise<void> {
+    const { access } = this.root;
+    await access.addRole("app");
+    await access.permit("app", { type: "readwrite", target: { prefix: "stable/" } });
+    await this.setVolatileAccess(true);
+    for (const name of ["root", "ann", "bob"]) {
+      await access.addUser(name, { password: name });
+      await access.grantRole(name, { role: name === "root" ? "root" : "app" });
+    }
+    await access.enable();
+  }
+
+  #listen(index: number, life: Life): void {
+    const { clock } = life;
+    const server = new GrpcServer({ clock });
+    const counted =
+      <Call>(path: string, handler: (call: Call) => void) =>
+      (call: Call) => {
+        this.requests.push({ path, atMs: this.nowMs });
+        handler(call);
+      };
+    const methods: Pick<GrpcServer, "unary" | "stream"> = {
+      unary: (path, handler) => server.unary(path, path.endsWith("/Authenticate") ? counted(path, handler) : handler),
+      stream: (path, handler) => server.stream(path, counted(path, handler)),
+    };
+    const signer = {
+      refresh: () => false,
+      sign: async (user: object) => JSON.stringify({ ...user, expiresMs: clock.wallMs() + tokenTtlMs }),
+      verify: async (token: string) => JSON.parse(token),
+    };
+    const login = { passwords, random: this.#random, clock, trustsCertificates: false };
+    registerV3(methods, {
+      member: life.member!,
+      log: silentLogger,
+      login: this.#tokens === "jwt" ? { ...login, signer } : login,
+    });
+    this.#listeners.set(index, { life, server, streams: [] });
+  }
+
+  #disconnect(index: number): void {
+    for (const stream of this.#listeners.get(index)?.streams ?? []) stream.destroy();
+    this.#listeners.delete(index);
+  }
+
+  /** A frozen member accepts the connection, as its kernel would, but nothing is delivered until it runs again. */
+  #connect({ host }: Target): ByteStream {
+    const listener = this.#listeners.get(Number(host.slice(1)));
+    if (listener === undefined) throw new Error("connection refused");
+    const { clock } = listener.life;
+    const endOfTurn = (run: () => void): void => {
+      this.world.clock.setTimer(latencyMs, () => (clock.dead ? run() : clock.enter(run)));
+    };
+    const [near, far] = streamPair({ endOfTurn }, host);
+    listener.streams.push(far);
+    clock.enter(() => listener.server.accept(far));
+    return near;
+  }
+}
+
+function memberOptions(index: number): MemberOptions {
+  return {
+    ...{ name: `m${index}`, dataDir: "/data", walDir: undefined, version: "3.7.1" },
+    initialCluster: indexes.map((each) => `m${each}=${Network.urlOf(each)}`).join(","),
+    ...{ initialClusterState: "new", initialClusterToken: "client", strictReconfigCheck: true },
+    ...{ advertisePeerUrls: [Network.urlOf(index)], advertiseClientUrls: [`http://m${index}:2379`] },
+    ...{ heartbeatMs: 100, electionMs: 1000, preVote: true, authTokenTtlSeconds: tokenTtlMs / 1000 },
+    ...{ snapshotCount: 10_000, snapshotCatchupEntries: 5000, maxSnapshots: 3, maxWals: 2 },
+    ...{ quotaBackendBytes: undefined, maxRequestBytes: 1 << 20, maxTxnOps: 128, maxLearners: 1 },
+    ...{ watchProgressNotifyIntervalMs: 600_000, compactionBatchLimit: 1000, compactionSleepMs: 2 },
+    ...{ autoCompaction: { mode: "off" }, warningApplyMs: 100 },
+    walTuning: { segmentSizeBytes: 64 * 1024, syncMode: "pool" },
+  };
+}
