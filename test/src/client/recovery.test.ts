@@ -142,6 +142,26 @@ test("a holder is signalled when its key is deleted, and a waiter whose key is d
   assert.equal(held.signal.reason.code, "mutexSessionExpired");
 });
 
+test("a holder keeps its lock, and is still signalled, after its watch was compacted", async () => {
+  using cluster = await start();
+  const held = await cluster.finish(cluster.client("ann").lock("stable/l", { ttlSeconds: 600 }));
+  await cluster.finish(cluster.root.put("other", ""));
+  await cluster.finish(cluster.root.put("other", "").then(({ revision }) => cluster.root.compact(revision)));
+  await cluster.pass(500);
+  await staleTokens["all members have restarted"]!(cluster);
+  await cluster.pass(2_000);
+  assert.equal(held.isHeld, true);
+  await cluster.finish(cluster.root.delete(held.key));
+  await cluster.until(() => held.signal.aborted, 100);
+});
+
+test("a snapshot logs in again when the token has expired", async () => {
+  using cluster = await start();
+  await cluster.finish(cluster.root.get("a"));
+  await cluster.pass(2 * tokenTtlMs);
+  assert.equal((await cluster.finish(cluster.root.maintenance.snapshot().next())).done, false);
+});
+
 test("a released lease is signalled when it expires", async () => {
   using cluster = await start();
   const lease = await cluster.finish(cluster.root.lease(5));

@@ -3,6 +3,7 @@
  * HTTP/2. Minutes pass in a second, and a seed repeats a run exactly.
  */
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { EtcdClient, type EtcdClientOptions, type Target } from "@etcd-ts/client";
 import { type MemberOptions, registerV3, silentLogger } from "@etcd-ts/server";
 import { SeededRandom } from "@etcd-ts/server/testing";
@@ -168,6 +169,10 @@ export class SimulatedCluster {
     registerV3(methods, {
       member: life.member!,
       log: silentLogger,
+      openSha256: () => {
+        const hash = createHash("sha256");
+        return { update: (bytes) => void hash.update(bytes), finish: () => hash.digest() };
+      },
       login: this.#tokens === "jwt" ? { ...login, signer } : login,
     });
     this.#listeners.set(index, { life, server, streams: [] });

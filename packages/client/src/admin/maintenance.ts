@@ -11,7 +11,7 @@ import {
   services,
 } from "@etcd-ts/proto";
 import { checkCount, checkId, checkRecord, optionsCheck } from "../arguments/index.ts";
-import { type Caller, type CallOptions, EtcdError } from "../rpc/index.ts";
+import { type Caller, type CallOptions, EtcdError, isStaleToken } from "../rpc/index.ts";
 
 const { Maintenance: Methods } = services;
 const checkHashOptions = optionsCheck({ revision: checkCount }, { rev: "use revision" });
@@ -31,14 +31,24 @@ export class Maintenance {
 
   /** Reads a member's whole store as a database file, piece by piece, as `etcdctl snapshot save` writes it. */
   async *snapshot(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
-    const stream = this.#caller.stream(Methods.Snapshot, options);
-    await stream.send({});
-    stream.finish();
-    let leftBytes = 1;
-    for await (const { blob, remainingBytes } of stream) {
-      leftBytes = remainingBytes;
-      yield blob;
+    let leftBytes: number | undefined;
+    for (let isRetry = false; ; isRetry = true) {
+      const stream = this.#caller.stream(Methods.Snapshot, options);
+      await stream.send({});
+      stream.finish();
+      try {
+        for await (const { blob, remainingBytes } of stream) {
+          leftBytes = remainingBytes;
+          yield blob;
+        }
+        break;
+      } catch (error) {
+        // The next stream logs in again first.
+        const canRetry = error instanceof EtcdError && isStaleToken(error) && this.#caller.hasPassword;
+        if (!canRetry || isRetry || leftBytes !== undefined) throw error;
+      }
     }
+    if (leftBytes === undefined) throw new EtcdError({ grpc: grpcCodes.dataLoss, text: "the snapshot is empty" });
     if (leftBytes > 0) throw new EtcdError({ grpc: grpcCodes.dataLoss, text: `the snapshot lacks ${leftBytes} bytes` });
   }
 

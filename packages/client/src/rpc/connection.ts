@@ -33,7 +33,7 @@ export class Connection {
   readonly #parts: ConnectionParts;
   #client: MemberLink | undefined;
   #opening: Promise<MemberLink> | undefined;
-  /** The link that waits for the member's first bytes. */
+  /** The link that waits for the member's HTTP/2 settings. */
   #connecting: MemberLink | undefined;
   /** Links that take no new calls but may still have old ones. */
   #parting: MemberLink[] = [];
@@ -86,7 +86,7 @@ export class Connection {
     });
   }
 
-  /** A frozen member accepts TCP connections, so a link counts as open only when the member has sent something. */
+  /** A frozen member accepts TCP connections, so a link counts as open only after the HTTP/2 handshake. */
   #handshake(stream: ByteStream): Promise<MemberLink> {
     const { ports, settings, onUnresponsive } = this.#parts;
     const { connectTimeoutMs, keepaliveIntervalMs, keepaliveTimeoutMs } = settings;

@@ -15,7 +15,7 @@ const probeTimeoutMs = 1_000;
 
 /** Options of the gRPC client, and the callbacks of a link. */
 export interface MemberLinkOptions extends GrpcClientOptions {
-  /** Called once, when the first bytes of the member arrive. */
+  /** Called once, when the member's HTTP/2 settings have arrived. */
   readonly onConnected: () => void;
   /** Called when a health check got no response in time. */
   readonly onUnresponsive: () => void;
@@ -55,8 +55,12 @@ export class MemberLink extends GrpcClient {
   }
 
   override onTraffic(receivedBytes = 0): void {
-    if (receivedBytes === 0) return;
-    this.#silentSinceMs = undefined;
+    if (receivedBytes > 0) this.#silentSinceMs = undefined;
+  }
+
+  override onCapacity(): void {
+    super.onCapacity();
+    if (!this.isUsable) return;
     this.#onConnected?.();
     this.#onConnected = undefined;
   }

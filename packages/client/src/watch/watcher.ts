@@ -148,7 +148,11 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
 
   #unpark(): void {
     this.#isParked = false;
-    if (this.#end === undefined) this.#hub.add(this.#subscription);
+    try {
+      if (this.#end === undefined) this.#hub.add(this.#subscription);
+    } catch (error) {
+      this.#finish(error as EtcdError);
+    }
   }
 
   #finish(error: EtcdError | undefined): void {
