@@ -8,9 +8,7 @@ import { EtcdClient, type EtcdClientOptions, type Target } from "@etcd-ts/client
 import { type MemberOptions, registerV3, silentLogger } from "@etcd-ts/server";
 import { SeededRandom } from "@etcd-ts/server/testing";
 import { type ByteStream, GrpcServer, streamPair } from "@etcd-ts/wire";
-import { Network } from "../sim/network.ts";
-import { type Life, SimulatedHost } from "../sim/simulated-host.ts";
-import { World } from "../sim/world.ts";
+import { type Life, Network, SimulatedHost, World } from "../sim/index.ts";
 
 /** Kind of token: one that members keep in memory, or a signed one that any change of a role outdates. */
 export type TokenKind = "simple" | "jwt";
