@@ -134,9 +134,11 @@ test("a member that has not applied `auth enable` yet proposes no anonymous chan
   world.network.cut(leader!.member.memberId, follower!.member.memberId);
   assert.equal((await httpCall(atLeader, "POST /v3/auth/enable", { body: {} })).status, 200);
   const write = httpCall(atFollower, "PUT /v2/keys/after?value=1");
+  const grant = httpCall(atFollower, "POST /v3/lease/grant", { body: { TTL: 60 } });
   assert.equal((await httpCall(atFollower, "GET /v2/keys/before")).status, 200);
   world.network.heal();
   assert.equal((await write).status, 401);
+  assert.match((await grant).text, /user name is empty/);
   assert.equal((await httpCall(atLeader, "GET /v2/keys/after?quorum=true", root)).status, 404);
   assert.equal((await httpCall(atFollower, "PUT /v2/keys/after?value=1", root)).status, 201);
 });

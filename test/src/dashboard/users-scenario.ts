@@ -6,6 +6,7 @@ import { closePage, openPage } from "./browser.ts";
 import type { Scenario } from "./scenario.ts";
 
 const password = "a long secret";
+const v2Login = { Authorization: `Basic ${btoa(`root:${password}`)}` };
 
 export const usersScenario: Scenario = {
   title: "with users the page asks for a login, and shows and does what this user may",
@@ -20,9 +21,11 @@ export const usersScenario: Scenario = {
       await call("Auth.RoleAdd", { name: "root" });
       await call("Auth.UserGrantRole", { user: "root", role: "root" });
       await call("Auth.AuthEnable", {});
+      await fetch(`http://${server.endpoint}/v2/keys/old?value=1`, { method: "PUT", headers: v2Login });
       const root = await openPage(browser, `http://${server.endpoint}/dashboard/#users`);
       await logIn(root.page, "root");
       await addReader(root.page);
+      await checkV2(root.page, server.endpoint);
       const reader = await openPage(browser, `http://${server.endpoint}/dashboard/#keys`);
       await logIn(reader.page, "reader");
       const mine = reader.page.getByRole("main").getByRole("button", { name: "mine/" });
@@ -45,6 +48,17 @@ async function logIn(page: Page, name: string): Promise<void> {
   await page.getByLabel("User", { exact: true }).fill(name);
   await page.getByLabel("Password").fill(password);
   await page.getByRole("button", { name: "Log in", exact: true }).click();
+}
+
+/** Root's v3 login opens the v2 keys, and the page warns once v2's own guest role opens them to everybody. */
+async function checkV2(page: Page, endpoint: string): Promise<void> {
+  await page.goto(`http://${endpoint}/dashboard/#keys/v2`);
+  await page.getByRole("treeitem", { name: "old" }).waitFor();
+  await page.goto(`http://${endpoint}/dashboard/#users`);
+  const body = JSON.stringify({ user: "root", password });
+  await fetch(`http://${endpoint}/v2/auth/users/root`, { method: "PUT", headers: v2Login, body });
+  await fetch(`http://${endpoint}/v2/auth/enable`, { method: "PUT", headers: v2Login });
+  await page.getByText("the v2 guest role may write").waitFor();
 }
 
 /** Makes a role that may read one prefix, and a user who has it. */

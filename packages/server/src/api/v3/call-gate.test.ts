@@ -18,7 +18,13 @@ function fixture() {
     return () => {};
   };
   const leaders = { onMissing, isMissing: false };
-  const member = { isLearner: false, leaderId: 1n, auth: { store: { onEnabled() {} } }, cluster: { leaders } };
+  const member = {
+    isLearner: false,
+    leaderId: 1n,
+    auth: { store: { onEnabled() {}, user: () => undefined } },
+    linearizableRead() {},
+    cluster: { leaders },
+  };
   const callers = { isEnabled: false, learn: () => undefined, mustBeKnown() {}, mustBeRoot() {} };
   const gate = new CallGate(
     { unary: (path, handler) => void unary.set(path, handler), stream: (path, run) => void streams.set(path, run) },

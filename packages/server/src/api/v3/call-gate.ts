@@ -16,7 +16,7 @@ import type { Logger } from "../../ports/index.ts";
 import type { Callers } from "./callers.ts";
 import { EndableStream } from "./endable-stream.ts";
 import { failCall, statusOf } from "./fail-call.ts";
-import { type MethodRule, ruleOf } from "./method-rules.ts";
+import { isProposedWithoutUser, type MethodRule, ruleOf } from "./method-rules.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** The part of a gRPC server that the gate needs: a place for methods. */
@@ -32,7 +32,8 @@ export interface V3Handlers {
 export interface GateMember {
   readonly isLearner: boolean;
   readonly leaderId: bigint;
-  readonly auth: { readonly store: Pick<V3Member["auth"]["store"], "onEnabled"> };
+  readonly auth: { readonly store: Pick<V3Member["auth"]["store"], "onEnabled" | "user"> };
+  linearizableRead(done: (error?: Error) => void): void;
   readonly cluster: { readonly leaders: Pick<V3Member["cluster"]["leaders"], "onMissing" | "isMissing"> };
 }
 
@@ -88,11 +89,13 @@ export class CallGate implements V3Methods {
     };
     const refuse = (call: UnaryCall, status: { code: number; message: string }) => call.fail(status);
     const route: Route<UnaryCall> = { rule: ruleOf(path), handler: guarded, refuse };
+    const isUnnamed = isProposedWithoutUser(path);
     const checked = (call: UnaryCall) => {
       const isLeaderless = this.#member.leaderId === 0n;
       const refusal = this.#refusalOf(call, { isLeaderless, isForLearner: () => isForLearners(call) });
       if (refusal !== undefined) call.fail(statusOf(refusal));
       else if (this.#callers.isEnabled) this.#judge(call, route);
+      else if (isUnnamed && this.#member.auth.store.user("root") !== undefined) this.#judgeCaughtUp(call, route);
       else guarded(call);
     };
     this.#unary.set(path, checked);
@@ -145,6 +148,15 @@ export class CallGate implements V3Methods {
       () => call.cancelled || this.#judgeKnown(call, route),
       (error) => route.refuse(call, statusOf(error)),
     );
+  }
+
+  /** Once root exists, `auth enable` may be committed without this member having applied it yet: it catches up before it decides. */
+  #judgeCaughtUp(call: UnaryCall, route: Route<UnaryCall>): void {
+    this.#member.linearizableRead((error) => {
+      if (error !== undefined) route.refuse(call, statusOf(error));
+      else if (this.#callers.isEnabled) this.#judge(call, route);
+      else route.handler(call);
+    });
   }
 
   #judgeKnown<Call extends ServerCall>(call: Call, { rule, handler, refuse }: Route<Call>): void {

@@ -39,3 +39,15 @@ const rules: ReadonlyMap<string, MethodRule> = new Map(
 export function ruleOf(path: string): MethodRule {
   return rules.get(path) ?? "root";
 }
+
+const proposedWithoutUser: ReadonlySet<string> = new Set(
+  [
+    ...[Cluster.MemberAdd, Cluster.MemberRemove, Cluster.MemberUpdate, Cluster.MemberPromote],
+    ...[KV.Compact, Lease.LeaseGrant, Maintenance.Alarm, Maintenance.Downgrade],
+  ].map(({ path }) => path),
+);
+
+/** Returns whether a method changes replicated state by an entry that names no user, so that only the proposing member authorizes it. */
+export function isProposedWithoutUser(path: string): boolean {
+  return proposedWithoutUser.has(path);
+}
