@@ -23,6 +23,17 @@ const batchCountMax = 4_096;
 const queuedBytesMax = 256 * 1024 * 1024;
 /** Committed entries that may wait to be applied before proposals are refused; etcd's figure. */
 const applyLagMax = 5_000;
+/** Requests that a member makes itself. They may take `ownBytesMax` whatever the limit: without them it would not start, nor expire leases. */
+const ownFields: ReadonlySet<RequestField | undefined> = new Set<RequestField>([
+  "clusterMemberAttrSet",
+  "clusterVersionSet",
+  "downgradeInfoSet",
+  "leaseRevoke",
+  "leaseCheckpoint",
+  "compaction",
+  "alarm",
+]);
+const ownBytesMax = 64 * 1024;
 
 /** Called once with the outcome of a request: the error, or else the response, which is undefined for requests that have none. */
 export type RequestDone<Field extends RequestField> = (
@@ -88,7 +99,8 @@ export class Proposer {
     const { id, field, data, request } = proposal;
     if (lifetime.isOver) return done(etcdError("stopped"), undefined);
     if (driver.applyLag > applyLagMax) return done(etcdError("requestTooManyRequests"), undefined);
-    if (data.length > entryBytesMax) return done(etcdError("requestTooLarge"), undefined);
+    if (data.length > entryBytesMax && (data.length > ownBytesMax || !ownFields.has(field)))
+      return done(etcdError("requestTooLarge"), undefined);
     if (this.pending.full || this.#queuedBytes + data.length > queuedBytesMax) {
       return done(etcdError("requestTooManyRequests"), undefined);
     }
