@@ -142,7 +142,7 @@ export class Operator {
     about: number,
   ): Promise<Response | undefined> {
     const { hosts, world } = this.#parts;
-    const others = hosts.filter((host, index) => index !== about && host.life?.serving === true);
+    const others = hosts.filter((host, index) => index !== about && isListening(host));
     const life = others[this.#asked++ % Math.max(1, others.length)]?.life;
     return new Promise((resolve) => {
       if (life === undefined) return resolve(undefined);
@@ -152,4 +152,9 @@ export class Operator {
       });
     });
   }
+}
+
+/** Whether a host accepts clients. One that restarted without a quorum does too, so that the operator can learn who is missing. */
+function isListening({ life }: SimulatedHost): boolean {
+  return life !== undefined && (life.serving || life.member?.cluster.isolation.isActive === true);
 }

@@ -29,3 +29,8 @@ test("who is forced to go on alone loses what it cannot know to be committed, an
   assert.ok(writes.length < Math.max(...writes) - 1000, "nothing was lost");
   assert.ok(writes.length > 40, "the survivor serves, and the others with it");
 });
+
+test("a lone member that restarts before the member it has added is started still lists it, so that the cluster can form", async () => {
+  const { complaints } = await runPlan(createPlan({ seed: 5044, seconds: 30 }));
+  assert.deepEqual(complaints, []);
+});

@@ -246,9 +246,14 @@ export class SimulatedHost {
     const v2 = openV2({ member, clock: life.clock, dialect: v2Dialect });
     life.v2 = mutation?.v2?.(v2, life) ?? v2;
     mutation?.member?.(member, life);
+    // As `ListenerOpening` does in a real process.
+    const { leaders, isolation } = member.cluster;
+    const stopWatching = leaders.onMissing(() => void (isolation.isActive || isolation.begin()));
     member.published().then(
       () => {
         if (life.clock.dead) return;
+        stopWatching();
+        isolation.end();
         life.serving = true;
         this.#excused = false;
         this.#forced = false;
