@@ -175,12 +175,11 @@ export class LogWriter {
   /** Writes what is queued and encoded, and gives the spare segment back. The segments stay open. */
   async close(): Promise<void> {
     if (this.#busy) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
-    try {
-      if (this.#failure === undefined && (this.#encoder.length > 0 || this.#unsynced)) await this.#synced();
-    } finally {
-      await this.#mark.close();
-      await this.#supply.close();
-    }
+    // Nobody was promised that these records are durable. A failure is logged, and must not keep the caller from closing the rest.
+    if (this.#failure === undefined && (this.#encoder.length > 0 || this.#unsynced))
+      await this.#synced().catch(() => {});
+    await this.#mark.close();
+    await this.#supply.close();
   }
 
   #drain(): void {
@@ -299,6 +298,8 @@ export class LogWriter {
     if (group.mustSync) this.#mark.advance({ segment: this.#tail.name, offset: this.#offset });
     this.#mark.flush();
     acknowledge(group);
+    // `close` would not wait for a cut that its own last write begins, and the new segment would stay open and locked.
+    if (this.isClosed) return;
     // A segment that began small grows until the next one is there: nobody waits for that.
     const mayGrow = this.#offset < this.#state.segmentSizeBytes && !this.#supply.isReady;
     if (this.#offset >= this.#cutAtBytes && !mayGrow) this.#startCut();
@@ -335,7 +336,10 @@ export class LogWriter {
     const { log } = this.#deps;
     const next = { sequence: full.name.sequence + 1, firstIndex: this.#lastIndex + 1 };
     const fullBytes = this.#offset;
-    this.#tail = await this.#supply.publish(spare, next);
+    this.#tail = await this.#supply.publish(spare, next).catch(async (error: Error) => {
+      await spare.file.close().catch(() => {});
+      throw error;
+    });
     this.segments.push(this.#tail);
     this.#offset = this.#encoder.length;
     this.#encoder.clear();

@@ -440,3 +440,12 @@ test("open() refuses to read across a leader's snapshot that replaced entries of
   await wal.close();
   await assert.rejects(openWal(fakes), { name: "WalCorruptionError", expected: /entry 2 of term 2/ });
 });
+
+test("a log whose segment fills up with the last write of close() holds no lock afterwards", async () => {
+  const fakes = walFakes();
+  const wal = await createWal(fakes, { segmentSizeBytes: 1024 });
+  await appended(wal, { entries: [large(1)], mustSync: false });
+  await wal.close();
+  for (let hop = 0; hop < 200; hop++) await undefined;
+  assert.equal((await openWal(fakes)).entries.length, 1);
+});

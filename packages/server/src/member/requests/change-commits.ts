@@ -28,7 +28,7 @@ export interface ChangeCommitsParts {
 /** Tracks the membership changes in the log that no durable commit index covers yet, and holds the core back before the first. */
 export class ChangeCommits {
   readonly #parts: ChangeCommitsParts;
-  /** In index order. */
+  /** The changes that no durable commit index covers, in index order. */
   #pending: Entry[] = [];
 
   constructor(parts: ChangeCommitsParts) {

@@ -1,0 +1,68 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EntryType } from "@etcd-ts/raft";
+import { type FakeDisk, type MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
+import { Wal } from "../../wal/index.ts";
+import { countOf, FakeHost, put } from "../testing/fake-host.ts";
+
+const walDir = "m1.etcd/member/wal";
+
+function hostWith({ disk, store }: { disk: FakeDisk; store: MemoryDisk }): FakeHost {
+  return Object.assign(new FakeHost(), { disk: disk.cutPower({ survival: "all" }), store: store.copy() });
+}
+
+/** A member of two with three keys in its store, and an older copy of its log: of an earlier term, with one key and without the peer. */
+async function storeAheadOfLog(): Promise<{ disk: FakeDisk; store: MemoryDisk }> {
+  const host = new FakeHost();
+  const first = await host.start();
+  await put(host, first, "a");
+  await first.stop();
+  const older = host.disk.cutPower({ survival: "all" });
+  host.disk = older.cutPower({ survival: "all" });
+  const second = await host.start();
+  for (const key of ["b", "c"]) await put(host, second, key);
+  const added = second.cluster.changes.add({ peerUrls: ["http://10.0.0.2:2380"], isLearner: false });
+  await host.done((done) => void added.then(() => done()));
+  await host.done((done) => void second.stop().then(() => done()));
+  return { disk: older, store: host.store };
+}
+
+test("a log that ends before the store is refused with its directory and the repair", async () => {
+  const host = hostWith(await storeAheadOfLog());
+  const message = /^m1\.etcd\/member\/wal .*which the store holds.*etcdctl member remove/;
+  await assert.rejects(host.begin(), { name: "WalCorruptionError", message });
+});
+
+test("--force-new-cluster goes on from a store that is ahead of its log, with a power cut at any write", async () => {
+  const found = await storeAheadOfLog();
+  for (let operation = 1, isDone = false; !isDone; operation++) {
+    const host = hostWith(found);
+    host.disk.cutPowerAt(operation);
+    isDone = (await Promise.race([host.begin({ forceNewCluster: true }), host.disk.whenOff])) !== undefined;
+    const next = hostWith({ disk: host.disk.cutPower(), store: host.store });
+    const forced = await next.start({ forceNewCluster: true });
+    await put(next, forced, "d");
+    await forced.stop();
+    const again = await next.start();
+    assert.deepEqual([again.membership.members.length, countOf(again)], [1, 4], `operation ${operation}`);
+    await again.stop();
+  }
+});
+
+test("a last member whose log has forgotten the commit of its peer's removal, as earlier releases allowed, elects itself", async () => {
+  const host = new FakeHost();
+  const first = await host.start();
+  const added = first.cluster.changes.add({ peerUrls: ["http://10.0.0.2:2380"], isLearner: false });
+  await host.done((done) => void added.then(() => done()));
+  host.disk = host.disk.killProcess();
+  const forced = await host.start({ forceNewCluster: true });
+  await forced.stop();
+  const deps = { ...host, metrics: new RecordedMetrics() };
+  const { wal, hardState, entries } = await Wal.open(deps, { dir: walDir });
+  const commit = entries.findLast(({ type }) => type !== EntryType.normal)!.index - 1;
+  await host.done((done) => wal.append({ hardState: { ...hardState, commit }, entries: [], mustSync: true }, done));
+  await wal.close();
+  const member = await host.start();
+  await put(host, member, "a");
+  await member.stop();
+});

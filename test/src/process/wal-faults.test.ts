@@ -1,0 +1,53 @@
+/** How the process ends after a fault of its WAL. `member/start/wal-faults.test.ts` tries every write, sync and file. */
+import assert from "node:assert/strict";
+import { readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { EtcdClient } from "../harness/index.ts";
+import { EtcdProcess, endAll, freshDirectory, memberFlags, startMember } from "./etcd-process.ts";
+
+after(endAll);
+
+const segmentIn = (dataDir: string) => join(dataDir, "member/wal/0000000000000000-0000000000000000.wal");
+const pair = (text: string) => ({ key: Buffer.from(text), value: Buffer.from(text) });
+
+/** A script for `--require` that fails every fdatasync with EIO while the file `FAIL_WHILE` exists. */
+const failingSyncs = `
+  const fs = require("node:fs");
+  const { fdatasync, fdatasyncSync } = fs;
+  const fault = () => fs.existsSync(process.env.FAIL_WHILE) && Object.assign(new Error("EIO: i/o error"), { code: "EIO" });
+  fs.fdatasync = (fd, done) => (fault() ? setImmediate(done, fault()) : fdatasync(fd, done));
+  fs.fdatasyncSync = (fd) => { if (fault()) throw fault(); fdatasyncSync(fd); };`;
+
+test("a failed fsync is not acknowledged, and ends the process with code 1, the file and the repair", async (t) => {
+  const dir = freshDirectory(t);
+  const [dataDir, script, trigger] = [join(dir, "data"), join(dir, "fail.cjs"), join(dir, "fail")];
+  writeFileSync(script, failingSyncs);
+  const { etcd, endpoint } = await startMember(dataDir, [], {
+    NODE_OPTIONS: `--require "${script}"`,
+    FAIL_WHILE: trigger,
+  });
+  const client = new EtcdClient(endpoint);
+  t.after(() => client.close());
+  await client.call("KV.Put", pair("before"));
+  writeFileSync(trigger, "");
+  await assert.rejects(client.call("KV.Put", pair("after")));
+  assert.deepEqual(await etcd.ended, { code: 1, signal: null });
+  assert.ok(etcd.stderr.includes(`writing ${segmentIn(dataDir)} failed`), etcd.stderr);
+  assert.match(etcd.stderr, /Check the disk, then restart the member/);
+});
+
+test("a truncated WAL ends the start with code 1, the file and the repair, even if no store shows the loss", async (t) => {
+  const dataDir = freshDirectory(t);
+  const { etcd, endpoint } = await startMember(dataDir);
+  const client = new EtcdClient(endpoint);
+  await client.call("KV.Put", pair("acknowledged")).finally(() => client.close());
+  await etcd.stop();
+  const segment = segmentIn(dataDir);
+  truncateSync(segment, readFileSync(segment).indexOf("acknowledged"));
+  rmSync(join(dataDir, "member/store"), { recursive: true });
+  const next = new EtcdProcess(memberFlags(dataDir));
+  assert.deepEqual(await next.ended, { code: 1, signal: null });
+  assert.ok(next.stderr.includes(`${segment} at `), next.stderr);
+  assert.match(next.stderr, /etcdctl member remove/);
+});
