@@ -70,7 +70,7 @@ test("leases whose keys are no longer permitted are lost, with the cause, and th
   using cluster = await start("simple");
   const ann = cluster.client("ann");
   const hold = async (key: string) => {
-    const lease = await ann.lease(3);
+    const lease = await ann.lease(key.startsWith("stable/") ? 2 : 6);
     await ann.put(key, "", { lease });
     return lease;
   };
@@ -80,6 +80,16 @@ test("leases whose keys are no longer permitted are lost, with the cause, and th
   await cluster.pass(8_000);
   assert.equal(kept.isHeld, true);
   for (const { signal } of refused) assert.equal(signal.reason.cause.code, "permissionDenied");
+});
+
+test("a short lease, with no other traffic, is renewed with a new JWT after a change of roles", async () => {
+  using cluster = await start();
+  const ann = cluster.client("ann");
+  const lease = await cluster.finish(ann.lease(2));
+  await cluster.finish(ann.put("stable/a", "", { lease }));
+  await cluster.finish(cluster.root.access.addRole("other"));
+  await cluster.pass(3_000);
+  assert.equal(lease.isHeld, true);
 });
 
 test("a lease survives when its permission is back before it expires", async () => {
