@@ -13,10 +13,10 @@ const parent = mkdtempSync(join(tmpdir(), "self-signed-"));
 after(() => rmSync(parent, { recursive: true }));
 const dayMs = 24 * 3_600_000;
 
-function open(name: string) {
+function open(name: string, validityYears = 2) {
   const clock = new FakeClock({ wallMs: Date.UTC(2026, 0, 1) });
   const hosts = ["localhost", "127.0.0.1", "::1"];
-  const options = { dir: join(parent, name, "client"), hosts, validityYears: 2, clock, log: silentLogger };
+  const options = { dir: join(parent, name, "client"), hosts, validityYears, clock, log: silentLogger };
   const make = async () => {
     const files = await selfSignedCertificate(options);
     return { ...files, certificate: new X509Certificate(readFileSync(files.certFile)) };
@@ -33,6 +33,13 @@ test("it names the hosts, is valid as long as asked for, and nobody else can rea
   assert.equal(statSync(keyFile).mode & 0o777, 0o600);
   assert.match(readFileSync(keyFile, "utf8"), /^-----BEGIN EC PRIVATE KEY-----/);
   assert.equal(readKeyPair({ certFile, keyFile }).chain.length, 1);
+});
+
+test("a validity beyond the year 9999 ends there", async () => {
+  for (const years of [8000, Number.MAX_SAFE_INTEGER]) {
+    const { certificate } = await open(`years-${years}`, years).make();
+    assert.equal(certificate.validTo, "Dec 31 23:59:59 9999 GMT");
+  }
 });
 
 test("later starts use it again until its last day, then there is a new one", async () => {
