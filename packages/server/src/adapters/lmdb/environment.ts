@@ -10,7 +10,9 @@ import { join } from "node:path";
 import type { Database, RootDatabase, Transaction } from "lmdb";
 import { DiskError, diskErrorCodes } from "../../ports/index.ts";
 import { freeBytesAt } from "../free-space.ts";
+import { openLending } from "./lending-database.ts";
 import { databaseNames } from "./manifest.ts";
+import { allBuckets } from "./record-format.ts";
 
 /** One LMDB database; lmdb's types leave out the options of `getBinaryFast` and `put`. */
 type Bytes = Omit<Database<Uint8Array, Uint8Array>, "getBinaryFast" | "put"> & {
@@ -24,6 +26,8 @@ type Root = RootDatabase<Uint8Array, Uint8Array> & { isOperational(): boolean };
 export interface Environment {
   readonly root: Root;
   readonly databases: ReadonlyMap<string, Bytes>;
+  /** The heads of each bucket again, for scans. */
+  readonly lending: ReadonlyMap<string, Database<Uint8Array, Uint8Array>>;
   /** Path of the data file, for error messages. */
   readonly file: string;
 }
@@ -69,7 +73,13 @@ export function openEnvironment(directory: string): Environment {
   const options = { ...encodings, noSubdir: false, maxDbs: databaseNames.length, overlappingSync: false };
   const root = lmdb.open<Uint8Array, Uint8Array>(directory, options) as Root;
   const open = (name: string): [string, Bytes] => [name, root.openDB({ ...encodings, name }) as unknown as Bytes];
-  return { root, file, databases: root.transactionSync(() => new Map(databaseNames.map(open))) };
+  // All handles are opened now: later, that would block the event loop until the commit in flight is synced.
+  return root.transactionSync(() => ({
+    root,
+    file,
+    databases: new Map(databaseNames.map(open)),
+    lending: new Map(allBuckets.map((bucket) => [bucket, openLending(root, bucket)])),
+  }));
 }
 
 /** Throws the system's error (EMFILE, EACCES, EROFS) where LMDB could not open its files: lmdb crashes when an open fails. */

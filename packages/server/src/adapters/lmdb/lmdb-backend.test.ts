@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import fs, { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import promises from "node:fs/promises";
-import { syncBuiltinESMExports } from "node:module";
+import { createRequire, syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { after, type TestContext, test } from "node:test";
+import type { RootDatabase } from "lmdb";
 import { backendContract, buckets } from "../../ports/index.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
 
@@ -83,6 +84,19 @@ test("LmdbBackend wastes little space on values just over a page, or half of one
     assert.ok(backend.sizeBytes < 1.1 * 1000 * valueBytes, `${backend.sizeBytes} bytes for values of ${valueBytes}`);
     await backend.close();
   }
+});
+
+test("LmdbBackend reads a view without the write lock, which a commit holds during its fsync", async (t) => {
+  const lmdb = createRequire(import.meta.url)("lmdb") as typeof import("lmdb");
+  const opening = t.mock.method(lmdb, "open");
+  const { backend } = await open();
+  const locking = t.mock.method(opening.mock.calls[0]!.result as RootDatabase, "openDB");
+  await putAll(backend, 1);
+  const view = backend.view();
+  assert.equal(view.slice(buckets.key, { start: new Uint8Array(0), limit: 100 }).length, 10);
+  assert.equal(locking.mock.callCount(), 0);
+  view.close();
+  await backend.close();
 });
 
 test("LmdbBackend refuses to read a view of a store that was closed meanwhile, and lets it be closed", async () => {

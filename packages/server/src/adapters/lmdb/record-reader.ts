@@ -2,7 +2,7 @@
  * Reads committed records and verifies the checksum of each, so that a damaged record is never returned. lmdb's fast reads share one
  * buffer that the next read overwrites: `peek` and `scan` lend such buffers, `get` and `slice` return copies.
  */
-import type { Database, DatabaseOptions, Transaction } from "lmdb";
+import type { Transaction } from "lmdb";
 import { successor } from "../../lib/bytes.ts";
 import type { BackendEntry, Bucket, SliceRange, VisitEntry } from "../../ports/index.ts";
 import type { Environment } from "./environment.ts";
@@ -30,7 +30,6 @@ export class RecordReader {
   readonly #environment: Environment;
   readonly #corrupt: (reason: string) => Error;
   readonly #within: { readonly transaction?: Transaction };
-  readonly #lending = new Map<Bucket, Database<Uint8Array, Uint8Array>>();
 
   constructor(environment: Environment, { transaction, corrupt }: RecordReaderOptions) {
     this.#environment = environment;
@@ -66,7 +65,7 @@ export class RecordReader {
     let entriesLeft = limit;
     let bytesLeft = bytesMax ?? Number.POSITIVE_INFINITY;
     const range = { start: start.length === 0 ? firstKey : start, ...(end && { end }), ...this.#within };
-    for (const { key: lentKey, value: head } of this.#lendingDatabase(bucket).getRange(range)) {
+    for (const { key: lentKey, value: head } of this.#environment.lending.get(bucket)!.getRange(range)) {
       // Looking up the body overwrites the buffer of the key.
       const key = layoutOf(head) === layouts.whole ? lentKey : copied(lentKey);
       const value = this.#valueOf(bucket, key, head);
@@ -103,31 +102,6 @@ export class RecordReader {
     const found = this.#environment.databases.get(name)!.getBinaryFast(key, this.#within);
     return found && plain(found);
   }
-
-  /** Returns a second handle on a bucket whose codecs return views instead of copies, at a fifth of the cost. */
-  #lendingDatabase(name: Bucket): Database<Uint8Array, Uint8Array> {
-    let database = this.#lending.get(name);
-    if (database !== undefined) return database;
-    const [keys, values] = [new Lender(), new Lender()];
-    database = this.#environment.root.openDB<Uint8Array, Uint8Array>(name, {
-      keyEncoder: {
-        readKey: (source: Uint8Array, start: number, end: number) => keys.view(source, start, end - start),
-        writeKey: (key: Uint8Array, target: Uint8Array, start: number) => {
-          target.set(key, start);
-          return start + key.length;
-        },
-      },
-      encoder: {
-        encode: () => {
-          throw new Error("a read-only handle is written to");
-        },
-        // The buffer is larger than the value, whatever its length says.
-        decode: (source: Uint8Array, length: number) => values.view(source, 0, length),
-      },
-    } as DatabaseOptions);
-    this.#lending.set(name, database);
-    return database;
-  }
 }
 
 /** Returns a copy. Small ones share slabs, one allocation for a dozen. */
@@ -146,20 +120,4 @@ function copied(bytes: Uint8Array): Uint8Array {
 /** Returns a plain view of exactly `length` bytes: lmdb's shared buffer is larger than its `length` says, and `Buffer` must not leak out. */
 function plain(buffer: Uint8Array): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
-}
-
-/** Makes views, and reuses the last one while it fits, since neighbouring entries often have the same size. */
-class Lender {
-  #source: Uint8Array | undefined;
-  #start = 0;
-  #view: Uint8Array = new Uint8Array(0);
-
-  view(source: Uint8Array, start: number, length: number): Uint8Array {
-    if (this.#source !== source || this.#start !== start || this.#view.length !== length) {
-      this.#source = source;
-      this.#start = start;
-      this.#view = new Uint8Array(source.buffer, source.byteOffset + start, length);
-    }
-    return this.#view;
-  }
 }
