@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createPlan } from "./create-plan.ts";
 import { hashOf, runPlan } from "./run-plan.ts";
+import type { Step } from "./step.ts";
 
 test("one seed gives one history, to the byte", async () => {
   const options = { seed: 7, seconds: 10 };
@@ -30,7 +31,17 @@ test("who is forced to go on alone loses what it cannot know to be committed, an
   assert.ok(writes.length > 40, "the survivor serves, and the others with it");
 });
 
-test("a lone member that restarts before the member it has added is started still lists it, so that the cluster can form", async () => {
-  const { complaints } = await runPlan(createPlan({ seed: 5044, seconds: 30 }));
-  assert.deepEqual(complaints, []);
+test("a lone member that restarts before it has acknowledged an addition lists the new member, so that it can be started", async () => {
+  const plan = createPlan({ seed: 5044, seconds: 30 });
+  assert.deepEqual((await runPlan(plan)).complaints, []);
+  // That seed depends on timing. These are its essential steps, with the crash at several points of the addition.
+  for (let atMs = 3_100; atMs <= 3_900; atMs += 400) {
+    const steps: Step[] = [
+      { number: 1, atMs: 2_900, host: 0, what: { kind: "slowDisk", delayMs: 400, forMs: 2_000 } },
+      { number: 2, atMs: 3_000, host: 1, what: { kind: "place", stays: true, asLearner: false } },
+      { number: 3, atMs, host: 0, what: { kind: "crash", how: "kill", downMs: 100 } },
+    ];
+    const { complaints } = await runPlan({ ...plan, hosts: 2, durationMs: 5_000, steps });
+    assert.deepEqual(complaints, [], `a crash at ${atMs} ms`);
+  }
 });
