@@ -21,27 +21,27 @@ export const clusterScenario: Scenario = {
       for (let i = 0; i < putCount; i++) await survivor.client.call("KV.Put", { key: Buffer.from(`a/${i}`), value });
       const early = await openPage(browser, `http://127.0.0.1:${survivor.ports[0]}/dashboard/`);
       const headline = early.page.getByRole("heading", { level: 1 });
-      await headline.getByText("All 3 members are well").waitFor();
+      await headline.getByText("All 3 members are healthy").waitFor();
       const leads = ({ name }: ClusterMember) =>
         early.page.getByRole("row", { name }).getByText("leader", { exact: true }).waitFor();
       await leads(leader);
 
       const killedMs = performance.now();
       await leader.process!.kill();
-      await headline.getByText(/no leader|does not answer/).waitFor();
+      await headline.getByText(/no leader|is unreachable/).waitFor();
       const noticedMs = performance.now() - killedMs;
       assert.ok(noticedMs < noticedMsMax, `the page said it after ${Math.round(noticedMs)} ms`);
       const next = await cluster.leader();
       await leads(next);
 
       const late = await openPage(browser, `http://127.0.0.1:${other.ports[0]}/mod/dashboard/`);
-      for (const text of [`${next.name} leads`, `${leader.name} does not answer`])
+      for (const text of [`${next.name} became leader`, `${leader.name} is unreachable`])
         await late.page.getByRole("listitem").getByText(text).first().waitFor();
       await showsPuts(late.page, survivor);
 
       await cluster.run(leader, "existing");
-      await headline.getByText("All 3 members are well").waitFor();
-      await early.page.getByText(`${leader.name} is back`).first().waitFor();
+      await headline.getByText("All 3 members are healthy").waitFor();
+      await early.page.getByText(`${leader.name} is reachable again`).first().waitFor();
       for (const one of [early, late]) await closePage(one);
     } finally {
       await cluster.stop();
@@ -54,7 +54,7 @@ async function showsPuts(page: Page, member: ClusterMember): Promise<void> {
   await page.getByRole("link", { name: "Graphs", exact: true }).click();
   await page.getByRole("button", { name: member.name }).click();
   await page.getByRole("button", { name: "2 minutes" }).click();
-  const graph = page.getByRole("figure", { name: "Requests a second", exact: true });
+  const graph = page.getByRole("figure", { name: "Requests per second", exact: true });
   const { x, y, width, height } = (await graph.boundingBox())!;
   const legend = graph.getByRole("listitem").filter({ hasText: "put" });
   for (let place = 0; place < places; place++) {

@@ -58,7 +58,7 @@ async function editAtOnce(page: Page, put: (key: string, value: string) => Promi
   await put("app/config", '{"colour":"green"}');
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByRole("alert").getByText("green").waitFor();
-  await page.getByRole("button", { name: /let me save mine/ }).click();
+  await page.getByRole("button", { name: "Overwrite" }).click();
   await page.locator("pre", { hasText: "blue" }).waitFor();
   await page.getByRole("button", { name: "History" }).click();
   await page.locator(".removed", { hasText: "green" }).waitFor();
@@ -82,18 +82,18 @@ async function followsOthers(page: Page, put: (key: string, value: string) => Pr
   const tree = page.getByRole("tree", { name: "Keys" });
   await put("new/1", "1");
   await tree.getByRole("treeitem", { name: "new/ 1" }).waitFor();
-  await page.getByRole("searchbox", { name: "Keys that begin with" }).fill("new/");
+  await page.getByRole("searchbox", { name: "Key prefix" }).fill("new/");
   await page.getByRole("button", { name: "Delete all" }).click();
   const dialog = page.getByRole("dialog");
   await put("new/2", "2");
   await dialog.getByRole("button", { name: "Delete 1 key" }).click();
-  await dialog.getByRole("alert").getByText("Somebody wrote keys here meanwhile").waitFor();
+  await dialog.getByRole("alert").getByText("Another client wrote keys with this prefix").waitFor();
   await dialog.getByRole("button", { name: "Cancel" }).click();
   await tree.getByRole("treeitem", { name: "2" }).waitFor();
   await page.getByRole("button", { name: "Delete all" }).click();
   await dialog.getByRole("button", { name: "Delete 2 keys" }).click();
-  await page.getByText("No key begins like this.").waitFor();
-  await page.getByRole("searchbox", { name: "Keys that begin with" }).fill("");
+  await page.getByText("No keys have this prefix.").waitFor();
+  await page.getByRole("searchbox", { name: "Key prefix" }).fill("");
   await tree.getByRole("treeitem", { name: "app/" }).waitFor();
 }
 

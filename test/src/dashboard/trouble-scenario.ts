@@ -20,7 +20,7 @@ export const troubleScenario: Scenario = {
       await fillUp(client);
       const watched = await openPage(browser, `http://${server.endpoint}/dashboard/`, { colorScheme: "dark" });
       const { page } = watched;
-      await page.getByRole("heading", { name: "The store has reached its quota" }).waitFor();
+      await page.getByRole("heading", { name: "The database has reached its storage quota" }).waitFor();
       await page.getByText(/etcdctl .* alarm disarm/).waitFor();
       const background = await page.evaluate<string>("getComputedStyle(document.body).backgroundColor");
       const brightness = Math.max(...background.match(/\d+/g)!.map(Number));
@@ -50,7 +50,7 @@ async function fillUp(client: EtcdClient): Promise<void> {
 
 async function findsByKeyboard(page: Page): Promise<void> {
   await page.goto(`${page.url().replace(/#.*/, "")}#keys`);
-  await page.getByRole("searchbox", { name: "Keys that begin with" }).fill("app/j");
+  await page.getByRole("searchbox", { name: "Key prefix" }).fill("app/j");
   await page.getByRole("treeitem", { name: "job/" }).waitFor();
   assert.equal(await page.getByRole("treeitem", { name: "other" }).count(), 0);
   await page.getByRole("tree", { name: "Keys" }).focus();

@@ -32,7 +32,7 @@ export const usersScenario: Scenario = {
       await mine.click();
       await reader.page.getByRole("treeitem", { name: "1" }).click();
       await reader.page.locator("pre", { hasText: "mine/1" }).waitFor();
-      await reader.page.getByText("You may only read this key").waitFor();
+      await reader.page.getByText("You have read-only access to this key").waitFor();
       assert.equal(await reader.page.getByText("theirs").count(), 0);
       await reader.page.getByRole("button", { name: /Log out/ }).click();
       await reader.page.getByRole("heading", { name: "Log in" }).waitFor();
@@ -67,15 +67,15 @@ async function addReader(page: Page): Promise<void> {
   await page.getByRole("button", { name: "New role" }).click();
   await dialog.getByLabel("Name").fill("readers");
   await dialog.getByRole("button", { name: "Create" }).click();
-  await page.getByRole("row", { name: "readers" }).getByRole("button", { name: "Open keys" }).click();
-  await dialog.getByLabel("They may").selectOption("read");
+  await page.getByRole("row", { name: "readers" }).getByRole("button", { name: "Grant permission" }).click();
+  await dialog.getByLabel("Access").selectOption("read");
   await dialog.getByLabel("Key", { exact: true }).fill("mine/");
-  await dialog.getByRole("button", { name: "Open" }).click();
+  await dialog.getByRole("button", { name: "Grant" }).click();
   await page.getByRole("row", { name: "readers" }).getByText("mine/").waitFor();
   await page.getByRole("button", { name: "New user" }).click();
   await dialog.getByLabel("Name").fill("reader");
   await dialog.getByLabel("Password").fill(password);
   await dialog.getByRole("button", { name: "Create" }).click();
-  await page.getByLabel("Give reader a role").selectOption("readers");
-  await page.getByRole("button", { name: "Take the role readers from reader" }).waitFor();
+  await page.getByLabel("Grant a role to reader").selectOption("readers");
+  await page.getByRole("button", { name: "Revoke the role readers from reader" }).waitFor();
 }

@@ -38,14 +38,14 @@ test("every request has the page's own header, and the token once there is one",
 });
 
 const refusals = [
-  [401, { code: 16, message: "invalid auth token" }, "login", /log in again/],
-  [403, { code: 7, message: "permission denied" }, "forbidden", /may not do this \(permission denied\)/],
+  [401, { code: 16, message: "invalid auth token" }, "login", /Log in again/],
+  [403, { code: 7, message: "permission denied" }, "forbidden", /Access denied \(permission denied\)/],
   [400, { code: 11, message: "compacted" }, "compacted", /was compacted/],
-  [429, { code: 8, message: "database space exceeded" }, "full", /takes nothing more/],
+  [429, { code: 8, message: "database space exceeded" }, "full", /out of space/],
   [503, { code: 14, message: "no leader" }, "unavailable", /no leader/],
   [400, { errorCode: 107, message: "Not a file", cause: "/a" }, "refused", /Not a file: \/a/],
   [502, "<html>", "unavailable", /<html>/],
-  [404, "404 page not found", "off", /switched off/],
+  [404, "404 page not found", "off", /API is disabled/],
   [404, { code: 5, message: "lease not found" }, "refused", /lease not found/],
 ] as const;
 

@@ -1,4 +1,4 @@
-/** Requests that did not do what they were asked for, told apart by what somebody can do about it. */
+/** Failed requests, classified by what the user can do about them. */
 
 /** Reasons by which the page acts; the text of the member says more. */
 export type Failure =
@@ -53,29 +53,29 @@ function readError(text: string): { code?: number; message?: string; cause?: str
   }
 }
 
-/** Returns a failure in words that say what follows from it. */
+/** Returns the message that the page shows for a failure. */
 export function explain(error: unknown): string {
   if (!(error instanceof RequestError)) return String(error);
   const { failure, message } = error;
   switch (failure) {
     case "unreachable":
-      return "This member does not answer.";
+      return "This member is unreachable.";
     case "login":
-      return "Your login has ended: log in again.";
+      return "Your session has expired. Log in again.";
     case "forbidden":
-      return `You may not do this (${message}).`;
+      return `Access denied (${message}).`;
     case "compacted":
-      return "That revision was compacted: only newer ones can be read.";
+      return "That revision was compacted. Only later revisions can be read.";
     case "full":
-      return `The store takes nothing more (${message}). The Cluster page says what to do.`;
+      return `The member is out of space or overloaded (${message}). Check the Cluster page for alarms.`;
     case "late":
-      return "The cluster did not answer in time. A change may still be made when it can.";
+      return "The request timed out. A write may still be applied later.";
     case "unavailable":
-      return `The cluster cannot answer this now (${message}).`;
+      return `The cluster is unavailable (${message}).`;
     case "off":
-      return "This member has that API switched off (--enable-grpc-gateway, --enable-v2).";
+      return "This API is disabled on this member. See --enable-grpc-gateway and --enable-v2.";
     case "refused":
-      return `The member refused this: ${message}.`;
+      return `The member rejected the request: ${message}.`;
     default:
       return failure satisfies never;
   }

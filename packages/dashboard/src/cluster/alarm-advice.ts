@@ -1,7 +1,7 @@
-/** Help with each alarm: a sentence on what it means, then commands that end it, in the order in which they help. */
+/** Advice for each alarm: what it means, and the commands that clear it, in order. */
 import type { ClusterAnswer } from "@etcd-ts/server";
 
-/** An alarm in words, and the way out of it. */
+/** The description of an alarm, and how to clear it. */
 export interface Advice {
   readonly title: string;
   readonly meaning: string;
@@ -17,23 +17,23 @@ export function alarmAdvice(kind: string, { members, leader }: ClusterAnswer): A
   const run = `etcdctl${endpoint === undefined ? "" : ` --endpoints ${endpoint}`}`;
   if (kind === "NOSPACE")
     return {
-      title: "The store has reached its quota",
-      meaning: "Writes are refused. Drop the history of keys, give its space back, then end the alarm:",
+      title: "The database has reached its storage quota",
+      meaning: "Writes are rejected. Compact the key history, defragment, then disarm the alarm:",
       commands: [`${run} compact ${revision}`, `${run} defrag --cluster`, `${run} alarm disarm`],
       otherwise:
-        "If it comes back, the keys themselves are too many: delete some, or start the members with a larger --quota-backend-bytes.",
+        "If the alarm returns, the live keys exceed the quota: delete some, or restart the members with a larger --quota-backend-bytes.",
     };
   if (kind === "CORRUPT")
     return {
-      title: "Members hold different data",
+      title: "Data is inconsistent between members",
       meaning:
-        "Every change is refused, reads go on. Compare the members, and replace the one that differs as if its disk were lost:",
+        "Writes are rejected; reads still work. Compare the members' hashes, replace the member that differs, then disarm the alarm:",
       commands: [`${run} endpoint hashkv --cluster`, `${run} member remove ID`, `${run} alarm disarm`],
-      otherwise: "Members with equal hashes at the same revision are sound.",
+      otherwise: "Members with equal hashes at the same revision are consistent.",
     };
   return {
     title: `Alarm ${kind}`,
-    meaning: "The members know more:",
+    meaning: "List the active alarms:",
     commands: [`${run} alarm list`],
     otherwise: "",
   };

@@ -1,4 +1,4 @@
-/** The cluster at a glance: one sentence, then who its members are, what happened, and how busy it is. */
+/** The cluster at a glance: a health summary, the members, recent events and load. */
 import type { ClusterAnswer } from "@etcd-ts/server";
 import { formatCount, formatMoment, formatTime } from "../lib/format.ts";
 import { Command, Notice, StateMark } from "../ui/index.ts";
@@ -9,7 +9,7 @@ import { MemberTable } from "./member-table.tsx";
 import { Pulse } from "./pulse.tsx";
 
 const eventsShown = 12;
-/** So long a change is news, and stands where nobody overlooks it. */
+/** How long the latest event stays in the page header. */
 const newsMs = 5 * 60_000;
 
 /** Shows the cluster as the member that serves the page sees it. */
@@ -74,8 +74,8 @@ function AlarmHelp({ kind, cluster }: { readonly kind: string; readonly cluster:
 function Events({ cluster: { events } }: { readonly cluster: ClusterAnswer }) {
   return (
     <section>
-      <h2>What happened</h2>
-      {events.length === 0 && <p class="empty">Nothing since this member started.</p>}
+      <h2>Events</h2>
+      {events.length === 0 && <p class="empty">No events since this member started.</p>}
       <ol class="events">
         {events.slice(0, eventsShown).map(({ at, text, isBad }) => (
           <li key={`${at} ${text}`}>

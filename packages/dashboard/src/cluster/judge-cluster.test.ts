@@ -28,32 +28,37 @@ const [a, b, c] = ["a", "b", "c"].map((name) => memberNamed(name)) as [MemberAns
 const away = (name: string) => memberNamed(name, { isReachable: false, since: now - 12_000 });
 
 const cases: readonly (readonly [cluster: ClusterAnswer, state: string, title: string, detail: RegExp])[] = [
-  [clusterOf([a]), "good", "a is well", /no other copy/],
-  [clusterOf([a, b, c]), "good", "All 3 members are well", /^a leads/],
-  [clusterOf([a, b, away("c")]), "warn", "c does not answer", /For 12 s\. .* One more, and nothing can be written/],
-  [clusterOf([a, b, c, away("d"), memberNamed("e")]), "warn", "d does not answer", /stand the loss of 1 more/],
-  [clusterOf([a, away("b"), away("c")], { leader: null }), "bad", "Only 1 of 3 members answers", /until 2 do/],
-  [clusterOf([a, b, c], { leader: null }), "bad", "There is no leader", /have chosen one/],
+  [clusterOf([a]), "good", "a is healthy", /not replicated/],
+  [clusterOf([a, b, c]), "good", "All 3 members are healthy", /^a is the leader/],
+  [clusterOf([a, b, away("c")]), "warn", "c is unreachable", /for 12 s\. .* One more failure causes quorum loss/],
+  [clusterOf([a, b, c, away("d"), memberNamed("e")]), "warn", "d is unreachable", /tolerates 1 more failure\./],
+  [
+    clusterOf([a, away("b"), away("c")], { leader: null }),
+    "bad",
+    "Quorum lost: 1 of 3 members reachable",
+    /until 2 are/,
+  ],
+  [clusterOf([a, b, c], { leader: null }), "bad", "The cluster has no leader", /is elected/],
   [
     clusterOf([a, b, c], { alarms: [{ memberId: "b", kind: "NOSPACE" }] }),
     "bad",
-    "The store is full",
+    "Storage quota exceeded",
     /reads and deletes/,
   ],
   [
     clusterOf([a, b, c], { alarms: [{ memberId: "b", kind: "CORRUPT" }] }),
     "bad",
-    "The data of b is damaged",
-    /refused/,
+    "Data corruption detected on b",
+    /rejected/,
   ],
-  [clusterOf([a, b, memberNamed("c", { lag: 12_000 })]), "warn", "c is behind", /12,000 entries/],
-  [clusterOf([a, b, memberNamed("c", { errors: ["slow disk"] })]), "warn", "c has a problem", /slow disk/],
-  [clusterOf([a, b, memberNamed("c", { dbBytes: 850 })]), "warn", "The store is 85 % full", /compact/],
+  [clusterOf([a, b, memberNamed("c", { lag: 12_000 })]), "warn", "c is lagging", /12,000 Raft log entries/],
+  [clusterOf([a, b, memberNamed("c", { errors: ["slow disk"] })]), "warn", "c is unhealthy", /slow disk/],
+  [clusterOf([a, b, memberNamed("c", { dbBytes: 850 })]), "warn", "The database uses 85 % of its quota", /Compact/],
   [
     clusterOf([a, b, memberNamed("c", { dbBytes: 850 })], { quotaBytes: null }),
     "good",
-    "All 3 members are well",
-    /leads/,
+    "All 3 members are healthy",
+    /is the leader/,
   ],
 ];
 

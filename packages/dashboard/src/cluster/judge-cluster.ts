@@ -1,18 +1,18 @@
 /**
- * The cluster in one sentence: the worst thing that is true of it now, and what follows from that for whoever uses it. The rules stand in the order
- * of their weight; the first that holds speaks.
+ * Summarizes cluster health in one sentence: the most severe current problem, and its effect on clients. The rules are ordered
+ * by severity; the first match wins.
  */
 import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
 import { counted, formatCount, formatShare, formatSpan, listed } from "../lib/format.ts";
 
-/** A sentence, and one more for those who want to know. */
+/** A health summary: a headline and a line of detail. */
 export interface Judgement {
   readonly state: "good" | "warn" | "bad";
   readonly title: string;
   readonly detail: string;
 }
 
-/** From this share of the quota on somebody should make room. */
+/** Fraction of the storage quota at which the page warns. */
 const fullShare = 0.8;
 /** Entries that a healthy member may be behind for a moment. */
 const lagMax = 5_000;
@@ -25,22 +25,22 @@ export function judgeCluster(cluster: ClusterAnswer): Judgement {
   if (cluster.members.length === 1)
     return {
       state: "good",
-      title: `${nameOf(only)} is well`,
-      detail: "It is the only member: there is no other copy of its data.",
+      title: `${nameOf(only)} is healthy`,
+      detail: "Single-member cluster: the data is not replicated.",
     };
   return {
     state: "good",
-    title: `All ${cluster.members.length} members are well`,
-    detail: `${nameOf(leader)} leads.`,
+    title: `All ${cluster.members.length} members are healthy`,
+    detail: `${nameOf(leader)} is the leader.`,
   };
 }
 
-/** Returns what people call a member: its name, its address while it has none, else its id. */
+/** Returns a member's display name: its name, else its peer URL, else its ID. */
 export function nameOf(member: MemberAnswer | undefined): string {
-  return member?.name || member?.peerUrls[0] || member?.id || "nobody";
+  return member?.name || member?.peerUrls[0] || member?.id || "unknown member";
 }
 
-/** Yields what is wrong; nothing when all is well. */
+/** Yields what is wrong; nothing when the cluster is healthy. */
 type Rule = (cluster: ClusterAnswer) => Iterable<Judgement>;
 
 const rules: readonly Rule[] = [ofCorruption, ofQuorum, ofLeader, ofSpace, ofAbsence, ofMembers, ofQuota];
@@ -51,8 +51,8 @@ function* ofCorruption({ alarms, members }: ClusterAnswer): Iterable<Judgement> 
   const names = named.map(({ memberId }) => nameOf(members.find(({ id }) => id === memberId)));
   yield {
     state: "bad",
-    title: `The data of ${listed(names)} is damaged`,
-    detail: "Every change is refused until the alarm is taken back.",
+    title: `Data corruption detected on ${listed(names)}`,
+    detail: "Writes are rejected until the alarm is disarmed.",
   };
 }
 
@@ -61,22 +61,21 @@ function* ofQuorum({ members }: ClusterAnswer): Iterable<Judgement> {
   const needed = Math.floor(voters.length / 2) + 1;
   const there = voters.filter(({ isReachable }) => isReachable).length;
   if (there >= needed) return;
-  const title = `Only ${there} of ${counted(voters.length, "member")} ${there === 1 ? "answers" : "answer"}`;
-  yield { state: "bad", title, detail: `Nothing can be written until ${needed} do. Start the others again.` };
+  const title = `Quorum lost: ${there} of ${counted(voters.length, "member")} reachable`;
+  yield { state: "bad", title, detail: `Writes fail until ${needed} are reachable. Restart the others.` };
 }
 
-function* ofLeader({ leader, members }: ClusterAnswer): Iterable<Judgement> {
+function* ofLeader({ leader }: ClusterAnswer): Iterable<Judgement> {
   if (leader !== null) return;
-  const detail = `Nothing can be written until ${members.length === 1 ? "the member has" : "the members have"} chosen one.`;
-  yield { state: "bad", title: "There is no leader", detail };
+  yield { state: "bad", title: "The cluster has no leader", detail: "Writes fail until a leader is elected." };
 }
 
 function* ofSpace({ alarms }: ClusterAnswer): Iterable<Judgement> {
   if (!alarms.some(({ kind }) => kind === "NOSPACE")) return;
   yield {
     state: "bad",
-    title: "The store is full",
-    detail: "Writes are refused on all members; reads and deletes go on.",
+    title: "Storage quota exceeded",
+    detail: "Writes are rejected on all members; reads and deletes still work.",
   };
 }
 
@@ -87,24 +86,24 @@ function* ofAbsence({ members, now }: ClusterAnswer): Iterable<Judgement> {
   const there = voters.filter(({ isReachable }) => isReachable).length;
   const spare = there - (Math.floor(voters.length / 2) + 1);
   const since = formatSpan(Math.max(0, now - Math.min(...away.map((member) => member.since))));
-  const next = spare === 0 ? "One more, and nothing can be written." : `Writes stand the loss of ${spare} more.`;
-  const verb = away.length === 1 ? "does" : "do";
+  const next = spare === 0 ? "One more failure causes quorum loss." : `It tolerates ${counted(spare, "more failure")}.`;
+  const verb = away.length === 1 ? "is" : "are";
   yield {
     state: "warn",
-    title: `${listed(away.map(nameOf))} ${verb} not answer`,
-    detail: `For ${since}. The others go on. ${next}`,
+    title: `${listed(away.map(nameOf))} ${verb} unreachable`,
+    detail: `No response for ${since}. The cluster still has a quorum. ${next}`,
   };
 }
 
 function* ofMembers({ members }: ClusterAnswer): Iterable<Judgement> {
   for (const member of members) {
     const [error] = member.errors;
-    if (error !== undefined) yield { state: "warn", title: `${nameOf(member)} has a problem`, detail: error };
+    if (error !== undefined) yield { state: "warn", title: `${nameOf(member)} is unhealthy`, detail: error };
     if ((member.lag ?? 0) > lagMax)
       yield {
         state: "warn",
-        title: `${nameOf(member)} is behind`,
-        detail: `By ${formatCount(member.lag)} entries of the log.`,
+        title: `${nameOf(member)} is lagging`,
+        detail: `It is ${formatCount(member.lag)} Raft log entries behind.`,
       };
   }
 }
@@ -114,7 +113,7 @@ function* ofQuota({ members, quotaBytes }: ClusterAnswer): Iterable<Judgement> {
   if (share < fullShare) return;
   yield {
     state: "warn",
-    title: `The store is ${formatShare(share)} full`,
-    detail: "At 100 % writes are refused: compact and defragment before.",
+    title: `The database uses ${formatShare(share)} of its quota`,
+    detail: "Writes are rejected at 100 %. Compact and defragment before then.",
   };
 }

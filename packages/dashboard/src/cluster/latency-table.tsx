@@ -1,4 +1,4 @@
-/** How long it takes from each member to each other and back: one slow line shows as a row, one slow machine as a row and a column. */
+/** The round-trip time between each pair of members: one slow link shows as a row, one slow machine as a row and a column. */
 import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
 import { formatMs } from "../lib/format.ts";
 import { type Column, Table } from "../ui/index.ts";
@@ -16,8 +16,8 @@ export function LatencyTable({ cluster: { members } }: { readonly cluster: Clust
   const columns = [{ name: "From", isWide: true, show: nameOf }, ...to];
   return (
     <section>
-      <h2>Round trips between members</h2>
-      <Table name="Round trips between members" columns={columns} rows={members} keyOf={({ id }) => id} />
+      <h2>Peer round-trip time (RTT)</h2>
+      <Table name="Peer round-trip time (RTT)" columns={columns} rows={members} keyOf={({ id }) => id} />
     </section>
   );
 }

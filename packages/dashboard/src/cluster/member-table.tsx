@@ -4,21 +4,21 @@ import { formatBytes, formatCount, formatMs, formatShare, formatSpan } from "../
 import { type Column, placeText, StateMark, Table } from "../ui/index.ts";
 import { nameOf } from "./judge-cluster.ts";
 
-/** Shows how each member is, how far it has come, and how full. */
+/** Shows each member's health, Raft progress and database size. */
 export function MemberTable({ cluster }: { readonly cluster: ClusterAnswer }) {
   const columns: Column<MemberAnswer>[] = [
     { name: "Member", show: (member) => <Name member={member} self={cluster.self} /> },
-    { name: "State", show: (member) => <Reached member={member} now={cluster.now} /> },
+    { name: "Health", show: (member) => <Reached member={member} now={cluster.now} /> },
     { name: "Role", show: ({ role }) => <span class={role === "leader" ? "leader" : undefined}>{role}</span> },
     { name: "Version", show: ({ version }) => version ?? "–" },
     { name: "Raft index", isFigure: true, show: ({ raftIndex }) => formatCount(raftIndex) },
-    { name: "Behind", isFigure: true, show: ({ lag }) => formatCount(lag) },
+    { name: "Lag", isFigure: true, show: ({ lag }) => formatCount(lag) },
     {
-      name: "Round trip",
+      name: "RTT",
       isFigure: true,
       show: (member) => (member.id === cluster.self ? "–" : formatMs(member.latencyMs)),
     },
-    { name: "Store", isWide: true, show: (member) => <Store member={member} quotaBytes={cluster.quotaBytes} /> },
+    { name: "DB size", isWide: true, show: (member) => <Store member={member} quotaBytes={cluster.quotaBytes} /> },
   ];
   return <Table name="Members" columns={columns} rows={cluster.members} keyOf={({ id }) => id} />;
 }
@@ -29,7 +29,7 @@ function Name({ member, self }: { readonly member: MemberAnswer; readonly self: 
       <a href={`#${placeText("graphs", { member: member.id })}`} title={`Graphs of ${member.id}`}>
         {nameOf(member)}
       </a>
-      {member.id === self && <span class="hint"> this one</span>}
+      {member.id === self && <span class="hint"> this member</span>}
     </>
   );
 }
@@ -37,8 +37,8 @@ function Name({ member, self }: { readonly member: MemberAnswer; readonly self: 
 function Reached({ member, now }: { readonly member: MemberAnswer; readonly now: number }) {
   const { isReachable, errors, alarms, since, name } = member;
   const state = !isReachable ? "bad" : errors.length + alarms.length > 0 ? "warn" : "good";
-  const silence = name === "" ? "not started yet" : `no answer for ${formatSpan(Math.max(0, now - since))}`;
-  const words = isReachable ? [...alarms, ...errors].join(", ") || "well" : silence;
+  const silence = name === "" ? "not started yet" : `unreachable for ${formatSpan(Math.max(0, now - since))}`;
+  const words = isReachable ? [...alarms, ...errors].join(", ") || "healthy" : silence;
   return (
     <span class="state">
       <StateMark state={state} /> {words}

@@ -11,7 +11,7 @@ export function Pulse({ cluster }: { readonly cluster: ClusterAnswer }) {
   const members = cluster.members.slice(0, colors.length);
   const away = members.filter(({ isReachable }) => !isReachable).map(({ id }) => id);
   const windows = useHistories({ members: members.map(({ id }) => id), away, span: "hour", now: cluster.now });
-  // Whoever was started anew knows less of the hour than the others.
+  // A restarted member has a shorter history than the others.
   const timesMs = timesOfAll(windows, "hour");
   const linesOf = (figures: Parameters<(typeof windows)[number]["sum"]>[0]): GraphLine[] =>
     members.map((member, at) => ({
@@ -25,12 +25,12 @@ export function Pulse({ cluster }: { readonly cluster: ClusterAnswer }) {
     <section class="graphs pulse" aria-label="The last hour">
       <Graph
         {...shared}
-        title="Requests a second"
+        title="Requests per second"
         format={threeDigits}
         lines={linesOf(["put", "range", "txn", "delete", "v2Get", "v2Set"])}
       />
-      <Graph {...shared} title="Time of writes, p99" format={formatMs} lines={linesOf(["writeP99"])} />
-      <Graph {...shared} title="Sync of the log, p99" format={formatMs} lines={linesOf(["syncP99"])} />
+      <Graph {...shared} title="Write latency, p99" format={formatMs} lines={linesOf(["writeP99"])} />
+      <Graph {...shared} title="WAL fsync latency, p99" format={formatMs} lines={linesOf(["syncP99"])} />
     </section>
   );
 }

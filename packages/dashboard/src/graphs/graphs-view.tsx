@@ -17,7 +17,7 @@ const perSecond = (value: number) => `${formatBytes(value)}/s`;
 
 const drawings: readonly Drawing[] = [
   {
-    title: "Requests a second",
+    title: "Requests per second",
     format: threeDigits,
     lines: [
       ["put", "put"],
@@ -28,17 +28,17 @@ const drawings: readonly Drawing[] = [
     ],
   },
   {
-    title: "Other requests a second",
+    title: "Other operations per second",
     format: threeDigits,
     lines: [
       ["watch events", "watchEvents"],
       ["v2 reads", "v2Get"],
       ["v2 writes", "v2Set"],
-      ["refused", "refused"],
+      ["rejected", "refused"],
     ],
   },
   {
-    title: "Time of writes",
+    title: "Write latency",
     format: formatMs,
     lines: [
       ["p50", "writeP50"],
@@ -46,7 +46,7 @@ const drawings: readonly Drawing[] = [
     ],
   },
   {
-    title: "Time of reads",
+    title: "Read latency",
     format: formatMs,
     lines: [
       ["p50", "readP50"],
@@ -54,7 +54,7 @@ const drawings: readonly Drawing[] = [
     ],
   },
   {
-    title: "Sync of the log",
+    title: "WAL fsync latency",
     format: formatMs,
     lines: [
       ["p50", "syncP50"],
@@ -62,15 +62,15 @@ const drawings: readonly Drawing[] = [
     ],
   },
   {
-    title: "Store",
+    title: "Database size",
     format: formatBytes,
     lines: [
-      ["file", "dbBytes"],
+      ["total", "dbBytes"],
       ["in use", "dbInUseBytes"],
     ],
   },
   {
-    title: "Traffic with members",
+    title: "Peer traffic",
     format: perSecond,
     lines: [
       ["sent", "peerSentBytes"],
@@ -90,11 +90,11 @@ const drawings: readonly Drawing[] = [
     title: "Memory",
     format: formatBytes,
     lines: [
-      ["process", "rssBytes"],
+      ["RSS", "rssBytes"],
       ["heap", "heapBytes"],
     ],
   },
-  { title: "Processor", format: formatShare, lines: [["of one core", "cpu"]] },
+  { title: "CPU", format: formatShare, lines: [["of one core", "cpu"]] },
 ];
 
 const colors = ["--line-1", "--line-2", "--line-3", "--line-4", "--line-5"];
@@ -113,7 +113,7 @@ export function GraphsView({ cluster, place }: { readonly cluster: ClusterAnswer
         <h1>Graphs</h1>
         <Choice name="Member" choices={members} chosen={member} onChoose={(id) => go(span, id)} />
         <Choice
-          name="Time"
+          name="Time range"
           choices={[
             ["live", "2 minutes"],
             ["hour", "1 hour"],
@@ -123,7 +123,7 @@ export function GraphsView({ cluster, place }: { readonly cluster: ClusterAnswer
         />
         {marksMs.length > 0 && (
           <span class="hint">
-            <span class="mark-line" aria-hidden="true" /> trouble in the cluster
+            <span class="mark-line" aria-hidden="true" /> cluster incident
           </span>
         )}
       </div>

@@ -19,10 +19,10 @@ export class ConflictError extends Error {
 }
 
 const manyChanged =
-  "Somebody wrote keys here meanwhile. These and all behind them are still there: look again before you go on.";
+  "Another client wrote keys with this prefix. Those keys and all later ones were not deleted. Review them and retry.";
 
 function oneChanged(present: Entry | undefined): string {
   return present === undefined
-    ? "Somebody deleted this key meanwhile. Nothing was changed."
-    : `Somebody changed this key meanwhile, in revision ${formatCount(present.revision)}. Nothing was changed.`;
+    ? "Another client deleted this key. Nothing was changed."
+    : `Another client modified this key at revision ${formatCount(present.revision)}. Nothing was changed.`;
 }

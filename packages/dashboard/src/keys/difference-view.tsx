@@ -24,11 +24,11 @@ export function DifferenceView({
     const compared = compareLines(old, valueLines(after, form));
     return aroundChanges(before === undefined ? compared.filter(({ kind }) => kind !== "removed") : compared);
   }, [before, after]);
-  if (before === after) return <p class="empty">It was written again with the same value.</p>;
+  if (before === after) return <p class="empty">This revision did not change the value.</p>;
   return (
     <pre class="difference">
       {lines.slice(0, linesMax).map((line, at) => {
-        if (line.kind === "skipped") return <div class="skipped">{counted(line.count, "equal line")}</div>;
+        if (line.kind === "skipped") return <div class="skipped">{counted(line.count, "unchanged line")}</div>;
         return (
           <div key={at} class={line.kind}>
             <span aria-hidden="true">{signs[line.kind]} </span>
@@ -37,7 +37,7 @@ export function DifferenceView({
           </div>
         );
       })}
-      {lines.length > linesMax && <div class="skipped">and more</div>}
+      {lines.length > linesMax && <div class="skipped">diff truncated</div>}
     </pre>
   );
 }

@@ -38,7 +38,7 @@ export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ..
       <Tools space={space} {...others} />
       <PrefixField prefix={prefix} onType={(to) => onGo({ prefix: to })} />
       {error !== undefined && <Refusal {...{ space, onV2Login, onGo, error }} />}
-      {tree !== undefined && tree.rows === 0 && <p class="empty">No key begins like this.</p>}
+      {tree !== undefined && tree.rows === 0 && <p class="empty">No keys have this prefix.</p>}
       {tree !== undefined && <TreeView tree={tree} chosen={chosen} onChoose={(key) => onGo({ key })} />}
       <footer>
         {asked.value?.keys !== undefined && counted(asked.value.keys, "key")}
@@ -71,13 +71,13 @@ function Tools({ space, onSeparator, onAdd }: Pick<FinderOptions, "space" | "onS
       />
       {space.name === "v3" && (
         <select
-          aria-label="Folders end with"
+          aria-label="Folder separator"
           value={space.separator}
           onChange={(event) => onSeparator(event.currentTarget.value)}
         >
           {separators.map((one) => (
             <option key={one} value={one}>
-              {one === "" ? "No folders" : `Folders by ${one}`}
+              {one === "" ? "No folders" : `Separator ${one}`}
             </option>
           ))}
         </select>
@@ -103,8 +103,8 @@ function PrefixField({
   return (
     <input
       type="search"
-      aria-label="Keys that begin with"
-      placeholder="Keys that begin with …"
+      aria-label="Key prefix"
+      placeholder="Key prefix"
       spellcheck={false}
       onKeyDown={(event) => {
         if (event.key !== "ArrowDown" && event.key !== "Enter") return;

@@ -62,7 +62,7 @@ export function HistoryView({ space, entry }: { readonly space: KeySpace; readon
         {!isKnown && end === "compacted" && (
           <>
             <Notice state="none">
-              What was before revision {formatCount(chosen.revision)} was compacted. The value in it:
+              The history before revision {formatCount(chosen.revision)} was compacted. Value at this revision:
             </Notice>
             <DifferenceView before={undefined} after={chosen.value} />
           </>

@@ -53,8 +53,8 @@ export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
         </button>
       </header>
       {asked.error !== undefined && <Notice state="warn">{explain(asked.error)}</Notice>}
-      {asked.value !== undefined && entry === undefined && <p class="empty">There is no such key now.</p>}
-      {isGone && <Notice state="warn">Somebody deleted this key. Below is what it was.</Notice>}
+      {asked.value !== undefined && entry === undefined && <p class="empty">This key does not exist.</p>}
+      {isGone && <Notice state="warn">This key was deleted. Its last value is shown below.</Notice>}
       {entry !== undefined && (
         <>
           <Facts entry={entry} />
@@ -77,7 +77,7 @@ function Facts({ entry }: { readonly entry: Entry }) {
     [version === undefined ? "Created index" : "Create revision", formatCount(createdRevision)],
     ["Version", version === undefined ? undefined : formatCount(version)],
     ["Size", formatBytes(value.length)],
-    ["Time left", left ?? (lease === undefined ? "no limit" : "on a lease")],
+    ["TTL", left ?? (lease === undefined ? "none" : "set by its lease")],
   ] as const;
   return (
     <dl class="facts">
@@ -134,7 +134,7 @@ function Tools({ space, entry, part, setPart, onDeleted }: ToolsOptions) {
       )}
       {space.name === "v3" && (
         <a class="button" href={`#${placeText("live/follow", { prefix: shownText(entry.key) })}`}>
-          Follow
+          Watch
         </a>
       )}
       <span class="spring" />
@@ -148,7 +148,7 @@ function Tools({ space, entry, part, setPart, onDeleted }: ToolsOptions) {
           </button>
         </>
       ) : (
-        <span class="hint">{isReadOnly ? "This dashboard only reads" : "You may only read this key"}</span>
+        <span class="hint">{isReadOnly ? "This dashboard is read-only" : "You have read-only access to this key"}</span>
       )}
       {isAsking && (
         <Dialog

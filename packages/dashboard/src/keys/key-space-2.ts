@@ -63,7 +63,7 @@ export function keySpace2(connection: Connection, authorization: string | undefi
     revisionOf: async (key) => (await read(key))?.revision ?? 0,
     write: async ({ key, value, seen, lifetime }) => {
       const text = utf8Text(value);
-      if (text === undefined) throw new TypeError("v2 keeps text only, and this value is none.");
+      if (text === undefined) throw new TypeError("The v2 API stores only UTF-8 text, and this value is binary.");
       const guard = seen === undefined ? { prevExist: false } : { prevIndex: seen.revision };
       return change(key, { method: "PUT", form: { value: text, ...guard, ...lifeOf(lifetime, seen) } });
     },

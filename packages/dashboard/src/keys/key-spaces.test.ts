@@ -73,7 +73,10 @@ test("v3 deletes many keys piece by piece, and stops at one that changed", async
     return { status: 200, text: JSON.stringify({ header: { revision: "9" }, ...answers[requests.length - 1] }) };
   };
   const space = keySpace3(new Connection({ sendRequest, readLines: () => assert.fail("nobody watches here") }), "/");
-  await assert.rejects(space.removeAll("a/", { keys: 5_003, revision: 8 }), /somebody wrote keys here/i);
+  await assert.rejects(
+    space.removeAll("a/", { keys: 5_003, revision: 8 }),
+    /another client wrote keys with this prefix/i,
+  );
   const next = btoa("a/14999\0");
   const pieces = requests.filter((body) => body.includes("compare")).map((body) => JSON.parse(body));
   assert.deepEqual(
@@ -156,6 +159,6 @@ test("v2 refuses values that are no text before it sends them", async () => {
   const { connection } = memberWith({});
   await assert.rejects(
     keySpace2(connection, undefined).write({ key: "/a", value: "\xff", seen: undefined, lifetime: "always" }),
-    /text only/,
+    /only UTF-8 text/,
   );
 });

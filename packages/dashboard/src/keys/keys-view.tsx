@@ -65,7 +65,7 @@ export function KeysView({ place }: { readonly place: Place }) {
           onClose={() => go({ key: "" })}
         />
       ) : (
-        <p class="empty pane">Choose a key to see its value, its history and how long it lives.</p>
+        <p class="empty pane">Select a key to see its value, history and time to live (TTL).</p>
       )}
       {removing !== undefined && (
         <RemoveAll {...{ space, prefix }} extent={removing} onClose={() => setRemoving(undefined)} onRemoved={again} />

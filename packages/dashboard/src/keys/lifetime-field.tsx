@@ -16,20 +16,20 @@ export function LifetimeField({ hasOne, lifetime, onChange }: LifetimeFieldOptio
   return (
     <span class="lifetime">
       <select
-        aria-label="How long the key lives"
+        aria-label="Time to live (TTL)"
         value={kind}
         onChange={({ currentTarget: { value } }) =>
           onChange(value === "seconds" ? secondsAtFirst : (value as Lifetime))
         }
       >
-        {hasOne && <option value="keep">Keeps its time to live</option>}
-        <option value="always">Stays</option>
-        <option value="seconds">Lives for seconds:</option>
+        {hasOne && <option value="keep">Keep the current TTL</option>}
+        <option value="always">No TTL</option>
+        <option value="seconds">TTL in seconds:</option>
       </select>
       {typeof lifetime === "number" && (
         <input
           type="number"
-          aria-label="Seconds to live"
+          aria-label="TTL in seconds"
           min={1}
           required
           value={lifetime}

@@ -43,6 +43,6 @@ export function NewKey({ space, prefix, onCreated, onClose }: NewKeyOptions) {
 
 class ExistsError extends Error {
   override toString(): string {
-    return "This key exists already. Nothing was changed.";
+    return "This key already exists. Nothing was changed.";
   }
 }

@@ -26,7 +26,7 @@ export function Refusal({ space, error, onV2Login, onGo }: RefusalOptions) {
 function Readable({ ranges, onGo }: { readonly ranges: readonly Permission[]; readonly onGo: GoToKeys }) {
   return (
     <div>
-      <p>You may read:</p>
+      <p>You have read access to:</p>
       <ul class="plain">
         {ranges.map(({ key, rangeEnd }) => (
           <li key={`${key} ${rangeEnd}`}>

@@ -25,7 +25,7 @@ export function RemoveAll({ space, prefix, extent, onRemoved, onClose }: RemoveA
       onClose={onClose}
     >
       <p>
-        Everything that begins with <KeyText bytes={prefix} />
+        All keys with the prefix <KeyText bytes={prefix} />
       </p>
     </Dialog>
   );

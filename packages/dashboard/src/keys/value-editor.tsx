@@ -18,8 +18,8 @@ export interface ValueEditorOptions {
 
 const hints = {
   lines: "",
-  "crlf-lines": "Lines end with CR LF, and will again.",
-  hex: "This value is no plain text: edit its bytes.",
+  "crlf-lines": "This value has CRLF line endings, which are preserved.",
+  hex: "This value is binary: edit it as hexadecimal bytes.",
 };
 
 /** Lets somebody edit a value and saves it with Ctrl+Enter too. */
@@ -55,23 +55,23 @@ export function ValueEditor({ space, entry, onDone }: ValueEditorOptions) {
         onInput={(event) => setText({ text: event.currentTarget.value, form })}
       />
       {hints[form] !== "" && <p class="hint">{hints[form]}</p>}
-      {value === undefined && <Notice state="warn">These are no pairs of hexadecimal digits.</Notice>}
-      {breaksJson && <Notice state="warn">It was JSON, and is none now.</Notice>}
+      {value === undefined && <Notice state="warn">Invalid hexadecimal: enter two digits per byte.</Notice>}
+      {breaksJson && <Notice state="warn">The value is no longer valid JSON.</Notice>}
       {conflict && (
         <Notice state="bad">
           <p>{conflict.message}</p>
           {conflict.present !== undefined && value !== undefined && (
             <>
-              <p>From their value to yours:</p>
+              <p>Changes from the current value to yours:</p>
               <DifferenceView before={conflict.present.value} after={value} />
             </>
           )}
           <div class="actions">
             <button type="button" onClick={onDone}>
-              Keep theirs
+              Discard my changes
             </button>
             <button type="button" class="danger" onClick={replace}>
-              I have seen it: let me save mine
+              Overwrite
             </button>
           </div>
         </Notice>

@@ -45,7 +45,7 @@ export function ValueView({ name, value }: { readonly name: ByteString; readonly
     <div class="value">
       <div class="toolbar">
         <Choice
-          name="Form"
+          name="Format"
           choices={forms.map((one) => [one, words[one]] as const)}
           chosen={form}
           onChoose={setWanted}
@@ -63,7 +63,7 @@ export function ValueView({ name, value }: { readonly name: ByteString; readonly
       )}
       {value.length > bytesMax && (
         <button type="button" onClick={() => setBytesMax(bytesMax + 4 * stepBytes)}>
-          Show more: this is the beginning of {formatBytes(value.length)}
+          Show more ({formatBytes(value.length)} in total)
         </button>
       )}
     </div>

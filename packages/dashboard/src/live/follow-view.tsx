@@ -1,4 +1,4 @@
-/** Follows what happens to the keys that begin alike. While the page is hidden it asks for nothing; then it catches up. */
+/** Watches a key prefix. The watch pauses while the page is hidden, and then catches up. */
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { moveTo, nowMs, repeatWhileVisible } from "../adapters/index.ts";
 import { explain, followChanges } from "../api/index.ts";
@@ -51,7 +51,7 @@ export function FollowView({ place }: { readonly place: Place }) {
         }}
       >
         <label class="wide">
-          Keys that begin with{" "}
+          Key prefix{" "}
           <input
             type="search"
             spellcheck={false}
@@ -60,7 +60,7 @@ export function FollowView({ place }: { readonly place: Place }) {
           />
         </label>
         <button type="submit" class="primary">
-          Follow
+          Watch
         </button>
         <span class="spring" />
         {log.count > 0 && (
@@ -73,8 +73,14 @@ export function FollowView({ place }: { readonly place: Place }) {
       {error !== undefined && <Notice state="warn">{explain(error)}</Notice>}
       {isFollowing && log.count === 0 && (
         <p class="empty">
-          Waiting for the next change of {prefix === "" ? "any key" : <KeyText bytes={prefix} />}
-          {prefix !== "" && " and what begins with it"}.
+          Waiting for the next change to any key
+          {prefix !== "" && (
+            <>
+              {" "}
+              with the prefix <KeyText bytes={prefix} />
+            </>
+          )}
+          .
         </p>
       )}
       {log.count > 0 && (
@@ -82,8 +88,8 @@ export function FollowView({ place }: { readonly place: Place }) {
       )}
       {(log.isCut || log.count > changesMax) && (
         <p class="hint">
-          {log.isCut && "Some changes are left out, because there were too many at once. "}
-          {log.count > changesMax && `Only the last ${formatCount(changesMax)} are kept.`}
+          {log.isCut && "Some changes were dropped because too many arrived at once. "}
+          {log.count > changesMax && `Only the last ${formatCount(changesMax)} are shown.`}
         </p>
       )}
     </>

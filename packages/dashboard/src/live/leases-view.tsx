@@ -29,11 +29,11 @@ export function LeasesView({ place }: { readonly place: Place }) {
   const columns: Column<Lease>[] = [
     { name: "Lease", show: ({ id }) => <code>{id}</code> },
     {
-      name: "Time left",
+      name: "Remaining TTL",
       isFigure: true,
       show: ({ secondsLeft }) => formatSpan(Math.max(0, secondsLeft * 1000 - (now - asked.answeredMs))),
     },
-    { name: "Of", isFigure: true, show: ({ secondsGranted }) => formatSpan(secondsGranted * 1000) },
+    { name: "Granted TTL", isFigure: true, show: ({ secondsGranted }) => formatSpan(secondsGranted * 1000) },
     { name: "Keys", isWide: true, show: ({ keys }) => <LeaseKeys keys={keys} /> },
     ...(isReadOnly
       ? []
@@ -48,7 +48,7 @@ export function LeasesView({ place }: { readonly place: Place }) {
           },
         ]),
   ];
-  const empty = only === null ? "There are no leases." : `Lease ${only} has ended.`;
+  const empty = only === null ? "There are no leases." : `Lease ${only} has expired or was revoked.`;
   return (
     <>
       {only !== null && (
@@ -61,7 +61,7 @@ export function LeasesView({ place }: { readonly place: Place }) {
       </Awaited>
       {(asked.value?.count ?? 0) > wantedMax && (
         <button type="button" onClick={() => setWantedMax(wantedMax + leasesShown)}>
-          Show more of {formatCount(asked.value!.count)}
+          Show more ({formatCount(asked.value!.count)} in total)
         </button>
       )}
       {ending !== undefined && (
@@ -72,7 +72,7 @@ export function LeasesView({ place }: { readonly place: Place }) {
           onSubmit={() => leases.revoke(ending).then(asked.again)}
           onClose={() => setEnding(undefined)}
         >
-          <p>Its keys are deleted with it, and whoever holds a lock by it loses that.</p>
+          <p>This deletes the keys attached to the lease and releases the locks held with it.</p>
         </Dialog>
       )}
     </>

@@ -22,7 +22,7 @@ export function LiveView({ place }: { readonly place: Place }) {
     <>
       <div class="toolbar">
         <h1>Live</h1>
-        <Choice name="What to show" choices={parts} chosen={part} onChoose={(name) => moveTo(`live/${name}`)} />
+        <Choice name="View" choices={parts} chosen={part} onChoose={(name) => moveTo(`live/${name}`)} />
       </div>
       {part === "follow" && <FollowView key={place.about.get("prefix")} place={place} />}
       {part === "locks" && <LocksView />}

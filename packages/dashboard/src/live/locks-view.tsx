@@ -20,7 +20,7 @@ export function LocksView() {
   const { connection } = useApp();
   const asked = useAsked((signal) => new MemberPages(connection).locks(signal), { everyMs });
   return (
-    <Awaited asked={asked} empty="Nobody holds a lock or leads an election.">
+    <Awaited asked={asked} empty="There are no active locks or elections.">
       {(locks) => <Table name="Locks" columns={columns} rows={locks} keyOf={({ name }) => name} />}
     </Awaited>
   );
@@ -38,7 +38,7 @@ function Holder({ one: { key, lease } }: { readonly one: LockKey }) {
 }
 
 function Waiting({ waiting }: { readonly waiting: readonly LockKey[] }) {
-  if (waiting.length === 0) return <span class="hint">nobody</span>;
+  if (waiting.length === 0) return <span class="hint">none</span>;
   return (
     <ol class="queue">
       {waiting.slice(0, waitingShown).map((one) => (

@@ -8,12 +8,12 @@ import { Awaited, type Column, KeyText, Table, useApp, useAsked } from "../ui/in
 const everyMs = 2_000;
 
 const slowColumns: readonly Column<SlowRequest>[] = [
-  { name: "Took", isFigure: true, show: ({ ms }) => <b>{formatMs(ms)}</b> },
+  { name: "Latency", isFigure: true, show: ({ ms }) => <b>{formatMs(ms)}</b> },
   { name: "Request", show: ({ kind }) => kind },
   { name: "Key", isWide: true, show: ({ key, rangeEnd }) => <Keys from={key} to={rangeEnd} /> },
-  { name: "Ended", show: ({ at }) => <time>{formatTime(at)}</time> },
-  { name: "Asked with", isFigure: true, show: ({ requestBytes }) => formatBytes(requestBytes) },
-  { name: "Answer", isFigure: true, show: ({ answerBytes }) => formatBytes(answerBytes) },
+  { name: "Finished", show: ({ at }) => <time>{formatTime(at)}</time> },
+  { name: "Request size", isFigure: true, show: ({ requestBytes }) => formatBytes(requestBytes) },
+  { name: "Response size", isFigure: true, show: ({ answerBytes }) => formatBytes(answerBytes) },
   { name: "Client", show: ({ from }) => from },
 ];
 
@@ -22,7 +22,7 @@ export function SlowView() {
   const { connection } = useApp();
   const asked = useAsked((signal) => new MemberPages(connection).slow(signal), { everyMs });
   return (
-    <Awaited asked={asked} empty="No request to this member took a millisecond in the last 15 minutes.">
+    <Awaited asked={asked} empty="No request to this member took 1 ms or more in the last 15 minutes.">
       {(rows) => (
         <Table
           name="Slow requests"
@@ -45,7 +45,7 @@ export function WatchersView() {
   const { connection } = useApp();
   const asked = useAsked((signal) => new MemberPages(connection).watchers(signal), { everyMs });
   return (
-    <Awaited asked={asked} empty="Nobody watches a key at this member.">
+    <Awaited asked={asked} empty="This member has no watchers.">
       {(rows) => (
         <Table
           name="Watched keys"
@@ -68,7 +68,7 @@ function Keys({ from, to }: { readonly from: string | null; readonly to: string 
   return (
     <>
       <KeyText bytes={first} />
-      <span class="hint"> {isPrefix ? "and what begins with it" : end === "\0" ? "and all behind it" : "up to "}</span>
+      <span class="hint"> {isPrefix ? "(prefix)" : end === "\0" ? "and all later keys" : "up to "}</span>
       {!isPrefix && end !== "\0" && <KeyText bytes={end} />}
     </>
   );

@@ -33,7 +33,7 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
   const judgement = cluster && judgeCluster(cluster);
   const title = judgement === undefined ? "etcd" : `${signs[judgement.state]}${judgement.title} · etcd`;
   useEffect(
-    () => setTitle(trouble === undefined ? title : `${signs.bad}no answer · etcd`),
+    () => setTitle(trouble === undefined ? title : `${signs.bad}unreachable · etcd`),
     [title, trouble === undefined],
   );
   const asksForLogin = trouble instanceof RequestError && trouble.failure === "login";

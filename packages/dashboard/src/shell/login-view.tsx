@@ -10,7 +10,7 @@ export interface LoginViewOptions {
   readonly onDone: () => void;
 }
 
-/** Logs somebody in. Whoever was logged in before learns that this has ended. */
+/** The login form. After an earlier login, it reports that the session has expired. */
 export function LoginView({ session, onDone }: LoginViewOptions) {
   const [name, setName] = useState(session.userName ?? "");
   const [password, setPassword] = useState("");
@@ -20,8 +20,8 @@ export function LoginView({ session, onDone }: LoginViewOptions) {
       <h1>Log in</h1>
       <p>
         {session.userName === undefined
-          ? "This cluster asks for a user."
-          : "Your login has ended. Log in again to go on where you were."}
+          ? "This cluster requires authentication."
+          : "Your session has expired. Log in again to continue."}
       </p>
       <label>
         User

@@ -65,14 +65,14 @@ function ThemeSwitch() {
     <button
       type="button"
       class="quiet theme"
-      title="Colours: those of the system, light, dark"
+      title="Theme: auto, light or dark"
       onClick={() => setTheme(themes[theme])}
     >
       <svg class="mark" viewBox="0 0 12 12" aria-hidden="true">
         <circle class="ring" cx="6" cy="6" r="4.5" />
         <path d="M6 1.5a4.5 4.5 0 0 1 0 9Z" />
       </svg>
-      <span class="unseen">Colours: </span> <span>{themeWords[theme]}</span>
+      <span class="unseen">Theme: </span> <span>{themeWords[theme]}</span>
     </button>
   );
 }

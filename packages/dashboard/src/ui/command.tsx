@@ -17,7 +17,7 @@ export function Command({ lines }: { readonly lines: readonly string[] }) {
 export function CopyButton({ text, name = "Copy" }: { readonly text: string; readonly name?: string }) {
   const [state, setState] = useState<"idle" | "copied" | "refused">("idle");
   const copy = async () => setState((await copyText(text)) ? "copied" : "refused");
-  const words = { idle: name, copied: "Copied", refused: "Mark it and press Ctrl+C" };
+  const words = { idle: name, copied: "Copied", refused: "Select the text and press Ctrl+C" };
   return (
     <button type="button" class="quiet" onClick={() => void copy()} onBlur={() => setState("idle")}>
       <span aria-live="polite">{words[state]}</span>

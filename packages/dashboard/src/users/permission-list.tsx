@@ -34,12 +34,12 @@ function Keys({ permission: { key, rangeEnd } }: { readonly permission: Permissi
     return (
       <>
         <KeyText bytes={key} />
-        <span class="hint"> and what begins with it</span>
+        <span class="hint"> (prefix)</span>
       </>
     );
   return (
     <>
-      <KeyText bytes={key} /> {isOpen ? "and all behind it" : <>up to {<KeyText bytes={rangeEnd} />}</>}
+      <KeyText bytes={key} /> {isOpen ? "and all later keys" : <>up to {<KeyText bytes={rangeEnd} />}</>}
     </>
   );
 }

@@ -1,4 +1,4 @@
-/** Roles with the keys that they open, and the ways to change them. */
+/** The table of roles and their permissions, with dialogs to edit them. */
 import { useState } from "preact/hooks";
 import { type Permission, rootRole, type Users } from "../api/index.ts";
 import { prefixRange } from "../lib/byte-string.ts";
@@ -6,7 +6,7 @@ import { bytesOfShown } from "../lib/shown-text.ts";
 import { type Column, Dialog, Table } from "../ui/index.ts";
 import { PermissionList } from "./permission-list.tsx";
 
-/** A role with everything that it opens. */
+/** A role and its permissions. */
 export interface RoleRow {
   readonly name: string;
   readonly permissions: readonly Permission[];
@@ -33,7 +33,7 @@ export function RolesTable({ users, rows, isReadOnly, onChange }: RolesTableOpti
     <button
       type="button"
       class="quiet"
-      aria-label="Take this permission away"
+      aria-label="Revoke this permission"
       onClick={() => setAsking({ about: "revoke", role, permission })}
     >
       ✕
@@ -42,11 +42,11 @@ export function RolesTable({ users, rows, isReadOnly, onChange }: RolesTableOpti
   const columns: Column<RoleRow>[] = [
     { name: "Role", show: ({ name }) => <bdi>{name}</bdi> },
     {
-      name: "May",
+      name: "Permissions",
       isWide: true,
       show: ({ name, permissions }) =>
         name === rootRole ? (
-          "do everything"
+          "full access"
         ) : (
           <PermissionList {...{ permissions }} {...(isReadOnly ? {} : { actions: revoke(name) })} />
         ),
@@ -56,7 +56,7 @@ export function RolesTable({ users, rows, isReadOnly, onChange }: RolesTableOpti
     <>
       {name !== rootRole && (
         <button type="button" onClick={() => setAsking({ about: "grant", role: name })}>
-          Open keys
+          Grant permission
         </button>
       )}{" "}
       <button type="button" class="danger" onClick={() => setAsking({ about: "delete", role: name })}>
@@ -108,9 +108,9 @@ function RoleDialog({ users, asking: { about, role, permission }, onChange, onCl
   };
   const words = {
     add: ["New role", "Create"],
-    grant: [`Open keys to ${role}`, "Open"],
+    grant: [`Grant a permission to ${role}`, "Grant"],
     delete: [`Delete the role ${role}?`, "Delete"],
-    revoke: [`Take a permission from ${role}?`, "Take away"],
+    revoke: [`Revoke a permission from ${role}?`, "Revoke"],
   } as const;
   const [title, action] = words[about];
   return (
@@ -127,12 +127,12 @@ function RoleDialog({ users, asking: { about, role, permission }, onChange, onCl
           <input required value={name} onInput={(event) => setName(event.currentTarget.value)} />
         </label>
       )}
-      {about === "delete" && <p>Users lose what it opened to them.</p>}
+      {about === "delete" && <p>Users with this role lose its permissions.</p>}
       {about === "revoke" && <PermissionList permissions={[permission!]} />}
       {about === "grant" && (
         <>
           <label>
-            They may
+            Access
             <select value={kind} onChange={(event) => setKind(event.currentTarget.value as Permission["kind"])}>
               <option value="read">read</option>
               <option value="write">write</option>
@@ -150,7 +150,7 @@ function RoleDialog({ users, asking: { about, role, permission }, onChange, onCl
           </label>
           <label class="check">
             <input type="checkbox" checked={isPrefix} onChange={(event) => setPrefix(event.currentTarget.checked)} />{" "}
-            and all keys that begin with it
+            Include all keys with this prefix
           </label>
         </>
       )}

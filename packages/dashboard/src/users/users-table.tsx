@@ -30,7 +30,7 @@ export function UsersTable({ users, rows, roles, isReadOnly, onChange }: UsersTa
   const change = ({ name }: UserRow) => (
     <>
       <button type="button" onClick={() => setAsking({ about: "password", name })}>
-        New password
+        Change password
       </button>{" "}
       <button type="button" class="danger" onClick={() => setAsking({ about: "delete", name })}>
         Delete
@@ -71,7 +71,7 @@ function UserDialog({ users, asking: { about, name: known }, onChange, onClose }
   const [password, setPassword] = useState("");
   const words = {
     add: ["New user", "Create"],
-    password: [`New password for ${known}`, "Change"],
+    password: [`Change the password of ${known}`, "Change"],
     delete: [`Delete the user ${known}?`, "Delete"],
   } as const;
   const submit = async () => {
@@ -90,7 +90,7 @@ function UserDialog({ users, asking: { about, name: known }, onChange, onClose }
         </label>
       )}
       {about === "delete" ? (
-        <p>Their tokens end with them.</p>
+        <p>This also invalidates the user's tokens.</p>
       ) : (
         <label>
           Password
@@ -126,7 +126,7 @@ function Roles({
             <button
               type="button"
               class="quiet"
-              aria-label={`Take the role ${role} from ${row.name}`}
+              aria-label={`Revoke the role ${role} from ${row.name}`}
               onClick={() => run(users.revokeRole({ name: row.name, role }))}
             >
               ✕
@@ -137,11 +137,11 @@ function Roles({
       {row.roles.length === 0 && isReadOnly && <span class="hint">none</span>}
       {!isReadOnly && others.length > 0 && (
         <select
-          aria-label={`Give ${row.name} a role`}
+          aria-label={`Grant a role to ${row.name}`}
           value=""
           onChange={({ currentTarget: { value } }) => run(users.grantRole({ name: row.name, role: value }))}
         >
-          <option value="">Give a role …</option>
+          <option value="">Grant a role …</option>
           {others.map((role) => (
             <option key={role}>{role}</option>
           ))}

@@ -1,4 +1,4 @@
-/** The rights of users: with logins on, users, roles and permissions; with logins off, how to switch them on. */
+/** Role-based access control (RBAC): users, roles and permissions, and the switch for authentication. */
 import { useState } from "preact/hooks";
 import { explain, type Permissions, rootRole, Users } from "../api/index.ts";
 import { listed } from "../lib/format.ts";
@@ -59,9 +59,10 @@ function Own({ name, permissions }: { readonly name: string; readonly permission
   return (
     <section>
       <p>
-        You are <b>{name}</b>
-        {isUnlimited && ", and may do everything."}
-        {!isUnlimited && (roles.length === 0 ? ", without a role." : `, with the role ${listed(roles)}. You may:`)}
+        Logged in as <b>{name}</b>
+        {isUnlimited && ", with full access."}
+        {!isUnlimited &&
+          (roles.length === 0 ? ", without a role." : `, with the role ${listed(roles)}. Your permissions:`)}
       </p>
       {!isUnlimited && roles.length > 0 && <PermissionList permissions={granted} />}
     </section>
@@ -83,32 +84,32 @@ function Logins({ isEnabled, hasRoot, onChange }: LoginsOptions) {
     <Notice state={isEnabled ? "good" : "warn"}>
       <p>
         {isEnabled
-          ? "Every caller of v3 needs a login."
-          : "Everybody who reaches this cluster may read and change everything."}
+          ? "Authentication is enabled: v3 clients must log in."
+          : "Authentication is disabled: anyone who can connect has full read and write access."}
       </p>
       {!isEnabled && !hasRoot && (
         <>
-          <p>To ask for logins, make a user who may do everything, then come back here:</p>
+          <p>To enable authentication, first create the root user:</p>
           <Command lines={["etcdctl user add root", "etcdctl user grant-role root root"]} />
         </>
       )}
       {!isReadOnly && (isEnabled || hasRoot) && (
         <button type="button" onClick={() => setAsking(true)}>
-          {isEnabled ? "Switch logins off" : "Ask for logins"}
+          {isEnabled ? "Disable authentication" : "Enable authentication"}
         </button>
       )}
       {isAsking && (
         <Dialog
-          title={isEnabled ? "Let everybody in?" : "Ask everybody for a login?"}
-          action={isEnabled ? "Switch logins off" : "Ask for logins"}
+          title={isEnabled ? "Disable authentication?" : "Enable authentication?"}
+          action={isEnabled ? "Disable authentication" : "Enable authentication"}
           isDangerous
           onSubmit={() => (isEnabled ? users.disable() : users.enable()).then(onChange)}
           onClose={() => setAsking(false)}
         >
           <p>
             {isEnabled
-              ? "Whoever reaches a member may then read and change every key."
-              : "Programs that send no name and password are refused from then on. This page will ask you too."}
+              ? "Anyone who can connect to a member will be able to read and write every key."
+              : "Clients without credentials will be rejected. You will have to log in to this dashboard too."}
           </p>
         </Dialog>
       )}

@@ -87,6 +87,6 @@ function memberAnswer(one: ReadonlyMember, report: MemberReport | undefined, vie
     latencyMs: isSelf ? 0 : isReachable ? (own.latenciesMs[id] ?? null) : null,
     latenciesMs: known?.latenciesMs ?? {},
     alarms: alarms.map(({ alarm }) => alarmName(alarm)),
-    errors: known?.errors ?? (isReachable ? [] : [one.name === "" ? "has not started yet" : "does not answer"]),
+    errors: known?.errors ?? (isReachable ? [] : [one.name === "" ? "has not started yet" : "unreachable"]),
   };
 }

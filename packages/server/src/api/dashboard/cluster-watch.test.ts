@@ -52,12 +52,12 @@ test("a page on any member shows who leads, how far everybody is, and says when 
   await cluster.kill(first);
   await cluster.pass(1_000);
   const lost = (await look()).members.find(({ name }) => name === first.name);
-  assert.deepEqual([lost?.isReachable, lost?.dbBytes, lost?.errors], [false, null, ["does not answer"]]);
+  assert.deepEqual([lost?.isReachable, lost?.dbBytes, lost?.errors], [false, null, ["unreachable"]]);
   const next = await settle(cluster);
   const after = await look();
   const said = after.events.map(({ text }) => text);
-  assert.ok(said.includes(`${first.name} does not answer`), said.join());
-  assert.ok(said.some((text) => text.startsWith(`${next.name} leads`)));
+  assert.ok(said.includes(`${first.name} is unreachable`), said.join());
+  assert.ok(said.some((text) => text.startsWith(`${next.name} became leader`)));
   assert.ok(said.indexOf(`${survivor.name} started`) === said.length - 1);
 });
 

@@ -75,9 +75,9 @@ export class ClusterWatch {
     const before = this.#leaderId;
     if (leaderId === before) return;
     this.#leaderId = leaderId;
-    if (leaderId === 0n) return this.#say(`nobody leads since ${this.#nameOf(before)} was lost`, { isBad: true });
-    const instead = before === 0n ? "" : ` instead of ${this.#nameOf(before)}`;
-    this.#say(`${this.#nameOf(leaderId)} leads${instead} (term ${term})`);
+    if (leaderId === 0n) return this.#say(`no leader: lost leader ${this.#nameOf(before)}`, { isBad: true });
+    const instead = before === 0n ? "" : `, replacing ${this.#nameOf(before)}`;
+    this.#say(`${this.#nameOf(leaderId)} became leader${instead} (term ${term})`);
   }
 
   #compareMembers(): void {
@@ -93,7 +93,7 @@ export class ClusterWatch {
     for (const { id, isLearner } of members) {
       const known = before.find((member) => member.id === id);
       if (known === undefined) this.#say(`${this.#nameOf(id)} was added${isLearner ? " as a learner" : ""}`);
-      else if (known.isLearner && !isLearner) this.#say(`${this.#nameOf(id)} is no learner any more and votes`);
+      else if (known.isLearner && !isLearner) this.#say(`${this.#nameOf(id)} was promoted to a voting member`);
     }
   }
 
@@ -117,10 +117,11 @@ export class ClusterWatch {
     // One that was added has a name only when it has started.
     const isAwaited = known.state === "awaited" && (forMs < meetingMs || name === "");
     if (isReachable && known.state !== "reached") {
-      if (known.state === "lost") this.#say(`${this.#nameOf(id)} is back after ${Math.round(forMs / 1000)} s`);
+      if (known.state === "lost")
+        this.#say(`${this.#nameOf(id)} is reachable again after ${Math.round(forMs / 1000)} s`);
       this.#known.set(id, { state: "reached", isReachable, sinceMs: nowMs });
     } else if (!isReachable && known.state !== "lost" && !isAwaited) {
-      this.#say(`${this.#nameOf(id)} does not answer`, { isBad: true });
+      this.#say(`${this.#nameOf(id)} is unreachable`, { isBad: true });
       this.#known.set(id, { state: "lost", isReachable, sinceMs: known.state === "awaited" ? known.sinceMs : nowMs });
     } else this.#known.set(id, known);
   }

@@ -69,7 +69,7 @@ export class DashboardApi {
     request: HttpRequest,
     give: (request: HttpRequest, query: URLSearchParams) => Promise<HttpResponse>,
   ): Promise<HttpResponse> {
-    if (request.method !== "GET") return errorAnswer(405, "only GET is answered here", grpcCodes.unimplemented);
+    if (request.method !== "GET") return errorAnswer(405, "method not allowed: use GET", grpcCodes.unimplemented);
     return (await this.#parts.guard.refusalOf(request)) ?? give(request, new URLSearchParams(request.query));
   }
 
@@ -85,22 +85,26 @@ export class DashboardApi {
   async #history(query: URLSearchParams): Promise<HttpResponse> {
     const { member, history, peers } = this.#parts;
     const since = query.get("since");
-    if (since !== null && !/^\d{1,15}$/.test(since)) return invalid("since has to be a whole number of milliseconds");
+    if (since !== null && !/^\d{1,15}$/.test(since)) return invalid("since must be a whole number of milliseconds");
     const sinceMs = since === null ? undefined : Number(since);
     const wanted = query.get("member") ?? formatId(member.memberId);
     const other = member.membership.member(parseId(wanted) ?? 0n);
-    if (other === undefined) return errorAnswer(404, `there is no member ${wanted}`, grpcCodes.notFound);
+    if (other === undefined) return errorAnswer(404, `member ${wanted} not found`, grpcCodes.notFound);
     if (other.id === member.memberId) return jsonAnswer(history.since(sinceMs));
     for (const url of other.peerUrls) {
       try {
         const { status, body } = await peers.ask(url, { method: "GET", path: historyPath(sinceMs), body: noBytes });
         if (status === 200) return jsonAnswer(body);
-        return errorAnswer(501, `${other.name} is of another make and keeps no history`, grpcCodes.unimplemented);
+        return errorAnswer(
+          501,
+          `${other.name} runs another etcd implementation, which has no metrics history`,
+          grpcCodes.unimplemented,
+        );
       } catch {
         // It may answer at its next address.
       }
     }
-    return errorAnswer(503, `${other.name || wanted} does not answer`, grpcCodes.unavailable);
+    return errorAnswer(503, `${other.name || wanted} is unreachable`, grpcCodes.unavailable);
   }
 
   async #slow(request: HttpRequest): Promise<HttpResponse> {
@@ -116,10 +120,10 @@ export class DashboardApi {
   async #children(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
     const [prefix, after] = ["prefix", "after"].map((name) => bytesFromBase64(query.get(name) ?? ""));
     const [limit, offset] = [Number(query.get("limit") ?? 200), Number(query.get("offset") ?? 0)];
-    if (prefix === undefined || after === undefined) return invalid("prefix and after have to be base64");
+    if (prefix === undefined || after === undefined) return invalid("prefix and after must be base64");
     if (!(Number.isInteger(limit) && limit > 0 && limit <= childrenMax))
-      return invalid(`limit has to be a number from 1 to ${childrenMax}`);
-    if (!(Number.isSafeInteger(offset) && offset >= 0)) return invalid("offset has to be a number from 0 on");
+      return invalid(`limit must be a number from 1 to ${childrenMax}`);
+    if (!(Number.isSafeInteger(offset) && offset >= 0)) return invalid("offset must be a non-negative integer");
     const refusal = await this.#parts.guard.refusalToRead(request, allFrom(prefix));
     if (refusal !== undefined) return refusal;
     const separator = new TextEncoder().encode(query.get("separator") ?? "/");
@@ -131,8 +135,8 @@ export class DashboardApi {
   async #changes(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
     const prefix = bytesFromBase64(query.get("prefix") ?? "");
     const fromRevision = Number(query.get("from") ?? 0);
-    if (prefix === undefined) return invalid("prefix has to be base64");
-    if (!(Number.isSafeInteger(fromRevision) && fromRevision >= 0)) return invalid("from has to be a revision");
+    if (prefix === undefined) return invalid("prefix must be base64");
+    if (!(Number.isSafeInteger(fromRevision) && fromRevision >= 0)) return invalid("from must be a revision");
     const keys = allFrom(prefix);
     const refusal = await this.#parts.guard.refusalToRead(request, keys);
     if (refusal !== undefined) return refusal;

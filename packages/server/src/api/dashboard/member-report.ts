@@ -33,7 +33,7 @@ export function reportOf(member: DashboardMember): MemberReport {
     revision: store.currentRevision,
     dbBytes: sizeBytes,
     dbInUseBytes: sizeInUseBytes,
-    errors: leaderId === 0n ? ["knows no leader"] : [],
+    errors: leaderId === 0n ? ["no leader"] : [],
     latenciesMs: Object.fromEntries(latencies),
     heldIndexes: Object.fromEntries([...cluster.heldIndexes()].map(([id, index]) => [formatId(id), index])),
   };
