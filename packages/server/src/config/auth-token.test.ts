@@ -17,7 +17,7 @@ for (const [text, why] of [
   ["bogus", 'unknown token type "bogus"'],
   ["jwt", 'unknown sign-method ""'],
   ["jwt,sign-method=none", 'unknown sign-method "none"'],
-  ["jwt,sign-method", '"sign-method" is no name=value'],
+  ["jwt,sign-method", '"sign-method" is not of the form name=value'],
   ["jwt,ttl=1m,ttl=2m", "ttl is given twice"],
   ["jwt,sign-method=RS256,ttl=5", 'invalid duration "5"'],
 ] as const) {

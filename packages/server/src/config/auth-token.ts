@@ -17,14 +17,14 @@ const methods: ReadonlySet<string> = new Set([
 ]);
 const optionNames: ReadonlySet<string> = new Set(["sign-method", "pub-key", "priv-key", "ttl"]);
 
-/** Reads the flag; refuses what etcd refuses, and says why. */
+/** Parses the flag. Rejects the values that etcd rejects, with the reason. */
 export function parseAuthToken(text: string): Parsed<AuthTokenConfig> {
   const refuse = (why: string) => ({ ok: false, error: `auth: invalid auth options: ${why}` }) as const;
   const [kind = "", ...pairs] = text.split(",");
   const options = new Map<string, string>();
   for (const pair of pairs) {
     const [name = "", value, ...more] = pair.split("=");
-    if (value === undefined || more.length > 0) return refuse(`${JSON.stringify(pair)} is no name=value`);
+    if (value === undefined || more.length > 0) return refuse(`${JSON.stringify(pair)} is not of the form name=value`);
     if (options.has(name)) return refuse(`${name} is given twice`);
     options.set(name, value);
   }

@@ -302,24 +302,28 @@ function noteDoubts(settings: Settings, warn: (line: string) => void): void {
     warn(`--v2-deprecation ${fate}.`);
   }
   if (settings.number("bootstrap-defrag-threshold-megabytes") > 0)
-    warn("Skipping defragmentation at start: freed space is used again, and `etcdctl defrag` gives it back");
+    warn(
+      "Skipping defragmentation at startup: free pages are reused; run `etcdctl defrag` to shrink the database file",
+    );
   if (settings.text("name") === "default")
     warn("it isn't recommended to use default name, please set a value for --name. Members need different names.");
   const quota = settings.number("quota-backend-bytes");
   if (quota > quotaBytesAdvised)
-    warn(`quota exceeds the maximum value: ${quota} bytes, advised are ${quotaBytesAdvised}`);
+    warn(`quota exceeds the maximum value: ${quota} bytes, the recommended maximum is ${quotaBytesAdvised}`);
   const request = settings.number("max-request-bytes");
   if (request > requestBytesAdvised)
-    warn(`exceeded recommended request limit: ${request} bytes, advised are ${requestBytesAdvised}`);
+    warn(`exceeded recommended request limit: ${request} bytes, the recommended maximum is ${requestBytesAdvised}`);
   if (request > requestBytesMax)
-    warn(`requests of more than ${requestBytesMax} bytes are refused: the log holds no larger ones`);
+    warn(
+      `requests of more than ${requestBytesMax} bytes are rejected despite --max-request-bytes: the WAL cannot store larger entries`,
+    );
   noteGates(settings, warn);
   for (const name of settings.list("cipher-suites"))
     if (openSslCipherName(name) === "")
-      warn(`leaving out cipher suite ${name}: it is broken, and OpenSSL has given it up`);
+      warn(`ignoring cipher suite ${name}: it is insecure, and OpenSSL no longer supports it`);
   if (settings.switch("unsafe-no-fsync")) warn("--unsafe-no-fsync is set: a crash loses acknowledged writes");
   const hasCertificate = settings.text("cert-file") !== "" || settings.switch("auto-tls");
-  // TLS flags beside an http address protect nothing there: that must be said.
+  // TLS flags do not apply to http URLs, so warn about each such URL.
   for (const { text } of settings.urls("listen-client-urls").filter((url) => !isSecure(url))) {
     if (hasCertificate)
       warn(`scheme is http or unix while key and cert files are present; ignoring key and cert files: ${text}`);

@@ -98,7 +98,7 @@ test("bytes that are no text are refused with their line, never kept as somethin
   };
   const latin1 = Buffer.from("pre-vote: true\r\n\r\nname: mé\r\n", "latin1");
   assert.equal(errorOf(latin1), "cannot read the config file f: line 3 is not UTF-8: save the file as UTF-8");
-  assert.match(errorOf(Buffer.from([0xff, 0xfe, 0x61])), /^cannot read the config file f: it is not whole UTF-16/);
+  assert.match(errorOf(Buffer.from([0xff, 0xfe, 0x61])), /^cannot read the config file f: it is not valid UTF-16/);
 });
 
 test("values mean what they mean to etcd: its YAML has more words for true and false, and more ways to write a number", () => {
@@ -116,7 +116,9 @@ test("settings of older releases count under their names of today, or are told t
   const text = "experimental-warning-unary-request-duration: 1s\nexperimental-set-member-localaddr: true\n";
   const { config, warnings } = accepted(`${text}client-transport-security: {ca-file: , cert-file: }\n`);
   assert.equal(config.warningUnaryRequestMs, 1000);
-  assert.ok(warnings.includes("experimental-set-member-localaddr in the config file is no setting any more"));
+  assert.ok(
+    warnings.includes("experimental-set-member-localaddr in the config file is no longer supported and is ignored"),
+  );
 });
 
 test("settings of somebody else's program are mentioned, and change nothing", () => {

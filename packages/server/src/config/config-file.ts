@@ -68,7 +68,8 @@ function collect(section: Record<string, unknown>, { prefix, warn }: Place): Par
       const inner = collect(value, { prefix: `${path}.`, warn });
       if (!inner.ok) return inner;
       flags.push(...inner.value);
-    } else if (path.startsWith("experimental-")) warn(`${path} in the config file is no setting any more`);
+    } else if (path.startsWith("experimental-"))
+      warn(`${path} in the config file is no longer supported and is ignored`);
     else {
       const unknown = `unknown setting ${JSON.stringify(path)} in the config file`;
       const home = flagRows.get(path)?.file;

@@ -19,7 +19,7 @@ export function decodeText(bytes: Uint8Array): Parsed<string> {
   } catch {
     const good = new TextDecoder().decode(bytes).split("\ufffd", 1)[0]!;
     const line = good.split(/\r\n?|\n/).length;
-    const reason = encoding === "utf-8" ? `line ${line} is not UTF-8` : "it is not whole UTF-16";
+    const reason = encoding === "utf-8" ? `line ${line} is not UTF-8` : "it is not valid UTF-16";
     return { ok: false, error: `${reason}: save the file as UTF-8` };
   }
 }

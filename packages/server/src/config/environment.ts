@@ -36,7 +36,7 @@ export function readEnvironment(env: Environment, { typed, compat, warn }: Readi
     else if (key === "ETCD_CONFIG_FILE" || (row !== undefined && text === "")) continue;
     else if (row !== undefined && isFlagOf(compat, row)) flags.push({ name: row.name, row, text });
     else {
-      const hint = row?.twinOf === undefined ? "" : ` (it is ${environmentName(row.twinOf)} now)`;
+      const hint = row?.twinOf === undefined ? "" : ` (renamed to ${environmentName(row.twinOf)})`;
       warn(`unrecognized environment variable: ${key}${hint}`);
     }
   }

@@ -1,10 +1,10 @@
 /**
- * Every flag of `etcd`, one row each: name, kind, default, help, and how far this server supports it. Parsing, the
- * environment, the config file and `--help` all read this table; nothing else knows the flags' names twice.
+ * Every flag of `etcd`, one row each: name, kind, default, help, and how far this server supports it. The parsers of
+ * the command line, the environment and the config file, and `--help`, all read this table.
  * Source: `etcd --help` and the flag set of etcd 3.7.1, the help of 3.4.23 for the older names.
  *
- * `ready`: works. `inert`: accepted, does nothing here; a warning tells what one might miss.
- * `later`: known, refused unless it has its default: without it the member would break a promise (who may do what, where data is).
+ * `ready`: works. `inert`: accepted, but has no effect in this server; setting it logs a warning.
+ * `later`: not implemented. Any value but the default is an error, because ignoring it would affect access control or data placement.
  * When a feature lands, its row's status is the one thing to change.
  */
 export type FlagStatus = "ready" | "inert" | "later";
@@ -12,7 +12,7 @@ export type FlagStatus = "ready" | "inert" | "later";
 /**
  * How a value is read: `text`; `switch` (Go's booleans); `unsigned`, `signed` (64 bit) and `uint32` integers;
  * `duration`; `urls`; `origins` (urls or `*`); `list` (commas, in order); `set` (commas, sorted, unique; of `choices`, if there are any);
- * `choice` of `choices`; `gates` (Name=bool); `ignored` (a switch of the 0.4 days).
+ * `choice` of `choices`; `gates` (Name=bool); `ignored` (a boolean flag of etcd 0.4).
  */
 export type FlagKind =
   | "text"
@@ -33,16 +33,16 @@ export type FlagKind =
 export interface FlagRow {
   readonly name: string;
   readonly kind: FlagKind;
-  /** The default as one would type it. */
+  /** The default, in command-line syntax. */
   readonly value: string;
   readonly help: string;
   readonly status: FlagStatus;
-  /** Without effect, which a warning says in etcd's words and not in those for all such flags. */
+  /** The flag has no effect, and has a specific warning in place of the generic one. */
   readonly hasOwnWarning?: true;
   readonly choices?: readonly string[];
-  /** One of these that etcd 3.7 refuses. Files and variables that spell out every default of 3.5 have it, so only who types it is refused. */
+  /** A choice that etcd 3.7 rejects. It is an error only on the command line: config files and environments often list all of 3.5's defaults. */
   readonly pastChoice?: string;
-  /** Where the config file keeps it, when not under its own name. */
+  /** The key in the config file, if it differs from the flag's name. */
   readonly file?: string;
   /** The default under `--compat 3.4`, where it differs. */
   readonly value34?: string;
@@ -50,11 +50,11 @@ export interface FlagRow {
   readonly value23?: string;
   /** The default under older releases, where it differs from that of 2.3. */
   readonly value04?: string;
-  /** Dropped by 3.7 at the latest, and taken all the same: manifests and units written for older releases have it. */
+  /** Removed from etcd by 3.7, but accepted here because manifests and systemd units for older releases use it. */
   readonly isOld?: true;
   /** Only defined under releases before 2.0. */
   readonly only04?: true;
-  /** The name of today, when this is an older one. */
+  /** The flag's current name, if this row is a deprecated alias. */
   readonly twinOf?: string;
 }
 
@@ -77,102 +77,110 @@ const inPeerTls = (key: string) => ({ file: `peer-transport-security.${key}` });
 const inDiscovery = (key: string) => ({ file: `discovery-config.${key}` });
 const isOld = { isOld: true } as const;
 
-/** Since 0.2 the ports were others; 2.3 listened on both. */
+/** Releases 0.2 to 0.4 used ports 4001 and 7001; 2.3 listened on both the old and the new ports. */
 const clientPorts = {
   value23: "http://localhost:2379,http://localhost:4001",
   value04: "http://127.0.0.1:4001",
 } as const;
 const peerPorts = { value23: "http://localhost:2380,http://localhost:7001", value04: "http://127.0.0.1:7001" } as const;
 
-/** The largest number of streams HTTP/2 can name: no limit of our own. */
+/** The largest stream limit that HTTP/2 can express: effectively unlimited. */
 const uint32Max = "4294967295";
 
 const member: FlagGroup = {
   title: "Member",
   rows: [
-    row("name", "text", "default", "This member's name; give every member its own."),
-    row("data-dir", "text", "", "Directory for everything the member stores (default: NAME.etcd)."),
-    row("wal-dir", "text", "", "Directory for the write-ahead log, when it shall lie on a disk of its own."),
-    row("snapshot-count", "unsigned", "10000", "Applied entries after which a raft snapshot is taken.", {
+    row("name", "text", "default", "Human-readable name of this member. Must be unique in the cluster."),
+    row("data-dir", "text", "", "Path to the data directory (default: NAME.etcd)."),
+    row(
+      "wal-dir",
+      "text",
+      "",
+      "Path to a dedicated directory for the write-ahead log (WAL), for example on a separate disk.",
+    ),
+    row("snapshot-count", "unsigned", "10000", "Number of applied entries that triggers a Raft snapshot.", {
       value34: "100000",
     }),
-    row("heartbeat-interval", "unsigned", "100", "Milliseconds between two heartbeats of the leader."),
+    row("heartbeat-interval", "unsigned", "100", "Interval between the leader's heartbeats, in milliseconds."),
     row(
       "election-timeout",
       "unsigned",
       "1000",
-      "Milliseconds without a heartbeat until a follower stands for election.",
+      "Time without a heartbeat before a follower starts an election, in milliseconds.",
     ),
-    row("initial-election-tick-advance", "switch", "true", "Shorten the first election after the start."),
-    row("listen-peer-urls", "urls", "http://localhost:2380", "Addresses to accept other members on.", peerPorts),
+    row(
+      "initial-election-tick-advance",
+      "switch",
+      "true",
+      "Shorten the first election timeout at startup, to elect a leader sooner.",
+    ),
+    row("listen-peer-urls", "urls", "http://localhost:2380", "URLs to listen on for peer traffic.", peerPorts),
     row(
       "listen-client-urls",
       "urls",
       "http://localhost:2379",
-      "Addresses to accept clients on, gRPC and HTTP alike; ?dialect=RELEASE behind one gives that release's answers.",
+      "URLs to listen on for client gRPC and HTTP traffic. Append ?dialect=RELEASE to a URL to respond there as that etcd release does.",
       clientPorts,
     ),
     row(
       "listen-client-http-urls",
       "urls",
       "",
-      "Addresses for HTTP clients only; the client addresses then serve gRPC only.",
+      "URLs to listen on for client HTTP traffic only. If set, --listen-client-urls serves gRPC only.",
     ),
-    row("max-snapshots", "unsigned", "5", "Snapshot files to keep (0: all)."),
-    row("max-wals", "unsigned", "5", "Log segments to keep (0: all)."),
-    row("memory-mlock", "switch", "false", "Keep the store's pages in memory.", inert),
+    row("max-snapshots", "unsigned", "5", "Maximum number of snapshot files to retain (0: unlimited)."),
+    row("max-wals", "unsigned", "5", "Maximum number of WAL segment files to retain (0: unlimited)."),
+    row("memory-mlock", "switch", "false", "Lock the database's pages in memory with mlock.", inert),
     row(
       "quota-backend-bytes",
       "signed",
       "0",
-      "Size of the store at which writes stop with an alarm (0: 2 GiB; negative: no limit).",
+      "Storage quota: the database size that raises the NOSPACE alarm and stops writes (0: 2 GiB; negative: unlimited).",
     ),
-    row("backend-bbolt-freelist-type", "text", "map", "How bbolt keeps its free list: array or map.", inert),
+    row("backend-bbolt-freelist-type", "text", "map", "Freelist type of the bbolt backend: array or map.", inert),
+    row("backend-batch-interval", "duration", "0s", "Maximum time before a backend commit.", inert),
+    row("backend-batch-limit", "signed", "0", "Maximum number of operations before a backend commit.", inert),
+    row("max-txn-ops", "unsigned", "128", "Maximum number of operations in a transaction."),
+    row("max-request-bytes", "unsigned", "1572864", "Maximum size of a client request, in bytes."),
     row(
-      "backend-batch-interval",
-      "duration",
-      "0s",
-      "Longest time until staged writes are committed to the store.",
-      inert,
+      "max-concurrent-streams",
+      "uint32",
+      uint32Max,
+      "Maximum number of concurrent HTTP/2 streams per client connection.",
     ),
-    row("backend-batch-limit", "signed", "0", "Staged writes after which the store is committed.", inert),
-    row("max-txn-ops", "unsigned", "128", "Operations allowed in one transaction."),
-    row("max-request-bytes", "unsigned", "1572864", "Largest request accepted, in bytes."),
-    row("max-concurrent-streams", "uint32", uint32Max, "Streams one connection may have open."),
     row(
       "grpc-keepalive-min-time",
       "duration",
       "5s",
-      "Shortest pause between a client's pings; faster ones end the connection (0: 5m).",
+      "Minimum interval between a client's keepalive pings. Clients that ping more often are disconnected (0: 5m).",
     ),
     row(
       "grpc-keepalive-interval",
       "duration",
       "2h",
-      "Idle time after which the server pings a client, at least 1s (0: 2h).",
+      "Idle time before the server sends a keepalive ping to a client, at least 1s (0: 2h).",
     ),
-    row("grpc-keepalive-timeout", "duration", "20s", "How long the answer to such a ping may take (0: 20s)."),
+    row(
+      "grpc-keepalive-timeout",
+      "duration",
+      "20s",
+      "Timeout for the response to a keepalive ping, after which the connection is closed (0: 20s).",
+    ),
     row("socket-reuse-port", "switch", "false", "Set SO_REUSEPORT on listeners.", {
       ...inert,
       file: "socket-options.reuse-port",
     }),
-    row("socket-reuse-address", "switch", "false", "Set SO_REUSEADDR on listeners (always set here).", {
+    row("socket-reuse-address", "switch", "false", "Set SO_REUSEADDR on listeners; this server always sets it.", {
       ...inert,
       file: "socket-options.reuse-address",
     }),
-    row("enable-grpc-gateway", "switch", "true", "Serve the v3 API as JSON at /v3."),
-    row(
-      "raft-read-timeout",
-      "duration",
-      "5s",
-      "Longest silence on a connection from another member, at least 5s.",
-      inert,
-    ),
-    row("raft-write-timeout", "duration", "5s", "Longest time a write to another member may take, at least 5s.", inert),
-    row("feature-gates", "gates", "", "Features to switch on or off: Name=true,Other=false."),
+    row("enable-grpc-gateway", "switch", "true", "Enable the gRPC gateway, which serves the v3 API as JSON at /v3."),
+    row("raft-read-timeout", "duration", "5s", "Read timeout of peer connections, at least 5s.", inert),
+    row("raft-write-timeout", "duration", "5s", "Write timeout of peer connections, at least 5s.", inert),
+    row("feature-gates", "gates", "", "Feature gates to enable or disable: Name=true,Other=false."),
     row("enable-v2", "switch", "true", "Serve the v2 API at /v2.", { value34: "false", value23: "true" }),
-    row("modules", "switch", "false", "Serve 0.3's modules at /mod on every client address."),
-    row("compat", "choice", "3.7", "The release whose defaults and answers to give.", {
+    row("modules", "switch", "false", "Serve the modules of etcd 0.3 at /mod on every client URL."),
+    row("compat", "choice", "3.7", "Compatibility mode: the etcd release whose defaults and responses to use.", {
       choices: ["0.2", "0.3", "0.4", "2.3", "3.4", "3.7"],
     }),
   ],
@@ -185,29 +193,39 @@ const clustering: FlagGroup = {
       "initial-advertise-peer-urls",
       "urls",
       "http://localhost:2380",
-      "This member's peer addresses, as the others reach them.",
+      "Peer URLs of this member to advertise to the rest of the cluster.",
       peerPorts,
     ),
-    row("initial-cluster", "text", "default=http://localhost:2380", "The first members: NAME=URL,NAME=URL,…"),
+    row(
+      "initial-cluster",
+      "text",
+      "default=http://localhost:2380",
+      "Initial members for bootstrapping a cluster: NAME=URL,NAME=URL,…",
+    ),
     row(
       "initial-cluster-state",
       "choice",
       "new",
-      "'new' to found a cluster, 'existing' to join one; later starts ignore it.",
+      "'new' to bootstrap a cluster, 'existing' to join one. Ignored after the member's first start.",
       {
         choices: ["new", "existing"],
       },
     ),
-    row("initial-cluster-token", "text", "etcd-cluster", "A word that keeps clusters with the same addresses apart."),
+    row(
+      "initial-cluster-token",
+      "text",
+      "etcd-cluster",
+      "Token that makes the cluster ID unique at bootstrap, even if another cluster has the same URLs.",
+    ),
     row(
       "advertise-client-urls",
       "urls",
       "http://localhost:2379",
-      "This member's client addresses, as clients reach them.",
+      "Client URLs of this member to advertise to clients.",
       clientPorts,
     ),
-    row("discovery", "text", "", "URL of a v2 discovery service."),
-    row("discovery-token", "text", "", "v3 discovery: token of the cluster to found.", inDiscovery("token")),
+    row("discovery", "text", "", "URL of a v2 discovery service to bootstrap the cluster with."),
+    row("discovery-token", "text", "", "v3 discovery: token of the cluster to bootstrap.", inDiscovery("token")),
     row(
       "discovery-endpoints",
       "set",
@@ -219,28 +237,28 @@ const clustering: FlagGroup = {
       "discovery-dial-timeout",
       "duration",
       "2s",
-      "v3 discovery: time allowed to connect.",
+      "v3 discovery: connection timeout.",
       inDiscovery("client.dial-timeout"),
     ),
     row(
       "discovery-request-timeout",
       "duration",
       "5s",
-      "v3 discovery: time allowed for a request.",
+      "v3 discovery: request timeout.",
       inDiscovery("client.request-timeout"),
     ),
     row(
       "discovery-keepalive-time",
       "duration",
       "2s",
-      "v3 discovery: idle time before a ping.",
+      "v3 discovery: idle time before a keepalive ping.",
       inDiscovery("client.keepalive-time"),
     ),
     row(
       "discovery-keepalive-timeout",
       "duration",
       "6s",
-      "v3 discovery: time allowed for its answer.",
+      "v3 discovery: timeout for the response to a keepalive ping.",
       inDiscovery("client.keepalive-timeout"),
     ),
     row(
@@ -254,7 +272,7 @@ const clustering: FlagGroup = {
       "discovery-insecure-skip-tls-verify",
       "switch",
       "false",
-      "v3 discovery: believe any server certificate.",
+      "v3 discovery: skip verification of the server certificate (insecure).",
       inDiscovery("client.secure.insecure-skip-tls-verify"),
     ),
     row("discovery-cert", "text", "", "v3 discovery: client certificate file.", inDiscovery("client.secure.cert")),
@@ -263,153 +281,225 @@ const clustering: FlagGroup = {
       "discovery-cacert",
       "text",
       "",
-      "v3 discovery: CA file for the server's certificate.",
+      "v3 discovery: certificate authority (CA) file for verifying the server certificate.",
       inDiscovery("client.secure.cacert"),
     ),
-    row("discovery-user", "text", "", "v3 discovery: user[:password].", inDiscovery("client.auth.username")),
-    row("discovery-password", "text", "", "v3 discovery: password.", inDiscovery("client.auth.password")),
-    row("discovery-fallback", "choice", "exit", "What to do when v2 discovery finds the cluster full: 'exit'.", {
-      choices: ["exit", "proxy"],
-      value34: "proxy",
-    }),
+    row(
+      "discovery-user",
+      "text",
+      "",
+      "v3 discovery: user[:password] for authentication.",
+      inDiscovery("client.auth.username"),
+    ),
+    row(
+      "discovery-password",
+      "text",
+      "",
+      "v3 discovery: password for authentication.",
+      inDiscovery("client.auth.password"),
+    ),
+    row(
+      "discovery-fallback",
+      "choice",
+      "exit",
+      "Action when v2 discovery reports that the cluster is full. Only 'exit' is supported.",
+      {
+        choices: ["exit", "proxy"],
+        value34: "proxy",
+      },
+    ),
     row("discovery-proxy", "text", "", "HTTP proxy for v2 discovery."),
-    row("discovery-srv", "text", "", "DNS domain whose SRV records name the members."),
-    row("discovery-srv-name", "text", "", "Suffix of the SRV service name."),
+    row("discovery-srv", "text", "", "DNS domain whose SRV records list the members to bootstrap the cluster with."),
+    row("discovery-srv-name", "text", "", "Suffix of the service name in DNS SRV discovery."),
     row(
       "name-servers",
       "list",
       "",
-      "DNS servers for SRV records and names of addresses: IP[:port] (empty: the system's).",
+      "DNS servers for SRV lookups and for resolving hostnames in URLs: IP[:port] (empty: the system resolver).",
     ),
-    row("strict-reconfig-check", "switch", "true", "Refuse membership changes that would cost the quorum.", {
+    row("strict-reconfig-check", "switch", "true", "Reject membership changes that would cause quorum loss.", {
       value23: "false",
     }),
-    row("pre-vote", "switch", "true", "Ask for votes informally first, so that a returning member disturbs nobody.", {
-      value34: "false",
-    }),
+    row(
+      "pre-vote",
+      "switch",
+      "true",
+      "Enable the Raft Pre-Vote phase, so that a member that rejoins after a partition does not disrupt the leader.",
+      {
+        value34: "false",
+      },
+    ),
     row(
       "auto-compaction-retention",
       "text",
       "0",
-      "History to keep: hours or a duration, or revisions (0: compact by hand).",
+      "Key history that auto compaction retains: hours or a duration in periodic mode, revisions in revision mode (0: disabled).",
     ),
-    row("auto-compaction-mode", "text", "periodic", "What the retention counts: periodic or revision."),
-    row("v2-deprecation", "set", "write-only-drop-data", "A phase of upstream's farewell to v2; v2 stays here.", {
-      ...inert,
-      hasOwnWarning: true,
-      choices: ["not-yet", "write-only", "write-only-skip-check", "write-only-drop-data", "gone"],
-      pastChoice: "not-yet",
-    }),
+    row("auto-compaction-mode", "text", "periodic", "Auto compaction mode: periodic or revision."),
+    row(
+      "v2-deprecation",
+      "set",
+      "write-only-drop-data",
+      "Phase of etcd's v2 store deprecation. This server keeps the v2 store in every phase.",
+      {
+        ...inert,
+        hasOwnWarning: true,
+        choices: ["not-yet", "write-only", "write-only-skip-check", "write-only-drop-data", "gone"],
+        pastChoice: "not-yet",
+      },
+    ),
   ],
 };
 
 const security: FlagGroup = {
   title: "Security",
   rows: [
-    row("cert-file", "text", "", "Certificate for clients, PEM.", inClientTls("cert-file")),
-    row("key-file", "text", "", "Its private key, PEM.", inClientTls("key-file")),
+    row("cert-file", "text", "", "TLS certificate file for client URLs (PEM).", inClientTls("cert-file")),
+    row("key-file", "text", "", "Private key file for --cert-file (PEM).", inClientTls("key-file")),
     row(
       "client-cert-auth",
       "switch",
       "false",
-      "Ask clients for a certificate and verify it.",
+      "Require and verify client certificates (mutual TLS, mTLS).",
       inClientTls("client-cert-auth"),
     ),
     row(
       "client-cert-file",
       "text",
       "",
-      "Certificate the server shows itself as a client; checked, but this server has no need to.",
+      "Client certificate file for connections to this member's own client URLs. Validated, but this server does not use it.",
       inClientTls("client-cert-file"),
     ),
-    row("client-key-file", "text", "", "Its private key.", inClientTls("client-key-file")),
-    row("client-crl-file", "text", "", "List of revoked client certificates, PEM or DER.", inClientTls("crl-file")),
+    row(
+      "client-key-file",
+      "text",
+      "",
+      "Private key file for --client-cert-file (PEM).",
+      inClientTls("client-key-file"),
+    ),
+    row(
+      "client-crl-file",
+      "text",
+      "",
+      "Certificate revocation list (CRL) file for client certificates (PEM or DER).",
+      inClientTls("crl-file"),
+    ),
     row(
       "client-cert-allowed-hostname",
       "list",
       "",
-      "Host names of which a client's certificate must carry one.",
+      "Allowed hostnames: a client certificate must be valid for one of them.",
       inClientTls("allowed-hostname"),
     ),
     row(
       "client-cert-allowed-cn",
       "list",
       "",
-      "Common names of which a client's certificate must have one.",
+      "Allowed common names (CN): a client certificate must have one of them.",
       inClientTls("allowed-cn"),
     ),
     row(
       "trusted-ca-file",
       "text",
       "",
-      "CAs that client certificates must come from, PEM.",
+      "Certificate authority (CA) file for verifying client certificates (PEM).",
       inClientTls("trusted-ca-file"),
     ),
     row(
       "auto-tls",
       "switch",
       "false",
-      "Serve clients with a certificate the member makes for itself.",
+      "Use a generated, self-signed certificate for client TLS.",
       inClientTls("auto-tls"),
     ),
-    row("peer-cert-file", "text", "", "Certificate for other members, PEM.", { ...inPeerTls("cert-file") }),
-    row("peer-key-file", "text", "", "Its private key, PEM.", { ...inPeerTls("key-file") }),
-    row("peer-client-cert-auth", "switch", "false", "Ask other members for a certificate and verify it.", {
-      ...inPeerTls("client-cert-auth"),
+    row("peer-cert-file", "text", "", "TLS certificate file for peer traffic (PEM).", { ...inPeerTls("cert-file") }),
+    row("peer-key-file", "text", "", "Private key file for --peer-cert-file (PEM).", { ...inPeerTls("key-file") }),
+    row(
+      "peer-client-cert-auth",
+      "switch",
+      "false",
+      "Require and verify client certificates on peer connections (mutual TLS, mTLS).",
+      {
+        ...inPeerTls("client-cert-auth"),
+      },
+    ),
+    row(
+      "peer-client-cert-file",
+      "text",
+      "",
+      "Client certificate file for outgoing peer connections (default: --peer-cert-file).",
+      {
+        ...inPeerTls("client-cert-file"),
+      },
+    ),
+    row("peer-client-key-file", "text", "", "Private key file for --peer-client-cert-file (PEM).", {
+      ...inPeerTls("client-key-file"),
     }),
-    row("peer-client-cert-file", "text", "", "Certificate used when connecting to other members.", {
-      ...inPeerTls("client-cert-file"),
-    }),
-    row("peer-client-key-file", "text", "", "Its private key.", { ...inPeerTls("client-key-file") }),
-    row("peer-trusted-ca-file", "text", "", "CAs that members' certificates must come from, PEM.", {
+    row("peer-trusted-ca-file", "text", "", "Certificate authority (CA) file for verifying peer certificates (PEM).", {
       ...inPeerTls("trusted-ca-file"),
     }),
-    row("peer-cert-allowed-cn", "list", "", "Common names of which a member's certificate must have one.", {
+    row("peer-cert-allowed-cn", "list", "", "Allowed common names (CN): a peer certificate must have one of them.", {
       ...inPeerTls("allowed-cn"),
     }),
-    row("peer-cert-allowed-hostname", "list", "", "Host names of which a member's certificate must carry one.", {
-      ...inPeerTls("allowed-hostname"),
-    }),
-    row("peer-auto-tls", "switch", "false", "Serve other members with a certificate the member makes for itself.", {
+    row(
+      "peer-cert-allowed-hostname",
+      "list",
+      "",
+      "Allowed hostnames: a peer certificate must be valid for one of them.",
+      {
+        ...inPeerTls("allowed-hostname"),
+      },
+    ),
+    row("peer-auto-tls", "switch", "false", "Use a generated, self-signed certificate for peer TLS.", {
       ...inPeerTls("auto-tls"),
     }),
-    row("self-signed-cert-validity", "unsigned", "1", "Years such a certificate is valid."),
-    row("peer-crl-file", "text", "", "List of revoked member certificates, PEM or DER.", {
+    row(
+      "self-signed-cert-validity",
+      "unsigned",
+      "1",
+      "Validity of the certificates that --auto-tls and --peer-auto-tls generate, in years.",
+    ),
+    row("peer-crl-file", "text", "", "Certificate revocation list (CRL) file for peer certificates (PEM or DER).", {
       ...inPeerTls("crl-file"),
     }),
     row(
       "peer-skip-client-san-verification",
       "switch",
       "false",
-      "Do not compare a member's certificate with its address.",
+      "Do not verify the subject alternative names (SAN) of a peer's client certificate against its remote address.",
       {
         ...inPeerTls("skip-client-san-verification"),
       },
     ),
-    row("cipher-suites", "list", "", "TLS 1.2 cipher suites to offer, by Go's names (empty: a safe choice)."),
-    row("cors", "origins", "", "Web origins whose pages may call the API, besides those of this machine (*: all)."),
+    row("cipher-suites", "list", "", "Allowed TLS 1.2 cipher suites, named as in Go (empty: secure defaults)."),
+    row(
+      "cors",
+      "origins",
+      "",
+      "Origins allowed for cross-origin resource sharing (CORS), in addition to localhost (*: all).",
+    ),
     row(
       "host-whitelist",
       "set",
       "",
-      "Host names clients without TLS may ask for (*: all; empty: all but names by which a website may lead a browser here).",
+      "Allowed Host headers of HTTP requests without TLS (*: all; empty: all except hostnames that could be used for DNS rebinding).",
     ),
-    row("tls-min-version", "text", "TLS1.2", "Oldest TLS accepted: TLS1.2 or TLS1.3."),
-    row("tls-max-version", "text", "", "Newest TLS accepted: TLS1.2 or TLS1.3 (empty: the newest there is)."),
+    row("tls-min-version", "text", "TLS1.2", "Minimum TLS version: TLS1.2 or TLS1.3."),
+    row("tls-max-version", "text", "", "Maximum TLS version: TLS1.2 or TLS1.3 (empty: the highest supported)."),
   ],
 };
 
 const auth: FlagGroup = {
-  title: "Auth",
+  title: "Authentication",
   rows: [
     row(
       "auth-token",
       "text",
       "simple",
-      "Kind of token: simple, or jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=TIME.",
+      "Authentication token type: simple, or jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=TIME.",
     ),
-    row("bcrypt-cost", "unsigned", "10", "Work factor of password hashes, 4 to 31."),
-    row("auth-token-ttl", "unsigned", "300", "Seconds a simple token lives after its last use."),
+    row("bcrypt-cost", "unsigned", "10", "Cost factor for hashing passwords with bcrypt, 4 to 31."),
+    row("auth-token-ttl", "unsigned", "300", "Time to live (TTL) of a simple token after its last use, in seconds."),
     row(
       "unsafe-auth-v3-only",
       "switch",
@@ -422,90 +512,140 @@ const auth: FlagGroup = {
 const monitoring: FlagGroup = {
   title: "Profiling and Monitoring",
   rows: [
-    row("enable-pprof", "switch", "false", "Serve profiles at /debug/pprof/ on client addresses."),
-    row("metrics", "text", "basic", "basic, or extensive to add time histograms of every method."),
-    row("listen-metrics-urls", "urls", "", "More addresses for /metrics and the health pages."),
-    row("enable-dashboard", "switch", "true", "Serve a web page about the cluster and its keys at /dashboard/."),
-    row("dashboard-read-only", "switch", "false", "Refuse changes that come from that page."),
+    row("enable-pprof", "switch", "false", "Serve CPU and heap profiles at /debug/pprof/ on client URLs."),
+    row(
+      "metrics",
+      "text",
+      "basic",
+      "Level of detail of metrics: basic, or extensive to add latency histograms for each gRPC method.",
+    ),
+    row("listen-metrics-urls", "urls", "", "Additional URLs to listen on for /metrics and the health endpoints."),
+    row("enable-dashboard", "switch", "true", "Serve the web dashboard at /dashboard/."),
+    row("dashboard-read-only", "switch", "false", "Reject writes from the web dashboard."),
   ],
 };
 
 const logging: FlagGroup = {
   title: "Logging",
   rows: [
-    row("logger", "text", "zap", "The shape of log lines: zap."),
+    row("logger", "text", "zap", "Structured log format. Only zap is supported."),
     row(
       "log-outputs",
       "set",
       "default",
-      "Where to log: stderr, stdout, systemd/journal, files, with commas (default: stderr).",
+      "Comma-separated log destinations: stderr, stdout, systemd/journal or file paths (default: stderr).",
     ),
-    row("log-level", "text", "info", "debug, info, warn, error, panic or fatal."),
-    row("log-format", "text", "json", "json or console."),
-    row("enable-log-rotation", "switch", "false", "Put the log file aside when it grows too large."),
+    row("log-level", "text", "info", "Log level: debug, info, warn, error, panic or fatal."),
+    row("log-format", "text", "json", "Log encoding: json or console."),
+    row(
+      "enable-log-rotation",
+      "switch",
+      "false",
+      "Rotate the log file in --log-outputs when it reaches its maximum size.",
+    ),
     row(
       "log-rotation-config-json",
       "text",
       '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}',
-      "When: megabytes (maxsize); which old files stay: days (maxage), number (maxbackups).",
+      "Log rotation settings as JSON: file size in megabytes (maxsize), and days (maxage) and number (maxbackups) of rotated files to retain.",
     ),
-    row("warning-unary-request-duration", "duration", "300ms", "Requests slower than this are logged."),
+    row(
+      "warning-unary-request-duration",
+      "duration",
+      "300ms",
+      "Log a warning for unary requests that take longer than this.",
+    ),
   ],
 };
 
 const tracing: FlagGroup = {
   title: "Distributed tracing",
   rows: [
-    row("enable-distributed-tracing", "switch", "false", "Send OpenTelemetry traces."),
+    row("enable-distributed-tracing", "switch", "false", "Enable distributed tracing with OpenTelemetry."),
+    row("distributed-tracing-address", "text", "localhost:4317", "Address of the trace collector (OTLP over gRPC)."),
+    row("distributed-tracing-service-name", "text", "etcd", "Service name reported in traces."),
     row(
-      "distributed-tracing-address",
+      "distributed-tracing-instance-id",
       "text",
-      "localhost:4317",
-      "Address of the collector, which takes OTLP over gRPC.",
+      "",
+      "Service instance ID reported in traces. Should be unique for each member.",
     ),
-    row("distributed-tracing-service-name", "text", "etcd", "Service name in the traces."),
-    row("distributed-tracing-instance-id", "text", "", "This member's id in the traces."),
-    row("distributed-tracing-sampling-rate", "signed", "0", "Calls to trace of a million that bring no trace along."),
+    row(
+      "distributed-tracing-sampling-rate",
+      "signed",
+      "0",
+      "Sampling rate, per million, for requests that carry no trace context.",
+    ),
   ],
 };
 
 const features: FlagGroup = {
   title: "Features",
   rows: [
-    row("corrupt-check-time", "duration", "0s", "Pause between two comparisons of the members' data (0: none)."),
-    row("compact-hash-check-time", "duration", "1m0s", "Pause between two comparisons of compaction hashes."),
-    row("compaction-batch-limit", "signed", "0", "Revisions removed in one step of a compaction (0: 1000)."),
-    row("compaction-sleep-interval", "duration", "0s", "Pause between two such steps (0: 10ms)."),
+    row(
+      "corrupt-check-time",
+      "duration",
+      "0s",
+      "Interval between corruption checks, which compare the members' data hashes (0: disabled).",
+    ),
+    row(
+      "compact-hash-check-time",
+      "duration",
+      "1m0s",
+      "Interval between comparisons of the members' compaction hashes.",
+    ),
+    row(
+      "compaction-batch-limit",
+      "signed",
+      "0",
+      "Maximum number of revisions deleted in one compaction batch (0: 1000).",
+    ),
+    row("compaction-sleep-interval", "duration", "0s", "Pause between compaction batches (0: 10ms)."),
     row(
       "watch-progress-notify-interval",
       "duration",
       "0s",
-      "Pause between two progress notes on a quiet watch (0: 10m).",
+      "Interval between progress notifications on an idle watch (0: 10m).",
     ),
-    row("warning-apply-duration", "duration", "100ms", "Entries that take longer to apply are logged."),
+    row(
+      "warning-apply-duration",
+      "duration",
+      "100ms",
+      "Log a warning for entries that take longer than this to apply.",
+    ),
     row(
       "bootstrap-defrag-threshold-megabytes",
       "unsigned",
       "0",
-      "Compact the store's file at start when that frees this much.",
+      "Defragment the database at startup if that frees at least this many megabytes.",
       { ...inert, hasOwnWarning: true },
     ),
-    row("max-learners", "signed", "1", "Learners the cluster may have."),
-    row("downgrade-check-time", "duration", "5s", "Pause between two looks at a downgrade under way."),
-    row("snapshot-catchup-entries", "unsigned", "5000", "Entries kept behind a snapshot for slow followers."),
+    row("max-learners", "signed", "1", "Maximum number of learners in the cluster."),
+    row("downgrade-check-time", "duration", "5s", "Interval between status checks during a downgrade."),
+    row(
+      "snapshot-catchup-entries",
+      "unsigned",
+      "5000",
+      "Number of Raft log entries retained after a snapshot, so that slow followers can catch up.",
+    ),
   ],
 };
 
 const unsafe: FlagGroup = {
   title: "Unsafe",
   rows: [
-    row("force-new-cluster", "switch", "false", "Found a new cluster of one member from this member's data."),
-    row("unsafe-no-fsync", "switch", "false", "Do not wait for the disk: a crash loses acknowledged writes."),
+    row(
+      "force-new-cluster",
+      "switch",
+      "false",
+      "Create a new single-member cluster from this member's data, for disaster recovery after quorum loss.",
+    ),
+    row("unsafe-no-fsync", "switch", "false", "Disable fsync. A crash can lose acknowledged writes."),
   ],
 };
 
 const proxy = { ...inert, ...isOld };
-/** Flags of today that began with `experimental-` before 3.6 or 3.7. */
+/** Current flags whose names began with `experimental-` before 3.6 or 3.7. */
 const formerExperiments: readonly FlagRow[] = [
   ...tracing.rows,
   ...features.rows,
@@ -522,56 +662,97 @@ const formerExperiments: readonly FlagRow[] = [
 /** The same flag as 3.4 to 3.6 called it. */
 function experimental({ name, kind, value, status, hasOwnWarning }: FlagRow): FlagRow {
   const own = hasOwnWarning === undefined ? {} : { hasOwnWarning };
-  return row(`experimental-${name}`, kind, value, `See --${name}.`, { ...isOld, ...own, status, twinOf: name });
+  return row(`experimental-${name}`, kind, value, `Deprecated name of --${name}.`, {
+    ...isOld,
+    ...own,
+    status,
+    twinOf: name,
+  });
 }
 
 /** Names that 3.4, 3.5 or 3.6 had and later releases dropped. */
 const old: FlagGroup = {
-  title: "Names of older releases (etcd 3.7 refuses them)",
+  title: "Deprecated flags (removed from etcd by 3.7, accepted here)",
   rows: [
     row("proxy", "choice", "off", "Run as a v2 proxy: off, readonly or on.", {
       ...later,
       ...isOld,
       choices: ["off", "readonly", "on"],
     }),
-    row("proxy-failure-wait", "unsigned", "5000", "v2 proxy: milliseconds an endpoint rests after a failure.", proxy),
-    row("proxy-refresh-interval", "unsigned", "30000", "v2 proxy: milliseconds between endpoint look-ups.", proxy),
-    row("proxy-dial-timeout", "unsigned", "1000", "v2 proxy: milliseconds to connect.", proxy),
-    row("proxy-write-timeout", "unsigned", "5000", "v2 proxy: milliseconds to write.", proxy),
-    row("proxy-read-timeout", "unsigned", "0", "v2 proxy: milliseconds to read.", proxy),
-    row("debug", "switch", "false", "The same as --log-level debug.", isOld),
+    row(
+      "proxy-failure-wait",
+      "unsigned",
+      "5000",
+      "v2 proxy: time before a failed endpoint is retried, in milliseconds.",
+      proxy,
+    ),
+    row(
+      "proxy-refresh-interval",
+      "unsigned",
+      "30000",
+      "v2 proxy: interval between endpoint refreshes, in milliseconds.",
+      proxy,
+    ),
+    row("proxy-dial-timeout", "unsigned", "1000", "v2 proxy: connection timeout, in milliseconds.", proxy),
+    row("proxy-write-timeout", "unsigned", "5000", "v2 proxy: write timeout, in milliseconds.", proxy),
+    row("proxy-read-timeout", "unsigned", "0", "v2 proxy: read timeout, in milliseconds.", proxy),
+    row("debug", "switch", "false", "Same as --log-level debug.", isOld),
     row("log-package-levels", "text", "", "Log levels by package.", { ...inert, ...isOld }),
-    row("log-output", "set", "default", "See --log-outputs.", { ...isOld, twinOf: "log-outputs" }),
+    row("log-output", "set", "default", "Deprecated name of --log-outputs.", { ...isOld, twinOf: "log-outputs" }),
     row("next-cluster-version-compatible", "switch", "false", "Accept members of the next release.", {
       ...inert,
       ...isOld,
     }),
-    row("experimental-initial-corrupt-check", "switch", "false", "Compare the members' data before serving.", isOld),
+    row(
+      "experimental-initial-corrupt-check",
+      "switch",
+      "false",
+      "Run a corruption check against the other members before serving clients.",
+      isOld,
+    ),
     row(
       "experimental-compact-hash-check-enabled",
       "switch",
       "false",
-      "Compare the hashes of compactions among the members.",
+      "Periodically compare the members' compaction hashes.",
       isOld,
     ),
     row("experimental-enable-v2v3", "text", "", "Serve v2 from a prefix of the v3 key space.", { ...later, ...isOld }),
-    row("experimental-enable-lease-checkpoint", "switch", "false", "Carry remaining lease times to a new leader.", {
-      ...inert,
-      ...isOld,
-    }),
-    row("experimental-enable-lease-checkpoint-persist", "switch", "false", "Store them as well.", {
-      ...inert,
-      ...isOld,
-    }),
-    row("experimental-stop-grpc-service-on-defrag", "switch", "false", "Turn clients away during a defragmentation.", {
-      ...inert,
-      ...isOld,
-    }),
+    row(
+      "experimental-enable-lease-checkpoint",
+      "switch",
+      "false",
+      "Checkpoint remaining lease TTLs, so that a leader change does not reset them.",
+      {
+        ...inert,
+        ...isOld,
+      },
+    ),
+    row(
+      "experimental-enable-lease-checkpoint-persist",
+      "switch",
+      "false",
+      "Persist lease checkpoints in the database.",
+      {
+        ...inert,
+        ...isOld,
+      },
+    ),
+    row(
+      "experimental-stop-grpc-service-on-defrag",
+      "switch",
+      "false",
+      "Stop serving gRPC clients during defragmentation.",
+      {
+        ...inert,
+        ...isOld,
+      },
+    ),
     row(
       "experimental-txn-mode-write-with-shared-buffer",
       "switch",
       "true",
-      "Let transactions that write read faster.",
+      "Use a shared buffer for the reads of write transactions.",
       {
         ...inert,
         ...isOld,
@@ -581,7 +762,7 @@ const old: FlagGroup = {
   ],
 };
 
-/** Flags of the 0.4 days that etcd still swallows. */
+/** Flags of etcd 0.4 that etcd still accepts and ignores. */
 const ignored: FlagGroup = {
   title: "Ignored",
   rows: [
@@ -606,14 +787,26 @@ const before2: FlagGroup = {
   title: "Before 2.0 (with --compat 0.2, 0.3 or 0.4)",
   rows: [
     row("peers", "list", "", "Peer addresses of a running cluster to join.", { only04: true }),
-    row("forget-data", "switch", "false", "Begin anew: throw away what is in the data directory.", { only04: true }),
-    row("active-size", "unsigned", "9", "Machines that take part; 0.4 lets the others stand by.", {
-      only04: true,
-    }),
-    row("remove-delay", "duration", "30m", "A machine unreachable for so long is removed (0.4).", {
-      only04: true,
-    }),
-    row("sync-interval", "duration", "5s", "How often a machine that stands by asks for news (0.4).", {
+    row("forget-data", "switch", "false", "Delete the contents of the data directory at startup.", { only04: true }),
+    row(
+      "active-size",
+      "unsigned",
+      "9",
+      "Maximum number of active members. In 0.4, further machines run in standby mode.",
+      {
+        only04: true,
+      },
+    ),
+    row(
+      "remove-delay",
+      "duration",
+      "30m",
+      "Time after which an unreachable machine is removed from the cluster (0.4).",
+      {
+        only04: true,
+      },
+    ),
+    row("sync-interval", "duration", "5s", "Interval at which a standby machine syncs with the cluster (0.4).", {
       only04: true,
     }),
   ],

@@ -6,10 +6,13 @@ import { type FlagRow, flagGroups } from "./flag-table.ts";
 
 const head = `# Flags
 
-Every flag can also be a variable (\`--data-dir\` is \`ETCD_DATA_DIR\`) or stand in the YAML file that \`--config-file\` names, under the same name
-unless the last column gives another. Command line and variables do not count when there is such a file.
+\`etcd --help\` prints these flags. Every flag can also be set as an environment variable: \`--data-dir\` is \`ETCD_DATA_DIR\`. Setting both a flag
+and its environment variable is an error.
 
-Values are written as for etcd: durations as \`1m30s\`, switches as \`--flag\` or \`--flag=false\`, lists with commas.
+\`--config-file FILE\` reads all settings from a YAML file; other flags and environment variables are then ignored. The key in the file is
+the flag's name, unless the last column gives another.
+
+Values use etcd's syntax: durations as \`1m30s\`, booleans as \`--flag\` or \`--flag=false\`, and comma-separated lists.
 `;
 
 const notes: Readonly<Record<FlagRow["status"], string>> = {
@@ -28,7 +31,7 @@ function flagsPage(): string {
   const groups = flagGroups.map(({ title, rows }) =>
     [
       `\n## ${title}\n`,
-      "| flag | default | | in the file |",
+      "| flag | default | description | config file key |",
       "| --- | --- | --- | --- |",
       ...rows.map(rowText),
       "",

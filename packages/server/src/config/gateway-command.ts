@@ -1,4 +1,4 @@
-/** The flags of `etcd gateway start`, which passes connections on to members. Source: etcd 3.7's command of that name. */
+/** The flags of `etcd gateway start`, a TCP proxy in front of the members. Source: etcd 3.7's command of that name. */
 import { parseGoDuration } from "../lib/go-duration.ts";
 import type { Parsed } from "../membership/index.ts";
 import { parseSwitch } from "./flag-value.ts";
@@ -10,24 +10,24 @@ export interface GatewayConfig {
   /** Domain whose SRV records name the endpoints; empty: `endpoints` does. */
   readonly discoverySrv: string;
   readonly discoverySrvName: string;
-  /** Also take endpoints that do not prove by a certificate that they belong to the domain. */
+  /** Accept discovered endpoints without verifying their TLS certificate against the domain. */
   readonly insecureDiscovery: boolean;
   readonly trustedCaFile: string;
   readonly retryDelayMs: number;
 }
 
-/** Printed for `--help`, and behind a mistake. */
+/** Printed for `--help`, and after a usage error. */
 export const gatewayUsage = `Usage:
   etcd gateway start [flags]
 
 Flags:
   --listen-addr string          address to listen on (default "127.0.0.1:23790")
-  --endpoints strings           addresses of the members (default [127.0.0.1:2379])
-  --discovery-srv string        domain whose SRV records name the members
-  --discovery-srv-name string   suffix of the records' service name
-  --insecure-discovery          take members that prove nothing
-  --trusted-ca-file string      authorities that members' certificates are checked with, when discovered
-  --retry-delay duration        pause before members that did not answer are tried again (default 1m0s)
+  --endpoints strings           comma-separated member endpoints (default [127.0.0.1:2379])
+  --discovery-srv string        DNS domain whose SRV records list the endpoints
+  --discovery-srv-name string   suffix of the service name in DNS SRV discovery
+  --insecure-discovery          accept discovered endpoints without TLS verification
+  --trusted-ca-file string      CA file for verifying the certificates of discovered endpoints
+  --retry-delay duration        delay before retrying a failed endpoint (default 1m0s)
 `;
 
 const defaults = {
@@ -42,7 +42,7 @@ const defaults = {
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
 
-/** Reads the words behind `etcd gateway`; "help" when that is asked for. */
+/** Parses the arguments after `etcd gateway`; returns "help" if help is requested. */
 export function parseGatewayCommand(words: readonly string[]): Parsed<GatewayConfig | "help"> {
   if (words.includes("--help") || words.includes("-h") || words.length === 0) return { ok: true, value: "help" };
   // Flags may stand before the command, as in etcd.

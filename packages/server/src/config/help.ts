@@ -3,29 +3,30 @@ import { type Compat, ownVersion } from "./compat.ts";
 import { flagGroups } from "./flag-table.ts";
 import { defaultText } from "./settings.ts";
 
-/** How to call the program; also printed after a mistyped flag. */
+/** The usage summary, also printed after an unknown or malformed flag. */
 export const usageText = `Usage:
 
   etcd [flags]
-    Start a member.
+    Start an etcd member.
 
   etcd gateway start [flags]
-    Pass connections on to members; etcd gateway --help shows its flags.
+    Run a TCP proxy that forwards connections to members. See etcd gateway --help.
 
   etcd grpc-proxy start [flags]
-    Serve many clients over few streams; etcd grpc-proxy --help shows its flags.
+    Run a gRPC proxy that coalesces watches and caches reads. See etcd grpc-proxy --help.
 
   etcd --version
-    Show the version and stop.
+    Print the version and exit.
 
   etcd -h | --help
-    Show this text and stop.
+    Print this help and exit.
 
   etcd --config-file FILE
-    Read all settings from a YAML file; other flags and ETCD_ variables are then ignored.
-    Durations in it are whole nanoseconds, or text such as "10m".
+    Read all settings from a YAML file; other flags and ETCD_* environment variables are then ignored.
+    Durations in the file are integer nanoseconds, or strings such as "10m".
 
-Every flag can also be set as a variable: --data-dir is ETCD_DATA_DIR.
+Every flag can also be set as an environment variable: --data-dir is ETCD_DATA_DIR.
+Setting both a flag and its environment variable is an error.
 `;
 
 /** The whole help: usage, then every group of flags with the defaults they have under a release. */
@@ -39,7 +40,7 @@ export function helpText(compat: Compat): string {
   return `${usageText}\n${groups.join("\n")}`;
 }
 
-const marks = { ready: "", inert: " [no effect here]", later: " [not available yet]" } as const;
+const marks = { ready: "", inert: " [no effect in this server]", later: " [not available yet]" } as const;
 
 /** Facts of the running program for `--version`. */
 export interface BuildInfo {

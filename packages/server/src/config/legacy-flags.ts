@@ -89,7 +89,7 @@ const addresses = {
   },
 } as const;
 
-/** Today's flags for such a command line; what has no meaning here any more is told to `warn`. */
+/** Translates a legacy command line to current flags, and calls `warn` for each flag that has no effect. */
 export function modernFlags(
   typed: readonly TypedFlag[],
   { compat, warn }: { compat: LegacyCompat; warn: (line: string) => void },
@@ -99,7 +99,7 @@ export function modernFlags(
     const meaning = meanings02[flag.name] ?? meanings04[flag.name] ?? flag.name;
     if (typeof meaning === "string") renamed.push({ ...flag, name: meaning, row: flagRows.get(meaning) });
     else if ("name" in meaning) renamed.push(modern(meaning.name, `${flag.text}${meaning.unit ?? ""}`));
-    else warn(`--${flag.name} has no effect in this server, --compat ${compat} or not`);
+    else warn(`--${flag.name} has no effect in this server, even with --compat ${compat}`);
   }
   const textOf = (name: string) => renamed.findLast((flag) => flag.name === name)?.text;
   const made = [...urlsOf("client", textOf), ...urlsOf("peer", textOf), ...clientCertificates(textOf)];

@@ -224,7 +224,7 @@ const refusals: readonly (readonly [string, string])[] = [
     "--listen-peer-urls https://127.0.0.1:1",
     "cannot listen on TLS for 127.0.0.1:1: KeyFile and CertFile are not presented",
   ],
-  ["--compat 9", "--compat 9 is not a release this server knows (available: 0.2, 0.3, 0.4, 2.3, 3.4, 3.7)"],
+  ["--compat 9", "--compat 9 is not a supported release (available: 0.2, 0.3, 0.4, 2.3, 3.4, 3.7)"],
   [
     "--compat 3.4 --proxy on",
     '--proxy is not available yet in this server (set to "on"; only its default "off" is accepted)',
@@ -328,7 +328,7 @@ test("variables that are no flags of this release are mentioned, without their v
   const env = { ...foreign, ...old, ...renamed };
   assert.deepEqual(warningsOf("--name m1 --data-dir d", { env }), [
     "unrecognized environment variable: ETCD_DEBUG",
-    "unrecognized environment variable: ETCD_LOG_OUTPUT (it is ETCD_LOG_OUTPUTS now)",
+    "unrecognized environment variable: ETCD_LOG_OUTPUT (renamed to ETCD_LOG_OUTPUTS)",
     "unrecognized environment variable: ETCD_PORT",
     "unrecognized environment variable: ETCD_PROXY",
     "unrecognized environment variable: ETCD_ROOT_PASSWORD",
@@ -348,7 +348,7 @@ test("doubtful choices are mentioned", () => {
   mentions("", "it isn't recommended to use default name");
   mentions("--quota-backend-bytes 9000000000", "quota exceeds the maximum value");
   mentions("--max-request-bytes 20000000", "exceeded recommended request limit");
-  mentions("--max-request-bytes 1000000000", "requests of more than 134217728 bytes are refused");
+  mentions("--max-request-bytes 1000000000", "requests of more than 134217728 bytes are rejected");
   mentions("--max-snapshots 3", "--max-snapshots is deprecated in 3.6");
   mentions("--v2-deprecation write-only", "--v2-deprecation is deprecated and scheduled for removal in v3.8.");
   mentions("--bootstrap-defrag-threshold-megabytes 1000", "Skipping defragmentation");
@@ -446,7 +446,7 @@ test("TLS flags come out per side", () => {
 test("a cipher suite that OpenSSL has given up is left out of a list, and that is said", () => {
   const argv = "--cipher-suites TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256";
   assert.deepEqual(accepted(argv).peerTls.cipherSuites, ["ECDHE-RSA-AES128-GCM-SHA256"]);
-  assert.ok(warningsOf(argv).some((line) => line.startsWith("leaving out cipher suite TLS_ECDHE_RSA_WITH_3DES")));
+  assert.ok(warningsOf(argv).some((line) => line.startsWith("ignoring cipher suite TLS_ECDHE_RSA_WITH_3DES")));
 });
 
 test("any words whatever give an answer, never an exception", () => {

@@ -119,7 +119,7 @@ function finish(
   const named = given.findLast(({ flag }) => flag.name === "compat")?.flag.text ?? "3.7";
   const compat = findCompat(named);
   if (compat === undefined)
-    return refused(`--compat ${named} is not a release this server knows (available: ${compats.join(", ")})`);
+    return refused(`--compat ${named} is not a supported release (available: ${compats.join(", ")})`);
   const settings = resolveSettings(given, { compat, warn });
   if (!settings.ok) return refused(settings.error);
   const refusal = checkSettings(settings.value);

@@ -24,5 +24,5 @@ test("a rate that is none, and an address without a port, are refused", () => {
   assert.equal(rate("-1"), refusal("tracing sampling rate must be positive"));
   assert.equal(rate("1000001"), refusal("tracing sampling rate must be less than 1000000"));
   const address = parse("--enable-distributed-tracing --distributed-tracing-address collector");
-  assert.equal(address, refusal(`the collector's address has to be host:port, not "collector"`));
+  assert.equal(address, refusal(`--distributed-tracing-address must be host:port, not "collector"`));
 });

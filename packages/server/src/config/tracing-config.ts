@@ -27,7 +27,7 @@ export function readTracing(settings: Settings): Parsed<TracingConfig | undefine
         ? `tracing sampling rate must be less than ${samplesMax}`
         : /^[^/]+:\d+$/.test(address)
           ? undefined
-          : `the collector's address has to be host:port, not ${JSON.stringify(address)}`;
+          : `--distributed-tracing-address must be host:port, not ${JSON.stringify(address)}`;
   if (doubt !== undefined) return { ok: false, error: `distributed tracing configurition is not valid: (${doubt})` };
   const serviceName = settings.text("distributed-tracing-service-name");
   const instanceId = settings.text("distributed-tracing-instance-id");
