@@ -196,6 +196,6 @@ test("with peer mTLS a 0.4 machine may join by its certificate, and administrati
   const member = await SecuredMember.start(dir, ["--compat=0.4", "--peer-client-cert-auth", ...tls]);
   await member.v3("auth/enable");
   const ask = (line: string) => httpCall(member.peer.plain, line, { ...certificates.alice, body: {} });
-  assert.match((await ask("POST /join")).text, /a machine that joins/);
+  assert.match((await ask("POST /join")).text, /a join request must include/);
   assert.equal((await ask("PUT /v2/admin/config")).status, 401);
 });

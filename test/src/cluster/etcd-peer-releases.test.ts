@@ -82,7 +82,7 @@ test("a write of v2 at our member is kept by all, or refused where the others ke
     const { status, node, errorCode, cause } = await v2(ours(), `/${leader.name}`, { value: "x" });
     if (!keepsV2) {
       assert.deepEqual([status, errorCode], [400, 107]);
-      assert.match(String(cause), new RegExp(`^keys of version 2 cannot be changed: etcd[12] runs etcd ${release}`));
+      assert.match(String(cause), new RegExp(`^v2 keys are read-only: etcd[12] runs etcd ${release}`));
       continue;
     }
     assert.equal(status, 201);

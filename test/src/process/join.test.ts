@@ -41,7 +41,7 @@ test("a machine that cannot join says why in one line, and the cluster stays as 
   const before = "error setting up initial cluster: ";
   assert.equal(
     await refusal(machine({ name: "n1", dir: "namesake", ports, peers: [peer] })),
-    `${before}the cluster has a machine n1 at http://127.0.0.1:${peer}: remove that one first, or choose another name`,
+    `${before}the cluster has a machine n1 at http://127.0.0.1:${peer}: remove that machine first, or choose another name`,
   );
   assert.equal(
     await refusal(machine({ name: "n2", dir: "itself", ports, peers: [otherPeer] })),

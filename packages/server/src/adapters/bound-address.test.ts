@@ -81,6 +81,9 @@ test("a file of another kind is left alone, and an impossible path is told", asy
   writeFileSync(path, "precious");
   await assert.rejects(listenOn(create(), { path }), { code: "EADDRINUSE" });
   assert.equal(existsSync(path), true);
-  await assert.rejects(listenOn(create(), { path: join(dir, "none", "s") }), /there is no such directory$/);
-  await assert.rejects(listenOn(create(), { path: join(dir, "x".repeat(108)) }), /may have \d+ bytes, not \d+/);
+  await assert.rejects(listenOn(create(), { path: join(dir, "none", "s") }), /the directory does not exist$/);
+  await assert.rejects(
+    listenOn(create(), { path: join(dir, "x".repeat(108)) }),
+    /is too long \(\d+ bytes, maximum \d+\)/,
+  );
 });

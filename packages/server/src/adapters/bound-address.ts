@@ -35,8 +35,8 @@ const pathBytesMax = process.platform === "linux" ? 107 : 103;
 async function listenOnFile(server: Server, path: string): Promise<void> {
   const sizeBytes = Buffer.byteLength(path);
   if (sizeBytes > pathBytesMax)
-    throw new Error(`the path of a socket file may have ${pathBytesMax} bytes, not ${sizeBytes}: ${path}`);
-  if (!existsSync(dirname(path))) throw new Error(`cannot listen on ${path}: there is no such directory`);
+    throw new Error(`Unix socket path is too long (${sizeBytes} bytes, maximum ${pathBytesMax}): ${path}`);
+  if (!existsSync(dirname(path))) throw new Error(`cannot listen on ${path}: the directory does not exist`);
   try {
     await listen(server, { path });
   } catch (error) {

@@ -42,7 +42,7 @@ export class ChunkedReader {
       this.#part = "extension";
       return;
     }
-    if (digit < 0 || ++this.#digits > digitsMax) throw new Error("the answer is no sequence of chunks");
+    if (digit < 0 || ++this.#digits > digitsMax) throw new Error("malformed chunked encoding in the response");
     this.#sizeBytes = this.#sizeBytes * 16 + digit;
   }
 
@@ -52,7 +52,7 @@ export class ChunkedReader {
       this.#digits = 0;
       return;
     }
-    if (this.#digits === 0) throw new Error("the answer has a chunk without a size");
+    if (this.#digits === 0) throw new Error("invalid chunk size in the response");
     this.#part = "bytes";
     this.#hasEnded = this.#sizeBytes === 0;
   }

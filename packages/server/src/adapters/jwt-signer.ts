@@ -59,11 +59,11 @@ export class JwtSigner implements TokenSigner {
       this.#keys = readKeys(config);
       this.#fingerprint = fingerprint;
     } catch (error) {
-      log.warn("failed to reload the keys of tokens; going on with the old ones", { error });
+      log.warn("failed to reload the JWT keys; keeping the previous keys", { error });
       return false;
     }
     this.#recent.tokens.clear();
-    log.info("reloaded the keys of tokens");
+    log.info("reloaded the JWT keys");
     return true;
   }
 

@@ -71,7 +71,7 @@ test("redirects are followed with method and form, but not in a circle", async (
 
 test("no answer in time, or nobody there, is a rejection", async () => {
   const silent = client.ask({ method: "GET", url: urlOf("/silent"), timeoutMs: 50 });
-  await assert.rejects(silent, { message: "no answer within 50 ms" });
+  await assert.rejects(silent, { message: "no response within 50 ms" });
   await assert.rejects(client.ask({ method: "GET", url: "http://127.0.0.1:1/" }), /ECONNREFUSED/);
 });
 
@@ -79,6 +79,6 @@ test("a proxy is asked for the whole URL; its address may lack the scheme", asyn
   const proxied = new NodeWebClient({ proxy: `127.0.0.1:${portOf(proxy)}` });
   const { body } = await proxied.ask({ method: "GET", url: urlOf("/here") });
   assert.deepEqual([body, through], ["GET /here ", [urlOf("/here")]]);
-  assert.throws(() => new NodeWebClient({ proxy: "https://p:1" }), /without TLS, not as "https:\/\/p:1"/);
+  assert.throws(() => new NodeWebClient({ proxy: "https://p:1" }), /unsupported proxy address "https:\/\/p:1"/);
   assert.throws(() => new NodeWebClient({ proxy: "http://[" }), { message: 'invalid proxy address "http://["' });
 });

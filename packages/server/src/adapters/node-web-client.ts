@@ -48,7 +48,7 @@ export class NodeWebClient implements WebClient {
       const outgoing = send();
       // A watch may be silent for ever; whether the service is still there is for TCP to find out.
       outgoing.setSocketKeepAlive(true, keepAliveMs);
-      outgoing.on("timeout", () => outgoing.destroy(new Error(`no answer within ${timeoutMs} ms`)));
+      outgoing.on("timeout", () => outgoing.destroy(new Error(`no response within ${timeoutMs} ms`)));
       outgoing.on("error", reject);
       outgoing.on("response", (incoming) => void collect(incoming).then(resolve, reject));
       outgoing.end(body);
@@ -73,7 +73,7 @@ function parseProxy(text: string): URL {
   const written = /^https?:\/\//.test(text) ? text : `http://${text}`;
   if (!URL.canParse(written)) throw new Error(`invalid proxy address ${JSON.stringify(text)}`);
   const proxy = new URL(written);
-  if (isSecure(proxy)) throw new Error(`a proxy is spoken to without TLS, not as ${JSON.stringify(text)}`);
+  if (isSecure(proxy)) throw new Error(`unsupported proxy address ${JSON.stringify(text)}: use an http:// proxy`);
   return proxy;
 }
 
@@ -81,12 +81,12 @@ function openTunnel(proxy: URL, target: URL): Promise<Socket> {
   const path = `${target.hostname}:${target.port === "" ? 443 : target.port}`;
   return new Promise((resolve, reject) => {
     const outgoing = httpRequest(proxy, { method: "CONNECT", path, timeout: connectTimeoutMs, agent: false });
-    outgoing.on("timeout", () => outgoing.destroy(new Error(`no answer within ${connectTimeoutMs} ms`)));
+    outgoing.on("timeout", () => outgoing.destroy(new Error(`no response within ${connectTimeoutMs} ms`)));
     outgoing.on("error", reject);
     outgoing.on("connect", ({ statusCode }, socket) => {
       if (statusCode === 200) return resolve(socket as Socket);
       socket.destroy();
-      reject(new Error(`the proxy refused a tunnel with status ${statusCode}`));
+      reject(new Error(`the proxy rejected the CONNECT request with status ${statusCode}`));
     });
     outgoing.end();
   });
@@ -97,7 +97,7 @@ async function collect(incoming: IncomingMessage): Promise<WebAnswer> {
   let size = 0;
   for await (const chunk of incoming as AsyncIterable<Buffer>) {
     size += chunk.length;
-    if (size > answerBytesMax) throw new Error("the answer is too large");
+    if (size > answerBytesMax) throw new Error("the response is too large");
     chunks.push(chunk);
   }
   const headers = incoming.headers as WebAnswer["headers"];

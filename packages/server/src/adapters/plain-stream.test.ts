@@ -95,10 +95,10 @@ test("a body of another kind is heard all the same", async () => {
 });
 
 for (const [what, answer, complaint] of [
-  ["that is cut off", `${usual}5\r\nhel`, /cut off/],
-  ["that is no sequence of chunks", `${usual}hello\r\n`, /no sequence of chunks/],
-  ["with a chunk without a size", `${usual}\r\nhello\r\n`, /without a size/],
-  ["with bytes behind a chunk", `${usual}2\r\nhello\r\n`, /no sequence of chunks/],
+  ["that is cut off", `${usual}5\r\nhel`, /ended unexpectedly/],
+  ["that is malformed chunked encoding", `${usual}hello\r\n`, /malformed chunked encoding/],
+  ["with a chunk without a size", `${usual}\r\nhello\r\n`, /invalid chunk size/],
+  ["with bytes behind a chunk", `${usual}2\r\nhello\r\n`, /malformed chunked encoding/],
 ] as const)
   test(`a stream ${what} ends with an error`, async () => {
     const { end } = await hear((socket) => socket.end(answer));
@@ -107,7 +107,7 @@ for (const [what, answer, complaint] of [
 
 test("a stream that falls silent ends in its time", async () => {
   const { end } = await hear((socket) => void socket.write(usual), 50);
-  assert.equal(end.error?.message, "nothing was heard for too long");
+  assert.equal(end.error?.message, "read timeout");
 });
 
 test("chunks are read whole, whatever their sizes and wherever they are cut", () => {

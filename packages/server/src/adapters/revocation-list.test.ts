@@ -57,5 +57,8 @@ test("what is no revocation list is refused with the file's name", async () => {
   const list = await authority.revoke(["0a"]);
   const certificate = new X509Certificate(authority.cert).raw;
   for (const content of ["", "junk", authority.cert, certificate, list.subarray(0, 100), Uint8Array.of(0x30, 0x80)])
-    assert.throws(() => revoked(content), /crl: (no revocation list|malformed DER|a PEM block does not end)$/);
+    assert.throws(
+      () => revoked(content),
+      /crl: (no certificate revocation list \(CRL\) found|malformed DER|a PEM block has no END line)$/,
+    );
 });

@@ -12,7 +12,7 @@ export function readRevokedSerials(crlFile: string): ReadonlySet<string> {
   return explained(crlFile, (bytes) => {
     if (bytes[0] === derTags.sequence) return new Set(serialsOf(bytes));
     const lists = pemBlocks(bytes).filter(({ label }) => label === "X509 CRL");
-    if (lists.length === 0) throw new Error("no revocation list");
+    if (lists.length === 0) throw new Error("no certificate revocation list (CRL) found");
     return new Set(lists.flatMap(({ der }) => serialsOf(der)));
   });
 }
@@ -26,7 +26,7 @@ function serialsOf(list: Uint8Array): string[] {
   const fields = derElements(derElements(derElements(list)[0]?.content)[0]?.content);
   const isTime = ({ tag }: DerElement) => tag === derTags.utcTime || tag === derTags.generalizedTime;
   const updates = fields.filter(isTime).length;
-  if (updates === 0) throw new Error("no revocation list");
+  if (updates === 0) throw new Error("no certificate revocation list (CRL) found");
   const revoked = fields[fields.findIndex(isTime) + updates];
   if (revoked?.tag !== derTags.sequence) return [];
   return derElements(revoked.content).map(({ content }) => {

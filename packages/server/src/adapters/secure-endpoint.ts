@@ -16,7 +16,7 @@ export function provesDomain(
       resolve(undefined);
       socket.destroy();
     });
-    socket.once("timeout", () => socket.destroy(new Error(`no handshake within ${handshakeTimeoutMs} ms`)));
+    socket.once("timeout", () => socket.destroy(new Error(`TLS handshake timed out after ${handshakeTimeoutMs} ms`)));
     socket.once("error", resolve);
   });
 }

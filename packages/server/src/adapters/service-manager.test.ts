@@ -32,7 +32,7 @@ test("without systemd nothing is told, and one that does not listen is a warning
   tellServiceManager("READY=1", { socket: undefined, log });
   tellServiceManager("STOPPING=1", { socket: join(dir, "nobody"), log });
   assert.equal(said.length, 1);
-  assert.match(said[0]!, /^failed to tell the service manager: Error: cannot send to .*nobody: ENOENT$/);
+  assert.match(said[0]!, /^failed to notify systemd: Error: cannot send to .*nobody: ENOENT$/);
 });
 
 test("the journal gets a line as one message, with its priority; what it does not take goes elsewhere", async () => {

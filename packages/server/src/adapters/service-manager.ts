@@ -13,6 +13,6 @@ export function tellServiceManager(state: ServiceState, { socket, log }: { socke
     datagrams.send(state);
     datagrams.close();
   } catch (error) {
-    log.warn("failed to tell the service manager", { state, error });
+    log.warn("failed to notify systemd", { state, error });
   }
 }

@@ -58,7 +58,9 @@ export class SystemHosts {
     if (known !== undefined) return known;
     const found = this.#find(host);
     const inTime = new Promise<readonly LookupAddress[]>((resolve, reject) => {
-      const silence = Object.assign(new Error(`the name servers do not answer for ${host}`), { code: "ETIMEOUT" });
+      const silence = Object.assign(new Error(`DNS lookup of ${host} failed: the name servers did not respond`), {
+        code: "ETIMEOUT",
+      });
       const timer = setTimeout(reject, this.#options.patienceMs, silence);
       found.then(resolve, reject).finally(() => clearTimeout(timer));
     });

@@ -48,12 +48,12 @@ test("a bundle with a certificate that cannot be read is refused, not shortened"
   const broken = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
   assert.throws(() => subjects(server.cert + broken + authority.cert), /bundle: certificate 2 is malformed$/);
   assert.equal(readCertificates(join(dir, "bundle"), { isLenient: true }).length, 2);
-  assert.throws(() => subjects(server.cert + authority.cert.slice(0, -30)), /bundle: a PEM block does not end$/);
+  assert.throws(() => subjects(server.cert + authority.cert.slice(0, -30)), /bundle: a PEM block has no END line$/);
   assert.throws(() => subjects(""), /bundle: no certificate in PEM form$/);
   const der = new X509Certificate(server.cert).raw;
   assert.throws(
     () => subjects(der),
-    /no certificate in PEM form; it seems to be DER, which "openssl x509 -inform DER"/,
+    /no certificate in PEM form; the file looks like DER: convert it to PEM with "openssl x509 -inform DER"/,
   );
 });
 
@@ -68,15 +68,18 @@ test("private keys are read in every form that tools write, under whatever label
     assert.equal(pairWith(content).key.equals(key), true);
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
   const pkcs1 = privateKey.export({ type: "pkcs1", format: "pem" });
-  assert.throws(() => pairWith(pkcs1), /the private key in .*key does not belong to the first certificate in .*cert$/);
+  assert.throws(() => pairWith(pkcs1), /the private key in .*key does not match the first certificate in .*cert$/);
 });
 
 test("a key that cannot be used is refused with the way out", () => {
   const secret = { cipher: "aes-128-cbc", passphrase: "x", format: "pem" } as const;
   for (const type of ["pkcs8", "sec1"] as const)
     assert.throws(() => pairWith(key.export({ ...secret, type })), /key: the private key is encrypted, .*openssl pkey/);
-  assert.throws(() => pairWith(key.export({ type: "pkcs8", format: "der" })), /seems to be DER, which "openssl pkey/);
+  assert.throws(
+    () => pairWith(key.export({ type: "pkcs8", format: "der" })),
+    /looks like DER: convert it to PEM with "openssl pkey/,
+  );
   assert.throws(() => pairWith(server.cert), /key: no private key in PEM form$/);
-  assert.throws(() => pairWith(server.key, authority.cert + server.cert), /does not belong to the first certificate/);
+  assert.throws(() => pairWith(server.key, authority.cert + server.cert), /does not match the first certificate/);
   assert.throws(() => readKeyPair({ certFile: join(dir, "none"), keyFile: join(dir, "none") }), /ENOENT.*none/);
 });

@@ -19,7 +19,7 @@ export function pemBlocks(bytes: Uint8Array): PemBlock[] {
   // Editors on Windows write two bytes a character; the second of each is zero.
   const text = Buffer.from(bytes).toString("latin1").replaceAll("\0", "");
   const blocks = [...text.matchAll(/-----BEGIN ([^-\n]+)-----((?:(?!-----)[\s\S])*)-----END \1-----/g)];
-  if (blocks.length !== text.split("-----BEGIN ").length - 1) throw new Error("a PEM block does not end");
+  if (blocks.length !== text.split("-----BEGIN ").length - 1) throw new Error("a PEM block has no END line");
   return blocks.map(([, label = "", body = ""]) => {
     const isEncrypted = label.startsWith("ENCRYPTED") || body.includes("Proc-Type: 4,ENCRYPTED");
     return { label, der: Buffer.from(body, "base64"), isEncrypted };
@@ -58,7 +58,7 @@ export function readKeyPair({ certFile, keyFile }: { readonly certFile: string; 
   const chain = readCertificates(certFile);
   const key = explained(keyFile, readPrivateKey);
   if (!chain[0]!.checkPrivateKey(key))
-    throw new Error(`the private key in ${keyFile} does not belong to the first certificate in ${certFile}`);
+    throw new Error(`the private key in ${keyFile} does not match the first certificate in ${certFile}`);
   return { chain, key };
 }
 
@@ -66,9 +66,7 @@ function readPrivateKey(bytes: Uint8Array): KeyObject {
   const block = pemBlocks(bytes).find(({ label }) => label.endsWith("PRIVATE KEY"));
   if (block === undefined) throw new Error(`no private key in PEM form${hint(bytes, "pkey")}`);
   if (block.isEncrypted)
-    throw new Error(
-      "the private key is encrypted, and nobody can be asked for the passphrase (openssl pkey removes it)",
-    );
+    throw new Error("the private key is encrypted, which is not supported: remove the passphrase with openssl pkey");
   // Tools disagree about which label goes with which form.
   for (const type of ["pkcs8", "pkcs1", "sec1"] as const) {
     try {
@@ -80,7 +78,7 @@ function readPrivateKey(bytes: Uint8Array): KeyObject {
 
 function hint(bytes: Uint8Array, command: "x509" | "pkey"): string {
   const beginsSequence = bytes[0] === 0x30;
-  return beginsSequence ? `; it seems to be DER, which "openssl ${command} -inform DER" turns into PEM` : "";
+  return beginsSequence ? `; the file looks like DER: convert it to PEM with "openssl ${command} -inform DER"` : "";
 }
 
 /** Runs `read` on a file's content and names the file in what it throws. */

@@ -291,5 +291,5 @@ test("what a member would show as a client is checked at the start, as in etcd",
   const [clientCertFile, clientKeyFile] = [save("alice.pem", alice.cert), save("alice.key", alice.key)];
   assert.ok(await open({ clientCertFile, clientKeyFile }));
   await assert.rejects(open({ clientCertFile }), /must both be present or both absent/);
-  await assert.rejects(open({ clientCertFile, clientKeyFile: save("other.key", server.key) }), /does not belong to/);
+  await assert.rejects(open({ clientCertFile, clientKeyFile: save("other.key", server.key) }), /does not match/);
 });

@@ -42,7 +42,7 @@ export class ClearPasswords {
     try {
       auth.settlePassword(name, place, new TextEncoder().encode(await hash(password)));
     } catch (error) {
-      log.error("a password could not be hashed: set it anew", { "user-name": name, error });
+      log.error("failed to hash a password; set it again with `etcdctl user passwd`", { "user-name": name, error });
     }
   }
 }

@@ -109,8 +109,8 @@ const refused: readonly (readonly [string, readonly string[], RegExp])[] = [
     /^cannot join the cluster through http:\/\/nobody:1: http:\/\/nobody:1: connect ECONNREFUSED$/,
   ],
   ["the peers are only itself", ["http://c:1"], /^cannot join the cluster through http:\/\/c:1: that is this machine$/],
-  ["the peer stands by", ["http://standby:1"], /http:\/\/standby:1 is no peer address of a cluster, or that machine/],
-  ["the peer is something else", ["http://other:1"], /http:\/\/other:1 is no peer address of a cluster$/],
+  ["the peer stands by", ["http://standby:1"], /http:\/\/standby:1 is not an etcd peer URL, or that machine/],
+  ["the peer is something else", ["http://other:1"], /http:\/\/other:1 is not an etcd peer URL$/],
 ];
 
 for (const [when, peers, line] of refused) {
@@ -122,7 +122,7 @@ for (const [when, peers, line] of refused) {
 test("joinByPeers() does not take the name of another machine", async () => {
   const cluster = new Cluster();
   cluster.members.push({ id: "9", name: "n3", peerURLs: ["http://d:1"], clientURLs: ["http://d:2"] });
-  const line = "the cluster has a machine n3 at http://d:1: remove that one first, or choose another name";
+  const line = "the cluster has a machine n3 at http://d:1: remove that machine first, or choose another name";
   await assert.rejects(join(cluster, ["http://a:1"]), { message: line });
   assert.deepEqual(cluster.wishes, []);
 });

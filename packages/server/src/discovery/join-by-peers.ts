@@ -50,13 +50,13 @@ export async function joinByPeers(ports: JoinPorts, peers: readonly string[], se
       if ("cluster" in outcome) return outcome.cluster;
       reason = outcome.reason;
     }
-    ports.log.info("waiting to be taken into the cluster", { peers: others, reason });
+    ports.log.info("waiting to join the cluster", { peers: others, reason });
     await waitMs(ports.clock, reason === takenIn ? takenInPauseMs : pauseMs);
   }
   throw new Error(`cannot join the cluster through ${others.join(", ")}: ${reason}`);
 }
 
-const takenIn = "taken in, and not yet told by the peer that was asked";
+const takenIn = "added to the cluster, but the peer does not list this member yet";
 
 /** Asks one peer; throws what no other peer would answer differently. */
 async function joinThrough(
@@ -91,7 +91,7 @@ async function joinThrough(
 function checkName(members: readonly ReadonlyMember[], { name, peerUrl }: JoiningMachine): void {
   const namesake = members.find((member) => member.name === name);
   if (namesake !== undefined && !namesake.peerUrls.includes(peerUrl)) {
-    const advice = "remove that one first, or choose another name";
+    const advice = "remove that machine first, or choose another name";
     throw new Error(`the cluster has a machine ${name} at ${namesake.peerUrls.join(", ")}: ${advice}`);
   }
   const holder = members.find((member) => member.peerUrls.includes(peerUrl));
@@ -108,12 +108,12 @@ async function membersAt(
   if (answer.status !== 200) return { reason: reasonOf(peer, answer) };
   const members = decodeMembers(answer.text);
   const isCluster = members.ok && members.value.length > 0;
-  return isCluster ? { members: members.value } : { reason: `${peer} is no peer address of a cluster` };
+  return isCluster ? { members: members.value } : { reason: `${peer} is not an etcd peer URL` };
 }
 
 function reasonOf(peer: string, { status, text }: PeerReply): string {
-  if (status === 404) return `${peer} is no peer address of a cluster, or that machine stands by`;
-  return status === 0 ? `${peer}: ${text}` : `${peer} answers ${status} ${text.trim()}`;
+  if (status === 404) return `${peer} is not an etcd peer URL, or that machine is in standby mode`;
+  return status === 0 ? `${peer}: ${text}` : `${peer} responded with ${status} ${text.trim()}`;
 }
 
 function codeOf({ text }: PeerReply): number | undefined {

@@ -97,7 +97,7 @@ export class StandBy {
       if (!this.#stopped) await keep(this.#info);
       return config.activeSize;
     }
-    log.warn("standing by without news: no machine of the cluster answers", { peers: asked });
+    log.warn("standby sync failed: no cluster member is reachable", { peers: asked });
     return undefined;
   }
 

@@ -27,7 +27,7 @@ function readRecord({ key, value }: BackendEntry): LeaseRecord {
   try {
     record = decodeLeaseRecord(value);
   } catch (cause) {
-    throw corrupt(key, { found: "bytes that are no leasepb.Lease", cause });
+    throw corrupt(key, { found: "an invalid leasepb.Lease", cause });
   }
   if (!equalBytes(leaseKey(record.id), key)) throw corrupt(key, { found: `the record of lease ${record.id}` });
   return record;

@@ -126,7 +126,7 @@ export class StateMachine {
     const { membership, log } = this.#parts;
     const refusal = membership.validate(change);
     if (refusal !== undefined) {
-      log.warn("skipped a membership change that no longer holds", { reason: refusal });
+      log.warn("skipped a membership change that is no longer valid", { reason: refusal });
       return { error: etcdError(refusalForClients[refusal]), response: undefined };
     }
     membership.apply(change);

@@ -84,7 +84,7 @@ export class Pipeline {
         return undefined;
       }
       urls.failed(url);
-      return `refused with status ${answer.status}: ${textOf(answer)}`;
+      return `rejected with status ${answer.status}: ${textOf(answer)}`;
     } catch (error) {
       urls.failed(url);
       return error instanceof Error ? error.message : String(error);

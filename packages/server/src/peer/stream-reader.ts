@@ -150,5 +150,5 @@ function refusalText(refusal: LinkAnswer): string {
   if (refusal.status === 404) return "the peer does not know this member (yet)";
   const clusterId = refusal.headers["x-etcd-cluster-id"];
   const whose = refusal.status === 412 && clusterId !== undefined ? ` (its cluster is ${clusterId})` : "";
-  return `refused with status ${refusal.status}: ${textOf(refusal)}${whose}`;
+  return `rejected with status ${refusal.status}: ${textOf(refusal)}${whose}`;
 }

@@ -40,8 +40,8 @@ export interface StreamEvents {
   onEnd(end: StreamEnd): void;
 }
 
-/** The message of the error that ends a stream on which nothing was heard for too long. */
-export const silenceReason = "nothing was heard for too long";
+/** The message of the error that ends a stream after its read timeout. */
+export const silenceReason = "read timeout";
 
 /** A stream that is being read. */
 export interface OpenedStream {

@@ -185,7 +185,7 @@ class StoredTree {
       else high = middle;
     }
     if (this.#ids[low] !== id)
-      throw new V2CorruptError(`bucket v2: directory ${id} is not there, but what it holds is`);
+      throw new V2CorruptError(`bucket v2: directory ${id} is missing, but its children exist`);
     return low;
   }
 

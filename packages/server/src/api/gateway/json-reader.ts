@@ -43,7 +43,8 @@ function readMessage(type: MessageType<unknown>, value: unknown, place: Place): 
     if (field === undefined || part === null) continue;
     const there = { ...place, path: place.path === "" ? name : `${place.path}.${name}`, depth: place.depth + 1 };
     const other = field.oneof === undefined ? undefined : chosen.get(field.oneof);
-    if (other !== undefined) throw new JsonFieldError(`${there.path}: ${other} is given too, only one of them may be`);
+    if (other !== undefined)
+      throw new JsonFieldError(`${there.path}: ${other} is also set, and the two are mutually exclusive`);
     if (field.oneof !== undefined) chosen.set(field.oneof, name);
     if (!field.repeated) init[field.localName] = readValue(field, part, there);
     else if (!Array.isArray(part)) throw misfit(there, "a list", part);
@@ -129,7 +130,7 @@ function readBytes(value: unknown, place: Place): Uint8Array {
   const isPlain = place.form === "utf8";
   if (isPlain && typeof value === "string") return encoder.encode(value);
   const text = isPlain ? (value as { base64?: unknown } | null)?.base64 : value;
-  if (typeof text !== "string") throw misfit(place, isPlain ? 'a text or {"base64": "…"}' : "a text in base64", value);
+  if (typeof text !== "string") throw misfit(place, isPlain ? 'a string or {"base64": "…"}' : "a base64 string", value);
   const standard = /[-_]/.test(text) ? text.replaceAll("-", "+").replaceAll("_", "/") : text;
   try {
     // `atob` would overlook any space. Go's library takes a text for padded by its length, in which ends of lines count.
@@ -137,7 +138,7 @@ function readBytes(value: unknown, place: Place): Uint8Array {
     if (text.length % 4 !== 0 && text.includes("=")) throw new TypeError("not in groups of four");
     return fromBase64(standard);
   } catch {
-    throw misfit(place, "a text in base64 (or add ?encoding=utf8 to the address)", text);
+    throw misfit(place, "a base64 string (or add ?encoding=utf8 to the URL)", text);
   }
 }
 

@@ -111,14 +111,14 @@ test("members of a oneof are set even to their defaults", () => {
 });
 
 const refused: readonly [text: string, message: RegExp][] = [
-  ['{"key":"not base64!"}', /^key: "not base64!" is not a text in base64/],
-  ['{"key":1}', /^key: 1 is not a text in base64/],
+  ['{"key":"not base64!"}', /^key: "not base64!" is not a base64 string/],
+  ['{"key":1}', /^key: 1 is not a base64 string/],
   ['{"lease":"x"}', /^lease: "x" is not a whole number/],
   ['{"lease":1.5}', /^lease: 1.5 is not a whole number/],
   ['{"lease":9223372036854775808}', /^lease: 9223372036854775808 is not a number from/],
   ['{"lease":"07"}', /^lease: "07" is not a whole number/],
-  ['{"key":1234567890123456}', /^key: 1234567890123456 is not a text in base64/],
-  ['{"key":"YQ==\\n"}', /^key: "YQ==\\n" is not a text in base64/],
+  ['{"key":1234567890123456}', /^key: 1234567890123456 is not a base64 string/],
+  ['{"key":"YQ==\\n"}', /^key: "YQ==\\n" is not a base64 string/],
   ['{"prev_kv":"true"}', /^prev_kv: "true" is not true or false/],
   ["[]", /^the body: \[\] is not an object/],
   ["7", /^the body: 7 is not an object/],

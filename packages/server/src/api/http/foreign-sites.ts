@@ -1,10 +1,10 @@
 /**
- * A browser sends what any website tells it to, and reaches what the machine of its user reaches. Two ways of doing harm with that end here:
+ * Rejects requests that another website makes a visitor's browser send:
  *
- * - A page of another site posts. That needs nobody's consent, though the site sees no answer; other methods need ours (CORS).
- * - A site lets its own name lead to this machine (DNS rebinding), so that the browser takes both for one site.
+ * - Cross-site request forgery (CSRF): a cross-origin POST needs no CORS preflight, although the site cannot read the response.
+ * - DNS rebinding: a site points its own hostname at this machine, so that the browser treats both as one origin.
  *
- * Programs are not concerned: they send no `Origin`, and are not led anywhere.
+ * Clients other than browsers are not affected: they send no `Origin` header.
  */
 import type { HttpHandler, HttpRequest } from "../../ports/index.ts";
 import { plainError } from "./answers.ts";
@@ -30,7 +30,10 @@ export function withoutForeignSites(handler: HttpHandler, options: ForeignSitesO
     const { origin } = headers;
     if (!isOpen && method === "POST" && origin !== undefined && !cors.includes(origin) && isForeign(request)) {
       onRefused(origin);
-      return plainError(403, `pages of ${origin} may not send this; start etcd with --cors ${origin} to let them`);
+      return plainError(
+        403,
+        `cross-origin request from ${origin} rejected to prevent CSRF; start etcd with --cors ${origin} to allow it`,
+      );
     }
     // Browsers always say which languages they want, and no page can keep them from it.
     const isBrowser = origin !== undefined || headers["accept-language"] !== undefined;
@@ -38,8 +41,8 @@ export function withoutForeignSites(handler: HttpHandler, options: ForeignSitesO
       return handler(request);
     const host = headers["host"] ?? "";
     onRefused(host);
-    const advice = "use TLS, a name that a member advertises, or start etcd with --host-whitelist";
-    return plainError(421, `${host} is no name of this member, but may be one of a website that leads here; ${advice}`);
+    const advice = "use TLS or an advertised hostname, or start etcd with --host-whitelist";
+    return plainError(421, `unrecognized Host header ${host} rejected to prevent DNS rebinding; ${advice}`);
   };
 }
 

@@ -12,5 +12,7 @@ const pathCharsMax = 16_384;
 export function pathProblem(path: string): string | undefined {
   if (path.length > pathCharsMax) return "path is too long";
   // Shorter ones have fewer names than that, whatever they hold.
-  return path.length >= pathNamesMax && path.split("/").length > pathNamesMax ? "path has too many names" : undefined;
+  return path.length >= pathNamesMax && path.split("/").length > pathNamesMax
+    ? "path has too many segments"
+    : undefined;
 }

@@ -215,7 +215,7 @@ export class LockModule {
         if (dismissal.signal.aborted) return moduleError(110, "Insufficient credentials");
         if (keepAlive.broken.aborted) return plainError(500, "lock renewal failed");
         const before = this.#before(directory, place.path);
-        if (before === undefined) return plainError(500, "lock watch lookup error: the place in line is gone");
+        if (before === undefined) return plainError(500, "lock watch lookup error: the waiter's key no longer exists");
         if (before === "none" && !hasWaited) return undefined;
         // A client that has half-closed gets a lock that is free, but does not wait for one.
         if (signal.aborted) return plainError(500, "user interrupted");

@@ -59,10 +59,10 @@ test("a full cluster takes nobody in", async () => {
 const refused = [
   ["the name of another machine", { ...wish, name: "m0" }, 400, /"errorCode":109,"message":"Peer address has existed"/],
   ["the address of another machine", { ...wish, raftURL: "http://p:1" }, 400, /"errorCode":109/],
-  ["no name", { ...wish, name: "" }, 500, /tells its name/],
-  ["a name with a slash", { ...wish, name: "a/b" }, 500, /tells its name/],
-  ["no address", { ...wish, raftURL: undefined }, 500, /tells its name/],
-  ["an address that is none", { ...wish, raftURL: "file:///etc" }, 500, /tells its name/],
+  ["no name", { ...wish, name: "" }, 500, /must include name/],
+  ["a name with a slash", { ...wish, name: "a/b" }, 500, /must include name/],
+  ["no address", { ...wish, raftURL: undefined }, 500, /must include name/],
+  ["an address that is none", { ...wish, raftURL: "file:///etc" }, 500, /must include name/],
 ] as const;
 
 for (const [what, fields, status, text] of refused) {

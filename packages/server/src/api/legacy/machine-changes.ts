@@ -22,7 +22,7 @@ export async function takeIn(
   { activeSize, ...parts }: LegacyParts & { readonly activeSize: number },
 ): Promise<HttpResponse> {
   const wish = wishIn(request.body);
-  if (wish === undefined) return plainError(500, "a machine that joins tells its name, raftURL and etcdURL");
+  if (wish === undefined) return plainError(500, "a join request must include name, raftURL and etcdURL");
   const { member } = parts;
   const members = member.members();
   const own = members.find(({ peerUrls }) => peerUrls.includes(wish.peerUrl));

@@ -61,7 +61,7 @@ export class MachineKeeper {
       name: leaving.name,
       machines: members.length,
       "active-size": activeSize,
-      reason: isLost(leaving) ? "unreachable" : "more than the active size",
+      reason: isLost(leaving) ? "unreachable" : "the cluster exceeds its active size",
     });
     await dismiss(member, leaving);
   }

@@ -29,8 +29,8 @@ test("a profile is taken for as long as asked, with a file name that tools know"
 });
 
 const refusals: readonly [target: string, status: number, text: string][] = [
-  ["/debug/pprof/profile?seconds=301", 400, "seconds has to be between 0 and 300\n"],
-  ["/debug/pprof/profile?seconds=x", 400, "seconds has to be between 0 and 300\n"],
+  ["/debug/pprof/profile?seconds=301", 400, "seconds must be between 0 and 300\n"],
+  ["/debug/pprof/profile?seconds=x", 400, "seconds must be between 0 and 300\n"],
   ["/debug/pprof/goroutine?debug=2", 501, "there is no goroutine profile: this server runs on Node, not on Go\n"],
   ["/debug/pprof/nonsense", 404, "Unknown profile\n"],
 ];

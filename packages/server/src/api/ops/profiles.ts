@@ -17,21 +17,31 @@ interface Profile {
 }
 
 const profiles: Readonly<Record<string, Profile>> = {
-  profile: { kind: "cpu", extension: "cpuprofile", seconds: 30, about: "where the processor's time goes" },
-  heap: { kind: "heap", extension: "heapprofile", seconds: 10, about: "memory taken meanwhile and still in use" },
-  allocs: { kind: "allocations", extension: "heapprofile", seconds: 10, about: "all memory taken meanwhile" },
+  profile: { kind: "cpu", extension: "cpuprofile", seconds: 30, about: "CPU profile" },
+  heap: {
+    kind: "heap",
+    extension: "heapprofile",
+    seconds: 10,
+    about: "heap allocations during the profile that are still live",
+  },
+  allocs: {
+    kind: "allocations",
+    extension: "heapprofile",
+    seconds: 10,
+    about: "all heap allocations during the profile",
+  },
 };
 
 const onlyInGo: ReadonlySet<string> = new Set(["goroutine", "threadcreate", "block", "mutex", "trace", "symbol"]);
 
-const index = `Profiles of this server, one at a time; ?seconds= says for how long (at most ${secondsMax}):
+const index = `Available profiles. Only one runs at a time; ?seconds= sets its duration (at most ${secondsMax}):
 
 ${Object.entries(profiles)
   .map(([name, { seconds, about }]) => `${prefix}/${name}?seconds=${seconds}\t${about}`)
   .join("\n")}
 ${prefix}/cmdline\tthe command line
 
-They are V8's: save one as .cpuprofile or .heapprofile and open it in Chromium's developer tools, VS Code or speedscope.
+The profiles are in V8's format: save one as .cpuprofile or .heapprofile and open it in Chromium's developer tools, VS Code or speedscope.
 "go tool pprof" does not read them.
 `;
 
@@ -57,9 +67,9 @@ async function take(
   { query, signal }: HttpRequest,
 ): Promise<HttpResponse> {
   const asked = Number(new URLSearchParams(query).get("seconds") ?? seconds);
-  if (!(asked > 0 && asked <= secondsMax)) return plainError(400, `seconds has to be between 0 and ${secondsMax}`);
+  if (!(asked > 0 && asked <= secondsMax)) return plainError(400, `seconds must be between 0 and ${secondsMax}`);
   const body = await profiler.take(kind, { seconds: asked, signal });
-  if (body === undefined) return plainError(503, "another profile is being taken; ask again when it is done");
+  if (body === undefined) return plainError(503, "another profile is in progress; retry when it has finished");
   const headers = {
     "Content-Type": "application/json",
     "Content-Disposition": `attachment; filename="${name}.${extension}"`,

@@ -66,7 +66,7 @@ export class LocalUnaryCall implements UnaryCall {
         return true;
       },
       onWritable: () => {},
-      abort: () => this.#finish({ code: 13, message: "the answer could not be completed" }),
+      abort: () => this.#finish({ code: 13, message: "the response could not be completed" }),
     };
   }
 

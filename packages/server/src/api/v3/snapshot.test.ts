@@ -160,7 +160,7 @@ test("a client that stalls loses its snapshot, and the log says how much of it w
   await settle();
   assert.equal(views.closed, 1);
   const [[message, fields] = [], ...more] = told;
-  assert.deepEqual([message, more], ["a client did not take its database snapshot", []]);
+  assert.deepEqual([message, more], ["client canceled the download of a database snapshot", []]);
   assert.ok(Number(fields?.["remaining-bytes"]) > 2_500_000);
   await takeAll(begin(), settle);
   assert.equal(told.length, 1, "one that is taken whole is no matter");

@@ -49,7 +49,7 @@ export function registerSnapshot(router: V3Router, parts: SnapshotParts): void {
       onCancel() {
         const { remainingBytes } = progress;
         if (remainingBytes !== undefined && remainingBytes > 0)
-          router.log.warn("a client did not take its database snapshot", { "remaining-bytes": remainingBytes });
+          router.log.warn("client canceled the download of a database snapshot", { "remaining-bytes": remainingBytes });
         stop?.();
       },
     };

@@ -76,7 +76,7 @@ export function createClientPages(dialect: Dialect, parts: ClientPagesParts): Ht
         .some(({ clientUrls, peerUrls }) =>
           [...clientUrls, ...peerUrls].some((url) => URL.canParse(url) && new URL(url).hostname === host),
         ),
-    onRefused: (site) => log.warn("refused a request that a website made a browser send", { site }),
+    onRefused: (site) => log.warn("rejected a browser request to prevent CSRF or DNS rebinding", { site }),
   });
 }
 

@@ -27,7 +27,9 @@ export async function discoverClients(discovery: ClientDiscovery, log: Logger): 
       log.warn("failed to validate discovered endpoint", { address: joinHostPort(host, port), error });
   }
   if (proven.length === 0)
-    throw new Error(`no member of ${domain} proves that it belongs to it; see --insecure-discovery`);
+    throw new Error(
+      `no endpoint discovered in ${domain} passed TLS verification; check --trusted-ca-file, or see --insecure-discovery`,
+    );
   return proven;
 }
 
@@ -35,6 +37,6 @@ async function problemOf(
   endpoint: DiscoveredEndpoint,
   expected: { readonly domain: string; readonly trustedCaFile: string },
 ): Promise<string | undefined> {
-  if (!endpoint.isSecure) return "the record is not for https";
+  if (!endpoint.isSecure) return "the SRV record is not for an https endpoint";
   return (await provesDomain(endpoint, expected))?.message;
 }

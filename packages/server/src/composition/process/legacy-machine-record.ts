@@ -52,7 +52,7 @@ async function write(
     else {
       const { failure } = outcome;
       if (failure !== undefined)
-        log.warn("the tree refuses this member's record for releases before 2.0", {
+        log.warn("failed to write this member's pre-2.0 machine record to the v2 store", {
           path: request.path,
           "error-code": failure.code,
           cause: failure.cause,

@@ -50,7 +50,7 @@ class LegacyMachine implements Running {
     const { config, ports, log } = this.#parts;
     const { dataDir } = config;
     if (config.forgetsData) {
-      log.warn("throwing away what is in the data directory", { "data-dir": dataDir });
+      log.warn("deleting the contents of the data directory", { "data-dir": dataDir });
       for (const path of keptPaths(config)) await ports.disk.remove(path);
       await removeStandbyFile(ports.disk, dataDir);
     }
@@ -116,7 +116,7 @@ class LegacyMachine implements Running {
       const refused = causeOf(error, ClusterFullError) ?? causeOf(error, RemovedError);
       const peerUrls = refused?.peerUrls ?? known;
       if (peerUrls === undefined) throw error;
-      log.warn("standing by", { reason: (refused ?? (error as Error)).message });
+      log.warn("entering standby mode", { reason: (refused ?? (error as Error)).message });
       if (refused instanceof RemovedError) await this.#setAside();
       await this.#standBy(nothingKnown, peerUrls);
     }
@@ -124,7 +124,7 @@ class LegacyMachine implements Running {
 
   async #leave(server: RunningServer): Promise<void> {
     if (!this.#canStandBy) return this.#parts.onRemoved();
-    this.#parts.log.info("standing by", { reason: "removed from the cluster" });
+    this.#parts.log.info("entering standby mode", { reason: "removed from the cluster" });
     const peerUrls = peerUrlsOfOthers(server.member);
     await server.stop(removalGraceMs);
     await this.#setAside();
@@ -154,7 +154,9 @@ class LegacyMachine implements Running {
       },
     };
     await standBy.start();
-    ports.log.info("standing by: clients are sent to the leader", { "client-urls": standbyServer.clientAddresses });
+    ports.log.info("running in standby mode; redirecting clients to the leader", {
+      "client-urls": standbyServer.clientAddresses,
+    });
   }
 
   /** Makes the next change, unless the machine is being stopped. One that can neither take part nor stand by has failed. */

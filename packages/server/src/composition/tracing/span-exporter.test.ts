@@ -87,6 +87,6 @@ test("a collector that is away is told of once, and holds up nothing", async () 
     await settle(clock);
     assert.equal(tries() - before, 1);
   }
-  assert.deepEqual(lines, ["failed to send traces to the collector (told once)"]);
+  assert.deepEqual(lines, ["failed to send traces to the collector (logged once per outage)"]);
   await exporter.close();
 });

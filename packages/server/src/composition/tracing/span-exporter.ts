@@ -28,7 +28,7 @@ export class SpanExporter {
   #client: GrpcClient | undefined;
   #timer: Timer | undefined;
   #isSending = false;
-  /** Whether the last batch failed, which is told once. */
+  /** Whether the last batch failed, so that an outage is logged once. */
   #isAway = false;
 
   constructor(options: SpanExporterOptions) {
@@ -65,7 +65,10 @@ export class SpanExporter {
     const failure = await this.#export(encodeSpans(resource, batch)).catch((error: Error) => error.message);
     this.#isSending = false;
     if (failure !== undefined && !this.#isAway)
-      log.warn("failed to send traces to the collector (told once)", { address: authority, error: failure });
+      log.warn("failed to send traces to the collector (logged once per outage)", {
+        address: authority,
+        error: failure,
+      });
     this.#isAway = failure !== undefined;
     if (this.#waiting.length > 0)
       this.#timer ??= this.#options.clock.setTimer(this.#isAway ? pauseMs : 0, () => void this.#send());

@@ -39,7 +39,9 @@ export class EarlyElection {
   gone(id: bigint): void {
     const { memberId, leaderId, options, clock, random, log, forgetLeader, campaign } = this.#parts;
     if (id !== leaderId() || id === memberId || !options.preVote || this.#timer !== undefined) return;
-    log.info("nobody listens at the leader's address; not waiting for it", { "leader-member-id": formatId(id) });
+    log.info("leader refused the connection; starting an election before the timeout", {
+      "leader-member-id": formatId(id),
+    });
     forgetLeader();
     const waitMs = random.below(Math.max(1, Math.floor(options.electionMs * spreadPerElection)));
     this.#timer = clock.setTimer(waitMs, () => {

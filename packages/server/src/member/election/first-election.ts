@@ -74,7 +74,7 @@ export class FirstElection {
     const knownTerm = term();
     this.#timer = clock.setTimer(before * options.electionMs * turnPerElection, () => {
       if (leaderId() !== 0n || term() !== knownTerm) return;
-      log.info("initialized peer connections; no leader was heard, standing for election");
+      log.info("initialized peer connections; no leader found, starting an election");
       campaign();
     });
   }

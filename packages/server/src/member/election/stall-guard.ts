@@ -1,6 +1,6 @@
 /**
- * Notices that this leader has become a bad one: its disk has not finished a sync, or its event loop has not run, for longer than
- * an election timeout. Its connections are fine then, so nobody would depose it; it gives leadership away by itself.
+ * Detects a stalled leader: its disk has not finished an fsync, or its event loop has not run, for longer than
+ * an election timeout. Its connections stay healthy, so no follower would start an election; the leader transfers leadership itself.
  *
  * Invariants: one attempt an election timeout; after a stalled event loop only when a tick later this member still leads, for
  * what arrived meanwhile may have deposed it already.
@@ -59,7 +59,7 @@ export class StallGuard {
     }
     const isStuck = this.#appends > 0 && nowMs - this.#appendsSinceMs > electionMs;
     if (this.#loopStalled) this.#giveAway("the event loop stalled", nowMs);
-    else if (isStuck) this.#giveAway("the disk does not finish writing the log", nowMs);
+    else if (isStuck) this.#giveAway("a WAL write stalled", nowMs);
     this.#loopStalled = false;
   }
 
@@ -67,8 +67,9 @@ export class StallGuard {
     const { log, electionMs, isLeader, hasSuccessor, giveAway } = this.#parts;
     if (!isLeader() || nowMs - this.#triedMs < electionMs) return;
     this.#triedMs = nowMs;
-    if (!hasSuccessor()) return log.warn("the only voting member cannot serve in time", { reason });
-    log.warn("leader gives leadership away, because it cannot lead in time", { reason });
+    if (!hasSuccessor())
+      return log.warn("the only voting member stalled for longer than the election timeout", { reason });
+    log.warn("leader stalled for longer than the election timeout; transferring leadership", { reason });
     giveAway();
   }
 }

@@ -23,5 +23,8 @@ test("a founder whose log leads to what the others hold may serve", async () => 
 });
 
 test("a founder without the content that another one began with is told what to do", async () => {
-  await assert.rejects(check(2, [2, 9]), /^Error: member b holds revision 9, .* leads to 2: .* restore this member/);
+  await assert.rejects(
+    check(2, [2, 9]),
+    /^Error: member b is at revision 9, .* only reaches revision 2: .* restore this member/,
+  );
 });

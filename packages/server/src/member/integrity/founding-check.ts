@@ -22,7 +22,7 @@ export async function checkFounding({ store, peers, catchUp }: FoundingCheckPart
   for (const { id, found } of others) {
     if (found === undefined || found.currentRevision <= currentRevision) continue;
     throw new Error(
-      `member ${formatId(id)} holds revision ${found.currentRevision}, and the log of the cluster leads to ${currentRevision}: ` +
+      `member ${formatId(id)} is at revision ${found.currentRevision}, but the cluster's Raft log only reaches revision ${currentRevision}: ` +
         "it was restored from a snapshot, so restore this member from the same file, or remove it and add it again",
     );
   }

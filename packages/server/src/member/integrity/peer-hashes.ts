@@ -113,7 +113,7 @@ function parseHash(body: Uint8Array): MemberHash {
   const { header, hash = 0, compact_revision: compactRevision = 0 } = parseObject(body) ?? {};
   const { revision: currentRevision } = (header ?? {}) as Record<string, unknown>;
   const numbers = { hash, compactRevision, currentRevision };
-  if (!Object.values(numbers).every(Number.isSafeInteger)) throw new Error("the answer holds no hash");
+  if (!Object.values(numbers).every(Number.isSafeInteger)) throw new Error("the response contains no hash");
   return numbers as MemberHash;
 }
 

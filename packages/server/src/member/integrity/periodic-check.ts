@@ -48,7 +48,7 @@ export async function checkPeriodically(parts: PeriodicCheckParts): Promise<void
 
 async function hashOf(store: Pick<MvccStore, "hashKv">): Promise<HashKv> {
   const outcome = await store.hashKv(0);
-  if (isFailure(outcome)) throw new Error(`failed to hash the own keys: ${outcome.error}`);
+  if (isFailure(outcome)) throw new Error(`failed to hash the local key-value store: ${outcome.error}`);
   return outcome;
 }
 

@@ -109,8 +109,8 @@ export class EntryApplier {
       if (!(error instanceof UnknownRequestError)) throw error;
       this.#parts.onFatal(
         new Error(
-          `entry ${this.#appliedIndex + 1} of the log is ${error.message}, which this release cannot apply. It would ` +
-            "serve another state than the rest of the cluster: start a newer one, or take the member out of the cluster",
+          `entry ${this.#appliedIndex + 1} of the log is ${error.message}, which this release cannot apply. Skipping it ` +
+            "would make this member diverge from the cluster: upgrade this member, or remove it from the cluster",
         ),
       );
     }

@@ -17,7 +17,7 @@ function answer(releases: readonly (typeof ours | undefined)[], method = "PUT"):
   const failure = refusalOfV2(request, { memberId: 1n, membership: { members }, network, v2: { index: 5 } });
   if (failure === undefined) return undefined;
   assert.deepEqual([failure.code, failure.index], [107, 5]);
-  return failure.cause.replace("keys of version 2 cannot be changed: ", "");
+  return failure.cause.replace("v2 keys are read-only: ", "");
 }
 
 test("members of this make, and of etcd before 3.6, take writes of v2 from each other", () => {
@@ -26,8 +26,8 @@ test("members of this make, and of etcd before 3.6, take writes of v2 from each 
 });
 
 test("beside a member of etcd 3.6 or later writes of v2 are refused, and the cause says who it is", () => {
-  assert.equal(answer([etcd("3.7.1"), ours]), "m2 runs etcd 3.7.1, which does not keep them");
-  assert.equal(answer([etcd("3.5.21"), etcd("3.6.5")]), "3 runs etcd 3.6.5, which does not keep them");
+  assert.equal(answer([etcd("3.7.1"), ours]), "m2 runs etcd 3.7.1, which has no v2 store");
+  assert.equal(answer([etcd("3.5.21"), etcd("3.6.5")]), "3 runs etcd 3.6.5, which has no v2 store");
   for (const method of ["POST", "DELETE", "CAS"]) assert.match(answer([etcd("3.6.0")], method)!, /^m2 runs etcd 3.6.0/);
 });
 
@@ -37,5 +37,8 @@ test("reads go on there, and so does the end of times to live", () => {
 
 test("a member that was never heard of stands in the way only where an etcd might lead, and pass on what ends it", () => {
   assert.equal(answer([ours, undefined]), undefined);
-  assert.match(answer([etcd("3.5.21"), undefined])!, /^3 was not reached since this member started, .* or remove it$/);
+  assert.match(
+    answer([etcd("3.5.21"), undefined])!,
+    /^3 has been unreachable since this member started, .* or remove it$/,
+  );
 });

@@ -12,7 +12,7 @@ import { type V2Failure, type V2Store, v2Methods } from "../../v2/index.ts";
 /** `Root is read only`: status 400, so that clients show the cause instead of asking the next member. */
 const readOnly = 107;
 const unheard =
-  "was not reached since this member started, and might be an etcd that does not keep them: start it once, or remove it";
+  "has been unreachable since this member started, and may run an etcd without a v2 store: start it once, or remove it";
 const reads: ReadonlySet<string> = new Set([v2Methods.quorumGet, v2Methods.sync]);
 
 /** The cluster around this member, and what the others run. */
@@ -35,7 +35,7 @@ export function refusalOfV2(request: Request, around: V2Surroundings): V2Failure
   const refuse = (why: string, { name, id }: ReadonlyMember): V2Failure => {
     return {
       code: readOnly,
-      cause: `keys of version 2 cannot be changed: ${name || formatId(id)} ${why}`,
+      cause: `v2 keys are read-only: ${name || formatId(id)} ${why}`,
       index: v2.index,
     };
   };
@@ -45,7 +45,7 @@ export function refusalOfV2(request: Request, around: V2Surroundings): V2Failure
     if (member.id === memberId) continue;
     const release = network.releaseOf(member.id);
     if (release === undefined) silent = member;
-    else if (!keepsV2(release)) return refuse(`runs etcd ${release.version}, which does not keep them`, member);
+    else if (!keepsV2(release)) return refuse(`runs etcd ${release.version}, which has no v2 store`, member);
     else hasOldEtcd ||= !release.isOurs;
   }
   // A leader of this make sees to it that nobody gets what ends him; one of etcd does not.

@@ -143,7 +143,7 @@ class ContentReader {
   #ended = false;
 
   *push(chunk: Uint8Array): Generator<BackendPair> {
-    if (this.#ended && chunk.length > 0) throw new StoreContentError("there is more behind the end of the content");
+    if (this.#ended && chunk.length > 0) throw new StoreContentError("unexpected data after the end of the content");
     this.#buffer.push(chunk);
     for (;;) {
       const pair = this.#next();
@@ -153,7 +153,7 @@ class ContentReader {
   }
 
   finish(): void {
-    if (!this.#ended) throw new StoreContentError("the content was cut off");
+    if (!this.#ended) throw new StoreContentError("the content is truncated");
   }
 
   #next(): BackendPair | undefined {
@@ -208,7 +208,7 @@ class ContentReader {
     const stored = this.#buffer.take(4)!;
     const expected = new DataView(stored.buffer, stored.byteOffset, 4).getUint32(0);
     if (expected !== this.#crc) throw new StoreContentError(`checksum ${expected}, computed ${this.#crc}`);
-    if (this.#buffer.length > 0) throw new StoreContentError("there is more behind the end of the content");
+    if (this.#buffer.length > 0) throw new StoreContentError("unexpected data after the end of the content");
     this.#ended = true;
   }
 }

@@ -41,5 +41,5 @@ test("a member with an empty disk is refused while its place has been started be
 });
 
 test("a member is refused while the others do not agree on its id", () => {
-  assert.match(String(idAmong(formerUnstarted, waiting)), /do not agree on the id of this one/);
+  assert.match(String(idAmong(formerUnstarted, waiting)), /report different IDs for this member/);
 });

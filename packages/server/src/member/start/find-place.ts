@@ -30,7 +30,10 @@ export function findPlace(answers: readonly RunningCluster[], view: OwnView): Pa
   const [first] = places;
   if (first === undefined) return { ok: false, error: refusals[0]! };
   if (places.every(({ self }) => self.id === first.self.id)) return { ok: true, value: first };
-  return { ok: false, error: "the members of the cluster do not agree on the id of this one: some of them are behind" };
+  return {
+    ok: false,
+    error: "the cluster's members report different IDs for this member: retry when the lagging members have caught up",
+  };
 }
 
 function isStarted({ name, clientUrls }: ReadonlyMember): boolean {

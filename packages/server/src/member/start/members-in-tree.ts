@@ -42,7 +42,7 @@ function jsonAt(tree: Peekable, path: string): Readonly<Record<string, unknown>>
   try {
     return text === undefined ? {} : (JSON.parse(text) as Record<string, unknown>);
   } catch (cause) {
-    throw new Error(`the v2 tree has no JSON at ${path}`, { cause });
+    throw new Error(`the v2 store has invalid JSON at ${path}`, { cause });
   }
 }
 
