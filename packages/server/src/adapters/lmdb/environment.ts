@@ -47,6 +47,8 @@ let lmdb: typeof import("lmdb") | undefined;
 const encodings = { keyEncoding: "binary", encoding: "binary" } as const;
 /** LMDB opens its lock file once and its data file twice. */
 const descriptorsNeeded = 3;
+/** Each open view can take a reader slot; the default of 126 is less than the limits of the callers add up to. */
+const maxReaders = 1024;
 /** Kept free in addition to what is written, for branch pages and for other writers. */
 const spareBytes = 16 * 1024 * 1024;
 
@@ -70,7 +72,7 @@ export function openEnvironment(directory: string): Environment {
   const file = dataFileOf(directory);
   assertOpenable(directory);
   lmdb ??= createRequire(import.meta.url)("lmdb") as typeof import("lmdb");
-  const options = { ...encodings, noSubdir: false, maxDbs: databaseNames.length, overlappingSync: false };
+  const options = { ...encodings, noSubdir: false, maxDbs: databaseNames.length, maxReaders, overlappingSync: false };
   const root = lmdb.open<Uint8Array, Uint8Array>(directory, options) as Root;
   const open = (name: string): [string, Bytes] => [name, root.openDB({ ...encodings, name }) as unknown as Bytes];
   // All handles are opened now: later, that would block the event loop until the commit in flight is synced.

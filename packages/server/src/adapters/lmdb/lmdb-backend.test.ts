@@ -99,6 +99,21 @@ test("LmdbBackend reads a view without the write lock, which a commit holds duri
   await backend.close();
 });
 
+test("LmdbBackend keeps views of more commits open than LMDB has reader slots by default", async () => {
+  const { backend } = await open();
+  const views = [];
+  for (let n = 0; n < 140; n++) {
+    backend.put(buckets.key, Uint8Array.of(1), Uint8Array.of(n));
+    await backend.commit();
+    views.push(backend.view());
+  }
+  for (const [n, view] of views.entries()) {
+    assert.deepEqual(view.get(buckets.key, Uint8Array.of(1)), Uint8Array.of(n));
+    view.close();
+  }
+  await backend.close();
+});
+
 test("LmdbBackend refuses to read a view of a store that was closed meanwhile, and lets it be closed", async () => {
   const { backend } = await open();
   backend.put(buckets.key, Uint8Array.of(1), Uint8Array.of(2));
