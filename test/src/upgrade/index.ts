@@ -1,0 +1,1 @@
+export { buildRelease, type Release, releasedCommits, workingTree } from "./releases.ts";

@@ -1,0 +1,50 @@
+/** The upgrade suite: checks the working tree against every released commit. `--only WORD` runs the checks whose name contains the word. */
+import { parseOptions, textOption } from "../harness/index.ts";
+import { checkDataDirectory } from "./data-directory.ts";
+import { checkNodeUpdate } from "./node-update.ts";
+import { checkExports, checkFlags, checkRoutes } from "./public-surface.ts";
+import { buildRelease, type Release, releasedCommits } from "./releases.ts";
+import { checkRollingUpgrade } from "./rolling-upgrade.ts";
+
+type Check = (release: Release) => Promise<string>;
+
+const checks: Readonly<Record<string, Check>> = {
+  "rolling upgrade": checkRollingUpgrade,
+  "data directory after a graceful shutdown": (release) => checkDataDirectory(release, "SIGTERM"),
+  "data directory after SIGKILL": (release) => checkDataDirectory(release, "SIGKILL"),
+  exports: checkExports,
+  flags: checkFlags,
+  routes: checkRoutes,
+};
+/** Checks that apply to one release: only this one wrote a compile cache. */
+const particularChecks: Readonly<Record<string, Record<string, Check>>> = {
+  b838e57: { "compile cache of another Node release": checkNodeUpdate },
+};
+
+/** Runs the suite and prints a line per check; returns the exit code. */
+export async function main(args: readonly string[]): Promise<number> {
+  const only = textOption(parseOptions(args, ["only"]), "only", "");
+  const outcomes: boolean[] = [];
+  for (const released of releasedCommits) {
+    for (const [name, check] of Object.entries({ ...checks, ...particularChecks[released.commit] })) {
+      const title = `${released.commit} ${name}`;
+      if (!title.includes(only)) continue;
+      const release = await buildRelease(released);
+      outcomes.push(await report(title, () => check(release)));
+    }
+  }
+  if (outcomes.length === 0) console.error(`no check has "${only}" in its name`);
+  return outcomes.length > 0 && outcomes.every(Boolean) ? 0 : 1;
+}
+
+async function report(title: string, check: () => Promise<string>): Promise<boolean> {
+  const startedMs = performance.now();
+  try {
+    const summary = await check();
+    console.log(`ok      ${title}: ${summary} (${((performance.now() - startedMs) / 1000).toFixed(1)} s)`);
+    return true;
+  } catch (error) {
+    console.log(`FAILED  ${title}: ${error instanceof Error ? error.stack : String(error)}`);
+    return false;
+  }
+}

@@ -1,0 +1,24 @@
+/** Requests to the v2 API as root, which every release accepts whether or not authentication is enabled. */
+import type { Message } from "../harness/index.ts";
+
+/** The password of the user root in this suite. */
+export const rootPassword = "secret";
+
+/** The status, `X-Etcd-Index` and JSON body of a v2 response. */
+export interface V2Response {
+  readonly status: number;
+  readonly index: string | null;
+  readonly body: Message;
+}
+
+/** Sends a request below `/v2/keys`; `ttl`, which depends on the time, is left out of the body. Rejects when no JSON arrives in time. */
+export async function requestV2(
+  endpoint: string,
+  { method = "GET", path }: { readonly method?: string; readonly path: string },
+): Promise<V2Response> {
+  const headers = { authorization: `Basic ${btoa(`root:${rootPassword}`)}` };
+  const signal = AbortSignal.timeout(5_000);
+  const response = await fetch(`http://${endpoint}/v2/keys${path}`, { method, headers, signal });
+  const body = JSON.parse(await response.text(), (name, value) => (name === "ttl" ? undefined : value));
+  return { status: response.status, index: response.headers.get("x-etcd-index"), body };
+}

@@ -1,0 +1,109 @@
+/** Concurrent v2 and v3 writers, one of each per member, and the record of what was acknowledged. */
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type ClusterMember, eventually, type Message } from "../harness/index.ts";
+import { requestV2 } from "./v2-requests.ts";
+
+const pauseMs = 20;
+const writesMax = 200_000;
+/** gRPC codes of a member that is stopping, or has no leader: CANCELLED, UNKNOWN, DEADLINE_EXCEEDED, UNAVAILABLE. */
+const transientCodes: ReadonlySet<unknown> = new Set([1, 2, 4, 14]);
+
+/** Writes through every member until it is stopped. A write may fail while a member restarts, but none may be rejected. */
+export class WriteLoad {
+  readonly #members: readonly ClusterMember[];
+  readonly #lease: string;
+  readonly #acknowledged = { v2: new Set<string>(), v3: new Set<string>() };
+  /** The number of the last acknowledged write, by member and API. */
+  readonly #latest = new Map<string, number>();
+  readonly #rejections: string[] = [];
+  readonly #writers: Promise<void>[];
+  #count = 0;
+  #isStopped = false;
+
+  /** Starts the writers; every third v3 key is attached to `lease`. */
+  constructor(members: readonly ClusterMember[], lease: string) {
+    this.#members = members;
+    this.#lease = lease;
+    this.#writers = members.flatMap((member) => [this.#run(member, "v2"), this.#run(member, "v3")]);
+  }
+
+  /** Resolves when every running member has acknowledged new writes of both APIs; throws when a write was rejected. */
+  async expectProgress(): Promise<void> {
+    for (let round = 0; round < 3; round++) {
+      const before = this.#count;
+      await eventually("every member acknowledges v2 and v3 writes", async () => {
+        const running = this.#members.filter(({ process }) => process?.alive === true);
+        const writers = running.flatMap(({ name }) => [`${name} v2`, `${name} v3`]);
+        const stalled = writers.filter((writer) => (this.#latest.get(writer) ?? 0) <= before);
+        if (stalled.length === 0 || this.#rejections.length > 0) return true;
+        throw new Error(`stalled: ${stalled.join(", ")}`);
+      });
+    }
+    assert.deepEqual(this.#rejections.slice(0, 3), []);
+  }
+
+  /** Stops the writers and waits for their last requests. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#writers);
+  }
+
+  /** Throws unless the member holds every acknowledged write; returns their number. */
+  async expectAllOn({ name, client, process }: ClusterMember): Promise<number> {
+    const { kvs } = await client.call("KV.Range", { key: Buffer.from("k"), rangeEnd: Buffer.from("l") });
+    const { body } = await requestV2(process!.endpoint, { path: "/load?quorum=true" });
+    const held = {
+      v3: new Map(kvs.map(({ key, value }: Message) => [String(key), String(value)])),
+      v2: new Map(body.node.nodes.map(({ key, value }: Message) => [key.slice("/load/".length), value])),
+    };
+    for (const api of ["v2", "v3"] as const) {
+      const lost = [...this.#acknowledged[api]].filter((key) => held[api].get(key) !== key);
+      assert.deepEqual(lost, [], `${name} lost acknowledged ${api} writes`);
+    }
+    return this.#acknowledged.v2.size + this.#acknowledged.v3.size;
+  }
+
+  async #run(member: ClusterMember, api: "v2" | "v3"): Promise<void> {
+    while (!this.#isStopped && this.#count < writesMax) {
+      await sleep(pauseMs);
+      if (member.process?.alive !== true) continue;
+      const number = ++this.#count;
+      const isAcknowledged = await (api === "v2" ? this.#writeV2(member, number) : this.#writeV3(member, number));
+      if (!isAcknowledged) continue;
+      this.#acknowledged[api].add(`k${number}`);
+      this.#latest.set(`${member.name} ${api}`, number);
+    }
+  }
+
+  async #writeV2({ name, process }: ClusterMember, number: number): Promise<boolean> {
+    const send = (method: string, path: string) =>
+      requestV2(process!.endpoint, { method, path }).catch(() => undefined);
+    // In-order keys are named after the v2 index, and expiry is proposed by the leader: both expose a member that skipped an entry.
+    if (number % 5 === 0) await send("POST", "/queue?value=item");
+    if (number % 7 === 0) await send("PUT", `/expiring/${number}?value=x&ttl=1`);
+    if (number % 11 === 0) await send("DELETE", "/queue?recursive=true");
+    const response = await send("PUT", `/load/k${number}?value=k${number}`);
+    if (response !== undefined && response.status >= 400 && response.status < 500)
+      this.#rejections.push(`${name} v2: ${JSON.stringify(response.body)}`);
+    return response?.status === 201;
+  }
+
+  async #writeV3({ name, client }: ClusterMember, number: number): Promise<boolean> {
+    const key = Buffer.from(`k${number}`);
+    const put = { key, value: key, lease: number % 3 === 0 ? this.#lease : "0" };
+    const scratch = { key: Buffer.from("scratch") };
+    const txn = {
+      compare: [{ ...scratch, target: "Version", result: "Greater", version: 2 }],
+      success: [{ requestPut: put }, { requestDeleteRange: scratch }],
+      failure: [{ requestPut: put }, { requestPut: scratch }],
+    };
+    try {
+      await (number % 2 === 0 ? client.call("KV.Put", put, 5_000) : client.call("KV.Txn", txn, 5_000));
+      return true;
+    } catch (error) {
+      if (!transientCodes.has((error as { code?: number }).code)) this.#rejections.push(`${name} v3: ${String(error)}`);
+      return false;
+    }
+  }
+}
