@@ -1,0 +1,99 @@
+/** A real kube-apiserver on loopback, and requests to it as a cluster administrator. */
+import { type ChildProcess, spawn } from "node:child_process";
+import { generateKeyPairSync, randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { Agent, request } from "node:https";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { eventually, freePorts, type Message } from "../harness/index.ts";
+
+/** The method, path and JSON body of a request. */
+export interface ApiRequest {
+  readonly method?: string;
+  readonly path: string;
+  readonly body?: unknown;
+}
+
+/** Runs the program that `KUBE_APISERVER` names, or `kube-apiserver` from PATH. */
+export class ApiServer {
+  readonly #dir: string;
+  readonly #token = randomUUID();
+  readonly #agent: Agent;
+  #child: ChildProcess | undefined;
+  #closed: Promise<unknown> = Promise.resolve();
+  #port = 0;
+  #output = "";
+
+  /** Takes the directory with the certificates `ca` and `kube-apiserver`. */
+  constructor(dir: string) {
+    this.#dir = dir;
+    this.#agent = new Agent({ ca: readFileSync(join(dir, "ca.pem")), keepAlive: true });
+  }
+
+  /** Starts the process on the given etcd endpoints, and resolves when it is ready. */
+  async start(etcdUrls: readonly string[]): Promise<void> {
+    const file = (name: string) => join(this.#dir, name);
+    [this.#port = 0] = await freePorts(1);
+    const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
+    writeFileSync(file("accounts.pem"), privateKey.export({ type: "pkcs1", format: "pem" }));
+    writeFileSync(file("tokens.csv"), `${this.#token},admin,admin,system:masters\n`);
+    const [cert, key] = [file("kube-apiserver.pem"), file("kube-apiserver-key.pem")];
+    const flags = Object.entries({
+      ...{
+        "etcd-servers": etcdUrls.join(","),
+        "etcd-cafile": file("ca.pem"),
+        "etcd-certfile": cert,
+        "etcd-keyfile": key,
+      },
+      ...{ "bind-address": "127.0.0.1", "advertise-address": "127.0.0.1", "secure-port": this.#port },
+      ...{ "tls-cert-file": cert, "tls-private-key-file": key, "token-auth-file": file("tokens.csv") },
+      ...{ "service-account-key-file": file("accounts.pem"), "service-account-signing-key-file": file("accounts.pem") },
+      ...{ "service-account-issuer": "https://localhost", "service-cluster-ip-range": "10.0.0.0/24" },
+      ...{ "authorization-mode": "RBAC", "endpoint-reconciler-type": "none", "etcd-compaction-interval": "10s" },
+    }).map(([name, value]) => `--${name}=${value}`);
+    const child = spawn(process.env["KUBE_APISERVER"] ?? "kube-apiserver", flags, {
+      stdio: ["ignore", "ignore", "pipe"],
+    });
+    await once(child, "spawn").catch((cause) => {
+      throw new Error("cannot run kube-apiserver: put it on PATH, or set KUBE_APISERVER to its path", { cause });
+    });
+    this.#child = child;
+    this.#closed = once(child, "close");
+    process.once("exit", () => child.kill("SIGKILL"));
+    child.stderr.on("data", (chunk: Buffer) => {
+      this.#output = (this.#output + chunk.toString()).slice(-4_000);
+    });
+    await this.waitUntilReady();
+  }
+
+  /** Resolves when `/readyz`, which includes etcd, succeeds; rejects when the process has exited. */
+  async waitUntilReady(): Promise<void> {
+    const isReady = await eventually(
+      "kube-apiserver is ready",
+      async () =>
+        this.#child?.exitCode === null && ((await this.request({ path: "/readyz" })).status === 200 || undefined),
+      180_000,
+    );
+    if (!isReady) throw new Error(`kube-apiserver exited: ${this.#output}`);
+  }
+
+  /** Sends a request; the body of the response is parsed if it is JSON. Rejects when none arrives in time. */
+  async request({ method = "GET", path, body }: ApiRequest): Promise<{ status: number; body: Message }> {
+    const headers = { authorization: `Bearer ${this.#token}`, "content-type": "application/json" };
+    const signal = AbortSignal.timeout(70_000);
+    const call = request({ host: "127.0.0.1", port: this.#port, agent: this.#agent, method, path, headers, signal });
+    call.end(body === undefined ? undefined : JSON.stringify(body));
+    const [response] = await once(call, "response");
+    const content = await text(response);
+    const isJson = response.headers["content-type"] === "application/json";
+    return { status: response.statusCode, body: isJson ? JSON.parse(content) : content };
+  }
+
+  /** Kills the process and waits for its exit. */
+  async stop(): Promise<void> {
+    this.#agent.destroy();
+    this.#child?.kill("SIGKILL");
+    await this.#closed;
+  }
+}
