@@ -234,7 +234,11 @@ const clusterSteps: readonly OwnStep[] = [
   ...inAllFormats("endpoint status", { since37: newNames }),
   ...inAllFormats("endpoint hashkv", { since37: newNames }),
   { args: "endpoint hashkv --rev 99999", since37: newNames },
-  ...inAllFormats("alarm list"),
+  ...inAllFormats("alarm list").map((step) =>
+    step.args === "alarm list -w fields"
+      ? { ...step, since37: "3.4 panics on its own response, which has no header" }
+      : step,
+  ),
   { args: "alarm disarm" },
   { args: "alarm list x" },
   { args: "defrag", since37: "3.4 tells no time" },

@@ -19,6 +19,8 @@ const isKnown = `(?!${knownIds.join("|")})`;
 const masks: readonly (readonly [RegExp, string])[] = [
   [new RegExp(`\\b${isKnown}[0-9a-f]{13,16}\\b`, "g"), "<id>"],
   [new RegExp(`("(?:ID|id|Lease|lease)" ?: ?)${isKnown}\\d+`, "g"), "$1<id>"],
+  // The raft term in a protobuf header, after the member's id and the revision.
+  [/(?<=d985a1ae8bfbb3d8cf01(?:18[0-9a-f]{2})?)200\d/g, "<term>"],
   [/"key":"b2ZmaWNl[^"]*"/g, '"key":"<office>"'],
   [/(?<=2f2f3132372e302e302e313a)(3\d){4,5}/g, "<port>"],
   [/(?<=, )\d{7,10}(?=, \d+$)/gm, "<hash>"],
@@ -57,7 +59,7 @@ export async function compareEtcdctl(
   const isOlder = !/version: 3\.[7-9]/.test(version);
   const steps = ownEtcdctlSteps.filter(({ since37 }) => !isOlder || since37 === undefined);
   const [ours, real] = await Promise.all(
-    [programs.ours, programs.real].map((one) => showAll({ binary, program: one, steps })),
+    [programs.ours, programs.real].map((one) => showAll({ binary, program: one, steps, isOlder })),
   );
   const differences = steps.flatMap((step, at) => {
     const [one, other] = [ours?.[at]?.text, real?.[at]?.text];
@@ -74,9 +76,12 @@ async function showAll(options: {
   readonly binary: string;
   readonly program: readonly string[];
   readonly steps: readonly OwnStep[];
+  readonly isOlder: boolean;
 }): Promise<Shown[]> {
   const names = ["--initial-advertise-peer-urls", peerUrl, "--initial-cluster", `n1=${peerUrl}`];
-  const server = await ServerProcess.start({ binary: options.binary, flags: names });
+  // etcdctl 3.4 drops the fields that it does not know from protobuf output, such as the header's leader; 3.7 and ours keep them.
+  const env = options.isOlder ? { ETCD_COMPAT: "3.4" } : {};
+  const server = await ServerProcess.start({ binary: options.binary, flags: names, env });
   const saved = new Map<string, string>();
   const shown: Shown[] = [];
   try {
