@@ -15,23 +15,26 @@ import {
 import type { ClientPorts } from "./ports/index.ts";
 import type { Identity } from "./rpc/index.ts";
 
-/** How to reach a cluster, and as which user. Only `endpoints` is required. */
+/** Connection and authentication options of a client. Only `endpoints` is required. */
 export interface EtcdClientOptions {
   /** Members: `http://host:2379`, `https://…`, `host:port`, `unix:///path`. With several, the client fails over. */
   readonly endpoints: string | readonly string[];
-  /** Certificates; endpoints without a scheme then use TLS. */
+  /** TLS settings. If set, endpoints without a scheme use TLS. */
   readonly tls?: TlsOptions;
-  /** Name and password of a user, who is logged in again when needed, or a fixed token. */
+  /** A user name and password (the client re-authenticates when its token expires), or a fixed token. */
   readonly auth?: Identity;
   /** A prefix that is added to every key in requests and removed in responses. */
   readonly namespace?: string | Uint8Array;
-  /** Timeout for connecting to a member; 5 s. 0 disables it. */
+  /** Timeout for connecting to a member. Default: 5 s; 0 disables it. */
   readonly connectTimeoutMs?: number;
-  /** How long a call without a `timeoutMs` is retried while no member is available; 10 s. */
+  /** How long a call without `timeoutMs` is retried while no member is available. Default: 10 s. */
   readonly retryTimeoutMs?: number;
-  /** Silence after which a member with open calls is pinged; 10 s. 0 disables pings. Members refuse an interval under 5 s. */
+  /**
+   * Idle time after which a connection with open calls is pinged. Default: 10 s; 0 disables pings. Members reject
+   * intervals under 5 s.
+   */
   readonly keepaliveIntervalMs?: number;
-  /** Timeout of a ping, after which the connection is dropped; 5 s. 0 disables it. */
+  /** Timeout of a keepalive ping, after which the connection is closed. Default: 5 s; 0 disables it. */
   readonly keepaliveTimeoutMs?: number;
   /** Replaces the clock, the random source or the transport, for example to reach a member in the same process. */
   readonly ports?: Partial<ClientPorts>;

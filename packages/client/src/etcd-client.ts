@@ -1,6 +1,4 @@
-/**
- * The client of a cluster, as programs make it.
- */
+/** `EtcdClient`, the entry point of the client library. */
 import type { MethodInfo } from "@etcd-ts/proto";
 import { nodePorts } from "./adapters/index.ts";
 import { Access, Maintenance, Members } from "./admin/index.ts";
@@ -12,11 +10,11 @@ import { LeaseKeeper } from "./lease/index.ts";
 import { Caller, type CallOptions, type Identity, type MessageStream } from "./rpc/index.ts";
 import { WatchHub } from "./watch/index.ts";
 
-/** Talks to a cluster. Connects when it is first used; `close` lets go of everything. */
+/** A client for an etcd cluster. Connects on first use; call `close` to release its connections and timers. */
 export class EtcdClient extends KeyClient {
   /** Lists, adds and removes members of the cluster. */
   readonly members: Members;
-  /** Tells a member's status, takes snapshots, ends alarms, defragments. */
+  /** Member status, snapshots, alarms, defragmentation and leadership transfer. */
   readonly maintenance: Maintenance;
   /** Manages users, their roles and permissions. */
   readonly access: Access;
@@ -37,28 +35,28 @@ export class EtcdClient extends KeyClient {
     this.access = new Access(caller);
   }
 
-  /** Returns a client that is somebody else to the cluster, on the connections of this one. Each is to be closed, this one last. */
+  /** Returns a client that authenticates as another user and shares this client's connections. Close both, this one last. */
   as(auth: Identity | undefined): EtcdClient {
     const caller = this.#caller.as(checkIdentity(auth, "auth"));
     return new EtcdClient({ endpoints: caller.endpoints, namespace: this.#keys.prefix }, caller);
   }
 
-  /** Watches with the messages of etcd's API, for programs that pass them on; `remove` it from the hub to end it. */
+  /** Low-level watch API with etcd's protobuf messages, for proxies. Start a watch with `add` and end it with `remove`. */
   get watches(): WatchHub {
     return this.#parts.hub;
   }
 
-  /** Whether `close` was called already. */
+  /** Whether `close` has been called. */
   get isClosed(): boolean {
     return this.#caller.isClosed;
   }
 
-  /** Endpoints in use, the one that calls go to first. */
+  /** The current endpoints, with the preferred one first. */
   get endpoints(): string[] {
     return this.#caller.endpoints;
   }
 
-  /** Asks the cluster for its members, and uses them from now on: those that were added, and no longer those that were removed. */
+  /** Replaces the endpoints with the client URLs of the cluster's voting members. Keeps them if there are no such URLs. */
   async syncEndpoints(options?: CallOptions): Promise<void> {
     const members = await this.members.list(options);
     const urls = members.filter(({ isLearner }) => !isLearner).flatMap(({ clientUrls }) => clientUrls);
@@ -66,8 +64,9 @@ export class EtcdClient extends KeyClient {
   }
 
   /**
-   * Calls any unary method of etcd: `client.call(services.KV.Put, { key, value })`. What the request leaves out has its default.
-   * Rejects with an EtcdError, or with a TypeError or RangeError if the request does not fit the method's schema.
+   * Calls any unary method of etcd: `client.call(services.KV.Put, { key, value })`. Omitted request fields have their
+   * default values. Rejects with an EtcdError, or with a TypeError or RangeError if the request does not match the
+   * method's schema.
    */
   async call<Request, Response>(
     method: MethodInfo<Request, Response>,
@@ -77,7 +76,7 @@ export class EtcdClient extends KeyClient {
     return await this.#caller.call(checkedMethod(method), request, options);
   }
 
-  /** Opens any streaming method of etcd: `send` requests, iterate over the answers. */
+  /** Opens any streaming method of etcd. Write requests with `send`, and read responses with `for await`. */
   stream<Request, Response>(
     method: MethodInfo<Request, Response>,
     options?: CallOptions,
@@ -85,7 +84,7 @@ export class EtcdClient extends KeyClient {
     return this.#caller.stream(checkedMethod(method), options);
   }
 
-  /** Ends all calls, watches and leases of this client, and drops the connections. */
+  /** Cancels all calls and watches, stops renewing leases (without revoking them), and closes the connections. */
   close(): void {
     this.#caller.close();
   }

@@ -1,5 +1,6 @@
 /**
- * The client of etcd. `EtcdClient` is where to begin; `client.call(services.KV.Put, …)` reaches every method there is.
+ * The etcd client library. Start with `EtcdClient`; `client.call(services.KV.Put, …)` and `client.stream` give access
+ * to every gRPC method.
  */
 export { services } from "@etcd-ts/proto";
 export type { TlsOptions } from "./adapters/index.ts";

@@ -1,5 +1,6 @@
 /**
- * Everything that concerns keys below one prefix. A client is that for all keys; `namespace` makes one for some.
+ * The key-value, watch, lease, lock and election API, scoped to a key prefix. `EtcdClient` extends it, and `namespace`
+ * returns one.
  */
 import { checkFunction } from "./arguments/index.ts";
 import { type Bytes, type KeySpace, type KeyTarget, KeyValues } from "./kv/index.ts";
@@ -8,14 +9,14 @@ import { Election, Lock, type QueueParts, type TurnOptions, takeTurn } from "./l
 import type { Caller } from "./rpc/index.ts";
 import { Watcher, type WatchHub, type WatchOptions } from "./watch/index.ts";
 
-/** Parts that a client shares with its namespaces. */
+/** The components that a client shares with its namespaces. */
 export interface SharedParts {
   readonly caller: Caller;
   readonly hub: WatchHub;
   readonly leases: LeaseKeeper;
 }
 
-/** Reads, writes, watches and locks keys below a prefix, which its user does not see. */
+/** Reads, writes, watches and locks the keys under a prefix. The prefix is added to requests and removed from responses. */
 export class KeyClient extends KeyValues {
   readonly #parts: SharedParts;
   readonly #keys: KeySpace;
@@ -26,7 +27,10 @@ export class KeyClient extends KeyValues {
     this.#keys = keys;
   }
 
-  /** Returns a client that sees only the keys below a prefix, by their names without it. It shares the connections. */
+  /**
+   * Returns a client scoped to the keys under `prefix`; its keys are relative to the prefix. It shares this client's
+   * connections.
+   */
   namespace(prefix: Bytes): KeyClient {
     return new KeyClient(this.#parts, this.#keys.below(prefix));
   }
@@ -41,12 +45,12 @@ export class KeyClient extends KeyValues {
     return this.#parts.leases.grant(ttlSeconds, options);
   }
 
-  /** Waits for a lock and holds it until it is released. */
+  /** Acquires a lock, waiting for earlier holders. The lock is held until it is released or its lease is lost. */
   async lock(name: string, options: TurnOptions = {}): Promise<Lock> {
     return new Lock((await takeTurn(this.#queue, { name, value: "", waits: true, options }))!);
   }
 
-  /** Takes a lock if nobody has it; undefined otherwise. */
+  /** Acquires a lock without waiting. Resolves to undefined if the lock is already held. */
   async tryLock(name: string, options: TurnOptions = {}): Promise<Lock | undefined> {
     const turn = await takeTurn(this.#queue, { name, value: "", waits: false, options });
     return turn === undefined ? undefined : new Lock(turn);
@@ -63,7 +67,7 @@ export class KeyClient extends KeyValues {
     }
   }
 
-  /** Returns the election of a name. */
+  /** Returns the election with the given name. Sends no request. */
   election(name: string): Election {
     return new Election(name, this.#queue);
   }

@@ -1,6 +1,6 @@
 /**
- * An etcd server inside this program, as tests and small installations use it. It reads no environment variables, handles no signals, writes
- * no log unasked, and shares nothing with other servers in the process.
+ * An in-process etcd server for tests and small deployments. It reads no environment variables, installs no signal
+ * handlers, logs only through the `log` option, and shares no state with other servers in the process.
  */
 import type { EtcdClient } from "@etcd-ts/client";
 import { embeddedCluster } from "./cluster-options.ts";
@@ -9,8 +9,8 @@ import { memberOptionsOf } from "./member-options.ts";
 import type { EtcdServerOptions, LocalClientOptions } from "./server-options.ts";
 
 /**
- * A running server; `await using server = await EtcdServer.start()` stops it at the end of the block. What is said of a server is true of a
- * cluster as a whole too.
+ * A running embedded server or cluster. `await using server = await EtcdServer.start()` stops it at the end of the
+ * block. For a cluster, each method applies to all members.
  */
 export class EtcdServer implements AsyncDisposable {
   readonly #members: MemberGroup;
@@ -19,37 +19,40 @@ export class EtcdServer implements AsyncDisposable {
     this.#members = members;
   }
 
-  /** Starts a server of one member; resolves when it serves. */
+  /** Starts a single-member server. Resolves when it is ready to serve requests. */
   static async start(options: EtcdServerOptions = {}): Promise<EtcdServer> {
     return new EtcdServer(await MemberGroup.start([memberOptionsOf(options)]));
   }
 
-  /** Starts a cluster of so many members, which reach each other without sockets; `dataDir` gets a directory for each. */
+  /** Starts a cluster of `size` members (1 to 9) that communicate in memory. Each gets its own subdirectory of `dataDir`. */
   static async startCluster(size: number, options: EtcdServerOptions = {}): Promise<EtcdServer> {
     return new EtcdServer(await MemberGroup.start(embeddedCluster(size, options).map(memberOptionsOf)));
   }
 
-  /** URLs for clients of other processes, such as `http://127.0.0.1:41873`; none unless the server listens. */
+  /** Client URLs for other processes, such as `http://127.0.0.1:41873`. Empty unless the `listen` option is set. */
   get urls(): string[] {
     return this.#members.urls;
   }
 
-  /** Returns a client that talks to this server without a socket. It is closed with the server, or before. */
+  /** Returns a client that connects in memory, without a socket. Stopping the server closes it. */
   client(options?: LocalClientOptions): EtcdClient {
     return this.#members.client(options);
   }
 
-  /** Starts an independent server with a copy of the data as of now: one for each test, say. Only of data in memory. */
+  /** Starts an independent server with a copy of the current data, for example one per test. Rejects if `dataDir` is set. */
   async clone(): Promise<EtcdServer> {
     return new EtcdServer(await this.#members.clone());
   }
 
-  /** Lets this much time pass at once for the server; leases that run out by it are gone, with their keys, when this resolves. */
+  /** Advances the server's clock by `byMs`. Resolves once the leases that expire in that time, and their keys, are deleted. */
   async advance(byMs: number): Promise<void> {
     await this.#members.advance(byMs);
   }
 
-  /** Lets calls under way finish for a moment, then ends the server and its clients; nothing of them keeps the process alive. */
+  /**
+   * Closes the clients created by `client()` and shuts the server down gracefully, with a short grace period for other
+   * in-flight requests. Afterwards the server does not keep the process alive.
+   */
   async stop(): Promise<void> {
     await this.#members.stop();
   }

@@ -1,8 +1,8 @@
-/** The settings of a server in the form that its member takes. */
+/** Converts the public server options to the options of an embedded member. */
 import type { EmbeddedOptions } from "@etcd-ts/server";
 import type { EtcdServerOptions, LogEntry } from "./server-options.ts";
 
-/** Returns the settings as a member takes them. */
+/** Returns the member options for the given server options. */
 export function memberOptionsOf({ dataDir, listen, flags, log, onFailure }: EtcdServerOptions): EmbeddedOptions {
   return { dataDir, flags, listen: addressOf(listen), log: log && loggerOf(log), onFatal: onFailure };
 }

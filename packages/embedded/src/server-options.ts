@@ -1,27 +1,27 @@
-/** The settings of embedded servers and their clients. Nothing else of a server is in the types that users get. */
+/** The public options of embedded servers and their clients. These types expose no server internals. */
 import type { EtcdClientOptions } from "@etcd-ts/client";
 
-/** One line of the server's log. */
+/** One entry of the server's log. */
 export interface LogEntry {
   readonly level: "debug" | "info" | "warn" | "error";
   readonly message: string;
-  /** Details by etcd's names, such as `local-member-id`. */
+  /** Structured fields with etcd's names, such as `local-member-id`. */
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** The settings of an embedded server. Without any it is empty, in memory, and reached from this process only. */
+/** Options of an embedded server. By default it starts empty, stores its data in memory, and opens no port. */
 export interface EtcdServerOptions {
-  /** A directory to keep the data in, made when missing; default: memory. */
+  /** Data directory, created if it does not exist. Default: the data is stored in memory. */
   readonly dataDir?: string;
-  /** Whether others may connect: `true` for a free port of this machine, or a port, or `host:port`. */
+  /** Listens for clients on TCP: `true` for a free port on 127.0.0.1, a port number on 127.0.0.1, or `host:port`. */
   readonly listen?: boolean | number | string;
   /** Flags of the `etcd` command by name: `{ "quota-backend-bytes": 1e9 }`. */
   readonly flags?: Readonly<Record<string, string | number | boolean>>;
-  /** Called with every line of the log; default: nobody reads it. */
+  /** Called with every log entry. Default: the log is discarded. */
   readonly log?: (entry: LogEntry) => void;
-  /** Called when the server cannot go on, with a full disk for example; it answers no more then. */
+  /** Called on a fatal error, such as a full disk. The server serves no more requests afterwards. */
   readonly onFailure?: (error: Error) => void;
 }
 
-/** Settings of a client that reaches its server within this process. */
+/** Options of a client that connects to an embedded server in memory. */
 export type LocalClientOptions = Omit<EtcdClientOptions, "endpoints" | "tls" | "ports">;

@@ -1,26 +1,24 @@
-/**
- * The ports of a client that runs in Node: real sockets, TLS, time and chance.
- */
+/** The Node.js implementation of the client's ports: sockets, TLS, the clock and the random source. */
 import { checkServerIdentity } from "node:tls";
 import { connect } from "@etcd-ts/wire/node";
 import type { ClientPorts, Target, Transport } from "../ports/index.ts";
 import { LongTimerClock, timerMaxMs } from "./long-timer-clock.ts";
 
-/** How to know a member, and how to be known to it. Certificates and keys are PEM. */
+/** TLS settings: server certificate verification and the client certificate. Certificates and keys are PEM. */
 export interface TlsOptions {
-  /** Authorities that may have signed the members' certificates; default: those Node comes with. */
+  /** Trusted certificate authorities (CAs) for the members' certificates. Default: Node's CA store. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[];
-  /** Our own certificate, for members that ask for one. */
+  /** Client certificate for mutual TLS (mTLS); requires `key`. */
   readonly cert?: string | Uint8Array;
   readonly key?: string | Uint8Array;
   readonly passphrase?: string;
-  /** The name that a member's certificate must have; default: the host of its endpoint. */
+  /** Name to verify in the member's certificate, also sent as SNI. Default: the endpoint's host. */
   readonly serverName?: string;
-  /** Accepts any certificate: only where nobody can listen in between. */
+  /** Disables verification of the server certificate, which allows man-in-the-middle attacks. */
   readonly insecureSkipVerify?: boolean;
 }
 
-/** Returns the ports of this process. */
+/** Returns the default ports: real sockets, the system clock and `Math.random`. */
 export function nodePorts(tls: TlsOptions = {}): ClientPorts {
   return { clock: new LongTimerClock(), transport: new SocketTransport(tls), random: Math.random };
 }
@@ -45,7 +43,7 @@ class SocketTransport implements Transport {
   #secured(host: string): NonNullable<Parameters<typeof connect>[0]["tls"]> {
     const { ca, cert, key, passphrase, serverName, insecureSkipVerify } = this.#tls;
     const name = serverName ?? (host === "" ? "localhost" : host);
-    // Server Name Indication has no place for addresses (RFC 6066 section 3); they are checked all the same.
+    // SNI does not allow IP addresses (RFC 6066 section 3). The certificate is still verified against the address.
     const isAddress = /^[0-9.]+$|:/.test(name);
     return {
       ...(ca === undefined ? {} : { ca: (Array.isArray(ca) ? ca : [ca]).map(toPem) }),

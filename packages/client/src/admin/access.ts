@@ -1,6 +1,4 @@
-/**
- * Users, their roles, and what the roles may do.
- */
+/** Authentication and role-based access control (RBAC): users, roles and permissions. */
 import { authpb, services } from "@etcd-ts/proto";
 import { checkRecord, checkString, oneOf } from "../arguments/index.ts";
 import { KeySpace, type KeyTarget } from "../kv/index.ts";
@@ -15,15 +13,15 @@ const permissionTypes = {
 } as const;
 const checkPermissionType = oneOf(["read", "write", "readwrite"]);
 
-/** A role may do this with these keys. */
+/** A role's permission to read or write a key or a key range. */
 export interface Permission {
   readonly type: keyof typeof permissionTypes;
   readonly key: Uint8Array;
-  /** End of the range, without; empty for the one key, a zero byte for no end. */
+  /** Exclusive end of the range: empty for a single key, a zero byte for no upper bound. */
   readonly rangeEnd: Uint8Array;
 }
 
-/** Decides who may do what. */
+/** Manages authentication, users, roles and permissions (etcd's Auth service). */
 export class Access {
   readonly #caller: Caller;
 
@@ -31,17 +29,17 @@ export class Access {
     this.#caller = caller;
   }
 
-  /** Asks everybody for a name and password from now on. There must be a user `root` with the role `root`. */
+  /** Enables authentication for the cluster. Requires a user `root` with the role `root`. */
   async enable(options?: CallOptions): Promise<void> {
     await this.#caller.call(Auth.AuthEnable, {}, options);
   }
 
-  /** Lets everybody do everything again. */
+  /** Disables authentication, which gives every client full access. */
   async disable(options?: CallOptions): Promise<void> {
     await this.#caller.call(Auth.AuthDisable, {}, options);
   }
 
-  /** Tells whether users must say who they are. */
+  /** Returns whether authentication is enabled. */
   async isEnabled(options?: CallOptions): Promise<boolean> {
     return (await this.#caller.call(Auth.AuthStatus, {}, options)).enabled;
   }
@@ -51,7 +49,7 @@ export class Access {
     return (await this.#caller.call(Auth.UserList, {}, options)).users;
   }
 
-  /** Adds a user; without a password, one that is known by its certificate. */
+  /** Adds a user. A user without a password can authenticate only with a client certificate. */
   async addUser(name: string, options: { readonly password?: string } & CallOptions = {}): Promise<void> {
     const noPassword = checkRecord(options, "options")["password"] === undefined;
     const password = noPassword ? "" : stringOption(options, "password");
@@ -59,12 +57,12 @@ export class Access {
     await this.#caller.call(Auth.UserAdd, request, options);
   }
 
-  /** Removes a user; its tokens are worth nothing from then on. */
+  /** Deletes a user and invalidates the user's tokens. */
   async deleteUser(name: string, options?: CallOptions): Promise<void> {
     await this.#caller.call(Auth.UserDelete, { name: checkString(name, "name") }, options);
   }
 
-  /** Gives a user another password. */
+  /** Changes the password of a user. */
   async changePassword(name: string, options: { readonly password: string } & CallOptions): Promise<void> {
     const request = { name: checkString(name, "name"), password: stringOption(options, "password") };
     await this.#caller.call(Auth.UserChangePassword, request, options);
@@ -75,13 +73,13 @@ export class Access {
     return (await this.#caller.call(Auth.UserGet, { name: checkString(user, "user") }, options)).roles;
   }
 
-  /** Gives a user a role. */
+  /** Grants a role to a user. */
   async grantRole(user: string, options: { readonly role: string } & CallOptions): Promise<void> {
     const request = { user: checkString(user, "user"), role: stringOption(options, "role") };
     await this.#caller.call(Auth.UserGrantRole, request, options);
   }
 
-  /** Takes a role from a user. */
+  /** Revokes a role from a user. */
   async revokeRole(user: string, options: { readonly role: string } & CallOptions): Promise<void> {
     const request = { name: checkString(user, "user"), role: stringOption(options, "role") };
     await this.#caller.call(Auth.UserRevokeRole, request, options);
@@ -92,24 +90,24 @@ export class Access {
     return (await this.#caller.call(Auth.RoleList, {}, options)).roles;
   }
 
-  /** Adds a role that may do nothing yet. */
+  /** Adds a role without any permissions. */
   async addRole(name: string, options?: CallOptions): Promise<void> {
     await this.#caller.call(Auth.RoleAdd, { name: checkString(name, "name") }, options);
   }
 
-  /** Removes a role from everybody who has it. */
+  /** Deletes a role and revokes it from all users. */
   async deleteRole(role: string, options?: CallOptions): Promise<void> {
     await this.#caller.call(Auth.RoleDelete, { role: checkString(role, "role") }, options);
   }
 
-  /** Lists what a role may do. */
+  /** Lists the permissions of a role. */
   async permissionsOf(role: string, options?: CallOptions): Promise<readonly Permission[]> {
     const { perm } = await this.#caller.call(Auth.RoleGet, { role: checkString(role, "role") }, options);
     const types = ["read", "write", "readwrite"] as const;
     return perm.map(({ permType, key, rangeEnd }) => ({ type: types[permType] ?? "read", key, rangeEnd }));
   }
 
-  /** Lets a role read or write a key or a range. Keys are whole here, whatever the namespace. */
+  /** Grants a role a permission on a key or a range. The client's namespace is not applied to `target`. */
   async permit(
     role: string,
     options: { readonly type: Permission["type"]; readonly target: KeyTarget } & CallOptions,
@@ -119,14 +117,14 @@ export class Access {
     await this.#caller.call(Auth.RoleGrantPermission, { name: checkString(role, "role"), perm }, options);
   }
 
-  /** Takes back what a role was permitted with the same key or range. */
+  /** Revokes the permission that was granted for exactly this key or range. The client's namespace is not applied. */
   async forbid(role: string, options: { readonly target: KeyTarget } & CallOptions): Promise<void> {
     const interval = allKeys.intervalOf(checkRecord(options, "options")["target"] as KeyTarget);
     await this.#caller.call(Auth.RoleRevokePermission, { role: checkString(role, "role"), ...interval }, options);
   }
 }
 
-/** Returns an option that is required. */
+/** Returns a required string option, or throws a TypeError. */
 function stringOption(options: unknown, name: string): string {
   return checkString(checkRecord(options, "options")[name], name);
 }

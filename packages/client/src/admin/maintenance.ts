@@ -1,6 +1,4 @@
-/**
- * The care of a cluster. What concerns one member takes its `endpoint` in the options; without, any member is asked.
- */
+/** The client for etcd's Maintenance service. */
 import {
   AlarmAction,
   type AlarmMember,
@@ -16,7 +14,10 @@ import { type Caller, type CallOptions, EtcdError, isStaleToken } from "../rpc/i
 const { Maintenance: Methods } = services;
 const checkHashOptions = optionsCheck({ revision: checkCount }, { rev: "use revision" });
 
-/** Looks after members and their stores. */
+/**
+ * Maintenance operations on members. Pass `endpoint` in the options to address a specific member; without it, any
+ * member may be used.
+ */
 export class Maintenance {
   readonly #caller: Caller;
 
@@ -24,12 +25,12 @@ export class Maintenance {
     this.#caller = caller;
   }
 
-  /** Tells a member's version, size, leader and position in the log. */
+  /** Returns a member's version, database size, leader and Raft index. */
   status(options?: CallOptions): Promise<StatusResponse> {
     return this.#caller.call(Methods.Status, {}, options);
   }
 
-  /** Reads a member's whole store as a database file, piece by piece, as `etcdctl snapshot save` writes it. */
+  /** Streams a snapshot of a member's database in chunks. Concatenated, they are the file that `etcdctl snapshot save` writes. */
   async *snapshot(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
     let leftBytes: number | undefined;
     for (let isRetry = false; ; isRetry = true) {
@@ -43,7 +44,7 @@ export class Maintenance {
         }
         break;
       } catch (error) {
-        // The next stream logs in again first.
+        // After a stale token, the next stream re-authenticates first.
         const canRetry = error instanceof EtcdError && isStaleToken(error) && this.#caller.hasPassword;
         if (!canRetry || isRetry || leftBytes !== undefined) throw error;
       }
@@ -52,17 +53,17 @@ export class Maintenance {
     if (leftBytes > 0) throw new EtcdError({ grpc: grpcCodes.dataLoss, text: `the snapshot lacks ${leftBytes} bytes` });
   }
 
-  /** Gives the space of deleted keys back to the file system. */
+  /** Defragments a member's database, which returns free space to the file system. */
   async defragment(options?: CallOptions): Promise<void> {
     await this.#caller.call(Methods.Defragment, {}, options);
   }
 
-  /** Lists the alarms that are raised, by member. */
+  /** Lists the active alarms, each with the id of its member. */
   async alarms(options?: CallOptions): Promise<readonly AlarmMember[]> {
     return (await this.#caller.call(Methods.Alarm, { action: AlarmAction.GET }, options)).alarms;
   }
 
-  /** Ends an alarm; without one, all of them. */
+  /** Disarms the given alarm, or all active alarms if none is given. */
   async disarm(alarm?: { readonly memberId: bigint; readonly alarm: AlarmType }, options?: CallOptions): Promise<void> {
     for (const { memberId, alarm: type } of alarm === undefined ? await this.alarms(options) : [checkAlarm(alarm)]) {
       const request = { action: AlarmAction.DEACTIVATE, memberId, alarm: type };
@@ -70,12 +71,15 @@ export class Maintenance {
     }
   }
 
-  /** Hashes a member's keys up to a revision, or all; members with the same data say the same. */
+  /**
+   * Hashes a member's key-value history up to `revision` (default: the latest). Members with the same data return the
+   * same hash.
+   */
   async hashKeys(options: { readonly revision?: number } & CallOptions = {}): Promise<HashKVResponse> {
     return await this.#caller.call(Methods.HashKV, checkHashOptions(options), options);
   }
 
-  /** Hands the lead over to another member; only the leader's own `endpoint` can. */
+  /** Transfers leadership to the member `targetId`. The request must go to the leader: pass its `endpoint`. */
   async moveLeader(targetId: bigint, options?: CallOptions): Promise<void> {
     await this.#caller.call(Methods.MoveLeader, { targetId: checkId(targetId, "targetId") }, options);
   }

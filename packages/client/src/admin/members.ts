@@ -1,6 +1,4 @@
-/**
- * The members of a cluster: seen, added, removed.
- */
+/** The client for etcd's Cluster service (membership). */
 import { type Member, services } from "@etcd-ts/proto";
 import { checkBoolean, checkId, checkRecord, checkStrings, optionsCheck } from "../arguments/index.ts";
 import type { Caller, CallOptions } from "../rpc/index.ts";
@@ -9,7 +7,7 @@ const { Cluster } = services;
 const checkListOptions = optionsCheck({ isLocal: checkBoolean });
 const checkAddOptions = optionsCheck({ isLearner: checkBoolean }, { learner: "use isLearner" });
 
-/** Changes who belongs to a cluster. */
+/** Lists, adds, updates, promotes and removes cluster members. */
 export class Members {
   readonly #caller: Caller;
 
@@ -17,14 +15,14 @@ export class Members {
     this.#caller = caller;
   }
 
-  /** Lists the members as the cluster agrees on them; `isLocal` asks one member for what it knows, which works without a leader. */
+  /** Lists the members with a linearizable read. With `isLocal`, returns one member's local view, which needs no leader. */
   async list(options: { readonly isLocal?: boolean } & CallOptions = {}): Promise<readonly Member[]> {
     return (
       await this.#caller.call(Cluster.MemberList, { linearizable: checkListOptions(options).isLocal !== true }, options)
     ).members;
   }
 
-  /** Adds a member, which may join then; a learner follows without a vote until it is promoted. */
+  /** Adds a member, which can then be started to join the cluster. A learner does not vote until it is promoted. */
   async add(
     peerUrls: readonly string[],
     options: { readonly isLearner?: boolean } & CallOptions = {},
@@ -34,18 +32,18 @@ export class Members {
     return (await this.#caller.call(Cluster.MemberAdd, request, options)).member!;
   }
 
-  /** Removes a member for good. */
+  /** Removes a member from the cluster permanently. */
   async remove(id: bigint, options?: CallOptions): Promise<void> {
     await this.#caller.call(Cluster.MemberRemove, { id: checkId(id, "id") }, options);
   }
 
-  /** Changes where the others reach a member. */
+  /** Replaces the peer URLs of a member. */
   async update(id: bigint, options: { readonly peerUrls: readonly string[] } & CallOptions): Promise<void> {
     const peerUrls = checkStrings(checkRecord(options, "options")["peerUrls"], "peerUrls");
     await this.#caller.call(Cluster.MemberUpdate, { id: checkId(id, "id"), peerUrls }, options);
   }
 
-  /** Gives a learner its vote. */
+  /** Promotes a learner to a voting member. */
   async promote(id: bigint, options?: CallOptions): Promise<void> {
     await this.#caller.call(Cluster.MemberPromote, { id: checkId(id, "id") }, options);
   }

@@ -26,7 +26,7 @@ export function checkedMethod<Request, Response>(method: MethodInfo<Request, Res
   return { ...method, request: { ...request, create } };
 }
 
-/** Returns a whole message, with defaults for what is left out at any depth. Bytes are borrowed. */
+/** Validates a message and returns it with defaults for omitted fields, at any depth. Bytes are not copied. */
 export function checkMessage<Message>(
   type: MessageType<Message>,
   { value, name }: { readonly value: unknown; readonly name: string },
@@ -74,7 +74,7 @@ function checkField(field: FieldInfo, { value, name }: { value: unknown; name: s
   }
 }
 
-/** A member decodes larger values of such a field to the same bounds. */
+/** Clamps an integer to the safe range, as a member does when it decodes a saturating field. */
 function saturated(value: unknown): unknown {
   if (!Number.isInteger(value)) return value;
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value as number));

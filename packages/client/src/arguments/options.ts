@@ -6,7 +6,7 @@ import { type Check, checkRecord } from "./values.ts";
 
 type Checks = Readonly<Record<string, Check<unknown>>>;
 
-/** The options that a table of checks lets through. */
+/** The type of the options that a table of checks returns. */
 export type Checked<Table extends Checks> = { -readonly [Name in keyof Table]?: ReturnType<Table[Name]> };
 
 /**

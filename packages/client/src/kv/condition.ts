@@ -1,6 +1,4 @@
-/**
- * Conditions of transactions, as programs write them: `{ key: "a", version: 0 }`, `{ key: "b", value: { not: "x" } }`.
- */
+/** Transaction conditions (etcd's compares), such as `{ key: "a", version: 0 }` or `{ key: "b", value: { not: "x" } }`. */
 import { Compare, CompareResult, CompareTarget } from "@etcd-ts/proto";
 import {
   type Check,
@@ -13,12 +11,12 @@ import {
 } from "../arguments/index.ts";
 import type { Bytes, Interval, KeyRange, KeySpace } from "./key-space.ts";
 
-/** Equal to a value, or compared with it in another way. */
+/** A plain value tests for equality; `not`, `above` and `below` test for inequality, greater than and less than. */
 export type Comparison<Value> = Value | { readonly not: Value } | { readonly above: Value } | { readonly below: Value };
 
 /**
- * A statement about a key, or every key in a range, that must hold for a transaction to take its first way. All that is said here must hold.
- * A key that does not exist has the version and revisions 0.
+ * A condition on a key, or on every key in a range, that must hold for a transaction to run its `do` branch. All given
+ * properties must hold. A key that does not exist has version 0 and revisions 0.
  */
 export type Condition = ({ readonly key: Bytes } | KeyRange) & {
   readonly exists?: boolean;
@@ -49,7 +47,10 @@ const operators: ReadonlyMap<string, CompareResult> = new Map([
   ["below", CompareResult.LESS],
 ]);
 
-/** Checks a condition and returns it in etcd's form. An unknown property is an error: ignoring it would weaken the condition. */
+/**
+ * Validates a condition and converts it to `Compare` messages. An unknown property is an error: ignoring it would
+ * weaken the condition.
+ */
 export function comparesOf(condition: Condition, keys: KeySpace): Compare[] {
   const given = checkRecord(condition, "condition");
   const unknown = Object.keys(given).find((name) => !properties.has(name) && given[name] !== undefined);

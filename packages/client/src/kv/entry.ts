@@ -1,23 +1,21 @@
-/**
- * A key with its value, as a client hands it out. Bytes become text when somebody asks for text, and not before.
- */
+/** The key-value pairs that the client returns. Keys and values are decoded to text only on access. */
 import type { KeyValue } from "@etcd-ts/proto";
 import type { KeySpace } from "./key-space.ts";
 
 /** A leading byte order mark is part of a key or value. */
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** A key, its value, and when they came to be. */
+/** A key with its value, revisions, version and lease. */
 export class Entry {
   readonly keyBytes: Uint8Array;
   readonly valueBytes: Uint8Array;
-  /** Revision in which the key came into being, after it was last deleted. */
+  /** Revision at which the key was created, or re-created after its last deletion. */
   readonly createRevision: number;
-  /** Revision of its last change. */
+  /** Revision at which the key was last modified. */
   readonly modRevision: number;
-  /** Number of changes since the key came into being, that one included. */
+  /** Number of puts since the key was created; 1 for a new key. */
   readonly version: number;
-  /** Id of the lease the key ends with; 0n for none. */
+  /** Id of the lease that the key is attached to; 0n for none. */
   readonly lease: bigint;
 
   constructor(stored: KeyValue, keys: KeySpace) {
@@ -39,13 +37,13 @@ export class Entry {
     return utf8.decode(this.valueBytes);
   }
 
-  /** Returns the value read as JSON; throws a SyntaxError when it is none. */
+  /** Parses the value as JSON. Throws a SyntaxError if it is not valid JSON. */
   json(): unknown {
     return JSON.parse(this.value.replace(/^\uFEFF/, ""));
   }
 }
 
-/** A small view keeps all of the chunk alive that it came in; somebody who holds on to an entry does not expect that. */
+/** Copies a small view of a large buffer, so that a retained entry does not keep the whole network buffer in memory. */
 function detached(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > 4 * bytes.length + 256 ? new Uint8Array(bytes) : bytes;
 }

@@ -1,25 +1,31 @@
 /**
- * Keys as programs write them, and as they are in etcd: a client of a namespace adds its prefix to every key on the way out and takes
- * it off on the way back. A key space is a prefix; the whole of etcd has the empty one.
+ * Key namespaces: the prefix is added to every key in a request and removed from every key in a response. The empty
+ * prefix covers the whole keyspace.
  */
 import { borrowBytes, type Check, copyBytes, isBytes, isRecord, wrongType } from "../arguments/index.ts";
 
-/** Text, which is stored as UTF-8, or bytes as they are. */
+/** A string, which is stored as UTF-8, or raw bytes. */
 export type Bytes = string | Uint8Array;
 
-/** Many keys: those that begin with `prefix`, or those from `from` up to, without, `to`; all behind `from` when `to` is missing. */
+/**
+ * The keys that start with `prefix`, or the keys from `from` (inclusive) to `to` (exclusive). Without `to`, there is no
+ * upper bound.
+ */
 export type KeyRange = { readonly prefix: Bytes } | { readonly from: Bytes; readonly to?: Bytes };
 
-/** One key, or many in a range. */
+/** A single key or a range of keys. */
 export type KeyTarget = Bytes | KeyRange;
 
-/** The two ends of a range as etcd's requests have them; an empty `rangeEnd` means the one key. */
+/** A key range in the form of etcd's requests. An empty `rangeEnd` selects only `key`. */
 export interface Interval {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
 }
 
-/** Translates between the keys of a program and those of etcd. It checks its arguments, and neither changes nor keeps them. */
+/**
+ * Converts between namespace-relative keys and full etcd keys. Validates its arguments, and neither modifies nor
+ * retains them.
+ */
 export class KeySpace {
   readonly prefix: Uint8Array;
 
@@ -27,27 +33,27 @@ export class KeySpace {
     this.prefix = copyBytes(prefix, "namespace");
   }
 
-  /** Returns the key space below a prefix of this one. */
+  /** Returns the nested key space for a prefix within this one. */
   below(prefix: Bytes): KeySpace {
     return new KeySpace(join(this.prefix, borrowBytes(prefix, "namespace")));
   }
 
-  /** Returns etcd's key for one of ours. */
+  /** Returns the full key for a namespace-relative key. */
   keyOf(key: Bytes): Uint8Array {
     return this.prefix.length === 0 ? copyBytes(key, "key") : join(this.prefix, borrowBytes(key, "key"));
   }
 
-  /** Returns our key for one of etcd's, as a view of it. */
+  /** Returns the namespace-relative part of a full key, without copying it. */
   ownKeyOf(key: Uint8Array): Uint8Array {
     return this.prefix.length === 0 ? key : key.subarray(this.prefix.length);
   }
 
-  /** Returns the two ends of a target. */
+  /** Returns the `key` and `rangeEnd` that select a key or a range. */
   intervalOf(given: KeyTarget): Interval {
     if (typeof given === "string" || isBytes(given)) return { key: this.keyOf(given), rangeEnd: new Uint8Array() };
     const target = checkRange(given, "range");
     if ("prefix" in target) return intervalOfPrefix(this.keyOf(target.prefix));
-    // Without an end, a range in a namespace goes on to the end of that.
+    // A range without an upper bound stops at the end of the namespace.
     const rangeEnd = target.to === undefined ? endOfPrefix(this.prefix) : this.keyOf(target.to);
     const key = this.keyOf(target.from);
     return { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd };
@@ -58,7 +64,7 @@ export class KeySpace {
 export const checkTarget: Check<KeyTarget> = (value, name) =>
   typeof value === "string" || isBytes(value) ? copyBytes(value, name) : checkRange(value, name);
 
-/** Refuses whatever is ambiguous: a misread range may be every key. */
+/** Validates and copies a range. Rejects ambiguous input, because a misread range could select every key. */
 function checkRange(value: unknown, name: string): KeyRange {
   if (!isRecord(value)) throw wrongType(name, { wanted: "a key, { prefix } or { from, to }", value });
   const { key, prefix, from, to } = value;
@@ -73,7 +79,7 @@ function checkRange(value: unknown, name: string): KeyRange {
     return { from: copyBytes(from, "from") };
   }
   const end = copyBytes(to, "to");
-  // etcd reads an empty end as "the one key".
+  // etcd interprets an empty range end as a single key.
   if (end.length === 0) throw new RangeError("to must not be empty: leave it out for a range without an end");
   return { from: copyBytes(from, "from"), to: end };
 }
@@ -82,7 +88,7 @@ function intervalOfPrefix(prefix: Uint8Array): Interval {
   return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: endOfPrefix(prefix) };
 }
 
-/** Returns the first key behind all that begin with a prefix; a zero byte stands for the end of everything. */
+/** Returns the exclusive range end for a prefix. A single zero byte means no upper bound. */
 export function endOfPrefix(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length--;

@@ -1,6 +1,4 @@
-/**
- * Everything that can be done with the keys of a key space, except waiting for their changes.
- */
+/** The key-value API of a key space: reads, writes, transactions and compaction. */
 import { CompactionRequest, type RangeRequest, SortOrder, services } from "@etcd-ts/proto";
 import { borrowBytes, checkBoolean, checkCount, checkFunction, optionsCheck } from "../arguments/index.ts";
 import { type Caller, type CallOptions, checkCallOptions, EtcdError } from "../rpc/index.ts";
@@ -31,9 +29,9 @@ const transactTimeoutMs = 30_000;
 const checkPageOptions = optionsCheck({ pageSize: checkCount });
 const checkCompactOptions = optionsCheck({ isPhysical: checkBoolean }, { physical: "use isPhysical" });
 
-/** How to go through a large range. */
+/** Options for reading a large range in pages. */
 export interface PageOptions extends ReadOptions, CallOptions {
-  /** Entries in a page; 500. */
+  /** Maximum number of entries per page. Default: 500. */
   readonly pageSize?: number;
   readonly keysOnly?: boolean;
 }
@@ -48,15 +46,15 @@ export class KeyValues {
     this.#keys = keys;
   }
 
-  /** Reads a key; undefined when there is none. */
+  /** Reads a key. Resolves to undefined if the key does not exist. */
   async get(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<Entry | undefined> {
     return (await this.#readKey(key, options)).entry;
   }
 
-  /** Reads all keys in a range, in one answer: `pages` is for ranges that may be large. */
+  /** Reads all keys in a range in a single response. Use `pages` for ranges that may be large. */
   async getAll(range: KeyRange, options: RangeOptions & CallOptions = {}): Promise<Page> {
-    const answer = await this.#caller.call(KV.Range, rangeRequest(this.#keys, range, options), options);
-    return readPage(answer, this.#keys);
+    const response = await this.#caller.call(KV.Range, rangeRequest(this.#keys, range, options), options);
+    return readPage(response, this.#keys);
   }
 
   /** Counts the keys in a range. */
@@ -65,7 +63,7 @@ export class KeyValues {
     return (await this.#caller.call(KV.Range, request, options)).count;
   }
 
-  /** Reads a range page by page, in the order of its keys. All pages show one revision, whatever changes meanwhile. */
+  /** Reads a range page by page, in key order. All pages are read at the same revision. */
   pages(range: KeyRange, options: PageOptions = {}): AsyncGenerator<Page, void, undefined> {
     const { pageSize = pageSizeDefault } = checkPageOptions(options);
     const request = { ...rangeRequest(this.#keys, range, options), limit: pageSize };
@@ -73,21 +71,21 @@ export class KeyValues {
     return this.#readPages(request, checkCallOptions(options));
   }
 
-  /** Reads the entries of a range one after the other, a page at a time. */
+  /** Iterates over the entries of a range, fetching one page at a time. */
   entries(range: KeyRange, options: PageOptions = {}): AsyncGenerator<Entry, void, undefined> {
     return entriesOf(this.pages(range, options));
   }
 
-  /** Writes a key, whether it exists or not. */
+  /** Creates a key, or overwrites its value. */
   async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<PutResult> {
-    const answer = await this.#caller.call(KV.Put, putRequest(this.#keys, { key, value, options }), options);
-    return readPut(answer, this.#keys);
+    const response = await this.#caller.call(KV.Put, putRequest(this.#keys, { key, value, options }), options);
+    return readPut(response, this.#keys);
   }
 
-  /** Deletes a key, or all in a range. */
+  /** Deletes a key, or all keys in a range. */
   async delete(target: KeyTarget, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult> {
-    const answer = await this.#caller.call(KV.DeleteRange, deleteRequest(this.#keys, target, options), options);
-    return readDelete(answer, this.#keys);
+    const response = await this.#caller.call(KV.DeleteRange, deleteRequest(this.#keys, target, options), options);
+    return readDelete(response, this.#keys);
   }
 
   /** Begins a transaction: `client.if({ key: "a", version: 0 }).do(op.put("a", "1")).else(op.get("a")).commit()`. */
@@ -96,14 +94,14 @@ export class KeyValues {
     return new Transaction(this.#caller, { keys: this.#keys, plan }).and(...conditions);
   }
 
-  /** Begins a transaction without conditions: several operations in one revision. */
+  /** Begins a transaction without conditions, which applies several operations atomically. */
   do<Results extends readonly unknown[]>(...operations: Operations<Results>): Transaction<Results> {
     return this.if().do<Results>(...operations);
   }
 
   /**
-   * Runs code that reads and writes, and commits its writes if nobody has changed what it read; otherwise runs it again. Resolves to
-   * what the code returned in the run that was committed. `timeoutMs` is 30 s here unless given.
+   * Runs `run` as an optimistic transaction: its writes are committed only if no key that it read has changed;
+   * otherwise it runs again. Resolves to the result of the run that was committed. `timeoutMs` defaults to 30 s.
    */
   async transact<Result>(run: (attempt: Attempt) => Promise<Result>, given: CallOptions = {}): Promise<Result> {
     checkFunction(run, "run");
@@ -123,13 +121,13 @@ export class KeyValues {
         if (!isOutdated(cause)) throw cause;
         error = cause;
       }
-      // Those who lost to each other must not meet again at once.
+      // Back off with jitter, so that conflicting clients do not collide again.
       if (count > 1) await this.#caller.pause(random() * Math.min(100, 2 ** count), options.signal);
     }
     throw new EtcdError({ grpc: 4, text: "context deadline exceeded" }, { cause: error });
   }
 
-  /** Forgets all that was changed before a revision; reads and watches from there on fail with `compacted`. */
+  /** Discards the key history before `revision`. Reads and watches at earlier revisions then fail with `compacted`. */
   async compact(revision: number, options: { readonly isPhysical?: boolean } & CallOptions = {}): Promise<void> {
     const { isPhysical = false } = checkCompactOptions(options);
     const request = CompactionRequest.create({ revision: checkCount(revision, "revision"), physical: isPhysical });
@@ -138,11 +136,11 @@ export class KeyValues {
 
   async *#readPages(first: RangeRequest, options: CallOptions): AsyncGenerator<Page, void, undefined> {
     for (let request = first; ; ) {
-      const answer = await this.#caller.call(KV.Range, request, options);
-      const page = readPage(answer, this.#keys);
-      const last = answer.kvs.at(-1);
-      // Before the page is handed out, because its bytes are the reader's then.
-      const next = answer.more && last !== undefined ? behind(last.key) : undefined;
+      const response = await this.#caller.call(KV.Range, request, options);
+      const page = readPage(response, this.#keys);
+      const last = response.kvs.at(-1);
+      // Computed before the page is yielded, because the consumer may modify its bytes.
+      const next = response.more && last !== undefined ? successorOf(last.key) : undefined;
       yield page;
       if (next === undefined) return;
       request = { ...request, key: next, revision: request.revision || page.revision };
@@ -162,7 +160,7 @@ async function* entriesOf(pages: AsyncIterable<Page>): AsyncGenerator<Entry, voi
   for await (const page of pages) yield* page.entries;
 }
 
-function behind(key: Uint8Array): Uint8Array {
+function successorOf(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   return next;

@@ -1,6 +1,6 @@
 /**
- * The things that can be done with keys: how each is asked for and how its answer is read. `client.put` does one by itself, a
- * transaction does many at once.
+ * The key-value operations: their options, how each request is built, and how each response is read. Used both by
+ * single calls such as `client.put` and by transactions.
  */
 import {
   DeleteRangeRequest,
@@ -27,21 +27,21 @@ import {
 import { Entry } from "./entry.ts";
 import { type Bytes, checkTarget, type KeyRange, type KeySpace, type KeyTarget } from "./key-space.ts";
 
-/** How to read one key or many. */
+/** Options for reading a key or a range. */
 export interface ReadOptions {
-  /** Reads as things stood at this revision; default: now. */
+  /** Revision to read at. Default: the latest revision. */
   readonly revision?: number | undefined;
-  /** Lets any member answer from what it has, quicker and perhaps behind the others. */
+  /** Reads from the member's local state instead of linearizably: lower latency, but the data may be stale. */
   readonly serializable?: boolean | undefined;
 }
 
-/** Which of the keys in a range, and how. */
+/** Limit, sort order and filters for a range read. */
 export interface RangeOptions extends ReadOptions {
-  /** Most entries in the answer. */
+  /** Maximum number of entries to return. */
   readonly limit?: number | undefined;
   readonly sortBy?: "key" | "version" | "createRevision" | "modRevision" | "value" | undefined;
   readonly descending?: boolean | undefined;
-  /** Leaves the values out of the answer. */
+  /** Returns only the keys, with empty values. */
   readonly keysOnly?: boolean | undefined;
   readonly minModRevision?: number | undefined;
   readonly maxModRevision?: number | undefined;
@@ -49,28 +49,28 @@ export interface RangeOptions extends ReadOptions {
   readonly maxCreateRevision?: number | undefined;
 }
 
-/** How to write a key, beyond its value. */
+/** Options for writing a key. */
 export interface PutOptions {
-  /** Lease that the key ends with: its id, or a `Lease` of this client. */
+  /** Lease to attach the key to: a `Lease` or its id. The key is deleted when the lease expires or is revoked. */
   readonly lease?: bigint | { readonly id: bigint } | undefined;
-  /** Keeps the lease that the key has; the key must exist. */
+  /** Keeps the key's current lease. The key must exist. */
   readonly keepsLease?: boolean | undefined;
-  /** Asks for the entry as it was before. */
+  /** Returns the key's previous entry in `previous`. */
   readonly wantsPrevious?: boolean | undefined;
 }
 
-/** How to delete one key or many. */
+/** Options for deleting a key or a range. */
 export interface DeleteOptions {
-  /** Asks for the entries that are deleted. */
+  /** Returns the deleted entries in `previous`. */
   readonly wantsPrevious?: boolean | undefined;
 }
 
-/** Part of the keys in a range, or all. */
+/** The result of a range read, which a limit may have truncated. */
 export interface Page {
   readonly entries: readonly Entry[];
-  /** Number of keys in the range, whatever the limit. */
+  /** Total number of keys in the range, regardless of the limit. */
   readonly count: number;
-  /** Whether a limit cut the entries short. */
+  /** Whether the limit truncated the entries. */
   readonly hasMore: boolean;
   /** Revision of the store when it was read. */
   readonly revision: number;
@@ -78,9 +78,9 @@ export interface Page {
 
 /** The outcome of a put. */
 export interface PutResult {
-  /** Revision that the change made. */
+  /** Revision of the store after the put. */
   readonly revision: number;
-  /** The entry as it was before, if it was asked for and there was one. */
+  /** The previous entry, if `wantsPrevious` was set and the key existed. */
   readonly previous: Entry | undefined;
 }
 
@@ -88,11 +88,11 @@ export interface PutResult {
 export interface DeleteResult {
   readonly revision: number;
   readonly deletedCount: number;
-  /** The deleted entries, if they were asked for. */
+  /** The deleted entries, if `wantsPrevious` was set. */
   readonly previous: readonly Entry[];
 }
 
-/** One step of a transaction whose answer is a `Result`. */
+/** One operation of a transaction, which produces a `Result`. */
 export interface Operation<Result> {
   request(keys: KeySpace): RequestOp;
   read(response: ResponseOp, keys: KeySpace): Result;
@@ -101,7 +101,7 @@ export interface Operation<Result> {
 const useRange = "pass { prefix } or { from, to } in place of the key";
 const useLease = "pass { lease }, with a lease from client.lease(ttlSeconds)";
 
-/** The names that other clients have for options of reads, deletes and watches, and what to use instead. */
+/** Maps option names of other etcd clients (for reads, deletes and watches) to a hint that names our equivalent. */
 export const rangeHints = { prefix: useRange, rangeEnd: useRange, to: useRange, prevKv: "use wantsPrevious" } as const;
 
 /** Returns a checked copy of the options of a read. */
@@ -124,22 +124,28 @@ export const checkRangeOptions: (options: unknown) => RangeOptions = optionsChec
 const checkPutFields = optionsCheck(
   { lease: checkLease, keepsLease: checkBoolean, wantsPrevious: checkBoolean },
   {
-    ...{ id: useLease, leaseId: useLease, leaseID: useLease, ttl: useLease, ttlSeconds: useLease },
-    ...{ ignoreLease: "use keepsLease", ignoreValue: "use client.call", prevKv: "use wantsPrevious" },
+    id: useLease,
+    leaseId: useLease,
+    leaseID: useLease,
+    ttl: useLease,
+    ttlSeconds: useLease,
+    ignoreLease: "use keepsLease",
+    ignoreValue: "use client.call",
+    prevKv: "use wantsPrevious",
   },
 );
 
 function checkPutOptions(options: PutOptions | undefined): ReturnType<typeof checkPutFields> {
-  // A key that was meant to expire would stay for ever.
+  // Treating null as absent would make a key permanent that was meant to expire.
   if ((options?.lease as unknown) === null) throw wrongType("lease", { wanted: "a lease or its id", value: null });
   return checkPutFields(options);
 }
 
 const checkDeleteOptions = optionsCheck({ wantsPrevious: checkBoolean }, rangeHints);
 
-/** Makes the steps of transactions: `op.put("a", "1")`, `op.get("b")`. Arguments are checked and copied at once. */
+/** Builds transaction operations: `op.put("a", "1")`, `op.get("b")`. Arguments are validated and copied immediately. */
 export const op = {
-  /** Reads one key; undefined when there is none. */
+  /** Reads one key. The result is undefined if the key does not exist. */
   get(key: Bytes, options: ReadOptions = {}): Operation<Entry | undefined> {
     const [ownKey, checked] = [copyBytes(key, "key"), checkRangeOptions(options)];
     return {
@@ -157,7 +163,7 @@ export const op = {
     };
   },
 
-  /** Writes one key, whether it exists or not. */
+  /** Creates a key, or overwrites its value. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): Operation<PutResult> {
     const put = { key: copyBytes(key, "key"), value: copyBytes(value, "value"), options: checkPutOptions(options) };
     return {
@@ -166,7 +172,7 @@ export const op = {
     };
   },
 
-  /** Deletes one key, or all in a range. */
+  /** Deletes a key, or all keys in a range. */
   delete(target: KeyTarget, options: DeleteOptions = {}): Operation<DeleteResult> {
     const [ownTarget, checked] = [checkTarget(target, "target"), checkDeleteOptions(options)];
     return {
@@ -188,7 +194,7 @@ const sortTargets = {
 export function rangeRequest(keys: KeySpace, target: KeyTarget, given: RangeOptions): RangeRequest {
   const options = checkRangeOptions(given);
   const { sortBy, descending = false, revision = 0, serializable = false, limit = 0, keysOnly = false } = options;
-  // Keys come in their order anyway.
+  // Ascending key order is the default and needs no sort.
   const isSorted = descending || (sortBy !== undefined && sortBy !== "key");
   return RangeRequest.create({
     ...keys.intervalOf(target),
@@ -226,18 +232,18 @@ export function deleteRequest(keys: KeySpace, target: KeyTarget, options: Delete
   return DeleteRangeRequest.create({ ...keys.intervalOf(target), prevKv: wantsPrevious });
 }
 
-/** Reads the answer to a range request. */
+/** Converts a range response to a `Page`. */
 export function readPage({ kvs, count, more, header }: RangeResponse, keys: KeySpace): Page {
   const entries = kvs.map((stored) => new Entry(stored, keys));
   return { entries, count, hasMore: more, revision: header?.revision ?? 0 };
 }
 
-/** Reads the answer to a put. */
+/** Converts a put response to a `PutResult`. */
 export function readPut({ header, prevKv }: PutResponse, keys: KeySpace): PutResult {
   return { revision: header?.revision ?? 0, previous: prevKv === undefined ? undefined : new Entry(prevKv, keys) };
 }
 
-/** Reads the answer to a delete. */
+/** Converts a delete response to a `DeleteResult`. */
 export function readDelete({ header, deleted, prevKvs }: DeleteRangeResponse, keys: KeySpace): DeleteResult {
   const previous = prevKvs.map((stored) => new Entry(stored, keys));
   return { revision: header?.revision ?? 0, deletedCount: deleted, previous };

@@ -1,6 +1,6 @@
 /**
- * Transactions written as plain code: read, think, write. What was read is compared when the writes are committed; if somebody changed
- * it meanwhile, the code runs again on what is there then. All reads of a run see one revision.
+ * Optimistic transactions (software transactional memory). The commit compares the modification revision of every key
+ * that was read; if one has changed, the function runs again. All reads of one attempt see the same revision.
  */
 import { borrowBytes, copyBytes } from "../arguments/index.ts";
 import type { EtcdError } from "../rpc/index.ts";
@@ -9,19 +9,19 @@ import type { Entry } from "./entry.ts";
 import type { Bytes } from "./key-space.ts";
 import { type Operation, op, type PutOptions, type ReadOptions } from "./operations.ts";
 
-/** Reads and writes of a run. Writes are kept here until the run is over, and read back from here. */
+/** The reads and writes of one `transact` attempt. Writes are buffered until the commit and are visible to later reads. */
 export interface Attempt {
-  /** Reads a key's value as text; undefined when there is no such key. */
+  /** Reads a key's value as text. Resolves to undefined if the key does not exist. */
   get(key: Bytes): Promise<string | undefined>;
   /** Reads a key's value as bytes. */
   getBytes(key: Bytes): Promise<Uint8Array | undefined>;
-  /** Writes a key when the run is committed. */
+  /** Buffers a put, which is applied at the commit. */
   put(key: Bytes, value: Bytes, options?: PutOptions): void;
-  /** Deletes a key when the run is committed. */
+  /** Buffers a delete, which is applied at the commit. */
   delete(key: Bytes): void;
 }
 
-/** Reads one key, at a revision where one is given. */
+/** Reads one key, at `options.revision` if that is set. */
 export type ReadKey = (key: Bytes, options: ReadOptions) => Promise<{ entry: Entry | undefined; revision: number }>;
 
 interface Write {
@@ -31,10 +31,10 @@ interface Write {
 
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** One run of a transaction's code. */
+/** One attempt of an optimistic transaction, with its read set and write set. */
 export class Run implements Attempt {
   readonly #read: ReadKey;
-  /** Keys in a form that maps can compare, with what was read of them. */
+  /** The read set, indexed by the string form of each key. */
   readonly #reads = new Map<string, { readonly key: Uint8Array; readonly entry: Promise<Entry | undefined> }>();
   readonly #writes = new Map<string, Write>();
   #first: Promise<{ entry: Entry | undefined; revision: number }> | undefined;
@@ -71,18 +71,18 @@ export class Run implements Attempt {
     this.#writes.set(nameOf(borrowBytes(key, "key")), { value: undefined, operation: op.delete(key) });
   }
 
-  /** Returns the changes this run wants. */
+  /** The buffered writes, as transaction operations. */
   get operations(): Operation<unknown>[] {
     return [...this.#writes.values()].map(({ operation }) => operation);
   }
 
-  /** Resolves to what must still hold when the changes are made. */
+  /** Resolves to the commit conditions: every key that was read still has the same modification revision. */
   async conditions(): Promise<Condition[]> {
     const read = [...this.#reads.values()];
     return Promise.all(read.map(async ({ key, entry }) => ({ key, modRevision: (await entry)?.modRevision ?? 0 })));
   }
 
-  /** The first read says at which revision all others read. */
+  /** Reads a key. The first read fixes the revision for all later reads. */
   async #load(key: Uint8Array): Promise<Entry | undefined> {
     if (this.#first === undefined) {
       this.#first = this.#read(key, {});
@@ -93,7 +93,7 @@ export class Run implements Attempt {
   }
 }
 
-/** Whether a run failed only because its revision was compacted while it went on. */
+/** Whether an attempt failed because its read revision was compacted while it ran. */
 export function isOutdated(error: unknown): boolean {
   return (error as EtcdError | undefined)?.code === "compacted";
 }

@@ -1,6 +1,6 @@
 /**
- * Transactions: conditions, what to do when all of them hold, and what to do otherwise, in one revision. The answer has the types of
- * the operations, in their order.
+ * The transaction builder: conditions, a success branch and a failure branch, applied atomically. The results are typed
+ * by the operations, in order.
  */
 import { type Compare, services, TxnRequest } from "@etcd-ts/proto";
 import { isRecord, wrongType } from "../arguments/index.ts";
@@ -9,24 +9,27 @@ import { type Condition, comparesOf } from "./condition.ts";
 import type { KeySpace } from "./key-space.ts";
 import type { Operation } from "./operations.ts";
 
-/** Operations whose answers are `Results`, in order. */
+/** A tuple of operations whose results are `Results`, in order. */
 export type Operations<Results extends readonly unknown[]> = {
   readonly [Index in keyof Results]: Operation<Results[Index]>;
 };
 
-/** The outcome of a transaction: `succeeded` tells which way it took, and so the types of `results`. */
+/**
+ * The outcome of a transaction. `succeeded` says whether the `do` or the `else` branch ran, and narrows the type of
+ * `results`.
+ */
 export type TransactionResult<Done extends readonly unknown[], Else extends readonly unknown[]> =
   | { readonly succeeded: true; readonly results: Done; readonly revision: number }
   | { readonly succeeded: false; readonly results: Else; readonly revision: number };
 
-/** Parts of a transaction, put together by its methods. */
+/** The conditions and branches that a transaction builder has collected. */
 export interface TransactionPlan {
   readonly compares: readonly Compare[];
   readonly done: readonly Operation<unknown>[];
   readonly otherwise: readonly Operation<unknown>[];
 }
 
-/** A transaction to be committed. Each method returns another one and leaves this as it is. */
+/** An immutable transaction builder: `and`, `do` and `else` return a new transaction, and `commit` sends it. */
 export class Transaction<Done extends readonly unknown[] = [], Else extends readonly unknown[] = []> {
   readonly #caller: Caller;
   readonly #keys: KeySpace;
@@ -44,17 +47,17 @@ export class Transaction<Done extends readonly unknown[] = [], Else extends read
     return this.#with({ compares: [...this.#plan.compares, ...added] });
   }
 
-  /** Says what happens when all conditions hold. */
+  /** Sets the operations that run if all conditions hold. */
   do<Results extends readonly unknown[]>(...operations: Operations<Results>): Transaction<Results, Else> {
     return this.#with({ done: checkOperations(operations) });
   }
 
-  /** Says what happens when one of the conditions does not hold. */
+  /** Sets the operations that run if any condition does not hold. */
   else<Results extends readonly unknown[]>(...operations: Operations<Results>): Transaction<Done, Results> {
     return this.#with({ otherwise: checkOperations(operations) });
   }
 
-  /** Carries the transaction out, whole or not at all. */
+  /** Sends the transaction, which the cluster applies atomically. */
   async commit(options?: CallOptions): Promise<TransactionResult<Done, Else>> {
     const { compares, done, otherwise } = this.#plan;
     const keys = this.#keys;

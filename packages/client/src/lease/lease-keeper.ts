@@ -1,10 +1,10 @@
 /**
- * Keeps the leases of a client alive: one renewal every third of the TTL, all on one stream. A member that does not respond within a
- * sixth of the TTL is left for the next one. A lease is lost when its TTL has passed on the local clock since the last acknowledged
- * renewal was sent, which is never later than the cluster expires it.
+ * Keeps the leases of a client alive: one renewal every third of the TTL, all on one stream. If a member does not
+ * respond within a sixth of the TTL, the client fails over to the next. A lease is lost when its TTL has passed on the
+ * local clock since the last acknowledged renewal was sent, which is never later than the cluster expires it.
  *
- * A member ends the whole stream when it refuses one renewal. The refused lease then gets a stream of its own until it is renewed
- * again or expires, so that it cannot keep the others from being renewed.
+ * A member ends the whole stream when it rejects one renewal. The rejected lease then gets its own stream until it is
+ * renewed again or expires, so that it cannot block the renewal of the others.
  */
 import {
   grpcCodes,
@@ -41,17 +41,17 @@ interface Held {
   /** Whether renewals use a stream of their own. */
   isIsolated: boolean;
   ownStream: RenewalStream | undefined;
-  /** Why the last renewal failed; the cause of the loss, if it comes to that. */
+  /** Error of the last failed renewal; reported as the cause if the lease is lost. */
   lastError: EtcdError | undefined;
 }
 
-/** How to grant a lease. */
+/** Options for granting a lease. */
 export interface LeaseOptions extends CallOptions {
-  /** Id of the lease; default: one that a member chooses. */
+  /** Id to request for the lease. Default: the member chooses one. */
   readonly id?: bigint;
 }
 
-/** The leases of a client. */
+/** Grants and renews the leases of one client. */
 export class LeaseKeeper implements LeaseKeeping {
   readonly #caller: Caller;
   readonly #backoff: Backoff;
@@ -100,7 +100,7 @@ export class LeaseKeeper implements LeaseKeeping {
     try {
       await this.#caller.call(LeaseRevoke, { id: lease.id }, { timeoutMs: 1000 * lease.ttlSeconds });
     } catch (error) {
-      // It has expired, which has the same effect.
+      // The lease has already expired, which has the same effect.
       if (!(error instanceof EtcdError && error.code === "leaseNotFound")) throw error;
     }
   }
@@ -121,13 +121,13 @@ export class LeaseKeeper implements LeaseKeeping {
     return this.#caller.ports.clock.nowMs();
   }
 
-  /** An id may have been granted again since. */
+  /** Returns the state of this lease object, ignoring a newer lease that reuses its id. */
   #find(lease: Lease): Held | undefined {
     const held = this.#held.get(lease.id);
     return held?.lease === lease ? held : undefined;
   }
 
-  /** Makes sure that `#check` runs by then; leases that are due at about the same time share a run. */
+  /** Schedules `#check` for `dueMs` at the latest. Leases that are due at about the same time share a run. */
   #wakeAt(dueMs: number): void {
     if (this.#held.size === 0 || (this.#timer !== undefined && this.#timerMs <= dueMs)) return;
     this.#timer?.cancel();
@@ -192,7 +192,7 @@ export class LeaseKeeper implements LeaseKeeping {
       },
       onEnd: (error) => {
         if (held.ownStream !== stream) return;
-        // Any other failure is not this lease's own, and the shared stream has the backoff for it.
+        // Other failures are not specific to this lease: return it to the shared stream, which has the backoff.
         held.isIsolated = isRefusal(error);
         this.#retryAt(held, { dueMs: this.#nowMs + (held.isIsolated ? intervalMsOf(held.lease) / 2 : 0), error });
       },
@@ -247,12 +247,12 @@ export class LeaseKeeper implements LeaseKeeping {
       this.#abandonRenewal(held);
       this.#held.delete(lease.id);
     }
-    if (this.#held.size === 0) this.#rest();
+    if (this.#held.size === 0) this.#stopRenewals();
     lease.lose(leaseGone(cause));
   }
 
-  /** Without leases there is neither a timer nor a stream. */
-  #rest(): void {
+  /** Cancels the timer and the shared stream once no lease is left. */
+  #stopRenewals(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
     const stream = this.#stream;

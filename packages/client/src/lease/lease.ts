@@ -1,23 +1,23 @@
 /**
- * A lease that this client keeps alive: keys put with it are there as long as it is. Its `signal` aborts when the lease is gone, so that
- * work which relies on it can stop.
+ * A lease that the client keeps alive. Keys attached to it are deleted when it expires or is revoked. Its `signal`
+ * aborts when the lease is lost, so that work which depends on it can stop.
  */
 import type { EtcdError } from "../rpc/index.ts";
 
-/** The duties of a lease's keeper. */
+/** The operations that a `Lease` delegates to its `LeaseKeeper`. */
 export interface LeaseKeeping {
-  /** Ends the lease at the members. */
+  /** Revokes the lease in the cluster. */
   revoke(lease: Lease): Promise<void>;
-  /** Keeps it alive no longer. */
+  /** Stops renewing the lease without revoking it. */
   forget(lease: Lease): void;
   /** Marks it as lost if its TTL has passed. */
   checkExpiry(lease: Lease): void;
 }
 
-/** A lease, held until it is revoked, lost or released. */
+/** A lease that is renewed automatically until it is revoked, released or lost. */
 export class Lease {
   readonly id: bigint;
-  /** Time that a member gives it after each sign of life; it may be longer than what was asked for. */
+  /** The granted TTL, which each renewal restarts. It may be longer than the requested TTL. */
   readonly ttlSeconds: number;
   readonly #keeping: LeaseKeeping;
   readonly #lost = new AbortController();
@@ -28,19 +28,22 @@ export class Lease {
     this.#keeping = keeping;
   }
 
-  /** Aborts when the lease is gone, or when it may be gone because no member could be reached in time. Its reason is an EtcdError. */
+  /**
+   * Aborts when the lease is revoked or expired, or may have expired because no renewal succeeded in time. The reason
+   * is an EtcdError.
+   */
   get signal(): AbortSignal {
     return this.#lost.signal;
   }
 
-  /** Whether the lease is held, as far as this client can know. */
+  /** Whether the lease is still valid according to the local clock. Sends no request. */
   get isHeld(): boolean {
     // After a pause of this process, the keeper's timer may not have run yet.
     this.#keeping.checkExpiry(this);
     return !this.#lost.signal.aborted;
   }
 
-  /** Ends the lease now; its keys are deleted. */
+  /** Revokes the lease, which deletes the keys attached to it. */
   revoke(): Promise<void> {
     return this.#keeping.revoke(this);
   }
@@ -50,7 +53,7 @@ export class Lease {
     this.#keeping.forget(this);
   }
 
-  /** Notes that the lease is gone. */
+  /** Marks the lease as lost and aborts `signal`. Sends no request. */
   lose(reason: EtcdError): void {
     this.#lost.abort(reason);
   }

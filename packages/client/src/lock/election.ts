@@ -1,13 +1,11 @@
-/**
- * Elections: many campaign, one leads, everybody can see who.
- */
+/** Leader election: candidates campaign, one at a time is the leader, and any client can observe it. */
 import { type Condition, type Entry, op } from "../kv/index.ts";
 import { type CallOptions, checkCallOptions, EtcdError } from "../rpc/index.ts";
-import { errorOf } from "./patience.ts";
+import { errorOf } from "./deadline.ts";
 import { checkName, guardOf, type QueueParts, type Turn, type TurnOptions, takeTurn } from "./queue.ts";
 import { retryUnavailable } from "./retry-unavailable.ts";
 
-/** An election by its name. Whoever leads says something about itself, such as its address. */
+/** A named leader election. The leader publishes a value, such as its address. */
 export class Election {
   readonly name: string;
   readonly #parts: QueueParts;
@@ -17,24 +15,27 @@ export class Election {
     this.#parts = parts;
   }
 
-  /** Resolves when we lead, after all who came before. */
+  /** Campaigns with `value` and resolves once elected. Candidates are elected in the order in which they campaigned. */
   async campaign(value: string, options: TurnOptions = {}): Promise<Leadership> {
     const turn = await takeTurn(this.#parts, { name: this.name, value, waits: true, options });
     return new Leadership(turn!, this.#parts);
   }
 
-  /** Resolves to the leader's entry, whose value is what it said; undefined when nobody leads. */
+  /** Resolves to the leader's entry, which holds its published value, or to undefined if there is no leader. */
   async leader(options: CallOptions = {}): Promise<Entry | undefined> {
     return (await this.#first(checkCallOptions(options))).leader;
   }
 
-  /** Tells who leads, now and after each change, also when a leader says something new. Fast changes may be left out, the last never. */
+  /**
+   * Yields the current leader's entry, then again when the leader or its value changes. Rapid changes may be skipped,
+   * but the latest is always yielded.
+   */
   async *observe(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<Entry, void, undefined> {
     const { signal } = checkCallOptions(options);
     const run = () => this.#first({ signal });
     const isAborted = (): boolean => signal?.aborted === true;
     for (let isFirstRead = true; !isAborted(); isFirstRead = false) {
-      // An observer that has started waits through an outage, as a watch does.
+      // After the first read, retry through an outage, as a watch does.
       const reading = isFirstRead ? run() : retryUnavailable(this.#parts.caller, { run, signal });
       const first = await reading.catch((error: unknown) => {
         if (!isAborted()) throw error;
@@ -49,7 +50,7 @@ export class Election {
       });
       try {
         for await (const event of watcher) {
-          // Without a leader, or behind one, the first in the queue is asked for again.
+          // A candidate appeared or the leader's key was deleted: read the first key of the queue again.
           if (leader === undefined || event.type === "delete") break;
           yield event.entry;
         }
@@ -71,7 +72,7 @@ export class Election {
   }
 }
 
-/** The lead in an election, until it is given up or its lease is lost. */
+/** The leadership of an election, held until it is resigned or its lease is lost. */
 export class Leadership {
   readonly #turn: Turn;
   readonly #parts: QueueParts;
@@ -81,27 +82,27 @@ export class Leadership {
     this.#parts = parts;
   }
 
-  /** The key that holds what the leader says. */
+  /** The leader's key, which holds the published value. */
   get key(): string {
     return this.#turn.key;
   }
 
-  /** A number that grows with every leader, to fence off those before. */
+  /** Fencing token: the key's create revision, which increases with each new leader. */
   get revision(): number {
     return this.#turn.revision;
   }
 
-  /** Holds in a transaction as long as we lead. */
+  /** A transaction condition that is true only while this candidate is the leader. */
   get guard(): Condition {
     return guardOf(this.#turn);
   }
 
-  /** Aborts when we lead no longer, or may lead no longer. */
+  /** Aborts when leadership is resigned or lost, or its lease may have expired. */
   get signal(): AbortSignal {
     return this.#turn.lease.signal;
   }
 
-  /** Says something new as the leader; rejects with `electionNotLeader` when we are not. */
+  /** Publishes a new value without a new election. Rejects with `electionNotLeader` if leadership was lost. */
   async proclaim(value: string, options: CallOptions = {}): Promise<void> {
     const { key, lease } = this.#turn;
     const { succeeded } = await this.#parts.values
@@ -111,7 +112,7 @@ export class Leadership {
     if (!succeeded) throw errorOf("electionNotLeader");
   }
 
-  /** Gives up the lead to the next in the queue. */
+  /** Resigns, so that the next candidate becomes the leader. */
   resign(): Promise<void> {
     return this.#turn.lease.isHeld ? this.#turn.lease.revoke() : Promise.resolve();
   }

@@ -1,13 +1,14 @@
 /**
- * A lock that is held, by us alone among all who ask for its name.
+ * A distributed mutual-exclusion lock.
  *
- * No lock can stop a process that has lost it without noticing, because it was asleep perhaps. What must not happen then belongs into a
- * transaction with the lock's `guard`, or is sent with its `revision` to a service that refuses smaller ones than it has seen.
+ * A process can lose its lock without noticing, for example while it is paused. To be safe against that, write in a
+ * transaction with the lock's `guard`, or send its `revision` as a fencing token to a service that rejects tokens lower
+ * than one it has seen.
  */
 import type { Condition } from "../kv/index.ts";
 import { guardOf, type Turn } from "./queue.ts";
 
-/** Held until it is released, or until its lease is lost. */
+/** An acquired lock, held until it is released or its lease is lost. */
 export class Lock {
   readonly #turn: Turn;
 
@@ -15,17 +16,17 @@ export class Lock {
     this.#turn = turn;
   }
 
-  /** The key that stands for it. */
+  /** The key that represents this holder in the lock's queue. */
   get key(): string {
     return this.#turn.key;
   }
 
-  /** A number that grows with every holder, to fence off those before. */
+  /** Fencing token: the key's create revision, which increases with each new holder. */
   get revision(): number {
     return this.#turn.revision;
   }
 
-  /** Holds in a transaction as long as the lock is ours. */
+  /** A transaction condition that is true only while the lock is held. */
   get guard(): Condition {
     return guardOf(this.#turn);
   }
@@ -35,12 +36,12 @@ export class Lock {
     return this.#turn.lease.signal;
   }
 
-  /** Whether the lock is held, as far as this process can know. */
+  /** Whether the lock is still held according to local state. Sends no request. */
   get isHeld(): boolean {
     return this.#turn.lease.isHeld;
   }
 
-  /** Makes room for the next holder. */
+  /** Releases the lock by revoking its lease. Does nothing if the lock is no longer held. */
   release(): Promise<void> {
     return this.isHeld ? this.#turn.lease.revoke() : Promise.resolve();
   }

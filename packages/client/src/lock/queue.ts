@@ -1,19 +1,21 @@
 /**
- * The queue behind locks and elections, the same that etcd's own tools use: everybody who wants a turn puts a key `NAME/LEASE` and waits
- * until no key of an earlier revision is left. A turn ends with its lease, so a holder that dies makes room.
+ * The wait queue for locks and elections, compatible with etcd's own clients: each waiter puts a key `NAME/LEASE` and
+ * waits until no key with an earlier create revision is left. The first waiter has its "turn": it holds the lock or
+ * leads the election. The key is attached to a lease, so a crashed holder is removed when the lease expires.
  *
- * Waiters and holders watch their own key. When it is deleted they lose their lease, whose signal is the signal of the turn.
+ * Waiters and holders watch their own key. If it is deleted, the lease is marked as lost, which aborts the turn's
+ * signal.
  */
 import { borrowBytes, checkCount, copyBytes, optionsCheck } from "../arguments/index.ts";
 import { type Condition, type KeyTarget, type KeyValues, op } from "../kv/index.ts";
 import type { Lease, LeaseKeeper } from "../lease/index.ts";
 import { Backoff, type Caller, type CallOptions, checkCallOptions, EtcdError } from "../rpc/index.ts";
 import type { Watcher, WatchOptions } from "../watch/index.ts";
-import { errorOf, Patience } from "./patience.ts";
+import { Deadline, errorOf } from "./deadline.ts";
 import { retryUnavailable } from "./retry-unavailable.ts";
 
 const ttlSecondsDefault = 10;
-/** How long a failed wait delays its error so that its key is gone by then. */
+/** Maximum time that a failed wait spends deleting its key before it rejects. */
 const cleanupMs = 1_000;
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const checkTurnOptions = optionsCheck(
@@ -21,7 +23,7 @@ const checkTurnOptions = optionsCheck(
   { ttl: "use ttlSeconds", lease: "every lock and campaign gets a lease of its own" },
 );
 
-/** Parts of a client that queues are made of. */
+/** The client components that a wait queue uses. */
 export interface QueueParts {
   readonly caller: Caller;
   readonly values: KeyValues;
@@ -29,21 +31,21 @@ export interface QueueParts {
   watch(target: KeyTarget, options: WatchOptions): Watcher;
 }
 
-/** How to wait for a turn; `timeoutMs` and `signal` end the wait. */
+/** Options for acquiring a lock or campaigning. `timeoutMs` and `signal` cancel the wait. */
 export interface TurnOptions extends CallOptions {
-  /** How long others wait for a holder that has died; 10 s. */
+  /** TTL of the lease, which bounds how long a crashed holder blocks others. Default: 10 s. */
   readonly ttlSeconds?: number;
 }
 
-/** A turn that has come. It lasts until its lease ends. */
+/** Ownership of a lock or an election, valid until its lease ends. */
 export interface Turn {
   readonly lease: Lease;
   readonly key: string;
-  /** Revision in which the key was put: larger than that of every turn before. */
+  /** Create revision of the key, greater than that of every earlier turn. */
   readonly revision: number;
 }
 
-/** Queues up and resolves when it is our turn; `undefined` when somebody else has it and `waits` is false. */
+/** Joins the queue and resolves on reaching its front. If `waits` is false, resolves to undefined instead of waiting. */
 export async function takeTurn(
   parts: QueueParts,
   request: { readonly name: string; readonly value: string; readonly waits: boolean; readonly options: TurnOptions },
@@ -52,30 +54,30 @@ export async function takeTurn(
   const name = checkName(request.name);
   const value = copyBytes(request.value, "value");
   const { ttlSeconds = ttlSecondsDefault } = checkTurnOptions(options);
-  const patience = new Patience(parts.caller.ports.clock, checkCallOptions(options));
+  const deadline = new Deadline(parts.caller.ports.clock, checkCallOptions(options));
   let lease: Lease | undefined;
   try {
-    lease = await parts.leases.grant(ttlSeconds, patience.callOptions);
-    patience.endWith(lease.signal, () => errorOf("mutexSessionExpired"));
-    const place = await enter(parts, { lease, name, value, patience });
+    lease = await parts.leases.grant(ttlSeconds, deadline.callOptions);
+    deadline.endWith(lease.signal, () => errorOf("mutexSessionExpired"));
+    const place = await enter(parts, { lease, name, value, deadline });
     if (!place.isFirst && !waits) {
       await lease.revoke();
       return undefined;
     }
     const turn = { lease, key: place.key, revision: place.revision };
     void watchOwnKey(parts, turn);
-    if (!place.isFirst) await waitForEarlier(parts, { name, turn, patience });
+    if (!place.isFirst) await waitForEarlier(parts, { name, turn, deadline });
     if (!lease.isHeld) throw errorOf("mutexSessionExpired");
-    patience.check();
+    deadline.check();
     return turn;
   } catch (error) {
     // Revoking aborts the lease's signal, which must not replace the reason for this failure.
-    patience.end();
+    deadline.end();
     if (lease !== undefined) await leave(parts, lease);
-    patience.check();
+    deadline.check();
     throw error;
   } finally {
-    patience.end();
+    deadline.end();
   }
 }
 
@@ -85,7 +87,7 @@ export function checkName(name: unknown): string {
   return utf8.decode(borrowBytes(name, "name"));
 }
 
-/** Returns what is true as long as the turn lasts, for transactions that must not happen later. */
+/** Returns a transaction condition that is true only while the turn lasts. */
 export function guardOf({ key, revision }: Turn): Condition {
   return { key, createRevision: revision };
 }
@@ -96,10 +98,10 @@ interface Place {
   readonly isFirst: boolean;
 }
 
-/** Puts our key. The key is ours alone, so this may be done again when nobody knows whether it was done. */
+/** Creates the waiter's key. The key is unique to the lease, so the request is safe to retry after an unknown outcome. */
 async function enter(
   { values, caller }: QueueParts,
-  { lease, name, value, patience }: { lease: Lease; name: string; value: Uint8Array; patience: Patience },
+  { lease, name, value, deadline }: { lease: Lease; name: string; value: Uint8Array; deadline: Deadline },
 ): Promise<Place> {
   const key = `${name}/${lease.id.toString(16)}`;
   const first = op.getAll({ prefix: `${name}/` }, { sortBy: "createRevision", limit: 1 });
@@ -108,8 +110,8 @@ async function enter(
     .do(op.put(key, value, { lease }), first)
     .else(op.get(key), first);
   const done = await retryUnavailable(caller, {
-    run: () => transaction.commit(patience.callOptions),
-    signal: patience.signal,
+    run: () => transaction.commit(deadline.callOptions),
+    signal: deadline.signal,
   });
   const revision = done.succeeded ? done.revision : done.results[0]?.createRevision;
   if (revision === undefined) throw errorOf("mutexSessionExpired");
@@ -119,7 +121,7 @@ async function enter(
 /** Resolves when no earlier key is left, in a revision in which our own key still exists. */
 async function waitForEarlier(
   { values, watch, caller }: QueueParts,
-  { name, turn, patience }: { name: string; turn: Turn; patience: Patience },
+  { name, turn, deadline }: { name: string; turn: Turn; deadline: Deadline },
 ): Promise<void> {
   const earlier = {
     sortBy: "createRevision",
@@ -130,22 +132,22 @@ async function waitForEarlier(
   const read = values.if(guardOf(turn)).do(op.getAll({ prefix: `${name}/` }, earlier));
   for (;;) {
     const done = await retryUnavailable(caller, {
-      run: () => read.commit(patience.callOptions),
-      signal: patience.signal,
+      run: () => read.commit(deadline.callOptions),
+      signal: deadline.signal,
     });
     if (!done.succeeded) throw errorOf("mutexSessionExpired");
     const last = done.results[0].entries[0];
     if (last === undefined) return;
-    const watcher = watch(last.keyBytes, { startRevision: done.revision + 1, only: "delete", signal: patience.signal });
+    const watcher = watch(last.keyBytes, { startRevision: done.revision + 1, only: "delete", signal: deadline.signal });
     try {
       await watcher.next();
     } catch (error) {
-      // What happened since was compacted: look again.
+      // The start revision was compacted: read the queue again.
       if (!(error instanceof EtcdError && error.code === "compacted")) throw error;
     } finally {
       watcher.cancel();
     }
-    patience.check();
+    deadline.check();
   }
 }
 
@@ -175,7 +177,7 @@ async function watchOwnKey({ values, watch, caller }: QueueParts, { lease, key, 
   await lease.revoke().catch(() => {});
 }
 
-/** Removes our key, which would make others wait. If no member can be reached, it expires with the lease. */
+/** Revokes the lease so that the key does not block other waiters. If no member is reachable, the key expires with the lease. */
 function leave({ caller }: QueueParts, lease: Lease): Promise<void> {
   return new Promise((resolve) => {
     const timer = caller.ports.clock.setTimer(cleanupMs, resolve);

@@ -1,4 +1,4 @@
-/** Waiting through an outage, for the requests of locks and elections, all of which are safe to repeat. */
+/** Retries the requests of locks and elections, all of which are idempotent, during an outage. */
 import { grpcCodes } from "@etcd-ts/proto";
 import { Backoff, type Caller, EtcdError } from "../rpc/index.ts";
 

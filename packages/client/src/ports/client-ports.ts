@@ -1,31 +1,31 @@
 /**
- * The needs of a client from the world: time, chance, and connections. In Node, `nodePorts` of `adapters/` is all three; a test
- * or an embedded server brings its own.
+ * The client's interfaces to its environment: clock, random source and transport. `nodePorts` in `adapters/` implements
+ * them for Node.js; tests and embedded servers supply their own.
  */
 import type { ByteStream, WireClock } from "@etcd-ts/wire";
 
-/** Where a member is reached. */
+/** The parsed address of a member. */
 export interface Target {
   /** The endpoint as it was configured or advertised, such as `https://10.0.0.1:2379`. */
   readonly url: string;
-  /** A host name, or an address without brackets; empty for a local socket. */
+  /** A host name or an IP address without brackets; empty for a Unix socket. */
   readonly host: string;
   readonly port: number;
-  /** The path of a local socket. */
+  /** The path of a Unix socket; undefined for TCP. */
   readonly path: string | undefined;
   readonly isSecure: boolean;
 }
 
 /** Opens connections to the members of a cluster. */
 export interface Transport {
-  /** Connects within `timeoutMs`; rejects when that fails. The stream is the client's from then on. */
+  /** Connects within `timeoutMs`, or rejects. The client takes ownership of the stream. */
   connect(target: Target, timeoutMs: number): Promise<ByteStream>;
 }
 
-/** The world as a client sees it. */
+/** The clock, transport and random source that a client uses. */
 export interface ClientPorts {
   readonly clock: WireClock;
   readonly transport: Transport;
-  /** Returns a number from 0 up to 1, as `Math.random` does. */
+  /** Returns a random number in [0, 1), like `Math.random`. */
   readonly random: () => number;
 }

@@ -11,17 +11,17 @@ import {
   optionsCheck,
 } from "../arguments/index.ts";
 
-/** Options that any call takes, whatever it asks for. */
+/** Options that every call accepts: cancellation, timeout, routing and metadata. */
 export interface CallOptions {
-  /** Ends the call when it aborts; it fails with `canceled` then, and the signal's reason as `cause`. */
+  /** Cancels the call when aborted. The call fails with `canceled`, and the signal's reason is the error's `cause`. */
   readonly signal?: AbortSignal | undefined;
-  /** Time for the whole call, attempts at other members included; then it fails with `deadlineExceeded`. */
+  /** Timeout for the whole call, including retries at other members. On expiry the call fails with `deadlineExceeded`. */
   readonly timeoutMs?: number | undefined;
-  /** Asks this member and no other. */
+  /** Sends the call to this endpoint only, without failover. */
   readonly endpoint?: string | undefined;
-  /** Members that have lost their leader refuse the call, or end the stream, instead of letting it wait. */
+  /** Fails the call or stream if the member has no leader, instead of waiting for one. */
   readonly requireLeader?: boolean | undefined;
-  /** More metadata for the request's header. */
+  /** Additional gRPC metadata to send with the request. */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
 }
 

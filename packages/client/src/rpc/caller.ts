@@ -1,6 +1,4 @@
-/**
- * Makes every kind of call to a cluster: chooses members, adds the token, goes on to the next member where that is safe.
- */
+/** Sends unary and streaming calls to a cluster: selects a member, attaches the auth token, and fails over where that is safe. */
 import { grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
 import type { ClientPorts } from "../ports/index.ts";
 import { type CallOptions, checkCallOptions } from "./call-options.ts";
@@ -14,17 +12,17 @@ import { pause } from "./pause.ts";
 import { StreamCall, type StreamListener } from "./stream-call.ts";
 import { type CallContext, UnaryCall } from "./unary-call.ts";
 
-/** Settings of a caller, all of them given. */
+/** The settings of a caller, with defaults applied. */
 export interface CallerOptions extends ConnectionSettings {
   readonly endpoints: readonly string[];
   /** Whether endpoints without a scheme are reached over TLS. */
   readonly isSecure: boolean;
   readonly identity: Identity | undefined;
-  /** How long a call without a deadline goes on trying while no member is of use. */
+  /** How long a call without a deadline is retried while no member is available. */
   readonly retryTimeoutMs: number;
 }
 
-/** Makes calls to one cluster; the parts of a client share it. */
+/** Sends calls to one cluster. All components of a client share one caller. */
 export class Caller {
   readonly ports: ClientPorts;
   readonly #options: CallerOptions;
@@ -33,7 +31,7 @@ export class Caller {
   readonly #closeListeners: ((error: EtcdError) => void)[] = [];
   #isClosed = false;
 
-  /** With `shared`, the connections are another caller's, and stay open when this one is closed. */
+  /** With `shared`, uses another caller's connection pool, which stays open when this caller is closed. */
   constructor(options: CallerOptions, ports: ClientPorts, shared?: ConnectionPool) {
     this.ports = ports;
     this.#options = options;
@@ -45,27 +43,27 @@ export class Caller {
     this.#context = { clock, random, pool, credentials, retryTimeoutMs: options.retryTimeoutMs, underWay: new Set() };
   }
 
-  /** Returns a caller that is somebody else to the cluster, on the connections of this one. */
+  /** Returns a caller with other credentials that shares this caller's connections. */
   as(identity: Identity | undefined): Caller {
     return new Caller({ ...this.#options, identity }, this.ports, this.#context.pool);
   }
 
-  /** Whether `close` was called already. */
+  /** Whether `close` has been called. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** Whether a token that has expired is replaced by itself. */
+  /** Whether the caller has a password, and so can replace an expired token. */
   get hasPassword(): boolean {
     return this.#context.credentials.hasPassword;
   }
 
-  /** Endpoints in use, the one that calls go to first. */
+  /** The current endpoints, with the preferred one first. */
   get endpoints(): string[] {
     return this.#context.pool.urls;
   }
 
-  /** Replaces the endpoints; calls to those that stay go on. */
+  /** Replaces the endpoints. Calls to endpoints that remain in the list are not affected. */
   set endpoints(endpoints: readonly string[]) {
     if (endpoints.length === 0) throw new RangeError("a client needs an endpoint");
     this.#context.pool.retarget(endpoints.map((endpoint) => parseEndpoint(endpoint, this.#options.isSecure)));
@@ -87,7 +85,7 @@ export class Caller {
     });
   }
 
-  /** Opens a streaming method and tells its messages by callbacks. */
+  /** Opens a streaming call that delivers its responses to a listener. */
   open<Request, Response>(
     method: MethodInfo<Request, Response>,
     listener: StreamListener<Response>,
@@ -100,7 +98,7 @@ export class Caller {
     return call;
   }
 
-  /** Opens a streaming method whose answers are iterated over. */
+  /** Opens a streaming call whose responses are read as an async iterator. */
   stream<Request, Response>(
     method: MethodInfo<Request, Response>,
     options: CallOptions = {},
@@ -108,17 +106,17 @@ export class Caller {
     return new MessageStream((listener) => this.open(method, listener, options));
   }
 
-  /** Calls `run` when the client is closed, before its calls end. */
+  /** Registers a callback that runs on `close`, before in-flight calls are cancelled. */
   onClose(run: (error: EtcdError) => void): void {
     this.#closeListeners.push(run);
   }
 
-  /** Resolves after a while; rejects when the signal aborts before. */
+  /** Resolves after `delayMs`, or rejects if the signal aborts first. */
   pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
     return pause(this.ports.clock, { delayMs, signal });
   }
 
-  /** Ends all calls with `canceled` and drops the connections. */
+  /** Fails all in-flight calls with `canceled`, and closes the connections unless they belong to another caller. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -132,7 +130,10 @@ export class Caller {
     return this.#context.pool.at(parseEndpoint(endpoint, this.#options.isSecure));
   }
 
-  /** A cluster without users asks for no token, and a client that names one may talk to it all the same. */
+  /**
+   * Returns a new token, or undefined if authentication is disabled: a client with credentials also works with such a
+   * cluster.
+   */
   async #authenticate(name: string, password: string): Promise<string | undefined> {
     const context = { ...this.#context, credentials: new Credentials(undefined, () => Promise.resolve(undefined)) };
     const method = services.Auth.Authenticate;

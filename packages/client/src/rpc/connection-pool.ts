@@ -1,26 +1,26 @@
 /**
- * The members a client knows, one of which it prefers: the one that last was of use. Calls go there until it fails them; then the
- * next is tried, and another one at the same time when that takes long.
+ * The connections to a cluster's members. Calls go to one preferred member until it fails. Then the others are tried in
+ * order, with staggered parallel attempts if connecting is slow.
  */
 import type { ClientPorts, Target } from "../ports/index.ts";
 import { Connection, type ConnectionSettings } from "./connection.ts";
 import { EtcdError } from "./etcd-error.ts";
 import type { MemberLink } from "./member-link.ts";
 
-/** After this long without an answer the next member is tried as well. */
+/** Delay after which the next member is tried in parallel with a pending connection attempt. */
 const staggerMs = 300;
 
-/** Connections to some members of one cluster. */
+/** The connections to the configured members of one cluster. */
 export class ConnectionPool {
   readonly #ports: ClientPorts;
   readonly #settings: ConnectionSettings;
-  /** Never empty; the preferred one first. */
+  /** Never empty; the preferred connection is first. */
   #connections: readonly Connection[] = [];
-  /** Endpoints that single calls asked for. */
+  /** Connections to unlisted endpoints that calls named in their `endpoint` option. */
   readonly #others = new Map<string, Connection>();
   #finding: Promise<Connection> | undefined;
   #isClosed = false;
-  /** Why a member was last of no use; undefined once a call has had its answer. Explains calls whose time ran out before they were made. */
+  /** The last retryable error, cleared when a call succeeds. It is the `cause` for calls that time out before they are sent. */
   lastError: EtcdError | undefined;
 
   constructor(targets: readonly Target[], { ports, settings }: { ports: ClientPorts; settings: ConnectionSettings }) {
@@ -35,7 +35,7 @@ export class ConnectionPool {
     return this.#connections.length;
   }
 
-  /** Endpoints of the members known, the preferred one first. */
+  /** The endpoints of the pool, with the preferred one first. */
   get urls(): string[] {
     return this.#connections.map(({ target }) => target.url);
   }
@@ -46,7 +46,7 @@ export class ConnectionPool {
     return first?.client === undefined ? undefined : first;
   }
 
-  /** Replaces the members known. Connections to those that stay go on; the others are dropped once their calls have ended. */
+  /** Replaces the endpoints. Connections to endpoints that remain are kept; the others are closed. */
   retarget(targets: readonly Target[]): void {
     const known = new Map(this.#connections.map((connection) => [connection.target.url, connection]));
     this.#connections = targets.map((target) => known.get(target.url) ?? this.#connection(target));
@@ -54,7 +54,7 @@ export class ConnectionPool {
     for (const connection of known.values()) connection.close();
   }
 
-  /** Returns the connection to an endpoint, which need not be among the members known. */
+  /** Returns the connection to an endpoint, which need not be one of the pool's endpoints. */
   at(target: Target): Connection {
     const known = this.#connections.find((connection) => connection.target.url === target.url);
     const found = known ?? this.#others.get(target.url) ?? this.#connection(target);
@@ -62,7 +62,7 @@ export class ConnectionPool {
     return found;
   }
 
-  /** Resolves to a member that can be reached, which is preferred from then on; rejects with the last error when none can. */
+  /** Resolves to a reachable member and makes it the preferred one. Rejects with the last error if none is reachable. */
   find(): Promise<Connection> {
     this.#finding ??= this.#race().finally(() => {
       this.#finding = undefined;
@@ -70,12 +70,12 @@ export class ConnectionPool {
     return this.#finding;
   }
 
-  /** Notes that a member was of no use: the next one is preferred from now on. */
+  /** Reports that a member failed. If it was the preferred one, the next member becomes preferred. */
   avoid(connection: Connection): void {
     if (this.#connections[0] === connection) this.#rotate(1);
   }
 
-  /** Drops all connections, with the calls on them. */
+  /** Closes all connections, which fails their in-flight calls. */
   close(): void {
     this.#isClosed = true;
     for (const connection of [...this.#connections, ...this.#others.values()]) connection.close();
@@ -87,7 +87,10 @@ export class ConnectionPool {
     return connection;
   }
 
-  /** Calls move only once another link works: if every member is slow, waiting is the best they can do. */
+  /**
+   * Fails over from an unresponsive link. Calls move only once another link is open: if every member is slow, they keep
+   * waiting.
+   */
   #failOver(connection: Connection, link: MemberLink): void {
     if (connection.client === link) {
       connection.retire();

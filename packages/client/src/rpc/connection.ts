@@ -1,6 +1,6 @@
 /**
- * The connection to one member: opened when it is first needed, again when it was lost. Calls that a parting member still serves
- * end on the old connection.
+ * The connection to one member, opened on first use and reopened after it is lost. While a member shuts down
+ * gracefully, in-flight calls finish on the old HTTP/2 connection.
  */
 import { grpcCodes } from "@etcd-ts/proto";
 import type { ByteStream } from "@etcd-ts/wire";
@@ -9,17 +9,17 @@ import { EtcdError } from "./etcd-error.ts";
 import { MemberLink } from "./member-link.ts";
 import { authorityOf } from "./parse-endpoint.ts";
 
-/** How connections are made and watched. */
+/** Timeouts for connecting and for keepalive pings. */
 export interface ConnectionSettings {
-  /** How long connecting may take, the greeting of HTTP/2 included. */
+  /** Timeout for connecting, and for the HTTP/2 handshake. */
   readonly connectTimeoutMs: number;
-  /** Silence after which a member with calls under way is asked for a sign of life. */
+  /** Idle time after which a connection with in-flight calls is pinged. */
   readonly keepaliveIntervalMs: number;
-  /** How long that sign may take before the connection counts as lost. */
+  /** Timeout of a ping, after which the connection is considered lost. */
   readonly keepaliveTimeoutMs: number;
 }
 
-/** Collaborators and settings of a connection. */
+/** Dependencies and settings of a connection. */
 export interface ConnectionParts {
   readonly ports: ClientPorts;
   readonly settings: ConnectionSettings;
@@ -27,7 +27,7 @@ export interface ConnectionParts {
   readonly onUnresponsive: (link: MemberLink) => void;
 }
 
-/** The endpoint of one member, and the links to it. */
+/** One member's endpoint and the HTTP/2 connections (links) to it. */
 export class Connection {
   readonly target: Target;
   readonly #parts: ConnectionParts;
@@ -35,8 +35,8 @@ export class Connection {
   #opening: Promise<MemberLink> | undefined;
   /** The link that waits for the member's HTTP/2 settings. */
   #connecting: MemberLink | undefined;
-  /** Links that take no new calls but may still have old ones. */
-  #parting: MemberLink[] = [];
+  /** Draining links: they accept no new calls but may have calls in flight. */
+  #draining: MemberLink[] = [];
   #isClosed = false;
 
   constructor(target: Target, parts: ConnectionParts) {
@@ -58,22 +58,22 @@ export class Connection {
     return this.#opening;
   }
 
-  /** Takes no new calls on the present connection, which seems to be stuck; those on it may still end well. */
+  /** Stops sending new calls on the current link, which appears to be stuck. Its in-flight calls may still succeed. */
   retire(): void {
     const client = this.#client;
     this.#client = undefined;
-    for (const old of this.#parting) if (old.connection.streams.size === 0) old.close();
-    this.#parting = this.#parting.filter((old) => !old.connection.isClosed);
-    if (client !== undefined) this.#parting.push(client);
+    for (const old of this.#draining) if (old.connection.streams.size === 0) old.close();
+    this.#draining = this.#draining.filter((old) => !old.connection.isClosed);
+    if (client !== undefined) this.#draining.push(client);
   }
 
-  /** Drops the connection for good; its calls end with `unavailable`. */
+  /** Closes the connection permanently. In-flight calls fail with `unavailable`. */
   close(): void {
     this.#isClosed = true;
     this.#client?.close();
     this.#connecting?.close();
-    for (const client of this.#parting) client.close();
-    this.#parting = [];
+    for (const client of this.#draining) client.close();
+    this.#draining = [];
   }
 
   async #connect(): Promise<MemberLink> {
@@ -119,7 +119,7 @@ export class Connection {
 
   #forget(client: MemberLink): void {
     if (this.#client === client) this.#client = undefined;
-    this.#parting = this.#parting.filter((other) => !other.connection.isClosed);
-    if (!client.connection.isClosed) this.#parting.push(client);
+    this.#draining = this.#draining.filter((other) => !other.connection.isClosed);
+    if (!client.connection.isClosed) this.#draining.push(client);
   }
 }

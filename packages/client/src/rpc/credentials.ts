@@ -1,17 +1,17 @@
 /**
- * Identity of a client towards the cluster: a token it was given, or a name and password that it changes for a token when it first needs
- * one, and again whenever a member no longer takes it.
+ * The client's credentials: a fixed token, or a user name and password. A password is exchanged for a token on first
+ * use, and again whenever a member rejects the token.
  */
 import { Metadata } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
 
-/** Name and password of a user, or a token that somebody else got. */
+/** A user name and password, or an auth token that was obtained elsewhere. */
 export type Identity = { readonly username: string; readonly password: string } | { readonly token: string };
 
-/** Gets a token for a name and password; undefined where the cluster asks for none. */
+/** Exchanges a user name and password for a token. Resolves to undefined if authentication is disabled. */
 export type Authenticate = (username: string, password: string) => Promise<string | undefined>;
 
-/** The token of a client, and the metadata it goes into. */
+/** Holds a client's auth token and builds the gRPC metadata that carries it. */
 export class Credentials {
   readonly #identity: Identity | undefined;
   readonly #authenticate: Authenticate;
@@ -26,7 +26,7 @@ export class Credentials {
     this.#needsToken = this.hasPassword;
   }
 
-  /** Whether a token can be got anew. */
+  /** Whether there is a password with which to obtain a new token. */
   get hasPassword(): boolean {
     return this.#identity !== undefined && "password" in this.#identity;
   }
@@ -36,12 +36,12 @@ export class Credentials {
     return this.#needsToken;
   }
 
-  /** The token that goes with calls at present. */
+  /** The token that is currently sent with calls. */
   get token(): string | undefined {
     return this.#token;
   }
 
-  /** Gets a new token unless there is another one than `stale` already; calls that want one at the same time share it. */
+  /** Obtains a new token, unless `stale` has already been replaced. Concurrent callers share one login. */
   renew(stale: string | undefined): Promise<void> {
     const identity = this.#identity;
     const isRenewed = !this.#needsToken && this.#token !== stale;
@@ -57,12 +57,12 @@ export class Credentials {
     return this.#renewing;
   }
 
-  /** Notes that a member no longer takes a token. */
+  /** Records that a member rejected the token `stale`, so that the next call logs in again. */
   expire(stale: string | undefined): void {
     if (this.hasPassword && this.#token === stale) this.#needsToken = true;
   }
 
-  /** Returns the metadata of a call, undefined when there is nothing to say. */
+  /** Returns the gRPC metadata of a call, or undefined if there is none. */
   metadataOf({ requireLeader, metadata }: CallOptions): Metadata | undefined {
     if (this.#token === undefined && requireLeader !== true && metadata === undefined) return undefined;
     const entries = Object.entries(metadata ?? {});

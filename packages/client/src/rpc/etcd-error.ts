@@ -1,29 +1,29 @@
 /**
- * The one class of errors that a client's calls, watches and leases end with. What a member answers is known by its exact text,
- * because gRPC's codes alone are ambiguous; all else has the name of its gRPC code.
+ * The error class for failed calls, watches and leases. etcd's own errors are identified by their exact message,
+ * because gRPC status codes alone are ambiguous. All other errors are named after their gRPC status code.
  */
 import { type EtcdErrorCode, errorCodeOfText, grpcCodeNames, type grpcCodes } from "@etcd-ts/proto";
 
-/** Names an error for programs: a key of etcd's own errors such as `compacted`, or the name of a gRPC code such as `unavailable`. */
+/** A machine-readable error name: an etcd error such as `compacted`, or a gRPC status such as `unavailable`. */
 export type ErrorCode = EtcdErrorCode | keyof typeof grpcCodes;
 
 /** Details that an error may carry. */
 export interface EtcdErrorOptions {
-  /** The endpoint that answered, where one did. */
+  /** The endpoint that returned the error, if any. */
   readonly endpoint?: string | undefined;
-  /** Anything that led to it, such as the reason of an `AbortSignal`. */
+  /** The underlying cause, such as the reason of an `AbortSignal`. */
   readonly cause?: unknown;
   readonly compactRevision?: number;
 }
 
-/** Why a call, a watch, a lease or a lock failed. `message` is etcd's own text. */
+/** The error of a failed call, watch, lease or lock. Test `code` to handle it; `message` is etcd's own error text. */
 export class EtcdError extends Error {
   override readonly name = "EtcdError";
   readonly code: ErrorCode;
-  /** The status code of gRPC, as a number. */
+  /** The numeric gRPC status code. */
   readonly grpc: number;
   readonly endpoint: string | undefined;
-  /** Of a watch that came too late: the oldest revision there still is. */
+  /** For a watch that failed with `compacted`: the oldest revision that is still available. */
   readonly compactRevision: number | undefined;
 
   constructor(status: { readonly grpc: number; readonly text: string }, options: EtcdErrorOptions = {}) {

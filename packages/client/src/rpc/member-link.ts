@@ -40,7 +40,7 @@ export class MemberLink extends GrpcClient {
     this.#onUnresponsive = options.onUnresponsive;
   }
 
-  /** Notes that a request was sent, so that silence from now on is suspicious. */
+  /** Records that a request was sent, which starts the timer for the health check. */
   expectResponse(): void {
     if (this.#silentSinceMs !== undefined || this.connection.isClosed) return;
     this.#silentSinceMs = this.#clock.nowMs();
@@ -75,7 +75,7 @@ export class MemberLink extends GrpcClient {
     if (sinceMs === undefined) return;
     const leftMs = sinceMs + probeDelayMs - this.#clock.nowMs();
     if (leftMs > 0) return this.#after(leftMs, () => this.#check());
-    // At the member's limit of concurrent streams a health check would only wait in line.
+    // At the member's limit of concurrent streams, a health check would only be queued.
     if (!this.connection.canOpen) {
       this.#silentSinceMs = undefined;
       return;

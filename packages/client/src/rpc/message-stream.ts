@@ -1,6 +1,6 @@
 /**
- * A streaming call as users see it: requests go in by `send`, answers come out by `for await`. A reader that is slow holds the
- * member back, so that no more than a few answers wait here.
+ * The public form of a streaming call: requests are written with `send`, and responses are read with `for await`. A
+ * slow reader applies backpressure to the member, so that only a few responses are buffered.
  */
 import { grpcCodes } from "@etcd-ts/proto";
 import { EtcdError } from "./etcd-error.ts";
@@ -8,7 +8,7 @@ import type { StreamCall, StreamListener } from "./stream-call.ts";
 
 const waitingCountMax = 16;
 
-/** Messages in both directions. Leaving the loop over the answers cancels the call. */
+/** A bidirectional gRPC stream. Breaking out of the loop over its responses cancels the call. */
 export class MessageStream<Request, Response> implements AsyncIterableIterator<Response> {
   readonly #call: StreamCall<Request, Response>;
   #waiting: Response[] = [];
@@ -26,18 +26,18 @@ export class MessageStream<Request, Response> implements AsyncIterableIterator<R
     });
   }
 
-  /** Sends a message. Resolves when there is room for the next, which a sender of few need not wait for. */
+  /** Sends a request. Resolves when the send buffer has room; awaiting it is needed only when sending many requests. */
   send(request: Partial<Request>): Promise<void> {
     if (this.#call.send(request) || this.#end !== undefined) return Promise.resolve();
     return new Promise((resolve) => this.#room.push(resolve));
   }
 
-  /** Says that nothing more will be sent; answers still come. */
+  /** Half-closes the stream: no more requests are sent, but responses still arrive. */
   finish(): void {
     this.#call.finish();
   }
 
-  /** Gives the call up: the loop over the answers ends, well. */
+  /** Cancels the call and discards buffered responses. The loop over the responses ends without an error. */
   cancel(): void {
     this.#end ??= { error: undefined };
     this.#waiting = [];
@@ -46,7 +46,7 @@ export class MessageStream<Request, Response> implements AsyncIterableIterator<R
     this.#reader = undefined;
   }
 
-  /** Resolves to the next answer; rejects with the EtcdError that ended the call. */
+  /** Resolves to the next response, or rejects with the EtcdError that ended the call. */
   next(): Promise<IteratorResult<Response, undefined>> {
     const value = this.#waiting.shift();
     if (value !== undefined) {
@@ -60,7 +60,7 @@ export class MessageStream<Request, Response> implements AsyncIterableIterator<R
     });
   }
 
-  /** Ends the call; `for await` does so when it is left early. */
+  /** Cancels the call. `for await` calls this when the loop exits early. */
   return(): Promise<IteratorResult<Response, undefined>> {
     this.cancel();
     return Promise.resolve({ done: true, value: undefined });

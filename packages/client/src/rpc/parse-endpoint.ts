@@ -1,13 +1,11 @@
-/**
- * Endpoints as people write them: `http://host:port`, `https://…`, `host:port`, `unix:///path` and `unixs:///path`.
- */
+/** Parses endpoints: `http://host:port`, `https://…`, `host:port`, `unix:///path` and `unixs:///path`. */
 import type { Target } from "../ports/index.ts";
 
 const defaultPort = 2379;
 const form = /^(?:(?<scheme>[a-z][a-z0-9+.-]*):\/\/)?(?<rest>.*)$/i;
 const hostAndPort = /^(?:\[(?<address>[0-9a-f:.%a-z]+)\]|(?<host>[^:/[\]\s]*))(?::(?<port>\d{1,5}))?\/*$/i;
 
-/** Returns where an endpoint is, or throws a RangeError that says what is wrong with it. Without a scheme, `isSecure` decides. */
+/** Parses an endpoint, or throws a RangeError. `isSecure` applies only to an endpoint without a scheme. */
 export function parseEndpoint(text: string, isSecure: boolean): Target {
   const { scheme = "", rest = "" } = form.exec(text.trim())?.groups ?? {};
   const kind = scheme.toLowerCase();

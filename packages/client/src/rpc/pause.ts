@@ -1,9 +1,9 @@
-/** Waits, unless somebody loses patience. */
+/** A delay that an AbortSignal can cancel. */
 import { grpcCodes } from "@etcd-ts/proto";
 import type { WireClock } from "@etcd-ts/wire";
 import { EtcdError } from "./etcd-error.ts";
 
-/** Resolves after `delayMs`; rejects with `canceled` when the signal aborts before. */
+/** Resolves after `delayMs`, or rejects with `canceled` if the signal aborts first. */
 export function pause(
   clock: WireClock,
   { delayMs, signal }: { delayMs: number; signal?: AbortSignal | undefined },

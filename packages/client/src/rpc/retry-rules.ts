@@ -1,6 +1,6 @@
 /**
- * Which failed calls may be made again: those that no member has seen, and those that change nothing (or the same twice) where a
- * member was unavailable. All else might happen twice. The rules and the list are those of etcd's own client.
+ * The retry policy, which follows etcd's Go client. A failed call is retried if no member processed it, or if it is
+ * read-only or idempotent and the member was unavailable. Any other retry could apply a request twice.
  */
 import { grpcCodes, services } from "@etcd-ts/proto";
 import type { ErrorCode, EtcdError } from "./etcd-error.ts";
@@ -51,7 +51,7 @@ export function isMovable(path: string): boolean {
   return repeatablePaths.has(path) || resumablePaths.has(path);
 }
 
-/** Whether a call blocks until others release something, and so may outlast any number of tokens. */
+/** Whether a call blocks until another client releases a lock or resigns, and so may outlive its token. */
 export function isBlocking(path: string): boolean {
   return path === Lock.Lock.path || path === Election.Campaign.path;
 }
@@ -63,7 +63,7 @@ export type Remedy = "fail" | "retry" | "authenticate";
 export interface Failure {
   readonly path: string;
   readonly error: EtcdError;
-  /** Whether no member began to work on it. */
+  /** Whether the request is known not to have been processed. */
   readonly isUnprocessed: boolean;
   readonly hasOtherMembers: boolean;
   readonly hasPassword: boolean;
@@ -74,7 +74,7 @@ export function remedyFor({ path, error, isUnprocessed, hasOtherMembers, hasPass
   const { code, grpc } = error;
   if (isUnprocessed) return grpc === grpcCodes.unavailable ? "retry" : "fail";
   if (isStaleToken(error) && hasPassword) return "authenticate";
-  // Somebody changed users or roles at the same time. The member refused the call, so nothing can happen twice.
+  // Users or roles changed concurrently. The member rejected the request, so a retry cannot apply it twice.
   if (code === "authOldRevision") return "retry";
   if (code === "notSupportedForLearner") return hasOtherMembers ? "retry" : "fail";
   return grpc === grpcCodes.unavailable && repeatablePaths.has(path) ? "retry" : "fail";

@@ -1,8 +1,8 @@
 /**
- * A streaming call as the parts of the client use it: typed messages, told by callbacks, in order. What is sent before a member was
- * found waits. It ends exactly once, and is not made again: only its user knows how far it had come.
+ * A streaming call that delivers typed messages to callbacks, in order. Requests are buffered until a member is
+ * connected. The call ends exactly once and is never retried, because only its owner knows where to resume.
  *
- * When a member refuses the stream's token, the next call or stream logs in again first.
+ * If a member rejects the stream's token, the next call or stream logs in again first.
  */
 import { grpcCodes, type MethodInfo, services, type WatchResponse } from "@etcd-ts/proto";
 import type { ClientStream } from "@etcd-ts/wire";
@@ -14,24 +14,24 @@ import { isMovable, isStaleToken } from "./retry-rules.ts";
 import { type CallContext, cancelled, errorOf } from "./unary-call.ts";
 import { errorOfCancel } from "./watch-cancel.ts";
 
-/** Hears what comes on a stream; `onEnd` comes exactly once and last, without an error when the member ended it well. */
+/** Callbacks of a stream. `onEnd` is called exactly once and last, without an error if the status was OK. */
 export interface StreamListener<Response> {
   onMessage(response: Response): void;
   onEnd(error: EtcdError | undefined): void;
-  /** There is room again after `send` answered false. */
+  /** Called when the send buffer has room again after `send` returned false. */
   onWritable?(): void;
 }
 
-/** A stream to be opened. */
+/** The method, options and listener of a streaming call. */
 export interface StreamRequest<Request, Response> {
   readonly method: MethodInfo<Request, Response>;
   readonly options: CallOptions;
-  /** The one member to ask; default: any. */
+  /** The only connection to use; undefined allows any member. */
   readonly only: Connection | undefined;
   readonly listener: StreamListener<Response>;
 }
 
-/** Carries messages in both directions until either side ends it. */
+/** A bidirectional gRPC stream that is open until either side ends it. */
 export class StreamCall<Request, Response> {
   readonly #context: CallContext;
   readonly #request: StreamRequest<Request, Response>;
@@ -40,7 +40,7 @@ export class StreamCall<Request, Response> {
   #connection: Connection | undefined;
   /** The link of the stream, if there is another member to fail over to. */
   #monitored: MemberLink | undefined;
-  /** The token that the member was shown. */
+  /** The token that was sent when the stream was opened. */
   #token: string | undefined;
   #isFinished = false;
   #isPaused = false;
@@ -56,7 +56,7 @@ export class StreamCall<Request, Response> {
     this.#request = request;
   }
 
-  /** The endpoint of the member at the other end, once there is one. */
+  /** The endpoint of the member that serves the stream; undefined until it is connected. */
   get endpoint(): string | undefined {
     return this.#connection?.target.url;
   }
@@ -70,7 +70,7 @@ export class StreamCall<Request, Response> {
     else void this.#open();
   }
 
-  /** Sends a message; false: too much waits, go on at `onWritable`. */
+  /** Sends a request. Returns false if the send buffer is full: wait for `onWritable` before sending more. */
   send(request: Partial<Request>): boolean {
     const { request: type } = this.#request.method;
     const message = type.encode(type.create(request));
@@ -81,31 +81,31 @@ export class StreamCall<Request, Response> {
     return true;
   }
 
-  /** Sends nothing more; answers still come. */
+  /** Half-closes the stream: no more requests are sent, but responses still arrive. */
   finish(): void {
     this.#isFinished = true;
     this.#stream?.halfClose();
   }
 
-  /** Takes no messages for now. */
+  /** Stops reading responses, which applies backpressure to the member. */
   pause(): void {
     this.#isPaused = true;
     this.#stream?.pauseReading();
   }
 
-  /** Takes messages again after `pause`. */
+  /** Resumes reading responses after `pause`. */
   resume(): void {
     this.#isPaused = false;
     this.#stream?.resumeReading();
   }
 
-  /** Gives the stream up; its listener hears the error. */
+  /** Cancels the stream and passes the error to the listener's `onEnd`. */
   cancel(error: EtcdError): void {
     this.#end(error);
     this.#stream?.cancel();
   }
 
-  /** Gives the stream up because the member does not answer: new calls go elsewhere, or to the same member on another connection. */
+  /** Cancels the stream because its member is unresponsive. New calls use another member, or a new connection to the same one. */
   leave(error: EtcdError): void {
     if (this.#connection !== undefined) {
       this.#connection.retire();
@@ -174,7 +174,7 @@ export class StreamCall<Request, Response> {
     this.#request.listener.onMessage(response);
   }
 
-  /** A member refuses a watch in a response, and leaves the stream open. */
+  /** Detects a stale token in a watch response: a member rejects a watch with a response and leaves the stream open. */
   #checkCancel(response: WatchResponse): void {
     if (response.canceled && isStaleToken(errorOfCancel(response))) this.#context.credentials.expire(this.#token);
   }

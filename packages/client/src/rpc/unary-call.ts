@@ -1,7 +1,4 @@
-/**
- * One request and its answer, over as many attempts as etcd's rules allow: see retry-rules.ts. It settles exactly once, and leaves
- * no timer and no listener behind.
- */
+/** A unary call with retries, as allowed by retry-rules.ts. It settles exactly once, and then holds no timer or listener. */
 import { grpcCodes, type MethodInfo } from "@etcd-ts/proto";
 import type { ClientCall, WireClock } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
@@ -12,24 +9,24 @@ import { EtcdError } from "./etcd-error.ts";
 import type { MemberLink } from "./member-link.ts";
 import { isBlocking, isMovable, remedyFor } from "./retry-rules.ts";
 
-/** Parts of a client that all its calls share. */
+/** The client state that all calls share. */
 export interface CallContext {
   readonly clock: WireClock;
   readonly random: () => number;
   readonly pool: ConnectionPool;
   readonly credentials: Credentials;
-  /** How long a call without a deadline goes on trying. */
+  /** How long a call without a deadline is retried. */
   readonly retryTimeoutMs: number;
-  /** Calls under way, which end when the client is closed. */
+  /** In-flight calls, which are cancelled when the client is closed. */
   readonly underWay: Set<{ cancel(error: EtcdError): void }>;
 }
 
-/** A call to be made, and whom to tell. */
+/** The request, options and callbacks of a unary call. */
 export interface UnaryRequest<Response> {
   readonly method: Pick<MethodInfo<unknown, Response>, "path" | "response">;
   readonly message: Uint8Array;
   readonly options: CallOptions;
-  /** The one member to ask; default: any. */
+  /** The only connection to use; undefined allows any member. */
   readonly only: Connection | undefined;
   readonly resolve: (response: Response) => void;
   readonly reject: (error: unknown) => void;
@@ -39,16 +36,19 @@ export interface UnaryRequest<Response> {
 
 const backoffMinMs = 25;
 const backoffMaxMs = 500;
-/** Retries after `authOldRevision` with a fixed token: a race with a change of roles passes, an outdated JWT does not. */
+/**
+ * Retries after `authOldRevision` with a fixed token: enough for a race with a role change, while an outdated JWT still
+ * fails.
+ */
 const oldRevisionRetriesMax = 2;
 /** A blocking call that waited this long before its token was refused starts its retries over. */
 const blockedMs = 1_000;
 
-/** A unary call under way. */
+/** An in-flight unary call, including its retries. */
 export class UnaryCall<Response> {
   readonly #context: CallContext;
   readonly #request: UnaryRequest<Response>;
-  /** When a deadline ends the call; `Infinity` without one. */
+  /** The deadline of the call; `Infinity` without a timeout. */
   readonly #dueMs: number;
   /** The time from which `retryTimeoutMs` counts. */
   #startedMs: number;
@@ -65,7 +65,7 @@ export class UnaryCall<Response> {
   #onMove: (() => void) | undefined;
   readonly #onAbort = (): void => {
     const { signal } = this.#request.options;
-    // `AbortSignal.timeout` is a deadline by another name.
+    // Treat `AbortSignal.timeout` like a deadline: the member may be unresponsive.
     const isTimeout = (signal?.reason as Error | undefined)?.name === "TimeoutError";
     if (isTimeout && this.#sent !== undefined) this.#context.pool.avoid(this.#sent.connection);
     this.cancel(cancelled(signal));
@@ -88,7 +88,7 @@ export class UnaryCall<Response> {
     this.#attempt();
   }
 
-  /** Gives the call up and rejects with the error. */
+  /** Cancels the call and rejects with the given error. */
   cancel(error: EtcdError): void {
     if (!this.#settle()) return;
     this.#wireCall?.cancel();
@@ -104,7 +104,7 @@ export class UnaryCall<Response> {
     else void this.#prepare(connection);
   }
 
-  /** Finds a member and gets a token, whichever is missing, within the call's time. */
+  /** Connects to a member and obtains a token, as needed, within the call's deadline. */
   async #prepare(connection: Connection | undefined): Promise<void> {
     const { pool, credentials, clock } = this.#context;
     if (this.#dueMs !== Number.POSITIVE_INFINITY) {
@@ -148,7 +148,7 @@ export class UnaryCall<Response> {
     });
     if (only !== undefined || pool.size === 1) return;
     client.expectResponse();
-    // Once only: a request that is heavy enough to stall its member must not stall one after the other.
+    // Move at most once: a request that is expensive enough to stall a member must not stall every member in turn.
     if (this.#hasMoved || !isMovable(method.path)) return;
     this.#onMove = () => this.#move();
     client.movable.add(this.#onMove);
@@ -198,12 +198,12 @@ export class UnaryCall<Response> {
     const hasBlocked = isBlocking(method.path) && nowMs - (about.sentMs ?? nowMs) >= blockedMs;
     // The time that a member took to fail the first attempt, such as a keepalive timeout, is not time spent retrying.
     if (about.sentMs !== undefined && (this.#attemptCount === 1 || hasBlocked)) this.#startedMs = nowMs;
-    // A member that lets a deadline pass may be frozen or partitioned: the next call tries another.
+    // A member that missed a deadline may be frozen or partitioned, so the next call tries another.
     const isSuspect = remedy === "retry" || error.grpc === grpcCodes.deadlineExceeded;
     if (isSuspect && about.connection !== undefined) pool.avoid(about.connection);
     if (remedy === "retry") pool.lastError = error;
     if (remedy === "authenticate") credentials.expire(about.token);
-    // Only the first login is immediate: a member that accepts no token at all must not be asked in a tight loop.
+    // Only the first login is immediate, to avoid a tight loop against a member that rejects every token.
     if (remedy === "authenticate" && (!this.#hasLoggedInAgain || hasBlocked)) {
       this.#hasLoggedInAgain = true;
       return this.#attempt();
@@ -213,7 +213,7 @@ export class UnaryCall<Response> {
     else this.#retryLater();
   }
 
-  /** The other members are tried at once, and then all of them again after a while. */
+  /** Retries immediately at the next member, and backs off after each round through all members. */
   #retryLater(): void {
     const { pool, clock, random } = this.#context;
     const roundSize = this.#request.only === undefined ? pool.size : 1;
@@ -232,7 +232,7 @@ export class UnaryCall<Response> {
     this.cancel(new EtcdError(status, { cause: this.#lastError ?? this.#context.pool.lastError }));
   }
 
-  /** Lets go of everything; false when that was done before. */
+  /** Releases the timer and listeners. Returns false if the call had already settled. */
   #settle(): boolean {
     if (this.#isSettled) return false;
     this.#isSettled = true;
@@ -244,12 +244,12 @@ export class UnaryCall<Response> {
   }
 }
 
-/** Returns the error of a call that its caller gave up. */
+/** Returns the error for a call that was cancelled by its signal. */
 export function cancelled(signal: AbortSignal | undefined): EtcdError {
   return new EtcdError({ grpc: grpcCodes.canceled, text: "context canceled" }, { cause: signal?.reason });
 }
 
-/** Returns the error for how a member, or the way to it, ended a call. */
+/** Converts the gRPC status of a failed call to an EtcdError. */
 export function errorOf(end: { readonly code: number; readonly message: string }, endpoint: string): EtcdError {
   return new EtcdError({ grpc: end.code, text: end.message }, { endpoint });
 }

@@ -1,38 +1,36 @@
-/**
- * Members without a cluster: gRPC servers in memory whose answers a test scripts, and a transport that reaches them by their names.
- */
+/** Fake members for tests: in-memory gRPC servers with scripted responses, and a transport that connects to them by host name. */
 import { type ByteStream, GrpcServer, streamPair } from "@etcd-ts/wire";
 import { NodeClock } from "@etcd-ts/wire/node";
 import type { ClientPorts, Target } from "../ports/index.ts";
 
-/** Servers by the host of their endpoint; a host that is missing here refuses connections. */
+/** Fake servers by host name. Connections to any other host are refused. */
 export class FakeMembers {
   readonly clock = new NodeClock();
   readonly #servers = new Map<string, GrpcServer>();
   #streams: { readonly host: string; readonly end: ByteStream }[] = [];
-  /** Hosts in the order in which connections were asked for. */
+  /** The host of every connection attempt, in order. */
   readonly asked: string[] = [];
 
-  /** Adds a member, whose methods `setUp` names. */
+  /** Adds a member; `setUp` registers its method handlers. */
   add(host: string, setUp: (server: GrpcServer) => void): void {
     const server = new GrpcServer({ clock: this.clock });
     setUp(server);
     this.#servers.set(host, server);
   }
 
-  /** Takes a member away and cuts its connections. */
+  /** Removes a member and closes its connections. */
   remove(host: string): void {
     this.#servers.delete(host);
     this.cut(host);
   }
 
-  /** Cuts the connections of a member, which takes new ones. */
+  /** Closes a member's connections. The member still accepts new ones. */
   cut(host: string): void {
     for (const { end } of this.#streams.filter((stream) => stream.host === host)) end.destroy();
     this.#streams = this.#streams.filter((stream) => stream.host !== host);
   }
 
-  /** The ports of a client that sees these members; chance always says 0, so the first endpoint is preferred. */
+  /** Client ports that connect to these members. `random` always returns 0, so the first endpoint is preferred. */
   get ports(): ClientPorts {
     return { clock: this.clock, random: () => 0, transport: { connect: (target) => this.#connect(target) } };
   }

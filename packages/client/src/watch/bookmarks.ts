@@ -1,17 +1,17 @@
 /**
- * Keeps quiet watches young. A watch that hears nothing would go on from an old revision after a cut, and find it compacted although it
- * has missed nothing. So the member is asked now and then up to where everything was told, and the watches remember that.
+ * Requests watch progress notifications (bookmarks) periodically. Without them, an idle watch would resume from an old
+ * revision after a disconnect and could fail with `compacted`, although it missed no event.
  *
- * etcd before 3.4.25, and of 3.5 before 3.5.8, may answer ahead of changes that it has yet to tell: those are not asked.
+ * Progress is not requested from etcd before 3.4.25, or 3.5 before 3.5.8: they may send it ahead of pending events.
  */
 import { services } from "@etcd-ts/proto";
 import type { Caller } from "../rpc/index.ts";
 
-/** Well below the shortest time that automatic compaction leaves. */
+/** Interval of progress requests, well below the shortest retention of automatic compaction. */
 const intervalMs = 60_000;
 const statusTimeoutMs = 5_000;
 
-/** Asks for a bookmark on a stream at times, as long as it is not stopped. */
+/** Requests progress on one watch stream periodically, until it is stopped. */
 export class Bookmarks {
   readonly #caller: Caller;
   readonly #ask: () => void;
@@ -29,7 +29,7 @@ export class Bookmarks {
     this.#wait(() => void this.#begin());
   }
 
-  /** Asks for no more bookmarks. */
+  /** Stops sending progress requests on the stream. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -55,7 +55,7 @@ export class Bookmarks {
   }
 }
 
-/** Tells from a version such as `3.5.21` whether that release answers in order. */
+/** Whether an etcd version, such as `3.5.21`, sends progress notifications in order with events. */
 export function tellsProgressInOrder(version: string): boolean {
   const [major = 0, minor = 0, patch = 0] = version.split(".").map((part) => Number.parseInt(part, 10));
   if (major !== 3) return major > 3;

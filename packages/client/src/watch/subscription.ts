@@ -7,12 +7,12 @@ import type { EtcdError } from "../rpc/index.ts";
 export interface WatchListener {
   /** The watch is established: it reports every change after this revision. */
   onStart(revision: number): void;
-  /** Changes of whole revisions, in order. */
+  /** Delivers the events of one or more complete revisions, in order. */
   onEvents(events: readonly Event[], revision: number): void;
-  /** Nothing happened up to this revision. */
+  /** Reports that there are no further events up to this revision. */
   onProgress(revision: number): void;
   onEnd(error: EtcdError): void;
-  /** The stream broke; the watch resumes by itself. */
+  /** The stream failed; the watch resumes automatically. */
   onInterrupted?(error: EtcdError | undefined): void;
 }
 
@@ -32,7 +32,7 @@ export class Subscription {
     const checked = checkMessage(WatchCreateRequest, { value: request, name: "request" });
     const callbacks = checkRecord(listener, "listener");
     for (const name of ["onStart", "onEvents", "onEnd"]) checkFunction(callbacks[name], `listener.${name}`);
-    // It is sent again with every new stream.
+    // Copy the keys, because the request is sent again on every new stream.
     this.request = { ...checked, key: new Uint8Array(checked.key), rangeEnd: new Uint8Array(checked.rangeEnd) };
     this.listener = listener;
     this.nextRevision = checked.startRevision;

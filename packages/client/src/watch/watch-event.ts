@@ -1,15 +1,13 @@
-/**
- * A change of a key, as a watch tells it.
- */
+/** The event that a watch yields for each change of a key. */
 import { type Event, EventType } from "@etcd-ts/proto";
 import { Entry, type KeySpace } from "../kv/index.ts";
 
-/** A key was put, or deleted; a lease that ends deletes its keys. */
+/** A put or a deletion of one key. The expiry of a lease produces delete events for its keys. */
 export class WatchEvent {
   readonly type: "put" | "delete";
-  /** The key as it is now. Of a deleted one only the key and `modRevision` are left. */
+  /** The entry after the change. For a deletion, only the key and `modRevision` are set. */
   readonly entry: Entry;
-  /** The entry as it was before, if the watch asked for it and etcd still has it. */
+  /** The entry before the change, if `wantsPrevious` was set and that revision is not compacted. */
   readonly previous: Entry | undefined;
 
   constructor({ type, kv, prevKv }: Event, keys: KeySpace) {
@@ -33,7 +31,7 @@ export class WatchEvent {
     return this.entry.modRevision;
   }
 
-  /** Whether the key did not exist before. */
+  /** Whether this put created the key. */
   get isCreated(): boolean {
     return this.type === "put" && this.entry.version === 1;
   }

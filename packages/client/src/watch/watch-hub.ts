@@ -15,7 +15,10 @@ const backoffMaxMs = 1_000;
 const stableMs = 2 * backoffMaxMs;
 /** Beyond this many streams, the watches of the oldest move to the newest. */
 const streamCountMax = 16;
-/** Retries after `authOldRevision` without a password: a race with a change of roles passes, an outdated JWT does not. */
+/**
+ * Retries after `authOldRevision` without a password: enough for a race with a role change, while an outdated JWT still
+ * fails.
+ */
 const oldRevisionRetriesMax = 4;
 
 /** Creates watches, and creates them again after every failure that can be recovered from. */

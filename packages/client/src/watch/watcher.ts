@@ -10,15 +10,15 @@ import { Subscription } from "./subscription.ts";
 import { WatchEvent } from "./watch-event.ts";
 import type { WatchHub } from "./watch-hub.ts";
 
-/** The changes to be told, and from when on. */
+/** Options of a watch: start revision, filter and cancellation. */
 export interface WatchOptions {
-  /** The first revision whose changes are told; default: what happens from now on. */
+  /** The first revision to report, inclusive. Default: the revision after the current one. */
   readonly startRevision?: number;
-  /** Asks for each entry as it was before its change. */
+  /** Includes the entry before each change in the event's `previous`. */
   readonly wantsPrevious?: boolean;
-  /** Leaves out puts, or deletes. */
+  /** Reports only puts or only deletes. Default: both. */
   readonly only?: "put" | "delete";
-  /** Ends the watch; the loop over it ends then, well. */
+  /** Cancels the watch when aborted. The loop over it ends without an error. */
   readonly signal?: AbortSignal;
 }
 
@@ -30,22 +30,25 @@ const checkWatchOptions = optionsCheck(
 const waitingEventsMax = 10_000;
 const waitingBytesMax = 16 * 1024 * 1024;
 
-/** Iterates over changes, in order, each once. Leaving the loop ends the watch; an EtcdError in it says why no more can come. */
+/**
+ * Yields each event exactly once, in revision order. Leaving the loop cancels the watch. Throws an EtcdError if the
+ * watch cannot be resumed.
+ */
 export class Watcher implements AsyncIterableIterator<WatchEvent> {
   readonly #hub: WatchHub;
   readonly #keys: KeySpace;
   readonly #subscription: Subscription;
   readonly #signal: AbortSignal | undefined;
-  /** Buffered events; the places of those that were taken are empty. */
+  /** Buffered events; the slots of consumed events are cleared. */
   #waiting: (WatchEvent | undefined)[] = [];
   #waitingBytes = 0;
-  /** Events at the front of `#waiting` that were taken already. */
+  /** Number of consumed events at the front of `#waiting`. */
   #takenCount = 0;
   #isParked = false;
   #isStarted = false;
   #revision = 0;
   #end: { readonly error: EtcdError | undefined } | undefined;
-  /** Called, and forgotten, whenever something happened. */
+  /** One-shot callbacks that run on the next event or state change. */
   #wakers: (() => void)[] = [];
   readonly #onAbort = (): void => this.cancel();
 
@@ -76,16 +79,19 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
     }
   }
 
-  /** Resolves when a member watches, to the revision after which every change is told; rejects when the watch ended before. */
+  /**
+   * Resolves once the watch is established, to the revision after which all events are reported. Rejects if the watch
+   * ends first.
+   */
   async started(): Promise<number> {
     while (!this.#isStarted) {
       if (this.#end !== undefined) throw this.#end.error ?? canceledError(this.#signal);
-      await this.#somethingNew();
+      await this.#nextUpdate();
     }
     return this.#revision;
   }
 
-  /** Resolves to the next change; rejects with the error that ended the watch. */
+  /** Resolves to the next event, or rejects with the error that ended the watch. */
   async next(): Promise<IteratorResult<WatchEvent, undefined>> {
     for (;;) {
       const event = this.#waiting[this.#takenCount];
@@ -97,17 +103,17 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
       if (this.#isParked) this.#unpark();
       if (this.#end?.error !== undefined) throw this.#end.error;
       if (this.#end !== undefined) return { done: true, value: undefined };
-      await this.#somethingNew();
+      await this.#nextUpdate();
     }
   }
 
-  /** Ends the watch; `for await` does so when it is left. */
+  /** Cancels the watch. `for await` calls this when the loop exits early. */
   return(): Promise<IteratorResult<WatchEvent, undefined>> {
     this.cancel();
     return Promise.resolve({ done: true, value: undefined });
   }
 
-  /** Ends the watch, and with it the loop over it. */
+  /** Cancels the watch and discards buffered events. The loop over it ends without an error. */
   cancel(): void {
     this.#waiting = [];
     this.#takenCount = 0;
@@ -161,7 +167,7 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
     this.#wake();
   }
 
-  #somethingNew(): Promise<void> {
+  #nextUpdate(): Promise<void> {
     return new Promise((resolve) => this.#wakers.push(resolve));
   }
 

@@ -1,16 +1,14 @@
-/**
- * One signal for everything that may end a wait: the caller's own signal, its deadline, and the loss of the lease it waits with.
- */
+/** Combines everything that can cancel a wait into one signal: the caller's signal, the timeout, and the loss of the lease. */
 import { type grpcCodes, wireErrors } from "@etcd-ts/proto";
 import type { WireClock } from "@etcd-ts/wire";
 import { type CallOptions, EtcdError } from "../rpc/index.ts";
 
-/** Ends a wait for the first of several reasons; `end` must be called when the wait is over. */
-export class Patience {
+/** A timeout combined with abort signals; the first to fire cancels the wait. Call `end` when the wait is over. */
+export class Deadline {
   readonly #controller = new AbortController();
   readonly #undo: (() => void)[] = [];
   readonly #clock: WireClock;
-  /** When the wait ends; `Infinity` without a deadline. */
+  /** Time at which the deadline expires; `Infinity` without a timeout. */
   readonly #dueMs: number;
 
   constructor(clock: WireClock, { signal, timeoutMs = Number.POSITIVE_INFINITY }: CallOptions) {
@@ -22,19 +20,19 @@ export class Patience {
     this.#undo.push(() => timer.cancel());
   }
 
-  /** Aborts when the wait is to end; the reason is the EtcdError to end with. */
+  /** Aborts when the wait is cancelled or times out. The reason is the EtcdError to throw. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
-  /** Options for the calls that are made meanwhile: with a deadline they go on trying until then. */
+  /** Options for calls made during the wait. With a timeout, they are retried until the deadline. */
   get callOptions(): CallOptions {
     const { signal } = this;
     if (this.#dueMs === Number.POSITIVE_INFINITY) return { signal };
     return { signal, timeoutMs: Math.max(1, this.#dueMs - this.#clock.nowMs()) };
   }
 
-  /** Ends the wait also when another signal aborts. */
+  /** Also cancels the wait, with `reason()`, when the given signal aborts. */
   endWith(signal: AbortSignal, reason: () => EtcdError): void {
     const onAbort = (): void => this.#controller.abort(reason());
     if (signal.aborted) return onAbort();
@@ -42,18 +40,18 @@ export class Patience {
     this.#undo.push(() => signal.removeEventListener("abort", onAbort));
   }
 
-  /** Throws the reason if the wait is to end. */
+  /** Throws the abort reason if the wait was cancelled or has timed out. */
   check(): void {
     if (this.signal.aborted) throw this.signal.reason;
   }
 
-  /** Lets go of timer and signals. */
+  /** Cancels the timer and removes the abort listeners. */
   end(): void {
     for (const undo of this.#undo.splice(0)) undo();
   }
 }
 
-/** Returns an error with one of etcd's own texts. */
+/** Returns an EtcdError with etcd's status and message for an error code. */
 export function errorOf(code: keyof typeof wireErrors, cause?: unknown): EtcdError {
   const { grpc, text }: { grpc: (typeof grpcCodes)[keyof typeof grpcCodes]; text: string } = wireErrors[code];
   return new EtcdError({ grpc, text }, cause === undefined ? {} : { cause });
