@@ -1,13 +1,16 @@
 /**
- * Stands before every call of the v3 API and refuses those that this member cannot serve now, or not to this caller: a learner
- * answers serializable ranges, Status and Snapshot only; a call whose metadata says `hasleader: true` is refused while there is no
- * leader, and a stream that says so ends when there has been none for three election timeouts; who may call what is in
- * method-rules.ts. All of it as in etcd, but for one thing: a stream that begins while there is no leader is refused by etcd and waits here.
- * Refused clients give up watching for good, and a member that stops in order sends them elsewhere in the very moment of an election.
+ * The interceptor in front of every v3 handler. It rejects calls that this member cannot serve or the caller may not
+ * make:
+ * - A learner serves only serializable Range, Status and Snapshot.
+ * - With `hasleader: true` metadata, a unary call is rejected while there is no leader, and a stream is ended after
+ *   three election timeouts without one.
+ * - method-rules.ts defines the authorization that each method requires.
  *
- * Unlike etcd, it ends the watches that are open when authentication is enabled: nobody has authorized them.
+ * There are two differences from etcd. A stream that is opened during an election waits, where etcd rejects it:
+ * rejected clients stop watching permanently, and a graceful shutdown makes them reconnect exactly during an election.
+ * And watches that are open when authentication is enabled are ended, because they were never authorized.
  *
- * Whom it lets through it hands to the handler of the method, which the file of its service has registered here: a put to `kv.ts`.
+ * Accepted calls go to the handler that the service's file registered, for example `kv.ts` for Put.
  */
 import { type EtcdError, etcdError, grpcCodes, RangeRequest, services } from "@etcd-ts/proto";
 import type { GrpcServer, ServerCall, StreamCall, UnaryCall } from "@etcd-ts/wire";
@@ -19,16 +22,16 @@ import { failCall, statusOf } from "./fail-call.ts";
 import { isProposedWithoutUser, type MethodRule, ruleOf } from "./method-rules.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** The part of a gRPC server that the gate needs: a place for methods. */
+/** The part of a gRPC server that registers method handlers. */
 export type V3Methods = Pick<GrpcServer, "unary" | "stream">;
 
-/** Handlers by the paths of their methods, each with the checks in front. */
+/** Handlers by method path, each wrapped in the gate's checks. */
 export interface V3Handlers {
   readonly unary: ReadonlyMap<string, (call: UnaryCall) => void>;
   readonly stream: ReadonlyMap<string, (call: StreamCall) => void>;
 }
 
-/** The member as the gate sees it. */
+/** The member state that the gate's checks read. */
 export interface GateMember {
   readonly isLearner: boolean;
   readonly leaderId: bigint;
@@ -37,10 +40,10 @@ export interface GateMember {
   readonly cluster: { readonly leaders: Pick<V3Member["cluster"]["leaders"], "onMissing" | "isMissing"> };
 }
 
-/** The part of `Callers` that judges before a call begins. */
+/** The part of `Callers` that authorizes a call before its handler runs. */
 export type GateCallers = Pick<Callers, "isEnabled" | "learn" | "mustBeKnown" | "mustBeRoot">;
 
-/** Collaborators of the gate: the state that it judges by, and the log for what handlers throw unforeseen. */
+/** Dependencies of the gate. The logger records unexpected exceptions from handlers. */
 export interface CallGateParts {
   readonly member: GateMember;
   readonly callers: GateCallers;
@@ -53,7 +56,7 @@ const loginNeeded = {
   message: "etcdserver: authentication was enabled, log in and watch again",
 };
 
-/** Registers methods on the server behind it, each with the checks in front. */
+/** Registers handlers on a gRPC server, each wrapped in the gate's checks. */
 export class CallGate implements V3Methods {
   readonly #server: V3Methods;
   readonly #member: GateMember;
@@ -61,7 +64,7 @@ export class CallGate implements V3Methods {
   readonly #log: Logger;
   readonly #unary = new Map<string, (call: UnaryCall) => void>();
   readonly #stream = new Map<string, (call: StreamCall) => void>();
-  /** All that were registered, for calls that come without a network. */
+  /** All registered handlers, for in-process calls. */
   readonly handlers: V3Handlers = { unary: this.#unary, stream: this.#stream };
   readonly #streams = new PlacedList<EndableStream>();
 
@@ -94,15 +97,15 @@ export class CallGate implements V3Methods {
       const isLeaderless = this.#member.leaderId === 0n;
       const refusal = this.#refusalOf(call, { isLeaderless, isForLearner: () => isForLearners(call) });
       if (refusal !== undefined) call.fail(statusOf(refusal));
-      else if (this.#callers.isEnabled) this.#judge(call, route);
-      else if (isUnnamed && this.#member.auth.store.user("root") !== undefined) this.#judgeCaughtUp(call, route);
+      else if (this.#callers.isEnabled) this.#authorize(call, route);
+      else if (isUnnamed && this.#member.auth.store.user("root") !== undefined) this.#authorizeCaughtUp(call, route);
       else guarded(call);
     };
     this.#unary.set(path, checked);
     this.#server.unary(path, checked);
   }
 
-  /** Registers the handler of a method that streams. */
+  /** Registers the handler of a streaming method. */
   stream(path: string, handler: (call: StreamCall) => void): void {
     const tracked = (call: StreamCall) => handler(this.#track(call));
     const route: Route<StreamCall> = {
@@ -115,19 +118,19 @@ export class CallGate implements V3Methods {
       const isForLearner = () => path === services.Maintenance.Snapshot.path;
       const refusal = this.#refusalOf(call, { isLeaderless, isForLearner });
       if (refusal !== undefined) call.end(statusOf(refusal));
-      else if (this.#callers.isEnabled) this.#judge(call, route);
+      else if (this.#callers.isEnabled) this.#authorize(call, route);
       else tracked(call);
     };
     this.#stream.set(path, checked);
     this.#server.stream(path, checked);
   }
 
-  /** Ends all streams that last until somebody ends them, as `unavailable`: their clients open them again on another member. */
+  /** Ends all long-lived streams with `unavailable`, so that their clients reopen them at another member. */
   endStreams(): void {
     for (const stream of this.#streams.all()) if (!endsByItself(stream)) stream.lose(statusOf(etcdError("stopped")));
   }
 
-  /** Streams that can be ended from here. */
+  /** Number of open streams that the gate tracks. */
   get trackedCount(): number {
     return this.#streams.size;
   }
@@ -140,26 +143,26 @@ export class CallGate implements V3Methods {
     return isLeaderless && needsLeader(call) ? etcdError("noLeader") : undefined;
   }
 
-  /** Lets the handler have the call, if the rule does; a token that is new to this member has to be learnt first. */
-  #judge<Call extends ServerCall>(call: Call, route: Route<Call>): void {
+  /** Runs the handler if the method's rule allows the call. A token that this member does not know yet is resolved first. */
+  #authorize<Call extends ServerCall>(call: Call, route: Route<Call>): void {
     const learning = route.rule === "open" ? undefined : this.#callers.learn(call);
-    if (learning === undefined) return this.#judgeKnown(call, route);
+    if (learning === undefined) return this.#authorizeKnown(call, route);
     learning.then(
-      () => call.cancelled || this.#judgeKnown(call, route),
+      () => call.cancelled || this.#authorizeKnown(call, route),
       (error) => route.refuse(call, statusOf(error)),
     );
   }
 
-  /** Once root exists, `auth enable` may be committed without this member having applied it yet: it catches up before it decides. */
-  #judgeCaughtUp(call: UnaryCall, route: Route<UnaryCall>): void {
+  /** Once root exists, `auth enable` may be committed but not yet applied here, so wait for a read index before deciding. */
+  #authorizeCaughtUp(call: UnaryCall, route: Route<UnaryCall>): void {
     this.#member.linearizableRead((error) => {
       if (error !== undefined) route.refuse(call, statusOf(error));
-      else if (this.#callers.isEnabled) this.#judge(call, route);
+      else if (this.#callers.isEnabled) this.#authorize(call, route);
       else route.handler(call);
     });
   }
 
-  #judgeKnown<Call extends ServerCall>(call: Call, { rule, handler, refuse }: Route<Call>): void {
+  #authorizeKnown<Call extends ServerCall>(call: Call, { rule, handler, refuse }: Route<Call>): void {
     try {
       if (rule === "user") this.#callers.mustBeKnown(call);
       if (rule === "root") this.#callers.mustBeRoot(call);
@@ -176,7 +179,7 @@ export class CallGate implements V3Methods {
   }
 }
 
-/** A method with its rule. */
+/** A method's handler and its authorization rule. */
 interface Route<Call> {
   readonly rule: MethodRule;
   handler(call: Call): void;
@@ -202,7 +205,7 @@ function isForLearners({ path, message }: UnaryCall): boolean {
   try {
     return RangeRequest.decode(message).serializable;
   } catch {
-    // The handler says what is wrong with it.
+    // The handler reports the decoding error.
     return true;
   }
 }

@@ -1,20 +1,20 @@
 /**
- * The two kinds of tokens, as calls are judged by them. A simple one is known to every member that has applied the entry which
- * made it; a signed one says itself whom it names, and is verified once.
+ * Issues and validates the two kinds of auth token. A simple token is known to every member that has applied the log
+ * entry that created it. A JWT carries its user name, and its signature is verified once and cached.
  */
 import type { Auth, Requester } from "../../auth/index.ts";
 import type { Clock, TokenSigner, VerifiedToken } from "../../ports/index.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** See the top of this file. */
+/** Issues auth tokens and resolves them to users. */
 export interface CallerTokens {
-  /** Returns the user that a token names, as far as is known here now. */
+  /** Returns the user of a token, or undefined if this member does not currently know it as valid. */
   requesterOf(token: string): Requester | undefined;
-  /** Resolves when `requesterOf` can tell; undefined: it can at once. */
+  /** Resolves when `requesterOf` can decide on the token. Returns undefined if it can already. */
   learn(token: string): Promise<void> | undefined;
-  /** The random part of a new token, for the entry that makes it; empty for signed ones. */
+  /** Returns the random part of a new simple token, for the Authenticate log entry; empty for JWTs. */
   prefix(): string;
-  /** The token for a user who logged in, when that was applied; `kept` is what the members keep. */
+  /** Returns the client's token once the login is applied. `kept` is the simple token that the members store. */
   issue(username: string, kept: string): Promise<string>;
 }
 
@@ -27,8 +27,8 @@ const prefixLetters = 16;
 const form = /^([a-zA-Z]{16})\.(\d{1,15})$/;
 
 /**
- * Tokens that the members keep: letters, a dot, and an index of the log. It is that of the entry which made the token for members
- * of etcd 3.4, the one before for all others.
+ * Simple tokens, stored by every member: random letters, a dot, and a log index. etcd 3.4 uses the index of the entry
+ * that created the token; later versions use the preceding index.
  */
 export class KeptTokens implements CallerTokens {
   readonly #member: KeepingMember;
@@ -45,7 +45,10 @@ export class KeptTokens implements CallerTokens {
     return username === undefined ? undefined : { username, authRevision: this.#member.auth.store.revision };
   }
 
-  /** Another member may be ahead of this one, which then catches up; it does not wait for an index that anybody could name. */
+  /**
+   * Catches up if the token may come from a member that is ahead. Waits for a read index, not for the token's index,
+   * which is untrusted.
+   */
   learn(token: string): Promise<void> | undefined {
     const { auth, appliedIndex } = this.#member;
     if (auth.tokens.has(token)) return undefined;
@@ -63,20 +66,20 @@ export class KeptTokens implements CallerTokens {
   }
 }
 
-/** Returns a token with another index; what is none stays as it is. */
+/** Adds `by` to a token's index. A malformed token is returned unchanged. */
 function renumbered(token: string, by: number): string {
   return token.replace(form, (_all, prefix: string, index: string) => `${prefix}.${Number(index) + by}`);
 }
 
-/** Verified tokens that are remembered: more than are in use at a time. */
+/** Capacity of the cache of verified tokens; more than are in use at one time. */
 const rememberedMax = 100_000;
 
-/** Tokens that are signed: JSON Web Tokens. */
+/** JSON Web Tokens (JWTs), with a cache of verified signatures. */
 export class SignedTokens implements CallerTokens {
   readonly #signer: TokenSigner;
   readonly #auth: Pick<Auth["store"], "revision">;
   readonly #clock: Pick<Clock, "wallMs">;
-  /** Tokens that were found good, the oldest first. */
+  /** Cache of verified tokens, oldest first. */
   readonly #verified = new Map<string, VerifiedToken>();
 
   constructor(signer: TokenSigner, parts: { auth: Pick<Auth["store"], "revision">; clock: Pick<Clock, "wallMs"> }) {

@@ -1,19 +1,19 @@
-/** The client in whose name calls are made inside this process. */
+/** The client on whose behalf an in-process call is made. */
 import type { Metadata, PeerInfo, WireObserver } from "@etcd-ts/wire";
 import type { ClientSignal, Clock } from "../../ports/index.ts";
 
-/** The observer of a gRPC server, for calls that did not come by it, and a clock to time them. */
+/** A gRPC server's metrics observer and a clock, for calls that bypass that server. */
 export interface CallObserver {
   readonly observer: WireObserver;
   readonly clock: Pick<Clock, "nowMs">;
 }
 
-/** In whose name a call is made, and until when. */
+/** The identity and cancellation signal of an in-process call. */
 export interface Caller {
   readonly metadata: Metadata;
   readonly peer: PeerInfo;
-  /** Aborted when nobody waits for the answer any more. */
+  /** Aborted when the client no longer waits for the response. */
   readonly signal: ClientSignal;
-  /** Counts the caller's calls; absent where they are part of another that is counted. */
+  /** Records metrics for the calls; absent if they are part of an outer call that is already counted. */
   readonly observed?: CallObserver | undefined;
 }

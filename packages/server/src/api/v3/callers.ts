@@ -1,8 +1,9 @@
 /**
- * Knows who makes a call, and judges whether they may: by the token in its metadata, or the common name of the certificate it came with.
- * Reads are judged here, just before they are answered; what goes into the log carries its caller's name and is judged there.
+ * Authentication and authorization of calls. The caller is identified by the token in the metadata, or by the common
+ * name of the client certificate. Reads are authorized here, just before they are served. Writes carry the caller's
+ * identity into the Raft log and are authorized when they are applied.
  *
- * While the checks are off, nobody is asked for anything, and a token is not looked at.
+ * While authentication is disabled, every call is allowed and tokens are ignored.
  */
 import { etcdError, type TxnRequest } from "@etcd-ts/proto";
 import type { Metadata, ServerCall } from "@etcd-ts/wire";
@@ -10,7 +11,7 @@ import { type Auth, type AuthRefusal, type NamedKeys, nobody, type Requester } f
 import type { CallerTokens } from "./caller-tokens.ts";
 import type { LocalLogins } from "./local-logins.ts";
 
-/** The part of a call that tells of its caller. */
+/** The parts of a call that identify its caller. */
 export type Calling = Pick<ServerCall, "metadata" | "peer"> & { readonly path?: string };
 
 /** The credentials that identify a caller. */
@@ -20,7 +21,7 @@ export interface CallersOptions {
   readonly trustsCertificates: boolean;
 }
 
-/** See the top of this file. Methods that judge throw an `EtcdError` for a caller who may not. */
+/** Identifies and authorizes callers. The `must…` methods throw an `EtcdError` if the caller is not authorized. */
 export class Callers {
   readonly #auth: Auth;
   readonly #tokens: CallerTokens;
@@ -34,18 +35,18 @@ export class Callers {
     this.#trustsCertificates = options.trustsCertificates;
   }
 
-  /** Whether callers are judged at all. */
+  /** Whether authentication is currently enabled. */
   get isEnabled(): boolean {
     return this.#auth.store.isEnabled;
   }
 
-  /** Resolves when the caller's token can be judged; undefined: it can be at once. */
+  /** Resolves when the caller's token can be validated. Returns undefined if it can be already. */
   learn({ metadata }: Calling): Promise<void> | undefined {
     const token = tokenIn(metadata);
     return token === undefined ? undefined : this.#tokens.learn(token);
   }
 
-  /** In whose name a call is made; `nobody` for one without token and certificate. Throws when the token is not known. */
+  /** Returns the caller's identity, or `nobody` without a token or certificate. Throws if the token is invalid. */
   of(call: Calling): Requester {
     if (!this.#auth.store.isEnabled) return nobody;
     const token = tokenIn(call.metadata);
@@ -55,46 +56,46 @@ export class Callers {
     return requester;
   }
 
-  /** Judges what any user may do. */
+  /** Requires the caller to be an authenticated user. */
   mustBeKnown(call: Calling): void {
     if (this.of(call).username === "" && this.isEnabled) throw etcdError("userEmpty");
   }
 
-  /** Judges what the role `root` is needed for. */
+  /** Requires the caller to have the role `root`. */
   mustBeRoot(call: Calling): void {
     if (this.isEnabled) refuse(this.#auth.authoriser.refusalUnlessRoot(this.of(call)));
   }
 
-  /** Judges a read of keys. */
+  /** Requires read permission on a key or range. */
   mustRead(call: Calling, keys: NamedKeys): void {
-    if (this.isEnabled) this.#judgeRead(call, (by) => this.#auth.authoriser.refusalOfRead(by, keys));
+    if (this.isEnabled) this.#authorizeRead(call, (by) => this.#auth.authoriser.refusalOfRead(by, keys));
   }
 
-  /** Judges a transaction that is answered without the log. */
+  /** Authorizes a read-only transaction, which bypasses the Raft log. */
   mustReadTxn(call: Calling, request: TxnRequest): void {
-    if (this.isEnabled) this.#judgeRead(call, (by) => this.#auth.authoriser.refusalOfTxn(by, request));
+    if (this.isEnabled) this.#authorizeRead(call, (by) => this.#auth.authoriser.refusalOfTxn(by, request));
   }
 
-  /** Judges whether somebody may see which keys hang on a lease. */
+  /** Requires read permission on the keys attached to a lease. */
   mustReadLease(call: Calling, id: bigint): void {
-    if (this.isEnabled) this.#judgeRead(call, (by) => this.#auth.authoriser.refusalOfLeaseRead(by, id));
+    if (this.isEnabled) this.#authorizeRead(call, (by) => this.#auth.authoriser.refusalOfLeaseRead(by, id));
   }
 
-  /** Judges the renewal of a lease. */
+  /** Authorizes the renewal of a lease. */
   mustUseLease(call: Calling, id: bigint): void {
     if (!this.isEnabled) return;
     const by = this.of(call);
     refuse(by.username === "" ? "userEmpty" : this.#auth.authoriser.refusalOfLeaseUse(by, id));
   }
 
-  #judgeRead(call: Calling, judge: (by: Requester) => AuthRefusal): void {
+  #authorizeRead(call: Calling, judge: (by: Requester) => AuthRefusal): void {
     const by = this.of(call);
     refuse(judge(by));
-    // A signed token names its revision itself; one that this cluster has not come to is from another.
+    // A JWT carries its own auth revision; one that is ahead of this cluster's was issued by another cluster.
     if (by !== nobody && by.authRevision !== this.#auth.store.revision) refuse("authOldRevision");
   }
 
-  /** A certificate that vouches for the JSON gateway says nothing of who asks the gateway. */
+  /** Identifies a caller by client certificate, except for JSON gateway requests: there the certificate is the gateway's own. */
   #certified({ metadata, peer }: Calling): Requester {
     if (!this.#trustsCertificates || peer.tls?.isVerified !== true) return nobody;
     if (metadata.get("grpcgateway-accept") !== undefined) return nobody;
@@ -102,7 +103,7 @@ export class Callers {
   }
 }
 
-/** Returns what a judgement throws, for those who do not throw it on. */
+/** Runs an authorization check and returns its error instead of throwing it. */
 export function refusalIn(judge: () => void): Error | undefined {
   try {
     judge();

@@ -1,6 +1,6 @@
 /**
- * The Cluster service: who belongs to the cluster, and changing that. Answers carry no revision, as etcd's do. The checks
- * and their errors are the member's (`MembershipChanges`); here requests become calls and outcomes answers.
+ * The Cluster service: lists and changes the membership. As in etcd, response headers carry no revision. Validation and
+ * its errors are in `MembershipChanges`; this file only converts requests and responses.
  */
 import {
   type MemberListRequest,
@@ -26,19 +26,19 @@ export function registerCluster(router: V3Router, member: V3Member): void {
       reply(undefined, { header: member.header(0), member: memberMessage(outcome.member), members });
     }, reply);
   });
-  serveUnary(router, Cluster.MemberRemove, ({ id }, reply) => answer(member, changes.remove(id), reply));
+  serveUnary(router, Cluster.MemberRemove, ({ id }, reply) => respond(member, changes.remove(id), reply));
   serveUnary(router, Cluster.MemberUpdate, ({ id, peerUrls }, reply) =>
-    answer(member, changes.update(id, peerUrls), reply),
+    respond(member, changes.update(id, peerUrls), reply),
   );
-  serveUnary(router, Cluster.MemberPromote, ({ id }, reply) => answer(member, changes.promote(id), reply));
+  serveUnary(router, Cluster.MemberPromote, ({ id }, reply) => respond(member, changes.promote(id), reply));
 }
 
-interface MembersAnswer {
+interface MembersResponse {
   header: ResponseHeader | undefined;
   members: MemberMessage[];
 }
 
-function answer(member: V3Member, changing: Promise<ChangeOutcome>, reply: Reply<MembersAnswer>): void {
+function respond(member: V3Member, changing: Promise<ChangeOutcome>, reply: Reply<MembersResponse>): void {
   changing.then((outcome) => {
     if (outcome instanceof Error) reply(outcome);
     else reply(undefined, { header: member.header(0), members: outcome.map(memberMessage) });
@@ -46,15 +46,15 @@ function answer(member: V3Member, changing: Promise<ChangeOutcome>, reply: Reply
 }
 
 function list(member: V3Member, request: MemberListRequest, reply: Reply<MemberListResponse>): void {
-  const answerNow = (error?: Error) => {
+  const respondNow = (error?: Error) => {
     if (error !== undefined) return reply(error);
     reply(undefined, { header: member.header(0), members: memberList(member) });
   };
-  if (request.linearizable) member.linearizableRead(answerNow);
-  else answerNow();
+  if (request.linearizable) member.linearizableRead(respondNow);
+  else respondNow();
 }
 
-/** The members as answers show them, sorted by id. */
+/** Returns the members as protobuf messages, sorted by id. */
 export function memberList(member: V3Member): MemberMessage[] {
   return member.membership.members.map(memberMessage);
 }

@@ -1,6 +1,6 @@
 /**
- * The Election service: candidates stand in a queue of keys (`KeyQueue`), the first one leads, and its key's value is what it
- * proclaims. `rev` in the leader's key is a fencing token: each later leader has a higher one.
+ * The Election service. Candidates wait in a queue of keys (`KeyQueue`); the first is the leader, and its key holds the
+ * proclaimed value. `rev` in the leader key is a fencing token: it increases with each new leader.
  */
 import { etcdError, mvccpb, services, type v3electionpb } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
@@ -32,7 +32,7 @@ export function registerElection(router: V3Router, calls: LocalCalls): void {
     let queue: KeyQueue | undefined;
     return {
       onRequest({ name }) {
-        // There is one request; Go's server does not look at what follows it either.
+        // Only the first request counts; Go's gRPC server also ignores later ones.
         if (queue !== undefined) return;
         queue = new KeyQueue(calls, { caller: callerOf(call, gone.signal), name });
         void observe(queue, call);
@@ -74,45 +74,45 @@ async function proclaim(
   return { header };
 }
 
-/** Sends the leader's key at once, and again whenever the leader or its value changes, until the client goes. */
+/** Sends the leader's key immediately and whenever the leader or its value changes, until the call is cancelled. */
 async function observe(queue: KeyQueue, call: StreamCall): Promise<void> {
   const room = roomOf(call);
-  const tell = async (response: v3electionpb.LeaderResponse): Promise<void> => {
+  const send = async (response: v3electionpb.LeaderResponse): Promise<void> => {
     if (!call.send(services.Election.Observe.response.encode(response))) await room();
   };
   try {
     while (!call.cancelled) {
       const { header, kv } = await queue.first();
-      if (kv !== undefined) await tell({ header, kv });
-      await followUntilChange(queue, { from: header.revision + 1, key: kv?.key ?? "all", tell });
+      if (kv !== undefined) await send({ header, kv });
+      await followUntilChange(queue, { from: header.revision + 1, key: kv?.key ?? "all", send });
     }
   } catch (error) {
     call.end(statusForCaller(error));
   }
 }
 
-/** Tells each new value of the leader's key; returns when that key, or with "all" any key, makes another look due. */
+/** Sends each new value of the leader's key. Returns when that key is deleted or, with "all", on any event in the queue. */
 async function followUntilChange(
   queue: KeyQueue,
   {
     from,
     key,
-    tell,
+    send,
   }: {
     from: number;
     key: Uint8Array | "all";
-    tell: (response: v3electionpb.LeaderResponse) => Promise<void>;
+    send: (response: v3electionpb.LeaderResponse) => Promise<void>;
   },
 ): Promise<void> {
   for await (const { header, events } of queue.follow(key, from)) {
     for (const { type, kv } of events) {
       if (key === "all" || type === mvccpb.EventType.DELETE) return;
-      await tell({ header, kv });
+      await send({ header, kv });
     }
   }
 }
 
-/** Waits until the call has room for more, or is over. */
+/** Returns a function that waits until the call is writable; it does not wait if the call is already cancelled. */
 function roomOf(call: StreamCall): () => Promise<void> {
   let wake = (): void => {};
   call.onWritable(() => wake());

@@ -1,25 +1,25 @@
 /**
- * A streaming call that can be ended from outside: because the cluster lost its leader, or this member stops. To its handler it is the
- * call itself; whoever holds it is told once when it is over.
+ * A wrapper that lets the server end a streaming call, for example on loss of the leader or on shutdown. The handler
+ * uses it like the call itself, and the owner is notified once when it ends.
  */
 import type { EncodeMessage, GrpcStatus, Metadata, StreamCall } from "@etcd-ts/wire";
 import type { ListItem } from "../../lib/placed-list.ts";
 
-/** Passes everything on to the call. */
+/** A `StreamCall` that delegates to another and can be ended by its owner. */
 export class EndableStream implements StreamCall, ListItem {
   listPlace = -1;
   readonly #call: StreamCall;
   #onOver: (() => void) | undefined;
   #onCancel: (() => void) | undefined;
 
-  /** `onOver` is called once: when the handler or the caller ends the call, or when it is lost. */
+  /** `onOver` is called once, when the handler, the client or `lose` ends the call. */
   constructor(call: StreamCall, onOver: () => void) {
     this.#call = call;
     this.#onOver = onOver;
     call.onCancel(() => this.#cancel());
   }
 
-  /** Ends the call with a status, and tells the handler as if the caller had gone. */
+  /** Ends the call with a status, and notifies the handler as if the client had cancelled. */
   lose(status: GrpcStatus): void {
     this.#call.end(status);
     this.#cancel();

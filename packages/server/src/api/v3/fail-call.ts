@@ -1,8 +1,9 @@
 /**
- * From errors to the statuses that end calls of the v3 API.
+ * Maps errors to the gRPC statuses of the v3 API.
  *
- * A request that does not decode gets the text that gRPC's Go server gives; an error of ours its code and exact text; a lack of disk
- * space, descriptors or memory is Unknown with the cause, as in etcd; anything unforeseen is logged and answered as Internal without detail.
+ * A request that cannot be decoded gets the message of Go's gRPC server. An `EtcdError` keeps its code and exact text.
+ * A lack of disk space, file descriptors or memory is Unknown with the cause, as in etcd. Any other error is logged and
+ * returned as Internal without details.
  */
 import { DecodeError, EtcdError, grpcCodes } from "@etcd-ts/proto";
 import { messageWithShortage, shortageOf } from "../../lib/shortage.ts";
@@ -25,7 +26,7 @@ export function failCall({ log }: { readonly log: Logger }, call: Failing, error
   call.fail(status);
 }
 
-/** Goes on with a call after a wait; what that throws becomes the call's error. */
+/** Runs the asynchronous continuation of a call, and fails the call if it throws. */
 export function guard(router: { readonly log: Logger }, call: Failing, run: () => void): void {
   try {
     run();

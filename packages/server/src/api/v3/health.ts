@@ -1,7 +1,8 @@
 /**
- * grpc.health.v1, as etcd has it: a server that answers is SERVING, with or without a leader, for clients choose their servers by it and
- * would otherwise find none during an election. A member that was restarted and has not rejoined its cluster yet is NOT_SERVING.
- * `/readyz` tells more. The empty service name asks about the whole server; no other is known.
+ * The grpc.health.v1 service. As in etcd, a member is SERVING with or without a leader, because clients select servers
+ * by this status and would otherwise find none during an election. A restarted member is NOT_SERVING until it has
+ * rejoined its cluster. `/readyz` gives more detail. The only known service name is the empty one, which means the
+ * whole server.
  */
 import { grpcCodes, healthpb, services } from "@etcd-ts/proto";
 import { serveStream } from "./stream.ts";

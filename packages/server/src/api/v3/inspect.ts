@@ -1,16 +1,16 @@
 /**
- * A service of our own beside etcd's, for `etcdctl top`: which keys are watched here, and by how many. It tells names of keys, so it is for
- * the role `root` where users are switched on.
+ * The Inspect service, an extension to etcd's API for `etcdctl top`: lists the watched key ranges of this member with
+ * their watcher counts. It reveals key names, so it requires the role `root` when authentication is enabled.
  */
 import { inspectpb, services } from "@etcd-ts/proto";
 import { keyBytes } from "../../lib/key-string.ts";
 import { serveUnary, type V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Longer lists nobody reads; whoever is left out is counted. */
+/** Maximum number of ranges in a response; the rest is only counted. */
 const rangesMax = 10_000;
 
-/** Registers the call that tells which keys are watched. */
+/** Registers the Watched call of the Inspect service. */
 export function registerInspect(router: V3Router, { watchHub }: Pick<V3Member, "watchHub">): void {
   serveUnary(router, services.Inspect.Watched, (_request, reply) => {
     const { groups, others } = watchHub.watchedAtMost(rangesMax);

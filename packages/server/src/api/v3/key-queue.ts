@@ -1,7 +1,7 @@
 /**
- * The queue behind locks and elections, kept as etcd's own clients keep it, so that all of them stand in one line: a contender
- * has the key `name/<lease in hex>`, and whose key was created first has the turn. A key goes with its lease.
- * All requests are made in the name of the client that asks, with its permissions.
+ * The wait queue for locks and elections, with the same key layout as etcd's clients so that they interoperate. Each
+ * contender creates the key `name/<lease in hex>`, attached to its lease, and the lowest create revision wins. All
+ * requests are made on behalf of the calling client, with its permissions.
  */
 import {
   Compare,
@@ -33,43 +33,43 @@ import { joined } from "../../lib/bytes.ts";
 import type { Caller } from "./caller.ts";
 import type { LocalCalls } from "./local-calls.ts";
 
-/** Time to live of a lease that is made for a client which brings none: what etcd's sessions have. */
+/** TTL of the lease that is granted when the request has none; the default of etcd's sessions. */
 const sessionTtlSeconds = 60;
 const slash = 0x2f;
 
-/** A place in the queue. */
+/** A contender's entry in the queue. */
 export interface Place {
   readonly key: Uint8Array;
   readonly lease: bigint;
-  /** When the key was created: the order of the queue, and a fencing token that grows from holder to holder. */
+  /** The key's create revision: the queue order, and a fencing token that increases with each holder. */
   readonly createRevision: number;
-  /** Whether this call took the place; else the lease already had it. */
+  /** Whether this call created the key; false if the lease was already queued. */
   readonly isNew: boolean;
-  /** Value that stood in the key if the place is not new. */
+  /** The key's value: the existing one if the entry is not new. */
   readonly value: Uint8Array;
   readonly header: ResponseHeader;
 }
 
-/** One queue, seen by one caller. */
+/** One lock or election queue, accessed on behalf of one caller. */
 export class KeyQueue {
   readonly #calls: LocalCalls;
   readonly #caller: Caller;
   readonly #prefix: Uint8Array;
   readonly #prefixEnd: Uint8Array;
-  /** The same caller, for what is done whether it still waits or not. */
-  readonly #lasting: Caller;
+  /** The same caller without cancellation, for requests that must complete even if the client disconnects. */
+  readonly #uncancellable: Caller;
 
   constructor(calls: LocalCalls, { caller, name }: { caller: Caller; name: Uint8Array }) {
     this.#calls = calls;
     this.#caller = caller;
-    this.#lasting = { ...caller, signal: neverAborted };
+    this.#uncancellable = { ...caller, signal: neverAborted };
     this.#prefix = joined([name, Uint8Array.of(slash)]);
     this.#prefixEnd = joined([name, Uint8Array.of(slash + 1)]);
   }
 
   /**
-   * Enters the queue under a lease (0n: a new one), or finds the place that the lease has. Rejects for an unknown lease. It goes
-   * through even if the caller leaves meanwhile: who knows the place can give it back.
+   * Joins the queue with a lease (0n grants a new one), or returns the lease's existing entry. Rejects for an unknown
+   * lease. Completes even if the caller cancels, so that the entry is known and can be removed.
    */
   async enter(wanted: bigint, value: Uint8Array): Promise<Place> {
     const lease = wanted === 0n ? await this.#newLease() : wanted;
@@ -80,7 +80,7 @@ export class KeyQueue {
         success: [RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) })],
         failure: [RequestOp.create({ requestRange: RangeRequest.create({ key }) })],
       },
-      this.#lasting,
+      this.#uncancellable,
     );
     const header = headerOf(txn);
     const known = txn.responses[0]?.responseRange?.kvs[0];
@@ -91,8 +91,8 @@ export class KeyQueue {
   }
 
   /**
-   * Waits until a place is the first of the queue. Resolves to the header of the read that showed it, or to the place's own if there
-   * was no wait; to undefined if the place's key is gone or its lease has expired by then.
+   * Waits until an entry is first in the queue. Resolves to the header of the read that showed this, or to the entry's
+   * own header if there was no wait. Resolves to undefined if the entry's key was deleted or its lease has expired.
    */
   async waitForTurn(place: Place): Promise<ResponseHeader | undefined> {
     const { key, createRevision } = place;
@@ -110,7 +110,7 @@ export class KeyQueue {
     for (let hasWaited = false; ; hasWaited = true) {
       const txn = await this.#txn(read);
       if (!txn.succeeded) return undefined;
-      // 0 would mean no bound: nobody comes before the first revision.
+      // A `maxCreateRevision` of 0 means no bound, but no key can precede revision 1.
       const before = createRevision > 1 ? txn.responses[0]?.responseRange?.kvs[0] : undefined;
       if (before !== undefined) await this.#waitForEnd(before.key, headerOf(txn).revision + 1);
       else if (await this.#hasExpired(place.lease)) return undefined;
@@ -118,7 +118,7 @@ export class KeyQueue {
     }
   }
 
-  /** Writes a value into a key that was created at a revision; undefined when that one is gone. */
+  /** Updates the key's value if it still has the given create revision; otherwise resolves to undefined. */
   async write(
     place: Pick<Place, "key" | "lease" | "createRevision">,
     value: Uint8Array,
@@ -129,7 +129,7 @@ export class KeyQueue {
     return txn.succeeded ? headerOf(txn) : undefined;
   }
 
-  /** Removes a key that was created at a revision; another one under its name stays. */
+  /** Deletes the key if it still has the given create revision, so that a re-created key is kept. */
   async remove(
     { key, createRevision }: Pick<Place, "key" | "createRevision">,
     caller: Caller = this.#caller,
@@ -138,7 +138,7 @@ export class KeyQueue {
     return headerOf(await this.#txn({ compare: [createdAt(key, createRevision)], success }, caller));
   }
 
-  /** Returns the one who has the turn; undefined in an empty queue. */
+  /** Returns the first key of the queue; `kv` is undefined if the queue is empty. */
   async first(): Promise<{ header: ResponseHeader; kv: KeyValue | undefined }> {
     const range = await this.#range({
       key: this.#prefix,
@@ -150,18 +150,18 @@ export class KeyQueue {
     return { header: headerOf(range), kv: range.kvs[0] };
   }
 
-  /** Yields events of a key, or of the whole queue, from a revision on; ends when history was compacted away. */
+  /** Watches one key, or the whole queue, from `startRevision`. Ends if that revision is compacted. */
   async *follow(key: Uint8Array | "all", startRevision: number): AsyncGenerator<WatchResponse, void, undefined> {
     const range = key === "all" ? { key: this.#prefix, rangeEnd: this.#prefixEnd } : { key };
     yield* this.#watch(WatchCreateRequest.create({ ...range, startRevision }));
   }
 
-  /** Leaves the queue after the caller has gone: still in its name, but whether it waits or not. */
+  /** Leaves the queue after a failed or cancelled wait. Uses the caller's identity, but ignores its cancellation. */
   async leave(place: Place, { ownsLease }: { ownsLease: boolean }): Promise<void> {
     if (ownsLease) {
       const request = LeaseRevokeRequest.create({ id: place.lease });
-      await this.#calls.call(services.Lease.LeaseRevoke, request, this.#lasting);
-    } else if (place.isNew) await this.remove(place, this.#lasting);
+      await this.#calls.call(services.Lease.LeaseRevoke, request, this.#uncancellable);
+    } else if (place.isNew) await this.remove(place, this.#uncancellable);
   }
 
   /** The keys of an expired lease remain until its revocation is applied. */
@@ -172,7 +172,7 @@ export class KeyQueue {
 
   async #newLease(): Promise<bigint> {
     const request = LeaseGrantRequest.create({ ttl: sessionTtlSeconds });
-    return (await this.#calls.call(services.Lease.LeaseGrant, request, this.#lasting)).id;
+    return (await this.#calls.call(services.Lease.LeaseGrant, request, this.#uncancellable)).id;
   }
 
   async #waitForEnd(key: Uint8Array, startRevision: number): Promise<void> {
@@ -187,7 +187,7 @@ export class KeyQueue {
     stream.send({ createRequest, cancelRequest: undefined, progressRequest: undefined });
     for await (const response of stream) {
       if (response.canceled && response.compactRevision === 0) {
-        // A client logs in again and retries only if it learns that its token was the reason.
+        // Preserve the error code: a client re-authenticates and retries only if it sees a token error.
         throw etcdError(errorCodeOfText(response.cancelReason.replace(/^.* desc = /, "")) ?? "lostWatcher");
       }
       if (response.canceled) return;

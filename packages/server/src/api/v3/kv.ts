@@ -1,7 +1,7 @@
 /**
- * The KV service. Writes are checked, weighed against the quota and put into the log as the bytes they arrived as; their answers are
- * assembled around stored bytes. Ranges are linearizable unless asked otherwise. `V3Member` is `Member` (`member/member.ts`) as far as this API
- * uses it.
+ * The KV service. Writes are validated, checked against the quota, and proposed as the raw request bytes; responses
+ * embed the stored bytes without re-encoding. Ranges are linearizable by default. `V3Member` is the subset of `Member`
+ * (`member/member.ts`) that this API uses.
  */
 import {
   type CompactionResponse,

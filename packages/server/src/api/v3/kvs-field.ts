@@ -1,18 +1,18 @@
 /**
- * The field `kvs` of a RangeResponse, written straight from where the key-values were looked at: an answer costs no array for
- * each of them, and its memory is used again for the next.
+ * Encodes the `kvs` field of a RangeResponse directly from the cursor into a reused scratch buffer, which avoids one
+ * allocation per key-value.
  */
 import { sizeOfVarint32, writeBytes } from "@etcd-ts/proto";
 import type { RangeCursor, SliceBudget } from "../../mvcc/index.ts";
 
 const kvsTag = 0x12;
 const scratchBytes = 64 * 1024;
-/** A slice of a megabyte and its last key-value, where that is not large. */
+/** Largest scratch buffer that is retained: a 1 MiB slice plus a last key-value of moderate size. */
 const scratchBytesMax = 2 * 1024 * 1024;
 
 let scratch = new Uint8Array(scratchBytes);
 
-/** Returns the key-values of one slice of a range as they stand in the response; valid until the next call. */
+/** Returns the encoded `kvs` field for the next slice of a range. The result is valid until the next call. */
 export function readKvs(cursor: RangeCursor, budget: SliceBudget): Uint8Array {
   let end = 0;
   cursor.visit(budget, (kv) => {
@@ -27,7 +27,7 @@ export function readKvs(cursor: RangeCursor, budget: SliceBudget): Uint8Array {
   return kvs;
 }
 
-/** Returns the bytes that a key-value of this size takes in the field. */
+/** Returns the encoded size of a key-value in the field, including tag and length. */
 export function fieldBytes(sizeBytes: number): number {
   return 1 + sizeOfVarint32(sizeBytes) + sizeBytes;
 }

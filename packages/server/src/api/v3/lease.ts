@@ -1,6 +1,7 @@
 /**
- * The Lease service. Grants and revocations go through the log; keep-alives, remaining times and lists are answered by the
- * leader's own view after it has caught up with the log. Observed behaviour: the conformance kit's notes on leases.
+ * The Lease service. Grants and revocations go through the Raft log. Keep-alives and TTL queries are served by the
+ * leader; lists are served locally after a linearizable read. For etcd's observed behaviour, see the conformance kit's
+ * notes on leases.
  */
 import {
   EMPTY_BYTES,
@@ -50,7 +51,7 @@ export function registerLease(router: V3Router, member: V3Member): void {
   });
 }
 
-/** Judges the caller by what would be answered; a refusal is answered instead. */
+/** Wraps a reply so that the caller is authorized against the response's content, and gets the error instead if that fails. */
 function judging<Response>(reply: Reply<Response>, judge: (response: Response) => void): Reply<Response> {
   return (error, response) => {
     const refusal = error ?? (response === undefined ? undefined : refusalIn(() => judge(response)));
@@ -66,7 +67,7 @@ function grant(member: V3Member, request: LeaseGrantRequest, reply: Reply<LeaseG
 }
 
 function timeToLive(member: V3Member, request: LeaseTimeToLiveRequest, reply: Reply<LeaseTimeToLiveResponse>): void {
-  // The leader answers, and only when a quorum follows it: a read index of this member would add nothing.
+  // The leader responds only after confirming its quorum, so a read index on this member would add nothing.
   member.cluster.leases.timeToLive(request.id, { keys: request.keys }).then((lease) => {
     if (lease instanceof Error) reply(lease);
     else replyTimeToLive(member, { id: request.id, lease }, reply);

@@ -1,6 +1,6 @@
 /**
- * Calls of the v3 API made inside this process, in the name of a client: by services that are built on others (locks,
- * elections) and by the JSON gateway. They run through the very handlers and checks that serve the network, without one.
+ * In-process calls of the v3 API on behalf of a client, used by the Lock and Election services and by the JSON gateway.
+ * They run through the same checks and handlers as calls from the network.
  */
 import { type EtcdError, errorCodeOfText, etcdError, type GrpcCode, type MethodInfo } from "@etcd-ts/proto";
 import type { GrpcStatus } from "@etcd-ts/wire";
@@ -56,7 +56,7 @@ export class LocalCalls {
     return method.response.decode(answer, { messagesMax: Number.POSITIVE_INFINITY });
   }
 
-  /** Opens a streaming call; what ends it badly is thrown where its messages are read. */
+  /** Opens a streaming call. An error status is thrown from the iteration over its responses. */
   open<Request, Response>(method: MethodInfo<Request, Response>, caller: Caller): LocalStream<Request, Response> {
     const handler = this.#handlers.stream.get(method.path);
     if (handler === undefined) throw unimplemented(method.path);
@@ -72,7 +72,7 @@ function unimplemented(path: string): LocalCallError {
   return new LocalCallError({ code: 12, message: `unknown method ${method} for service ${service}` });
 }
 
-/** The error of a status: the table's own where its text is there. */
+/** Converts a status to an `EtcdError` if its message is in the error table, and otherwise to a `LocalCallError`. */
 function errorOfStatus(status: GrpcStatus): EtcdError | LocalCallError {
   const code = errorCodeOfText(status.message);
   return code === undefined ? new LocalCallError(status) : etcdError(code, { grpc: status.code as GrpcCode });

@@ -1,7 +1,7 @@
 /**
- * Logins on an isolated member, which cannot put a token into the log. The password is checked against local data that may be stale,
- * so the token only reads that same data: it works on this member alone, for reads, status and snapshots, and only while there is no
- * leader and the users and roles are unchanged.
+ * Logins on an isolated member, which cannot replicate a token through the Raft log. The password is checked against
+ * local data that may be stale, so the token can only read that same data: it is valid on this member only, for reads,
+ * status and snapshots, and only while there is no leader and the users and roles are unchanged.
  */
 import { etcdError, services } from "@etcd-ts/proto";
 import { type Requester, SimpleTokens } from "../../auth/index.ts";

@@ -1,7 +1,7 @@
 /**
- * A streaming call without a network: two ends in one process. The handler has the one that every streaming call has
- * (`call`), the caller sends requests and reads responses as an async iterable. Responses that wait are bounded like those
- * of a connection: beyond `waitingBytesMax` the handler is told to hold back until they were read.
+ * An in-process streaming call. The handler gets an ordinary `StreamCall`; the caller sends requests and reads
+ * responses as an async iterable. As on a connection, the handler gets backpressure once more than `waitingBytesMax` of
+ * responses are buffered.
  */
 import type { MethodInfo } from "@etcd-ts/proto";
 import type { EncodeMessage, GrpcStatus, Metadata, PeerInfo, StreamCall } from "@etcd-ts/wire";
@@ -34,17 +34,17 @@ export class LocalStream<Request, Response> implements AsyncIterable<Response> {
     this.#end.receive(this.#method.request.encode(request));
   }
 
-  /** Says that no more requests follow. */
+  /** Half-closes the call: no more requests follow. */
   halfClose(): void {
     this.#end.receive(undefined);
   }
 
-  /** Gives the call up; who reads gets no further response. */
+  /** Cancels the call; the handler can send no further responses. */
   cancel(): void {
     this.#end.cancel();
   }
 
-  /** Responses in order, until the call ended well; a bad end is thrown. Leaving the loop gives the call up. */
+  /** Yields the responses in order, and throws if the status is not OK. Leaving the loop cancels the call. */
   async *[Symbol.asyncIterator](): AsyncGenerator<Response, void, undefined> {
     try {
       for (;;) {
@@ -66,7 +66,7 @@ class HandlerEnd implements StreamCall {
   readonly deadlineMs = undefined;
   readonly #caller: Caller;
   readonly #onEnd: CallEnded;
-  /** Requests until somebody listens; undefined stands for the half close. */
+  /** Requests that are not yet delivered to the handler; undefined marks the half-close. */
   readonly #requests: (Uint8Array | undefined)[] = [];
   readonly #responses: Uint8Array[] = [];
   #waitingBytes = 0;
@@ -100,7 +100,7 @@ class HandlerEnd implements StreamCall {
     return this.#isCancelled;
   }
 
-  /** Takes a request of the caller, or its half close. */
+  /** Queues a request from the caller, or the half-close if `message` is undefined. */
   receive(message: Uint8Array | undefined): void {
     if (this.#status !== undefined) return;
     if (message !== undefined) this.#caller.observed?.observer.onMessageReceived(this.path);
@@ -166,7 +166,7 @@ class HandlerEnd implements StreamCall {
   }
 
   sendFramed(frames: Uint8Array): boolean {
-    // The frames are shared by all watchers and may be written over once every stream has taken them.
+    // Copy the frames: they are shared by all watchers and may be overwritten once every stream has received them.
     const own = frames.slice();
     const view = new DataView(own.buffer);
     for (let at = 0; at < own.length; ) {

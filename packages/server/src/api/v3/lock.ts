@@ -1,6 +1,6 @@
 /**
- * The Lock service: a lock is a queue of keys (`KeyQueue`), held by whom its first key belongs to. The revision in the answer's
- * header is a fencing token: each later holder gets a higher one.
+ * The Lock service. A lock is a queue of keys (`KeyQueue`), held by the owner of the first key. The revision in the
+ * response header is a fencing token: it increases with each new holder.
  */
 import { DeleteRangeRequest, etcdError, services, type v3lockpb } from "@etcd-ts/proto";
 import type { Caller } from "./caller.ts";

@@ -1,6 +1,6 @@
 /**
- * Logging in: the password is checked here, beside the event loop, and the token comes out of the log, so that every member knows
- * it. If users or roles changed between the two, the password is checked again.
+ * The Authenticate call. The password is verified locally, off the event loop, and the token is created by a Raft log
+ * entry so that every member knows it. If users or roles change in between, the password is verified again.
  */
 import {
   type AuthenticateRequest,
@@ -14,10 +14,10 @@ import type { CallerTokens } from "./caller-tokens.ts";
 import type { LocalLogins } from "./local-logins.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** How often a password is checked while users and roles go on changing. */
+/** Maximum number of password checks while users or roles keep changing. */
 const attemptsMax = 10;
 
-/** The parts that logging in takes. */
+/** The dependencies of the Authenticate call. */
 export interface LogInParts {
   readonly member: Pick<V3Member, "auth" | "linearizableRead" | "propose">;
   readonly passwords: Pick<Passwords, "matches">;
@@ -27,12 +27,12 @@ export interface LogInParts {
   readonly log: Logger;
 }
 
-/** A name and a password, and whether anybody still waits for the answer. */
+/** A user name and password; `isWanted` returns false once the client has cancelled. */
 export interface LogInRequest extends Pick<AuthenticateRequest, "name" | "password"> {
   isWanted(): boolean;
 }
 
-/** Checks a name and a password; the answer holds a token for them. Rejects with an `EtcdError`. */
+/** Verifies a user name and password, and resolves to a response with a token. Rejects with an `EtcdError`. */
 export async function logIn(parts: LogInParts, request: LogInRequest): Promise<AuthenticateResponse> {
   const { name } = request;
   const { member, tokens, log } = parts;
@@ -57,7 +57,7 @@ export async function logIn(parts: LogInParts, request: LogInRequest): Promise<A
   throw etcdError("authOldRevision");
 }
 
-/** Resolves when this member knows all that was applied anywhere before. */
+/** Resolves when this member has applied everything that was committed before the call (a linearizable read). */
 export function caughtUp(member: Pick<V3Member, "linearizableRead">): Promise<void> {
   return ended((done) => member.linearizableRead(done));
 }

@@ -1,33 +1,34 @@
 /**
- * Keeps long reads from holding up everything else: all of them together get one slice of work each turn of the event
- * loop, in turn, and only so many are under way; the rest wait in line. What one slice may do bounds how long a put or
- * a heartbeat waits, whatever is being read.
+ * Schedules long reads so that they do not block the event loop. They share one slice of work per event loop iteration,
+ * round robin, and their concurrency is limited; the rest are queued. The size of a slice bounds the latency that reads
+ * add to a put or a heartbeat.
  */
 import { etcdError } from "@etcd-ts/proto";
 
-/** Reads that collect, sort or measure: each may hold a megabyte. */
+/** Limit of concurrent reads that collect, sort or measure; each may buffer 1 MiB. */
 const readingMax = 16;
-/** Answers that are being sent: each holds some 200 KiB. */
+/** Limit of responses that are sent concurrently; each buffers about 200 KiB. */
 const sendingMax = 256;
-/** Transactions that only read: each holds its whole answer, which may be half a gigabyte. */
+/** Limit of concurrent read-only transactions; each buffers its whole response, up to half a gigabyte. */
 const transactionsMax = 4;
-/** Snapshots of the whole store: each reads all of it twice. */
+/** Limit of concurrent snapshots; each reads the whole store twice. */
 const snapshotsMax = 4;
-/** Reads that wait for a place; more are refused. */
+/** Limit of reads queued for one kind of slot; further ones are rejected. */
 const waitingMax = 4096;
 
-/** An answer under way that takes more only now and then. */
+/** A response that signals when it can accept more data after backpressure. */
 export interface Writable {
   onWritable(run: () => void): void;
 }
 
 /**
- * A long read, told as a generator. It works for about a millisecond, then yields what it waits for: a place of a kind, which
- * replaces the one it has, room in its answer, or nothing but its next turn. `finally` gives back what it holds.
+ * A long read as a generator. It works for about a millisecond, then yields what it waits for: `Places` to acquire a
+ * slot (which releases its current one), a `Writable` to wait out backpressure, or undefined for its next slice. It
+ * must release its resources in `finally`.
  */
 export type LongRead = Generator<Places | Writable | undefined, void, void>;
 
-/** The long reads of one member. */
+/** The scheduler for the long reads of one member. */
 export class LongReads {
   readonly reading = new Places(readingMax);
   readonly sending = new Places(sendingMax);
@@ -41,15 +42,15 @@ export class LongReads {
   }
 
   /**
-   * Carries a read out: up to its first yield at once, then a slice a turn. Calls `fail` with what it throws. Returns how to end it
-   * before its time; that does nothing once it is over.
+   * Runs a read: synchronously up to its first yield, then one slice at a time. Passes any exception to `fail`. Returns
+   * a function that cancels the read, and does nothing once the read has finished.
    */
   run(read: LongRead, fail: (error: unknown) => void): () => void {
     let place: Place | undefined;
     let [isWorking, isWaiting, isOver] = [false, false, false];
     const end = (): void => {
       isOver = true;
-      // Whoever ends it from inside a slice has to wait for the end of that.
+      // A running generator cannot be closed, so a cancellation from inside a slice takes effect after it.
       if (isWorking) return;
       read.return();
       place?.release();
@@ -81,7 +82,7 @@ export class LongReads {
     return end;
   }
 
-  /** Runs a slice of work when all that asked before have had theirs; it must not throw. */
+  /** Queues a slice of work in FIFO order. The slice must not throw. */
   #inTurn(slice: () => void): void {
     this.#slices.push(slice);
     if (this.#slices.length === 1) this.#endOfTurn(this.#turn);
@@ -94,13 +95,13 @@ export class LongReads {
   };
 }
 
-/** A place taken or waited for. */
+/** A slot that is held or queued for. */
 interface Place {
-  /** Gives it back, or waits no longer; more than once is fine. */
+  /** Releases the slot or leaves the queue. Idempotent. */
   release(): void;
 }
 
-/** A bounded number of places, given out in the order in which they are asked for. */
+/** A counting semaphore that grants its slots in FIFO order. */
 export class Places {
   readonly #countMax: number;
   readonly #waiting = new Set<() => void>();
@@ -115,7 +116,7 @@ export class Places {
     return this.#taken < this.#countMax;
   }
 
-  /** Calls `start`, at once or when a place is free. Throws etcd's error when too many wait. */
+  /** Calls `start` as soon as a slot is free, possibly synchronously. Throws "too many requests" if the queue is full. */
   take(start: () => void): Place {
     if (!this.hasRoom && this.#waiting.size >= waitingMax) throw etcdError("requestTooManyRequests");
     let isReleased = false;

@@ -1,6 +1,7 @@
 /**
- * The Maintenance service but for snapshots (`snapshot.ts`): Status, Alarm, Defragment, Hash, HashKV, MoveLeader, Downgrade. Answers of
- * Defragment and MoveLeader carry no header, as in etcd; a member that says it is of 3.4 leaves out Alarm's too, and the fields that came later.
+ * The Maintenance service, except Snapshot (`snapshot.ts`): Status, Alarm, Defragment, Hash, HashKV, MoveLeader and
+ * Downgrade. As in etcd, Defragment and MoveLeader responses have no header. A member that reports version 3.4 also
+ * omits Alarm's header and the fields that were added later.
  */
 import {
   AlarmAction,
@@ -23,7 +24,8 @@ import { isOf34, type V3Member } from "./v3-member.ts";
 export function registerMaintenance(router: V3Router, member: V3Member): void {
   const { Maintenance } = services;
   serveUnary(router, Maintenance.Status, (_request, reply) => reply(undefined, status(member)));
-  // Looking at alarms goes through the log as well, as in etcd: so it is up to date, and fails where nothing can be agreed on.
+  // As in etcd, listing alarms also goes through the Raft log, so the result is current and the call fails without a
+  // quorum.
   serveUnary(router, Maintenance.Alarm, ({ action }, reply, call) => {
     if (action === AlarmAction.GET) router.callers.mustBeKnown(call);
     else router.callers.mustBeRoot(call);

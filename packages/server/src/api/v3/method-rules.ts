@@ -1,12 +1,12 @@
 /**
- * The table of what callers need for each method while users are judged. A method that is not in the table needs the role `root`: whoever
- * adds one decides here who may call it.
+ * The authorization that each method requires while authentication is enabled. A method that is not listed requires the
+ * role `root`, so a new method is restricted until it is added here.
  */
 import { services } from "@etcd-ts/proto";
 
 /**
- * `open`: nothing. `user`: to be some user. `root`: the role root. `judged`: what the request names, which is judged where it
- * is read or applied, after its form was checked.
+ * `open`: no authentication. `user`: any authenticated user. `root`: the role root. `judged`: depends on the request,
+ * which is validated first and then authorized where it is read or applied.
  */
 export type MethodRule = "open" | "user" | "root" | "judged";
 
@@ -25,11 +25,11 @@ const rules: ReadonlyMap<string, MethodRule> = new Map(
     ],
     judged: [
       ...[KV.Range, KV.RangeStream, KV.Put, KV.DeleteRange, KV.Txn, Watch.Watch, Lease.LeaseKeepAlive],
-      // Everybody may look at alarms.
+      // Any user may list alarms; the handler requires root for changes.
       Maintenance.Alarm,
-      // They are made of calls in the caller's name.
+      // These make further calls on the caller's behalf, and each of those is authorized.
       ...[...Object.values(Lock), ...Object.values(Election)],
-      // Each goes through the log, and is judged when it is applied.
+      // These go through the Raft log and are authorized when they are applied.
       ...Object.values(Auth).filter((method) => method !== Auth.Authenticate),
     ],
   }).flatMap(([rule, methods]) => methods.map(({ path }): [string, MethodRule] => [path, rule as MethodRule])),

@@ -1,6 +1,6 @@
 /**
- * The methods that came after etcd 3.4. A member that says it is of that release does not know them over the network; inside this process
- * they are there nevertheless, for the dashboard.
+ * Hides the methods that were added after etcd 3.4 when a member reports that version. They remain available to
+ * in-process calls, which the dashboard needs.
  */
 import { services } from "@etcd-ts/proto";
 import type { V3Methods } from "./call-gate.ts";
@@ -9,7 +9,7 @@ const { Auth, Health, KV, Maintenance } = services;
 const younger = [Auth.AuthStatus, Health.List, KV.RangeStream, Maintenance.Downgrade];
 const youngerPaths = new Set<string>(younger.map(({ path }) => path));
 
-/** Returns a place for methods that leaves out what 3.4 did not have, and puts the others on the server. */
+/** Wraps a server so that methods which etcd 3.4 lacks are not registered on it. */
 export function methodsOf34(server: V3Methods): V3Methods {
   return {
     unary(path, handler) {

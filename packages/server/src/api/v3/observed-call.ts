@@ -1,11 +1,11 @@
-/** Counts the calls that clients make by way of this process, the JSON gateway's, as those over the network are counted. */
+/** Records metrics for in-process calls from the JSON gateway in the same way as for gRPC calls from the network. */
 import type { HandledCall } from "@etcd-ts/wire";
 import type { Caller } from "./caller.ts";
 
-/** The call's end: its gRPC code, and what is known of a unary one. */
+/** Reports the end of a call: its gRPC status code and, for a unary call, further details. */
 export type CallEnded = (code: number, call?: Partial<HandledCall>) => void;
 
-/** Tells the caller's observer, if it has one, that a call begins; the returned function, called once, tells of its end. */
+/** Reports the start of a call to the caller's observer, if any. Call the returned function once, when the call ends. */
 export function observeCall(path: string, { observed, metadata, peer }: Caller): CallEnded {
   if (observed === undefined) return () => {};
   const { observer, clock } = observed;

@@ -1,6 +1,6 @@
 /**
- * RangeStream (3.7): a range in pieces, read and sent at the speed the client takes them, at one revision and in bounded
- * memory. Merging all pieces gives what Range answers: each carries some key-values, the last also header, more and count.
+ * RangeStream (etcd 3.7): streams a range in chunks, at one revision, with backpressure and bounded memory. The merged
+ * chunks equal the Range response: each carries some key-values, and the last also has `header`, `more` and `count`.
  * Source: etcd's rpc.proto, RangeStreamResponse.
  */
 import { etcdError, type RangeRequest, raw, SortOrder, SortTarget, services } from "@etcd-ts/proto";
@@ -15,11 +15,11 @@ import { serveStream } from "./stream.ts";
 import type { V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** One piece, and the work of one turn. */
+/** Size limit of one chunk, which is the work of one event loop iteration. */
 const piece = { bytesMax: 64 * 1024, keysMax: 512 } as const;
 
 const { RangeResponseRaw, RangeStreamResponseRaw } = raw;
-const noAnswer: raw.RangeResponseRaw = { header: undefined, kvs: [], more: false, count: 0 };
+const emptyResponse: raw.RangeResponseRaw = { header: undefined, kvs: [], more: false, count: 0 };
 
 /** Registers the RangeStream call of the KV service. */
 export function registerRangeStream(router: V3Router, { member, reads }: { member: V3Member; reads: LongReads }): void {
@@ -29,7 +29,7 @@ export function registerRangeStream(router: V3Router, { member, reads }: { membe
     const fail = (error: unknown) => call.end(statusOf(error));
     return {
       onRequest(request) {
-        // There is one request; Go's server does not look at what follows it either.
+        // Only the first request counts; Go's gRPC server also ignores later ones.
         if (isAsked) return;
         const refusal = checkRange(request) ?? checkStreamable(request);
         if (refusal !== undefined) throw etcdError(refusal.error);
@@ -54,7 +54,10 @@ function whenCurrent(member: V3Member, request: RangeRequest, run: (error?: Erro
   else member.linearizableRead(run);
 }
 
-/** Refuses what etcd refuses: an order of one's own, and filters. A target without an order is taken, and sorts as in Range. */
+/**
+ * Rejects a custom sort order and revision filters, as etcd does. A sort target without an order is accepted and sorts
+ * as in Range.
+ */
 function checkStreamable(request: RangeRequest): Failure | undefined {
   const { sortTarget, sortOrder } = request;
   const isKeyOrder = sortTarget === SortTarget.KEY && sortOrder === SortOrder.ASCEND;
@@ -66,7 +69,7 @@ function checkStreamable(request: RangeRequest): Failure | undefined {
   return isFiltered ? failure("rangeStreamFilter") : undefined;
 }
 
-/** Sends a range a piece a turn, as long as the client takes them. */
+/** Sends a range, one chunk per slice, and pauses on backpressure. */
 function* streamedRange(
   { member, reads, call }: { member: V3Member; reads: LongReads; call: StreamCall },
   request: RangeRequest,
@@ -77,9 +80,9 @@ function* streamedRange(
       RangeStreamResponseRaw.encodeInto(response, buffer, offset);
     });
   };
-  // It pins a revision and holds a place: who takes nothing for long loses both.
+  // The stream pins a revision and holds a slot, so disconnect a client that stops reading.
   call.limitStalls();
-  // Sorting holds a part of every key-value.
+  // Sorting buffers part of every key-value, so it needs one of the scarcer reading slots.
   yield request.sortTarget === SortTarget.KEY ? reads.sending : reads.reading;
   const cursor = member.store.openRange(request);
   if (isFailure(cursor)) throw etcdError(cursor.error);
@@ -87,9 +90,9 @@ function* streamedRange(
     let kvs = readKvs(cursor, piece);
     for (; !cursor.done; kvs = readKvs(cursor, piece)) yield kvs.length === 0 || send(kvs) ? undefined : call;
     const { headerRevision, more, count } = cursor;
-    const head = RangeResponseRaw.encode({ ...noAnswer, header: member.header(headerRevision) });
-    // One behind the other, the parts of a message are the message.
-    send(joined([head, kvs, RangeResponseRaw.encode({ ...noAnswer, more, count })]));
+    const head = RangeResponseRaw.encode({ ...emptyResponse, header: member.header(headerRevision) });
+    // Concatenated protobuf encodings decode as one merged message.
+    send(joined([head, kvs, RangeResponseRaw.encode({ ...emptyResponse, more, count })]));
   } finally {
     cursor.close();
   }

@@ -1,6 +1,6 @@
 /**
- * Range: what can be read in one turn is answered at once, anything longer is read in slices at its fixed revision, so
- * that neither writes nor heartbeats wait behind it. Stored bytes are spliced into the answer as they are.
+ * The Range call. A short range is served immediately. A longer one is read in slices at a fixed revision, so that it
+ * delays neither writes nor heartbeats. Stored bytes are copied into the response without re-encoding.
  */
 import { etcdError, grpcCodes, RangeRequest, raw, services } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
@@ -12,15 +12,15 @@ import type { V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 
 const { RangeResponseRaw } = raw;
-/** Work of the first turn: bytes of records, and keys looked at. */
+/** Budget of the first slice: bytes of records, and keys visited. */
 const firstSlice = { bytesMax: 1024 * 1024, keysMax: 2048 } as const;
-/** Work of every later turn: about a millisecond. */
+/** Budget of each later slice: about a millisecond of work. */
 const slice = { bytesMax: 512 * 1024, keysMax: 512 } as const;
-/** Work of a turn while sending: about as much as the connection takes before it says to wait. */
+/** Budget of a slice while sending: about what the connection buffers before it applies backpressure. */
 const piece = { bytesMax: 64 * 1024, keysMax: 512 } as const;
-/** Answers up to this are sent whole. */
+/** Responses up to this size are sent in one piece. */
 const wholeBytesMax = 1024 * 1024;
-/** Longest message that Go's gRPC lets a server send, and that clients take. */
+/** Largest message that Go's gRPC lets a server send or a client receive. */
 const messageBytesMax = 2 ** 31 - 1;
 
 /** Registers the Range call of the KV service. */
@@ -52,11 +52,11 @@ function range(from: RangeCall, request: RangeRequest): void {
 function read(from: RangeCall, request: RangeRequest): void {
   const { store } = from.member;
   from.router.callers.mustRead(from.call, request);
-  if (request.rangeEnd.length === 0) return answer(from, unwrap(store.range(request)));
+  if (request.rangeEnd.length === 0) return respond(from, unwrap(store.range(request)));
   const cursor = unwrap(store.openRange(request));
   const kvs = cursor.next(firstSlice);
   const { headerRevision: revision, more, count } = cursor;
-  if (cursor.done) answer(from, { revision, kvs, more, count });
+  if (cursor.done) respond(from, { revision, kvs, more, count });
   else if (from.call.cancelled) cursor.close();
   else {
     const fail = (error: unknown) => failCall(from.router, from.call, error);
@@ -64,7 +64,7 @@ function read(from: RangeCall, request: RangeRequest): void {
   }
 }
 
-function answer({ member, call }: RangeCall, { revision, kvs, more, count }: RangeResult): void {
+function respond({ member, call }: RangeCall, { revision, kvs, more, count }: RangeResult): void {
   const response = { header: member.header(revision), kvs, more, count };
   call.replyWith(RangeResponseRaw.sizeOf(response), (buffer, offset) =>
     RangeResponseRaw.encodeInto(response, buffer, offset),
@@ -77,13 +77,12 @@ function unwrap<T extends object>(outcome: T | Failure): T {
 }
 
 /**
- * Answers a range that is too long for one turn:
+ * Serves a range that is too long for one slice. A response of up to `wholeBytesMax` is collected and sent in one
+ * piece. A larger one takes two passes, because gRPC sends a message's length first: one pass to sum the sizes, and one
+ * to send with backpressure.
  *
- *   collect, as long as the answer may still be short → answer it whole
- *   else measure: add up the sizes, keep nothing → announce the size → read again and send, as the client takes it
- *
- * gRPC puts a message's size before its first byte, hence the two passes. The cursor pins the revision for both, so compaction and
- * later writes change nothing. However long the answer, at most a megabyte of it is held.
+ * The cursor pins the revision for both passes, so compaction and later writes do not affect the result. About 1 MiB of
+ * the response is buffered at most, whatever its size.
  */
 function* longRange(
   from: RangeCall,
@@ -96,7 +95,7 @@ function* longRange(
   try {
     if (reads.reading.hasRoom) yield reads.reading;
     else {
-      // A range that has to wait holds nothing meanwhile, and is read as it is when its turn comes.
+      // A queued range holds no cursor or data; it is read again from the start once it gets a slot.
       cursor.close();
       kvs.length = 0;
       yield reads.reading;
@@ -111,7 +110,7 @@ function* longRange(
       if (!cursor.done) yield;
     }
     const { headerRevision: revision } = cursor;
-    if (cursor.done) return answer(from, { revision, kvs, more: cursor.more, count: cursor.count });
+    if (cursor.done) return respond(from, { revision, kvs, more: cursor.more, count: cursor.count });
 
     kvs.length = 0;
     kvsBytes = 0;
@@ -130,14 +129,14 @@ function* longRange(
       return call.fail({ code: grpcCodes.resourceExhausted, message });
     }
     const pieces = call.replyInPieces(sizeBytes);
-    // Put together, the fields of the parts are the answer.
+    // Concatenated protobuf encodings decode as one merged message.
     pieces.write(RangeResponseRaw.encode({ header, kvs, more: false, count: 0 }));
     for (cursor.rewind(); !cursor.done; ) {
       const hasRoom = pieces.write(readKvs(cursor, piece));
       if (!cursor.done) yield hasRoom ? undefined : pieces;
     }
     pieces.write(RangeResponseRaw.encode({ header: undefined, kvs, more, count }));
-    // Does nothing when all that was announced has come.
+    // A no-op if all announced bytes were written.
     pieces.abort();
   } finally {
     cursor.close();

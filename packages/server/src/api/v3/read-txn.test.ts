@@ -16,7 +16,10 @@ const everything = RequestOp.create({
 function fixture(keys: number) {
   const backend = new MemoryBackend({ disk: new MemoryDisk() });
   const store = MvccStore.open({
-    ...{ backend, clock: new FakeClock(), log: silentLogger, metrics: new RecordedMetrics() },
+    backend,
+    clock: new FakeClock(),
+    log: silentLogger,
+    metrics: new RecordedMetrics(),
   });
   for (let i = 0; i < keys; i++) {
     applyPut(store, PutRequest.create({ key: new TextEncoder().encode(`key${i}`) }), { leases });

@@ -1,6 +1,7 @@
 /**
- * A transaction without changes is not proposed: it is a read, evaluated here when this member has caught up. What is short is
- * answered at once; of anything longer one slice is read a turn, so that neither writes nor heartbeats wait behind it.
+ * Read-only transactions. They are not proposed, but evaluated locally, after a read index unless they are
+ * serializable. A short one is served immediately; a longer one is read in slices, so that it delays neither writes nor
+ * heartbeats.
  */
 import { etcdError, raw, type TxnRequest } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
@@ -10,12 +11,12 @@ import type { LongRead, LongReads } from "./long-reads.ts";
 import type { V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Work of the first turn. */
+/** Budget of the first slice: bytes of records, and keys visited. */
 const firstSlice = { bytesMax: 1024 * 1024, keysMax: 2048 } as const;
-/** Work of every later one: about a millisecond. */
+/** Budget of each later slice: about a millisecond of work. */
 const slice = { bytesMax: 512 * 1024, keysMax: 512 } as const;
 
-/** A call of Txn, and what it works with. */
+/** A Txn call and its dependencies. */
 export interface ReadTxnParts {
   readonly router: V3Router;
   readonly member: V3Member;
@@ -23,7 +24,7 @@ export interface ReadTxnParts {
   readonly call: UnaryCall;
 }
 
-/** Answers a transaction that only reads. */
+/** Authorizes and serves a read-only transaction. */
 export function readTxn(parts: ReadTxnParts, request: TxnRequest): void {
   const { router, member, call } = parts;
   call.observedAs = "readonlyTxn";
@@ -42,7 +43,7 @@ function isSerializable(request: TxnRequest): boolean {
 
 function begin(parts: ReadTxnParts, request: TxnRequest): void {
   const reading = open(parts, request);
-  if (!isContinued(reading, firstSlice)) answer(parts, reading);
+  if (!isContinued(reading, firstSlice)) respond(parts, reading);
   else if (parts.call.cancelled) reading.close();
   else {
     const fail = (error: unknown) => failCall(parts.router, parts.call, error);
@@ -56,7 +57,7 @@ function open({ member }: ReadTxnParts, request: TxnRequest): TxnReading {
   return reading;
 }
 
-/** Reads a slice; whether there is more to read. Whatever it throws, the reading is closed then. */
+/** Reads one slice and returns whether more remains. Closes the reading if it throws. */
 function isContinued(reading: TxnReading, budget: typeof firstSlice | typeof slice): boolean {
   let failed = true;
   try {
@@ -69,13 +70,16 @@ function isContinued(reading: TxnReading, budget: typeof firstSlice | typeof sli
   return !reading.done;
 }
 
-function answer({ member, call }: ReadTxnParts, reading: TxnReading): void {
+function respond({ member, call }: ReadTxnParts, reading: TxnReading): void {
   const response = reading.response();
   response.header = member.header(response.header?.revision ?? 0);
   call.reply(raw.TxnResponseRaw.encode(response));
 }
 
-/** Answers a transaction that takes several turns. It holds its whole answer, so few are under way; who waits is read as it is then. */
+/**
+ * Serves a read-only transaction in slices. It buffers its whole response, so concurrency is limited; a queued one
+ * restarts when it gets a slot.
+ */
 function* longTxn(parts: ReadTxnParts, request: TxnRequest, begun: TxnReading): LongRead {
   const { transactions } = parts.reads;
   let reading = begun;
@@ -87,7 +91,7 @@ function* longTxn(parts: ReadTxnParts, request: TxnRequest, begun: TxnReading): 
       reading = open(parts, request);
     }
     while (isContinued(reading, slice)) yield;
-    answer(parts, reading);
+    respond(parts, reading);
   } finally {
     reading.close();
   }

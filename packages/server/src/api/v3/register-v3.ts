@@ -1,4 +1,4 @@
-/** Puts every service of the v3 API on a gRPC server. */
+/** Registers all services of the v3 API on a gRPC server. */
 
 import type { Clock, Logger, OpenDigest, Passwords, Random, TokenSigner } from "../../ports/index.ts";
 import { registerAuth } from "./auth.ts";
@@ -21,34 +21,34 @@ import { registerSnapshot } from "./snapshot.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 import { registerWatch } from "./watch.ts";
 
-/** The parts that users log in with. */
+/** The dependencies and settings for authenticating users. */
 export interface LoginParts {
   readonly passwords: Passwords;
   readonly random: Random;
   readonly clock: Pick<Clock, "wallMs">;
-  /** Whether the common name of a client's certificate names a user. */
+  /** Whether the common name of a client certificate authenticates a user. */
   readonly trustsCertificates: boolean;
-  /** Signs tokens; absent: the members keep them. */
+  /** Signs JWTs; if absent, simple tokens are used. */
   readonly signer?: TokenSigner | undefined;
 }
 
-/** The parts that the API works with. */
+/** The dependencies of the v3 API. */
 export interface V3Parts {
   readonly member: V3Member;
   readonly log: Logger;
-  /** How users log in; absent: nobody can, and users and roles cannot be changed here. */
+  /** Authentication support. If absent, the Auth service is not registered. */
   readonly login?: LoginParts;
-  /** Tokens that are shared with the HTTP APIs; absent: `tokensOf` makes them. */
+  /** The token provider shared with the HTTP APIs. Default: a new one from `tokensOf`. */
   readonly tokens?: CallerTokens;
-  /** Digests a snapshot; absent: there are none. */
+  /** Creates the SHA-256 digest of a snapshot. If absent, Snapshot is not registered. */
   readonly openSha256?: OpenDigest;
-  /** Is handed what ends all streams that would last, for when the member parts from its clients. */
+  /** Receives a function that ends all long-lived streams, to be called during graceful shutdown. */
   readonly onParting?: (endStreams: () => void) => void;
 }
 
 /**
- * Registers what exists; methods that are not registered are answered as unimplemented. Returns the same calls for use inside this
- * process.
+ * Registers the services for which `parts` has the dependencies; other methods return Unimplemented. Returns an
+ * in-process client for the same handlers.
  */
 export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   const { member, log, login, openSha256 } = parts;
@@ -74,7 +74,7 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   return calls;
 }
 
-/** Tokens of the kind that this member gives and takes. */
+/** Returns the member's token provider: JWTs if there is a signer, otherwise simple tokens. */
 export function tokensOf(member: V3Member, login: LoginParts | undefined): CallerTokens {
   if (login?.signer !== undefined)
     return new SignedTokens(login.signer, { auth: member.auth.store, clock: login.clock });

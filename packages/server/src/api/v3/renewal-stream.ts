@@ -1,23 +1,23 @@
 /**
- * One LeaseKeepAlive call: renewals are asked for as they arrive and answered in that order, and the end of the
- * requests is answered behind the last of them. Callers exist that send one request and half-close in the same
- * packet (Python's etcd3), so the end must wait. At most `renewalsMax` wait; then the caller is held back.
+ * One LeaseKeepAlive stream. Renewals start as they arrive, and responses are sent in request order. A half-close ends
+ * the call only after the last response, because some clients (Python's etcd3) send a request and the half-close in one
+ * packet. Reading pauses while `renewalsMax` renewals are pending.
  */
 import { LeaseKeepAliveResponse, type ResponseHeader } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
 import { statusOf } from "./fail-call.ts";
 
-/** Most renewals of one call that wait for their answers. */
+/** Maximum number of pending renewals per stream. */
 export const renewalsMax = 1000;
 
-/** The member as one call needs it. */
+/** The member operations that a keep-alive stream uses. */
 export interface RenewalParts {
-  /** Renews a lease: its TTL in seconds, 0 for one that is not there, or why nobody could be asked. */
+  /** Renews a lease. Resolves to its TTL in seconds, 0 if it does not exist, or the error that prevented the renewal. */
   renew(id: bigint): Promise<number | Error>;
   header(): ResponseHeader;
 }
 
-/** The answers of one call. */
+/** Handles the requests of one LeaseKeepAlive stream. */
 export class RenewalStream {
   readonly #call: StreamCall;
   readonly #parts: RenewalParts;
@@ -32,30 +32,30 @@ export class RenewalStream {
     call.onWritable(() => this.#hasRoom());
   }
 
-  /** Renews a lease and answers in turn; the first failure ends the call. */
+  /** Renews a lease and responds in request order. The first failure ends the call. */
   onRequest({ id }: { readonly id: bigint }): void {
     const renewed = this.#parts.renew(id).catch((error: Error) => error);
     this.#waiting++;
-    this.#pace();
-    this.#last = this.#last.then(async () => this.#answer(id, await renewed));
+    this.#updateFlowControl();
+    this.#last = this.#last.then(async () => this.#respond(id, await renewed));
   }
 
-  /** Ends the call when everything asked for was answered. */
+  /** Ends the call once all pending responses are sent. */
   onHalfClose(): void {
     this.#last = this.#last.then(() => this.#end());
   }
 
-  /** Drops all answers, for the caller is gone. */
+  /** Discards pending responses, because the client has cancelled. */
   onCancel(): void {
     this.#over = true;
   }
 
-  #answer(id: bigint, ttl: number | Error): void {
+  #respond(id: bigint, ttl: number | Error): void {
     this.#waiting--;
     if (this.#over) return;
     if (typeof ttl !== "number") return this.#end(ttl);
     this.#full = !this.#call.send(LeaseKeepAliveResponse.encode({ header: this.#parts.header(), id, ttl }));
-    this.#pace();
+    this.#updateFlowControl();
   }
 
   #end(error?: Error): void {
@@ -66,10 +66,10 @@ export class RenewalStream {
 
   #hasRoom(): void {
     this.#full = false;
-    this.#pace();
+    this.#updateFlowControl();
   }
 
-  #pace(): void {
+  #updateFlowControl(): void {
     if (this.#full || this.#waiting >= renewalsMax) this.#call.pauseReading();
     else this.#call.resumeReading();
   }

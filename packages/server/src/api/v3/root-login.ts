@@ -1,25 +1,26 @@
 /**
- * Checks HTTP requests outside the v3 API against v3's users: whether they come from a user with the role `root`. The user is named by
- * basic authentication, by a token, or, without an `Authorization` header, by the common name of a verified client certificate.
+ * Checks whether an HTTP request outside the v3 API comes from a v3 user with the role `root`. The user is identified
+ * by basic authentication, by a token or, without an `Authorization` header, by the common name of a verified client
+ * certificate.
  */
 import type { Auth } from "../../auth/index.ts";
 import type { HttpRequest, Passwords } from "../../ports/index.ts";
 import { type BasicCredentials, parseBasicCredentials } from "../http/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 
-/** The users, and the ways in which they log in. */
+/** The auth store and the supported authentication methods. */
 export interface RootLoginParts {
   readonly auth: Pick<Auth, "store" | "clearPasswords">;
   readonly tokens: Pick<CallerTokens, "learn" | "requesterOf">;
   /** Must cache correct passwords: basic authentication sends one with every request. */
   readonly passwords: Pick<Passwords, "matches">;
-  /** Whether the common name of a client certificate names a user. */
+  /** Whether the common name of a client certificate authenticates a user. */
   readonly trustsCertificates: boolean;
 }
 
 const decoder = new TextDecoder();
 
-/** See the top of this file. It reads this member's state and writes nothing to the log. */
+/** Authenticates HTTP requests as root. Reads only this member's local state and proposes nothing. */
 export class RootLogin {
   readonly #parts: RootLoginParts;
 
@@ -32,12 +33,12 @@ export class RootLogin {
     return this.#parts.auth.store.isEnabled;
   }
 
-  /** Whether the user `root` exists, without whom authentication cannot be enabled. */
+  /** Whether the user `root` exists, which is required to enable authentication. */
   get hasRootUser(): boolean {
     return this.#parts.auth.store.user("root") !== undefined;
   }
 
-  /** Counts the changes of users and roles. */
+  /** The auth revision, which increases with each change of users or roles. */
   get revision(): number {
     return this.#parts.auth.store.revision;
   }
@@ -57,7 +58,7 @@ export class RootLogin {
     const { tokens } = this.#parts;
     await tokens.learn(token);
     const requester = tokens.requesterOf(token);
-    // A signed token outlives a change of password, except for the revision that it names.
+    // A JWT stays valid after a password change, so its auth revision must be the current one.
     return requester?.authRevision === this.revision && this.#hasRootRole(requester.username);
   }
 

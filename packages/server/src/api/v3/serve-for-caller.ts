@@ -1,6 +1,6 @@
 /**
- * Serving calls by calls of the same API in the client's name. Errors of the table go on as Unknown: that is how etcd sends what its
- * own services were refused.
+ * Serves methods that are implemented by further v3 calls on the client's behalf (Lock and Election). As in etcd,
+ * errors from those inner calls are returned with the status Unknown.
  */
 import { DecodeError, EtcdError, grpcCodes, type MethodInfo } from "@etcd-ts/proto";
 import type { GrpcStatus, ServerCall } from "@etcd-ts/wire";
@@ -8,7 +8,7 @@ import type { Caller } from "./caller.ts";
 import { LocalCallError } from "./local-calls.ts";
 import type { V3Router } from "./unary.ts";
 
-/** Registers an asynchronous handler, which gets the caller to act for. */
+/** Registers an asynchronous unary handler that receives the caller to act on behalf of. */
 export function serveForCaller<Request, Response>(
   router: V3Router,
   method: MethodInfo<Request, Response>,
@@ -30,12 +30,12 @@ export function serveForCaller<Request, Response>(
   });
 }
 
-/** The caller in whose name further calls are made until the signal is aborted. */
+/** Returns the identity of a call for further in-process calls, which `signal` cancels. */
 export function callerOf({ metadata, peer }: ServerCall, signal: AbortSignal): Caller {
   return { metadata, peer, signal };
 }
 
-/** The status with which a service built on others passes their failure on. */
+/** Returns the gRPC status for the failure of an inner call. */
 export function statusForCaller(error: unknown): GrpcStatus {
   if (error instanceof LocalCallError) return error.status;
   if (error instanceof EtcdError) {

@@ -1,22 +1,22 @@
 /**
- * The one way in for streaming calls of the v3 API: decodes each message and hands it to the handler the call was
- * opened with. A message that does not decode ends the call with the text that gRPC's Go server gives.
+ * Serves the streaming calls of the v3 API: decodes each message and passes it to the call's handler. A message that
+ * cannot be decoded ends the call with the error text of Go's gRPC server.
  */
 import type { MethodInfo } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
 import { statusOf } from "./fail-call.ts";
 import type { OpenRouter } from "./unary.ts";
 
-/** Handles one call; all methods run on the event loop, in the order things arrived. */
+/** Handles one streaming call. All methods run on the event loop, in order of arrival. */
 export interface StreamHandler<Request> {
   onRequest(request: Request): void;
-  /** The client sends nothing more; absent when the call simply goes on. */
+  /** Called when the client half-closes. If absent, the call stays open. */
   onHalfClose?(): void;
-  /** The call ended from outside: cancelled, deadline passed or connection lost. */
+  /** Called when the call is cancelled, its deadline passes, its connection is lost, or `onRequest` throws. */
   onCancel?(): void;
 }
 
-/** Registers a handler, made anew for each call. */
+/** Registers a streaming method; `open` creates a handler for each call. */
 export function serveStream<Request, Response>(
   router: OpenRouter,
   method: MethodInfo<Request, Response>,

@@ -1,6 +1,6 @@
 /**
- * Serves unary calls of the v3 API: `serveUnary` decodes the request, hands it to a handler, and encodes its answer or error. Calls that
- * many wait for (`kv.ts`, `range.ts`) do without it: they decode, and encode their answers, themselves.
+ * Serves the unary calls of the v3 API: `serveUnary` decodes the request, runs a handler, and encodes its response or
+ * error. The hot paths (`kv.ts`, `range.ts`) bypass it and do their own decoding and encoding.
  */
 import type { MethodInfo, ResponseHeader } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
@@ -13,7 +13,7 @@ import type { V3Member } from "./v3-member.ts";
 /** Called once with the error or the response. */
 export type Reply<Response> = (error: Error | undefined, response?: Response) => void;
 
-/** Completes the header of an applied request's response, which names only the revision, before replying. */
+/** Wraps a reply so that it fills in the response header; an applied request's response has only the revision. */
 export function completed<Response extends { header: ResponseHeader | undefined }>(
   member: V3Member,
   reply: Reply<Response>,
@@ -24,20 +24,20 @@ export function completed<Response extends { header: ResponseHeader | undefined 
   };
 }
 
-/** Where handlers are registered that judge nobody. */
+/** The router for handlers that do no authorization themselves. */
 export interface OpenRouter {
-  /** Takes the handlers, and checks every call before its handler has it. */
+  /** Registers handlers and checks every call before its handler runs. */
   readonly gate: Pick<CallGate, "unary" | "stream">;
   readonly log: Logger;
 }
 
-/** The place where handlers are registered, and what all of them share. */
+/** The router for handlers that also authorize their callers. */
 export interface V3Router extends OpenRouter {
-  /** Knows who makes a call, and judges what they may. */
+  /** Identifies and authorizes the caller of a call. */
   readonly callers: Callers;
 }
 
-/** Registers a handler that answers with a message. */
+/** Registers a unary handler that receives a decoded request and replies with a message. */
 export function serveUnary<Request, Response>(
   router: OpenRouter,
   method: MethodInfo<Request, Response>,

@@ -1,14 +1,11 @@
-/**
- * The part of a member that the v3 API works with. `Member` fits as it is, so that nothing stands between a call and the member;
- * whatever else a member can do is none of the API's business.
- */
+/** The subset of `Member` that the v3 API may use. It is only a type, so it adds no indirection between a call and the member. */
 import { compareMinor } from "../../lib/compare-minor.ts";
 import type { Member } from "../../member/index.ts";
 
-/** The member behind the API: state to read, and the ways to change it, to wait for others and to ask them. */
+/** The member as the v3 API uses it: local state, proposals, linearizable reads and cluster operations. */
 export type V3Member = Pick<
   Member,
-  // Who it is, and what it knows of the cluster.
+  // Identity and cluster state.
   | "options"
   | "header"
   | "cluster"
@@ -36,7 +33,7 @@ export type V3Member = Pick<
   | "defragment"
 >;
 
-/** Returns whether the member says it is of etcd 3.4 or before, and so answers as it did. */
+/** Returns whether the member reports version 3.4 or earlier, and so must respond as that version did. */
 export function isOf34({ options }: Pick<V3Member, "options">): boolean {
   return compareMinor(options.version, "3.5.0") < 0;
 }

@@ -1,7 +1,7 @@
 /**
- * The Watch service: one WatchStream of the hub for each call. The stream stays open when the client half-closes it, as in
- * etcd. Back pressure: while the connection cannot take more, the hub keeps events back and catches up from history, and
- * no further requests are read.
+ * The Watch service: one WatchStream of the hub per call. As in etcd, the stream stays open when the client half-closes
+ * it. Under backpressure, no further requests are read, and the hub stops sending events and later catches up from
+ * history.
  */
 import { EtcdError, etcdError, formatStatus, services, type WatchCreateRequest } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
@@ -17,7 +17,7 @@ export function registerWatch(router: V3Router, member: V3Member): void {
       send: (response) => call.send(response),
       sendFramed: (frames, count) => call.sendFramed(frames, count),
     });
-    // Events that wait for a slow reader leave in fewer responses.
+    // Limit unread data, so that events for a slow reader are batched into fewer responses.
     call.limitUnread();
     call.onWritable(() => {
       stream.writable();
@@ -31,7 +31,7 @@ export function registerWatch(router: V3Router, member: V3Member): void {
           else stream.refuse(refusal);
         } else if (request.cancelRequest !== undefined) stream.cancel(request.cancelRequest.watchId);
         else if (request.progressRequest !== undefined) stream.progress();
-        // Whoever asks on without taking the answers waits.
+        // Stop reading requests from a client that does not read its responses.
         if (stream.paused) call.pauseReading();
       },
       onCancel: () => stream.close(),
@@ -39,9 +39,12 @@ export function registerWatch(router: V3Router, member: V3Member): void {
   });
 }
 
-/** Why somebody may not watch these keys, in etcd's form; each request is judged, for a token may end before its stream. */
+/**
+ * Returns etcd's cancel reason if the caller may not watch these keys. Checked per request, because a token can expire
+ * before its stream ends.
+ */
 function refusalOf({ callers }: V3Router, call: StreamCall, { key, rangeEnd }: WatchCreateRequest): string | undefined {
-  // Without a key it is the first one that can be.
+  // An empty key means the smallest possible key.
   const keys = { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd };
   const refusal = refusalIn(() => callers.mustRead(call, keys));
   return refusal && formatStatus(refusal instanceof EtcdError ? refusal : etcdError("permissionDenied"));

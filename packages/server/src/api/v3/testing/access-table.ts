@@ -1,6 +1,6 @@
 /**
- * A table of who may call what: every method of the API, with requests that differ in what they touch, against six callers. What a real
- * etcd 3.7.1 answers to the same calls is the same, but that it ends `Observe` without a word.
+ * The authorization matrix: every method of the API, with requests for different keys, against six callers. etcd 3.7.1
+ * gives the same results, except that it ends `Observe` without an error.
  */
 import {
   AlarmAction,
@@ -14,18 +14,18 @@ import {
   type etcdserverpb as wire,
 } from "@etcd-ts/proto";
 
-/** Without a token; with one that nobody has; a user without permissions; one with `a/1`; one with all below `a/`; root. */
+/** In order: no token; an invalid token; a user without permissions; one with access to `a/1`; one with the prefix `a/`; root. */
 export const accessCallers = ["nobody", "stranger", "plain", "single", "prefix", "root"] as const;
 /** The name of one of these callers. */
 export type AccessCaller = (typeof accessCallers)[number];
 
 /**
- * Tells what became of a call: `-` the caller is not named, `?` the token is unknown, `x` permission denied, `+` it was let in,
- * whatever came of it then.
+ * The authorization result of a call: `-` no user name, `?` invalid token, `x` permission denied, `+` authorized (the
+ * call may still fail for another reason).
  */
 export type Verdict = "-" | "?" | "x" | "+";
 
-/** A call, and a verdict for each caller in their order. */
+/** A call and its expected verdicts, in the order of `accessCallers`. */
 export interface AccessCase {
   readonly title: string;
   readonly method: MethodInfo<unknown, unknown>;
@@ -196,7 +196,7 @@ const users: readonly AccessCase[] = [
   row("-?xxx+", Auth.AuthDisable),
 ];
 
-/** Every method at least once; the last one ends the checks. */
+/** Covers every method at least once. The last case disables authentication. */
 export const accessTable: readonly AccessCase[] = [
   ...reads,
   ...writes,
@@ -208,13 +208,13 @@ export const accessTable: readonly AccessCase[] = [
   ...users,
 ];
 
-/** Makes a call as root, or as anybody while nobody is judged. */
+/** Makes a call as root, or anonymously while authentication is disabled. */
 export type Ask = <Request, Response>(
   method: MethodInfo<Request, Response>,
   request: Partial<Request>,
 ) => Promise<Response>;
 
-/** Sets up whom the table is about: users whose passwords are their names. */
+/** Creates the table's users and roles, and enables authentication. Each user's password is the user name. */
 export async function addAccessUsers(ask: Ask): Promise<void> {
   const permType = authpb.PermissionType.READWRITE;
   for (const [name, perm] of [
@@ -229,7 +229,7 @@ export async function addAccessUsers(ask: Ask): Promise<void> {
   await ask(Auth.AuthEnable, {});
 }
 
-/** Sets up what each call is to find: leases 1 with `a/1`, 2 with `s` and 3 with nothing. */
+/** Resets the fixtures: lease 1 with the key `a/1`, lease 2 with `s`, and lease 3 without keys. */
 export async function layOutKeys(ask: Ask): Promise<void> {
   const { leases: known } = await ask(Lease.LeaseLeases, {});
   for (const { id } of known) await ask(Lease.LeaseRevoke, { id });
@@ -238,7 +238,7 @@ export async function layOutKeys(ask: Ask): Promise<void> {
   await ask(KV.Put, { key: secret, lease: 2n });
 }
 
-/** The verdict in the status a call ended with, or in the answer to a watch. */
+/** Returns the verdict for a call's status message or a watch's cancel reason. */
 export function verdictOf(text: string): Verdict {
   if (text.endsWith("user name is empty")) return "-";
   if (text.endsWith("invalid auth token")) return "?";

@@ -1,4 +1,4 @@
-/** A lone member on fakes with the v3 API in front, called without a network. Passwords cost nothing here. */
+/** A single member on fakes that serves the v3 API in process, for tests. Password hashing is faked. */
 import type { MethodInfo } from "@etcd-ts/proto";
 import { Metadata, type PeerInfo } from "@etcd-ts/wire";
 import type { Member } from "../../../member/index.ts";
@@ -8,16 +8,16 @@ import type { Caller } from "../caller.ts";
 import type { LocalCalls } from "../local-calls.ts";
 import { registerV3 } from "../register-v3.ts";
 
-/** Marks a password instead of hashing it. */
+/** A fake hasher that only prefixes the password. */
 export const plainPasswords: Passwords = {
   hash: (password) => Promise.resolve(`hash of ${password}`),
   matches: (password, hash) => Promise.resolve(hash === `hash of ${password}`),
 };
 
-/** How an `ApiMember` differs from others. */
+/** Optional overrides for an `ApiMember`. */
 export interface ApiMemberOptions {
   readonly host?: FakeHost;
-  /** The release that the member says it is of. */
+  /** The etcd version that the member reports. */
   readonly version?: string;
   readonly passwords?: Passwords;
   readonly signer?: TokenSigner;
@@ -25,7 +25,7 @@ export interface ApiMemberOptions {
   readonly log?: Logger;
 }
 
-/** The signs by which a caller is known. */
+/** The credentials of a test caller. */
 export interface Identity {
   readonly token?: string | undefined;
   readonly metadata?: Metadata;
@@ -51,14 +51,14 @@ export class ApiMember {
     this.paths = paths;
   }
 
-  /** Starts the member and waits until it serves. */
+  /** Starts the member and waits until it is ready. */
   static async start(options: ApiMemberOptions = {}): Promise<ApiMember> {
     const host = options.host ?? new FakeHost();
     const { version } = options;
     return new ApiMember(host, await host.start(version === undefined ? {} : { version }), options);
   }
 
-  /** Makes a unary call and lets time pass until it is over. */
+  /** Makes a unary call and advances the fake clock until it completes. */
   async ask<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Partial<Request> = {},
@@ -67,7 +67,7 @@ export class ApiMember {
     return this.settled(this.calls.call(method, method.request.create(request), callerOf(identity)));
   }
 
-  /** Opens a streaming call with a first request, and lets time pass for its first message; undefined when there is none. */
+  /** Opens a stream, sends one request, and returns the first response; undefined if none arrives within 300 ms of fake time. */
   async first<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Partial<Request>,
@@ -77,9 +77,9 @@ export class ApiMember {
     const stream = this.calls.open(method, callerOf(identity, gone.signal));
     stream.send(method.request.create(request));
     const reading = stream[Symbol.asyncIterator]().next();
-    const patience = this.host.pass(300).then(() => undefined);
+    const timeout = this.host.pass(300).then(() => undefined);
     try {
-      const result = await Promise.race([reading, patience]);
+      const result = await Promise.race([reading, timeout]);
       return result?.done === true ? undefined : result?.value;
     } finally {
       gone.abort();
@@ -87,7 +87,7 @@ export class ApiMember {
     }
   }
 
-  /** Lets time pass until a promise is settled. */
+  /** Advances the fake clock until a promise settles. */
   async settled<T>(pending: Promise<T>): Promise<T> {
     let isOver = false;
     const over = () => {
