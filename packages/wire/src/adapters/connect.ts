@@ -1,27 +1,28 @@
-/**
- * Connecting to an HTTP/2 server, plain with prior knowledge or over TLS with ALPN.
- */
+/** Connects to an HTTP/2 server: in cleartext with prior knowledge, or over TLS with ALPN. */
 import { connect as connectTcp, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import type { ByteStream } from "../http2/index.ts";
 import { NodeByteStream } from "./node-byte-stream.ts";
 import { NodeClock } from "./node-clock.ts";
 
-/** Address of the server: host and port, or a local socket. */
+/** Options of `connect`. The server address is a host and port, or a Unix socket path. */
 export interface ConnectOptions {
   readonly host?: string;
   readonly port?: number;
-  /** A local socket instead of host and port. */
+  /** Unix socket path, used instead of host and port. */
   readonly path?: string;
-  /** Authorities, certificate and the like; present means TLS. */
+  /** TLS options (CAs, client certificate and so on). Setting this enables TLS. */
   readonly tls?: ConnectionOptions;
-  /** How long connecting may take; 10 s unless given. */
+  /** Connect timeout, including the TLS handshake. Default: 10 s. */
   readonly timeoutMs?: number;
 }
 
 const highWaterMark = 256 * 1024;
 
-/** Opens a connection for a `GrpcClient`; rejects when that fails or the server does not agree to HTTP/2. */
+/**
+ * Opens a connection for a `GrpcClient`. Rejects if the connection or the TLS handshake fails or times out. Offers `h2`
+ * by ALPN, but does not check that the server selected it.
+ */
 export function connect(options: ConnectOptions): Promise<ByteStream> {
   const { host, port, path, tls } = options;
   const target = path === undefined ? { host: host ?? "127.0.0.1", port: port ?? 0 } : { path };

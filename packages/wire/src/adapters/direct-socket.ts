@@ -1,31 +1,38 @@
 /**
- * Reads and writes of a socket that go past Node's streams. For a small message those cost more than the system call: memory of its own for each
- * read, a request object for each write, and a tick behind both. The socket keeps everything else: its end, its errors, and what has to wait.
+ * Socket reads and writes that bypass Node's streams. For a small message the stream layer costs more than the system
+ * call: an allocation per read, a request object per write, and a tick after each. The socket still handles EOF, errors
+ * and buffered writes.
  *
- * Node promises neither the descriptor of a socket nor `onread` for one that was accepted. Both are looked for, and where one is missing the
- * stream does the work (ADR 0014). Source: Node's `lib/net.js` and `lib/internal/stream_base_commons.js`.
+ * Node guarantees neither access to a socket's file descriptor nor `onread` on an accepted socket. Both are
+ * feature-detected, with the stream as the fallback (ADR 0014). Source: Node's `lib/net.js` and
+ * `lib/internal/stream_base_commons.js`.
  */
 import { writeSync } from "node:fs";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
-/** The part of a socket that lives in Node's native code. */
+/** The native (libuv) handle of a socket. */
 interface Handle {
   readonly fd?: number;
   useUserBuffer?(buffer: Uint8Array): void;
 }
 
-/** All sockets read into this, and what has arrived is copied out at once. */
-const landing = new Uint8Array(64 * 1024);
-/** Short chunks share memory of this size, as Node's small buffers do: whoever keeps one keeps all of it. */
+/** Read buffer shared by all sockets. Received bytes are copied out immediately. */
+const readBuffer = new Uint8Array(64 * 1024);
+/** Size of the slab that small chunks share, as in Node's Buffer pool. A retained chunk retains its whole slab. */
 const slabBytes = 8 * 1024;
 let slab = new ArrayBuffer(slabBytes);
 let slabUsedBytes = 0;
 
-/** Writes to one connected socket, in order with whatever else is written to it. Node's `bytesWritten` and idle timeout do not see it. */
+/**
+ * Writes directly to the file descriptor of a connected socket, in order with other writes to that socket. Direct
+ * writes do not count toward Node's `bytesWritten` and do not reset its idle timeout.
+ */
 export class DirectWriter {
   readonly #socket: Socket;
-  /** Negative where bytes must go through the stream: with TLS, and for a socket that may get another one while it connects. */
+  /**
+   * Negative if writes must use the stream: with TLS, and for a connecting socket, whose descriptor may still change.
+   */
   readonly #descriptor: number;
 
   constructor(socket: Socket) {
@@ -33,16 +40,22 @@ export class DirectWriter {
     this.#descriptor = socket instanceof TLSSocket || socket.connecting ? -1 : (handleOf(socket)?.fd ?? -1);
   }
 
-  /** Sends bytes, which must not change while the socket's `writableLength` is above 0. False: send no more until `drain`. */
+  /**
+   * Writes bytes, which must not be modified while the socket's `writableLength` is above 0. Returns false on
+   * backpressure: wait for `drain`.
+   */
   write(bytes: Uint8Array): boolean {
     const socket = this.#socket;
-    // A socket is not writable from before its descriptor is closed, which another file may get.
+    // `writable` turns false before the descriptor is closed, so this never writes to a reused descriptor.
     if (this.#descriptor < 0 || !socket.writable || socket.writableLength > 0) return writeToStream(socket, bytes);
     const count = this.#offer(bytes);
     return count === bytes.length || writeToStream(socket, bytes.subarray(count));
   }
 
-  /** Returns how many of the bytes the kernel took. Whether it is full or the connection broken, the stream finds out again and deals with it. */
+  /**
+   * Returns the number of bytes the kernel accepted. Errors (full buffer, broken connection) return 0: the stream write
+   * that follows hits them again and handles them.
+   */
   #offer(bytes: Uint8Array): number {
     try {
       return writeSync(this.#descriptor, bytes, 0, bytes.length);
@@ -52,29 +65,31 @@ export class DirectWriter {
   }
 }
 
-/** Writes in Node's own way, and nothing to a socket that has ended. False: send no more until `drain`. */
+/**
+ * Writes through Node's stream; does nothing if the socket has ended. Returns false on backpressure: wait for `drain`.
+ */
 export function writeToStream(socket: Socket, bytes: Uint8Array): boolean {
   if (!socket.writable) return true;
-  // Node counts the chunk itself against the high-water mark even when the kernel took all of it at once.
+  // Node counts the chunk against the high-water mark even if the kernel accepted all of it synchronously.
   return socket.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)) || socket.writableLength === 0;
 }
 
 /**
- * Hands all that a socket reads to `onChunk`, first what was put back; each chunk is the receiver's to keep. `onChunk` returns false while
- * it has the socket paused. Nobody else may listen for `data`.
+ * Passes everything a socket reads to `onChunk`, starting with any unshifted bytes. The receiver owns each chunk.
+ * `onChunk` returns false while it has paused the socket. The socket must have no other `data` listener.
  */
 export function readDirectly(socket: Socket, onChunk: (chunk: Uint8Array) => boolean): void {
   let hasTried = false;
   socket.on("data", (chunk: Buffer) => {
-    // Arrays of one kind only keep the code that reads them quick.
+    // Always a plain Uint8Array, so that the code that reads it stays monomorphic.
     const goesOn = onChunk(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
     if (hasTried || !goesOn || socket.readableLength > 0) return;
     hasTried = true;
-    setOnRead(socket, (count) => onChunk(copyLanded(count)));
+    setOnRead(socket, (count) => onChunk(copyFromReadBuffer(count)));
   });
 }
 
-/** Does to a socket what its constructor does with the option `onread`, or nothing where it is built in another way. */
+/** Enables `onread` on an existing socket, as its constructor would. Does nothing if Node's internals differ. */
 function setOnRead(socket: Socket, callback: (count: number) => boolean): void {
   const fields = socket as unknown as Record<symbol, unknown>;
   const unset = Object.getOwnPropertySymbols(socket).filter((key) => fields[key] === null);
@@ -82,20 +97,20 @@ function setOnRead(socket: Socket, callback: (count: number) => boolean): void {
   const callbackKey = unset.find((key) => key.description === "kBufferCb");
   const handle = handleOf(socket);
   if (bufferKey === undefined || callbackKey === undefined || handle?.useUserBuffer === undefined) return;
-  fields[bufferKey] = landing;
+  fields[bufferKey] = readBuffer;
   fields[callbackKey] = callback;
-  handle.useUserBuffer(landing);
+  handle.useUserBuffer(readBuffer);
 }
 
-function copyLanded(count: number): Uint8Array {
-  if (count > slabBytes / 2) return landing.slice(0, count);
+function copyFromReadBuffer(count: number): Uint8Array {
+  if (count > slabBytes / 2) return readBuffer.slice(0, count);
   if (slabUsedBytes + count > slabBytes) {
     slab = new ArrayBuffer(slabBytes);
     slabUsedBytes = 0;
   }
   const chunk = new Uint8Array(slab, slabUsedBytes, count);
   slabUsedBytes += count;
-  chunk.set(landing.subarray(0, count));
+  chunk.set(readBuffer.subarray(0, count));
   return chunk;
 }
 

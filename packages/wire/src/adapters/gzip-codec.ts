@@ -4,7 +4,7 @@
 import { gunzipSync } from "node:zlib";
 import type { MessageCodec } from "../grpc/index.ts";
 
-/** Inflates gzip messages, stopping at the caller's limit. */
+/** Decompresses gzip messages, up to the caller's size limit. */
 export const gzipCodec: MessageCodec = {
   name: "gzip",
   decompress(message, sizeMax) {

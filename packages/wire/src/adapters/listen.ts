@@ -1,40 +1,41 @@
-/**
- * A listening port that serves HTTP/2 and HTTP/1.1 side by side, plain or over TLS.
- */
+/** A listener that serves HTTP/2 and HTTP/1.1 on one port, in cleartext or over TLS. */
 import { type AddressInfo, createServer as createTcpServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
 import { type PortMuxTargets, routeSocket } from "./port-mux.ts";
 
-/** The address to listen on, and the receivers of connections. */
+/** Options of `listen`: the address and the connection handlers. */
 export interface ListenOptions extends Omit<PortMuxTargets, "sniffDeadlineMs" | "isDirect"> {
   readonly host?: string;
-  /** 0 lets the system choose. */
+  /** TCP port; 0 selects an ephemeral port. */
   readonly port?: number;
-  /** A local socket instead of host and port. */
+  /** Unix socket path, used instead of host and port. */
   readonly path?: string;
-  /** Certificates and the like; present means TLS. */
+  /** TLS options (certificate, key and so on). Setting this enables TLS. */
   readonly tls?: TlsOptions;
-  /** How long TLS and the choice of protocol may take, each; 10 s unless given. */
+  /** Timeout for the TLS handshake and, separately, for protocol detection. Default: 10 s. */
   readonly handshakeDeadlineMs?: number;
-  /** Told of a connection that failed before it was handed on. */
+  /** Called when a TLS handshake fails or times out. */
   readonly onHandshakeError?: (error: Error, remoteAddress: string | undefined) => void;
 }
 
-/** A port being listened on. */
+/** A listening TCP port or Unix socket. */
 export interface WireListener {
-  /** Port number, or 0 for a local socket. */
+  /** Port number, or 0 for a Unix socket. */
   readonly port: number;
-  /** The bound address: `host:port`, or the path of a local socket. */
+  /** The bound address: `host:port`, or the path of a Unix socket. */
   readonly address: string;
-  /** The underlying server, for `setSecureContext` and the like. */
+  /** The underlying Node server, for example to call `setSecureContext`. */
   readonly server: Server;
-  /** Stops accepting; resolves when connections that were not handed on are gone. */
+  /**
+   * Stops accepting and destroys the connections that are still in protocol detection. Connections already passed to a
+   * handler stay open.
+   */
   close(): Promise<void>;
 }
 
 const highWaterMark = 256 * 1024;
 
-/** Starts listening; rejects when the address cannot be had. */
+/** Starts listening; rejects if the address cannot be bound. */
 export function listen(options: ListenOptions): Promise<WireListener> {
   const sniffDeadlineMs = options.handshakeDeadlineMs ?? 10_000;
   const targets: PortMuxTargets = { onHttp2: options.onHttp2, onHttp1: options.onHttp1, sniffDeadlineMs };
@@ -62,7 +63,7 @@ function tlsServer(options: ListenOptions, handshakeTimeout: number): Server {
   const server = createTlsServer({ ALPNProtocols: ["h2", "http/1.1"], ...options.tls, handshakeTimeout });
   server.on("tlsClientError", (error, socket) => {
     options.onHandshakeError?.(error, socket.remoteAddress);
-    // Node reports a handshake that took too long but leaves the connection open.
+    // Node reports a handshake timeout but leaves the connection open.
     socket.destroy();
   });
   return server;

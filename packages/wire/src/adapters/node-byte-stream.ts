@@ -14,12 +14,15 @@ export class NodeByteStream implements ByteStream {
   #peer: PeerInfo | undefined;
   #error: Error | undefined;
 
-  /** With `isDirect` bytes go past Node's streams, which is quicker: for sockets whose events and counts nobody else looks at. */
+  /**
+   * `isDirect` bypasses Node's streams, which is faster. Use it only if nothing else depends on the socket's `data`
+   * events or byte counters.
+   */
   constructor(socket: Socket, { isDirect = false }: { readonly isDirect?: boolean } = {}) {
     this.#socket = socket;
     this.#direct = isDirect ? new DirectWriter(socket) : undefined;
     socket.setNoDelay(true);
-    // From here on an error is a closed connection, also while nobody is attached.
+    // Record errors for `onClose`. Registered here so that an error before `attach` is handled too.
     socket.on("error", (error) => {
       this.#error = error;
     });
@@ -47,7 +50,7 @@ export class NodeByteStream implements ByteStream {
   }
 
   destroy(reason?: Error): void {
-    // The reason is the engine's own; as an error event it would have to be caught by whoever holds the socket.
+    // The reason comes from the engine. Passing it on would emit an `error` event that the socket's owner must handle.
     void reason;
     this.#socket.destroy();
   }
@@ -64,7 +67,7 @@ export class NodeByteStream implements ByteStream {
 
   attach(listener: ByteListener): void {
     const socket = this.#socket;
-    // Asked now, because a socket forgets its address when it closes.
+    // Cache the peer now: a closed socket no longer reports its address.
     void this.peer;
     const onChunk = (chunk: Uint8Array) => {
       listener.onBytes(chunk);
@@ -79,7 +82,10 @@ export class NodeByteStream implements ByteStream {
   }
 }
 
-/** `host:port` of the other end, or nothing for a local socket. A client of IPv4 that came in over IPv6 has its IPv4 address, as in Go. */
+/**
+ * Returns the peer's `host:port`, or an empty string for a Unix socket. An IPv4-mapped IPv6 address is returned in IPv4
+ * form, as in Go.
+ */
 export function remoteAddressOf({ remoteAddress, remotePort }: Socket): string {
   if (remoteAddress === undefined) return "";
   const host = remoteAddress.replace(/^::ffff:(?=\d+\.)/, "");
@@ -88,7 +94,7 @@ export function remoteAddressOf({ remoteAddress, remotePort }: Socket): string {
 
 function tlsPeerOf(socket: TLSSocket): TlsPeer {
   const found = socket.getPeerCertificate();
-  // Without a certificate Node answers an empty object, against its types.
+  // Without a certificate Node returns an empty object, contrary to its type declarations.
   const hasCertificate = found !== null && Object.keys(found).length > 0;
   return {
     isVerified: socket.authorized,
@@ -96,12 +102,15 @@ function tlsPeerOf(socket: TLSSocket): TlsPeer {
   };
 }
 
-/** Reads Node's text form of the subject alternative names: `DNS:a, IP Address:127.0.0.1, URI:x`. */
+/**
+ * Builds a certificate identity from Node's text form of the subject alternative names (SANs): `DNS:a, IP
+ * Address:127.0.0.1, URI:x`.
+ */
 export function certificateOf(commonName: string | string[] | undefined, names: string | undefined): PeerCertificate {
   const alternatives = splitNames(names ?? "");
   const ofKind = (kind: string) => alternatives.filter(([found]) => found === kind).map(([, value]) => value);
   return {
-    // Of several common names the last counts, as in Go.
+    // If there are several common names, the last one wins, as in Go.
     commonName: (Array.isArray(commonName) ? commonName.at(-1) : commonName) ?? "",
     dnsNames: ofKind("DNS"),
     ipAddresses: ofKind("IP Address"),
@@ -109,7 +118,10 @@ export function certificateOf(commonName: string | string[] | undefined, names: 
   };
 }
 
-/** Values with special characters come as JSON strings, so commas in them do not separate (CVE-2021-44532). */
+/**
+ * Splits a SAN list. Values with special characters are JSON strings, and commas inside them are not separators
+ * (CVE-2021-44532).
+ */
 function splitNames(names: string): [kind: string, value: string][] {
   const found: [string, string][] = [];
   const pattern = /(DNS|IP Address|URI|email|othername|Registered ID|DirName):(?:"((?:[^"\\]|\\.)*)"|([^,]*))(?:, |$)/y;

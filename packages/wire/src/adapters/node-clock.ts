@@ -1,6 +1,4 @@
-/**
- * The clock of a Node process, for programs that use this package alone.
- */
+/** A `WireClock` on Node's event loop, for programs that use this package standalone. */
 import { performance } from "node:perf_hooks";
 import type { WireClock } from "../http2/index.ts";
 
@@ -8,7 +6,7 @@ const roundCountMax = 8;
 /** Node fires a timer with a longer delay at once, so longer delays are split. */
 const delayMsMax = 2 ** 31 - 1;
 
-/** Real time and the real event loop. */
+/** A `WireClock` backed by `performance.now`, `setTimeout` and `setImmediate`. */
 export class NodeClock implements WireClock {
   #waiting: (() => void)[] = [];
   #isScheduled = false;
@@ -32,13 +30,13 @@ export class NodeClock implements WireClock {
     this.#schedule();
   }
 
-  /** The last of the rounds below. */
+  /** Same as `endOfTurn`: a callback queued while the turn is ending runs in a later round of the same turn. */
   afterTurn(run: () => void): void {
     this.endOfTurn(run);
   }
 
   #runWaiting(): void {
-    // What the end of a turn brings about, such as writing the replies it produced, still belongs to that turn.
+    // Callbacks queued by these callbacks (such as the flush of their responses) run in the same turn.
     for (let round = 0; round < roundCountMax && this.#waiting.length > 0; round++) {
       const waiting = this.#waiting;
       this.#waiting = [];

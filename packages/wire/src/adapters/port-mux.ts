@@ -1,25 +1,25 @@
 /**
- * Finds out which protocol an accepted socket speaks and hands it on untouched: what was read to find out is put
- * back. TLS says it by ALPN; otherwise the first bytes do. A socket that does not say in time is dropped.
+ * Detects the protocol of an accepted socket, by ALPN if negotiated and otherwise from the first bytes, and passes the
+ * socket to a handler with those bytes unshifted. A socket whose protocol is not detected in time is destroyed.
  */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { type ByteStream, sniffProtocol } from "../http2/index.ts";
 import { NodeByteStream } from "./node-byte-stream.ts";
 
-/** Receives sockets, sorted by their protocol. */
+/** Handlers for accepted sockets, one per protocol. */
 export interface PortMuxTargets {
-  /** An HTTP/2 connection, nothing of it consumed. */
+  /** Receives an HTTP/2 connection with no bytes consumed. */
   readonly onHttp2: (stream: ByteStream) => void;
-  /** An HTTP/1.1 connection, nothing of it consumed: `httpServer.emit("connection", socket)` serves it. */
+  /** Receives an HTTP/1.1 connection with no bytes consumed. Serve it with `httpServer.emit("connection", socket)`. */
   readonly onHttp1: (socket: Socket) => void;
-  /** How long a client may take to say what it speaks. */
+  /** Timeout for receiving enough bytes to detect the protocol. */
   readonly sniffDeadlineMs: number;
-  /** Whether HTTP/2 goes past Node's streams: see `NodeByteStream`. */
+  /** Whether HTTP/2 I/O bypasses Node's streams; see `NodeByteStream`. */
   readonly isDirect?: boolean;
 }
 
-/** Hands an accepted socket to one of the targets. */
+/** Detects the protocol of an accepted socket and passes it to the matching handler. */
 export function routeSocket(socket: Socket, targets: PortMuxTargets): void {
   const agreed = socket instanceof TLSSocket ? socket.alpnProtocol : null;
   if (agreed === "h2") targets.onHttp2(new NodeByteStream(socket, targets));
@@ -46,7 +46,7 @@ function sniffSocket(socket: Socket, targets: PortMuxTargets): void {
     socket.unshift(seen);
     if (protocol === "http2") targets.onHttp2(new NodeByteStream(socket, targets));
     else targets.onHttp1(socket);
-    // The new owner has its listeners; the bytes put back come to them first.
+    // The handler has attached its listeners, which receive the unshifted bytes first.
     socket.resume();
   };
   const onEnd = () => socket.destroy();

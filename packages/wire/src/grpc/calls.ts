@@ -1,86 +1,92 @@
 /**
- * The two kinds of call a server handles, as handlers see them. All methods may be called at any time: on a call that
- * is over they do nothing.
+ * The handler's view of unary and streaming server calls. Every method may be called at any time, and is a no-op once
+ * the call has ended.
  */
 import type { PeerInfo } from "../http2/index.ts";
 import type { EncodeMessage } from "./encoded-message.ts";
 import type { Metadata } from "./metadata.ts";
 import type { GrpcStatus } from "./status.ts";
 
-/** The request and state that calls of every kind have. */
+/** Request data and state common to unary and streaming calls. */
 export interface ServerCall {
   /** Path of the method: `/package.Service/Method`. */
   readonly path: string;
-  /** The request's metadata, with `:authority` and `user-agent`; read only. */
+  /** Read-only request metadata, including `:authority` and `user-agent`. */
   readonly metadata: Metadata;
   readonly peer: PeerInfo;
-  /** When the caller's patience ends, on the server's clock; the server ends the call then. */
+  /** The call's deadline on the server's clock, if the client set one. The server ends the call when it expires. */
   readonly deadlineMs: number | undefined;
-  /** Whether the caller is gone: it cancelled, its time is up, or its connection is lost. */
+  /** True once the client has cancelled, the deadline has expired or the connection is lost. */
   readonly cancelled: boolean;
-  /** Calls `run` once when the call becomes cancelled before it was answered. One listener; a later one replaces it. */
+  /** Calls `run` once if the call is cancelled before its response. Replaces any previous listener. */
   onCancel(run: () => void): void;
 }
 
-/** One message in, one message out. */
+/** A server call with one request message and one response message. */
 export interface UnaryCall extends ServerCall {
-  /** The request: a view that stays valid as long as it is kept. */
+  /** The request message: a view of the receive buffer that stays valid for as long as it is referenced. */
   readonly message: Uint8Array;
-  /** A name for those who observe the server, where the path says too little; for the handler to set. */
+  /** Optional label that the handler sets for the `WireObserver` when the path is not specific enough. */
   observedAs?: string | undefined;
-  /** Answers. The message must not change afterwards: it may have to wait for the caller's window. */
+  /** Sends the response. Do not modify the message afterwards: it may be queued until flow control allows it. */
   reply(message: Uint8Array, trailers?: Metadata): void;
-  /** Answers with `sizeBytes` bytes that `encode` puts straight into the output at `offset`, during this call. */
+  /**
+   * Sends a response of `sizeBytes` bytes. `encode` is called synchronously and writes them to the output buffer at
+   * `offset`.
+   */
   replyWith(sizeBytes: number, encode: EncodeMessage): void;
   /**
-   * Answers with a message of `sizeBytes` bytes that follow in pieces, as the caller takes them: for answers too large to
-   * be held in memory. The deadline of the call, and a caller that takes too little for too long, cancel it.
+   * Starts a response of `sizeBytes` bytes that is written in chunks, with backpressure. Use it for responses too large
+   * to buffer. The call is cancelled if its deadline expires or the client reads too slowly for too long.
    */
   replyInPieces(sizeBytes: number): ReplyPieces;
-  /** Answers with an error. An answer in pieces that is under way is reset instead. */
+  /** Ends the call with an error status. If a chunked response is in progress, resets the stream instead. */
   fail(status: GrpcStatus): void;
 }
 
-/** A reply under way; on a call that is over the methods do nothing. */
+/** Writer of a chunked response. Its methods are no-ops once the call has ended. */
 export interface ReplyPieces {
   /**
-   * Sends the bytes that follow, whose memory may be used again afterwards; more than announced is a bug. False: enough
-   * waits for the caller, go on at `onWritable`. Behind the last byte the call ends by itself, well.
+   * Sends the next chunk; the caller may reuse its memory afterwards. Returns false on backpressure: wait for
+   * `onWritable`. The call ends with status OK after the last byte. Writing more than the announced size throws.
    */
   write(bytes: Uint8Array): boolean;
-  /** Calls `run` whenever there is room again after `write` answered false. One listener; a later one replaces it. */
+  /** Calls `run` each time the queue drains after `write` returned false. Replaces any previous listener. */
   onWritable(run: () => void): void;
-  /** Gives up, because what was announced cannot be had: the caller's stream is reset with INTERNAL_ERROR. */
+  /** Abandons a response that cannot be completed, and resets the stream with INTERNAL_ERROR. */
   abort(): void;
 }
 
-/** Messages in both directions. The call goes on after the caller's half close until `end`. */
+/** A bidirectional streaming call. It stays open after the client's half-close, until `end` is called. */
 export interface StreamCall extends ServerCall {
-  /** Receives each message; until a listener is named, messages wait. */
+  /** Sets the message listener. Messages are buffered until one is set. */
   onMessage(run: (message: Uint8Array) => void): void;
-  /** The caller has sent its last message. */
+  /** Calls `run` once after the client's last message has been delivered. */
   onHalfClose(run: () => void): void;
   /** Sends the response headers now instead of with the first message, optionally with metadata. */
   sendHeaders(metadata?: Metadata): void;
-  /** Queues a message, which must not change afterwards. False: too much waits, go on at `onWritable`. */
+  /** Queues a message, which must not be modified afterwards. Returns false on backpressure: wait for `onWritable`. */
   send(message: Uint8Array): boolean;
-  /** The same with `sizeBytes` bytes that `encode` puts into the output at `offset`, during this call. */
+  /** Like `send`, but `encode` is called synchronously and writes the `sizeBytes` bytes of the message at `offset`. */
   sendWith(sizeBytes: number, encode: EncodeMessage): boolean;
-  /** Queues `count` messages that stand one behind the other, each behind gRPC's 5-byte prefix; otherwise like `send`. */
+  /** Like `send`, for `count` concatenated messages that each already have gRPC's 5-byte prefix. */
   sendFramed(frames: Uint8Array, count: number): boolean;
-  /** Calls `run` whenever there is room again after `send` answered false. */
+  /** Calls `run` each time the queue drains after `send` returned false. */
   onWritable(run: () => void): void;
   /**
-   * From now on `sendFramed` answers false, too, when it sent small messages and the caller has yet to read more than half a window; for
-   * 100 ms at the longest. For calls that can put together what waits.
+   * Makes `sendFramed` also return false, for at most 100 ms, when it sent small messages and the client has more than
+   * half a flow-control window unread. For handlers that can batch their pending messages.
    */
   limitUnread(): void;
-  /** From now on a caller that takes too little for too long is cancelled: for calls that hold something for it. */
+  /**
+   * Enables a send deadline: the call is cancelled if the client reads too slowly for too long. For handlers that hold
+   * resources on the client's behalf.
+   */
   limitStalls(): void;
-  /** Ends the call after what was sent; without a status, well. */
+  /** Ends the call after the queued messages. The default status is OK. */
   end(status?: GrpcStatus): void;
-  /** Takes no messages for now; the caller is held back by its window, other calls are not. */
+  /** Pauses message delivery. Stream flow control slows the client without affecting other calls. */
   pauseReading(): void;
-  /** Lets messages come again after `pauseReading`. */
+  /** Resumes message delivery after `pauseReading`. */
   resumeReading(): void;
 }

@@ -13,22 +13,22 @@ import { deadlineExceededText, GrpcCode } from "./status.ts";
 
 const malformed = Symbol("malformed response");
 
-/** Parts of a client that its calls work with; `GrpcClient` is the only one. */
+/** The parts of `GrpcClient` that its calls depend on. */
 export interface ClientCallOwner extends MessageIntake {
   readonly connection: StreamConnection;
   readonly writer: RequestWriter;
-  /** Why calls fail after the connection was lost. */
+  /** Status message for calls that fail because the connection was lost. */
   readonly lostText: string;
-  /** Takes a call back that waits to be opened. */
+  /** Removes a call from the queue of calls waiting for a stream. */
   withdraw(call: GrpcClientCall): void;
 }
 
-/** Base of the calls of a client. */
+/** Base class of unary and streaming client calls. */
 export abstract class GrpcClientCall extends MessageReceiver {
   readonly path: string;
   readonly options: RequestOptions;
   protected readonly owner: ClientCallOwner;
-  /** Whether the caller was told the end. */
+  /** Whether the end of the call has been reported to the caller. */
   protected isEnded = false;
   #head: ResponseFields | undefined = undefined;
 
@@ -39,23 +39,23 @@ export abstract class GrpcClientCall extends MessageReceiver {
     this.options = options;
   }
 
-  /** Sends headers and what was to be sent so far; the stream has just been opened. */
+  /** Sends the headers and any queued messages. Called right after the stream is opened. */
   abstract begin(): void;
-  /** Called when the response headers came. */
+  /** Called when the response headers arrive. */
   protected abstract onHead(metadata: Metadata): void;
-  /** The call is over; nothing was told before. */
+  /** Reports the end of the call to the caller. Called exactly once. */
   protected abstract onEnded(end: CallEnd): void;
 
   cancel(): void {
     this.giveUp(GrpcCode.cancelled, "context canceled");
   }
 
-  /** Ends the call from our side. A call without an id was never sent. */
+  /** Ends the call locally with the given status. A call without a stream ID was never sent, so it is unprocessed. */
   giveUp(code: number, message: string, isUnprocessed = this.id === 0): void {
     this.endWith({ code, message, trailers: Metadata.empty, isUnprocessed });
   }
 
-  /** Tells the end once and lets go of the stream. */
+  /** Releases the stream and reports the end of the call. Later calls are no-ops. */
   protected endWith(end: CallEnd): void {
     if (this.isEnded) return;
     this.isEnded = true;
@@ -96,7 +96,7 @@ export abstract class GrpcClientCall extends MessageReceiver {
     else this.giveUp(GrpcCode.unknown, "the server sent no grpc-status");
   }
 
-  /** The server said how the call ended. */
+  /** Called with the status from the server's trailers. */
   protected end(end: CallEnd): void {
     this.endWith(end);
   }

@@ -1,15 +1,13 @@
-/**
- * Calls of a client as their callers see them.
- */
+/** The caller's view of unary and streaming client calls. */
 import type { Metadata } from "./metadata.ts";
 
 /** Status with which a call ended. */
 export interface CallEnd {
-  /** 0 when it went well. */
+  /** The gRPC status code; 0 means OK. */
   readonly code: number;
   readonly message: string;
   readonly trailers: Metadata;
-  /** Whether it is certain that the server did nothing for the call: making it again cannot do it twice. */
+  /** True if the server certainly did not process the call, so a retry cannot execute it twice. */
   readonly isUnprocessed: boolean;
 }
 
@@ -18,29 +16,29 @@ export type UnaryResult =
   | { readonly ok: true; readonly message: Uint8Array; readonly trailers: Metadata }
   | ({ readonly ok: false } & CallEnd);
 
-/** A call that has not ended yet. */
+/** Handle of an in-flight client call. */
 export interface ClientCall {
-  /** Gives up: the call ends with code 1, the server is told. */
+  /** Cancels the call: it ends with CANCELLED (1) and its stream is reset. */
   cancel(): void;
 }
 
-/** Receives the messages of a streaming call; `onEnd` comes exactly once and last. */
+/** Receives the events of a streaming call. `onEnd` is called exactly once, last. */
 export interface ClientStreamListener {
   onHeaders?(metadata: Metadata): void;
   onMessage(message: Uint8Array): void;
   onEnd(end: CallEnd): void;
-  /** There is room again after `send` answered false. */
+  /** Called when the queue drains after `send` returned false. */
   onWritable?(): void;
 }
 
-/** A streaming call under way. */
+/** Handle of an in-flight streaming call. */
 export interface ClientStream extends ClientCall {
-  /** Queues a message, which must not change afterwards. False: too much waits, go on at `onWritable`. */
+  /** Queues a message, which must not be modified afterwards. Returns false on backpressure: wait for `onWritable`. */
   send(message: Uint8Array): boolean;
-  /** Sends nothing more; answers still come. */
+  /** Closes the sending side of the call. Responses are still received. */
   halfClose(): void;
-  /** Takes no messages for now. */
+  /** Pauses message delivery until `resumeReading`. */
   pauseReading(): void;
-  /** Lets messages come again after `pauseReading`. */
+  /** Resumes message delivery after `pauseReading`. */
   resumeReading(): void;
 }

@@ -1,6 +1,6 @@
 /**
- * The HEADERS frames of a client's requests. Calls that differ in nothing but their message share a frame per path,
- * written by copying; a timeout or metadata makes it an encoding per call.
+ * Writes the HEADERS frames of client requests. The frame is cached per path and copied; a call with a timeout or
+ * metadata is encoded individually.
  */
 import { HeaderField } from "../hpack/index.ts";
 import { type Http2Connection, type OutgoingField, RepeatedHeaders, writeHeaders } from "../http2/index.ts";
@@ -18,9 +18,9 @@ export interface RequestIdentity {
   readonly acceptEncoding: string;
 }
 
-/** Options of a call that show in its headers. */
+/** Per-call options, sent as request headers. */
 export interface RequestOptions {
-  /** The server gives up after this time, and so do we. */
+  /** Call timeout, enforced locally and sent to the server as `grpc-timeout`. */
   readonly timeoutMs?: number | undefined;
   readonly metadata?: Metadata | undefined;
 }
@@ -51,7 +51,7 @@ export class RequestWriter {
     if (timeoutMs === undefined && metadata === undefined) this.#repeated(path).write(id);
     else {
       const fields = [...this.#fields(path)];
-      // Timeouts hardly ever repeat, so they stay out of the table.
+      // Timeouts rarely repeat, so they are not added to the HPACK dynamic table.
       if (timeoutMs !== undefined) {
         fields.push({ field: new HeaderField("grpc-timeout", formatTimeout(timeoutMs)), repeats: false });
       }

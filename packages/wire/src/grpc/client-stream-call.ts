@@ -1,7 +1,4 @@
-/**
- * A streaming call of a client. What is sent before the server admits the stream waits in its queue like anything
- * else that has to wait.
- */
+/** A streaming client call. Messages sent before the stream can be opened are buffered in its send queue. */
 import { Flag, FrameType, frameHeaderSize, putFrameHeader, typeAndFlags } from "../http2/index.ts";
 import { type ClientCallOwner, GrpcClientCall } from "./client-call.ts";
 import type { CallEnd, ClientStream, ClientStreamListener } from "./client-calls.ts";
@@ -13,12 +10,12 @@ import { GrpcCode } from "./status.ts";
 
 const endFrame = typeAndFlags(FrameType.data, Flag.endStream);
 
-/** Any number of messages in both directions. */
+/** A bidirectional streaming call on the client side. */
 export class GrpcClientStreamCall extends GrpcClientCall implements ClientStream {
   readonly #listener: ClientStreamListener;
   readonly #gate = new MessageGate(this);
   #isHalfClosed = false;
-  #wantsRoom = false;
+  #needsDrain = false;
   #end: CallEnd | undefined;
 
   constructor(owner: ClientCallOwner, call: { path: string; options: RequestOptions; listener: ClientStreamListener }) {
@@ -44,7 +41,7 @@ export class GrpcClientStreamCall extends GrpcClientCall implements ClientStream
     if (this.id === 0) queueMessage(this, message);
     const hasRoom =
       this.id === 0 ? this.queuedBytes <= this.connection.limits.sendHighWaterSize : sendMessage(this, message);
-    this.#wantsRoom ||= !hasRoom;
+    this.#needsDrain ||= !hasRoom;
     return hasRoom;
   }
 
@@ -72,8 +69,8 @@ export class GrpcClientStreamCall extends GrpcClientCall implements ClientStream
   }
 
   override onSent(): void {
-    if (!this.#wantsRoom || this.queuedBytes * 2 > this.connection.limits.sendHighWaterSize) return;
-    this.#wantsRoom = false;
+    if (!this.#needsDrain || this.queuedBytes * 2 > this.connection.limits.sendHighWaterSize) return;
+    this.#needsDrain = false;
     this.#listener.onWritable?.();
   }
 
@@ -91,7 +88,7 @@ export class GrpcClientStreamCall extends GrpcClientCall implements ClientStream
       this.giveUp(GrpcCode.resourceExhausted, "grpc: too many messages wait for the reader");
   }
 
-  /** The end waits behind messages the reader has not taken. */
+  /** Defers the end of the call until all buffered messages are delivered. */
   protected override end(end: CallEnd): void {
     this.#end ??= end;
     this.#gate.end();
@@ -102,7 +99,7 @@ export class GrpcClientStreamCall extends GrpcClientCall implements ClientStream
   }
 
   override onReset(code: number): void {
-    // A server may cut short what we still send after it has answered.
+    // A server may reset the stream after its trailers to stop our upload; the status stands.
     if (this.#end === undefined) super.onReset(code);
   }
 

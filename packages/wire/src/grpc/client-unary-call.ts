@@ -15,7 +15,7 @@ import {
 } from "./send-message.ts";
 import { GrpcCode } from "./status.ts";
 
-/** A unary call to make, and the receiver of its result. */
+/** Arguments and completion callback of a unary call. */
 export interface UnaryRequest {
   readonly path: string;
   readonly message: Uint8Array;
@@ -23,7 +23,7 @@ export interface UnaryRequest {
   readonly done: (result: UnaryResult) => void;
 }
 
-/** A call with one request and one answer. */
+/** A client call with one request and one response. */
 export class GrpcClientUnaryCall extends GrpcClientCall implements ClientCall {
   readonly #done: (result: UnaryResult) => void;
   readonly #request: Uint8Array;

@@ -1,6 +1,6 @@
 /**
- * A gRPC client on one connection: no reconnecting, no balancing, which belong to whoever owns several. Calls beyond
- * the server's limit of concurrent streams wait in order.
+ * A gRPC client on a single connection. Reconnection and load balancing are left to the caller. Calls beyond the
+ * server's concurrent stream limit are queued in FIFO order.
  */
 import {
   type ByteStream,
@@ -20,24 +20,24 @@ import type { MessageCodec } from "./compression.ts";
 import type { MessageIntake } from "./message-receiver.ts";
 import { deadlineExceededText, GrpcCode } from "./status.ts";
 
-/** Settings and collaborators of a client. */
+/** Options and dependencies of a `GrpcClient`. */
 export interface GrpcClientOptions {
   readonly clock: WireClock;
   /** The `:authority` of requests, usually `host:port`. */
   readonly authority: string;
-  /** `https` over TLS; `http` unless given. */
+  /** The `:scheme` of requests: `https` over TLS. Default: `http`. */
   readonly scheme?: "http" | "https";
   readonly userAgent?: string;
-  /** Limits that differ from `clientLimits`. */
+  /** Overrides for individual limits in `clientLimits`. */
   readonly limits?: Partial<WireLimits>;
   readonly codecs?: readonly MessageCodec[];
-  /** Calls that may wait for the server's limit of concurrent streams; 65536 unless given. */
+  /** Maximum number of calls queued behind the server's concurrent stream limit. Default: 65536. */
   readonly waitingCountMax?: number;
-  /** The connection ended, or the server takes no new calls (`isDraining`): connect anew for further calls. */
+  /** Called once when the connection closes or starts draining (GOAWAY). Further calls need a new connection. */
   readonly onUnusable?: (reason: string) => void;
 }
 
-/** Limits of a client that names none: messages of any size, no keepalive. */
+/** Default client limits: no practical message size limit, and keepalive disabled. */
 export const clientLimits: WireLimits = {
   ...defaultLimits,
   messageSizeMax: 2 ** 31 - 1,
@@ -45,14 +45,14 @@ export const clientLimits: WireLimits = {
   keepaliveIntervalMs: Number.POSITIVE_INFINITY,
 };
 
-/** Makes calls on a connection. */
+/** Makes gRPC calls on one HTTP/2 connection. */
 export class GrpcClient implements ConnectionRole, MessageIntake {
   readonly isServer = false;
   readonly connection: Http2Connection;
   readonly writer: RequestWriter;
   readonly codecs: readonly MessageCodec[];
   readonly messageSizeMax: number;
-  /** Why calls fail after the connection was lost. */
+  /** Status message for calls that fail because the connection was lost. */
   lostText = "";
   readonly #clock: WireClock;
   readonly #waitingCountMax: number;
@@ -79,31 +79,31 @@ export class GrpcClient implements ConnectionRole, MessageIntake {
     this.connection.start();
   }
 
-  /** Whether the connection takes new calls. */
+  /** Whether the connection accepts new calls. */
   get isUsable(): boolean {
     return !this.#isUnusable;
   }
 
-  /** Calls a unary method; `done` is called exactly once, never before this returns. The message must not change. */
+  /** Calls a unary method. `done` is called exactly once, never synchronously. Do not modify the message afterwards. */
   unary(path: string, message: Uint8Array, options: RequestOptions, done: (result: UnaryResult) => void): ClientCall {
     const call = new GrpcClientUnaryCall(this, { path, message, options, done });
     this.#start(call);
     return call;
   }
 
-  /** Begins a call of a streaming method. */
+  /** Starts a call of a streaming method. */
   stream(path: string, options: RequestOptions, listener: ClientStreamListener): ClientStream {
     const call = new GrpcClientStreamCall(this, { path, options, listener });
     this.#start(call);
     return call;
   }
 
-  /** Drops the connection; calls under way end with code 14. */
+  /** Destroys the connection; in-flight calls end with UNAVAILABLE (14). */
   close(): void {
     this.connection.destroy("the client was closed");
   }
 
-  /** Forgets a call that was not sent yet. */
+  /** Removes a call that has not been sent yet from the queue. */
   withdraw(call: GrpcClientCall): void {
     this.#waiting.delete(call);
   }

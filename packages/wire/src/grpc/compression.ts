@@ -1,15 +1,15 @@
 /**
- * Message compression, injected because the codecs belong to the platform. Messages are inflated on the way in; our
- * own are sent as they are, which every peer accepts.
+ * The interface for message compression; codecs are injected because they are platform-specific. Incoming messages are
+ * decompressed. Outgoing messages are never compressed, which every peer accepts.
  */
 
-/** Inflates messages of one `grpc-encoding`. */
+/** Decompresses messages of one `grpc-encoding`. */
 export interface MessageCodec {
   /** The encoding's name, such as `gzip`. */
   readonly name: string;
   /**
-   * The inflated message; `tooLarge` when it would exceed `sizeMax` bytes, `invalid` when the input is not of this
-   * encoding. Never inflates much beyond `sizeMax`.
+   * Returns the decompressed message, `tooLarge` if it would exceed `sizeMax` bytes, or `invalid` if the input is
+   * malformed. Must stop decompressing soon after `sizeMax` bytes.
    */
   decompress(message: Uint8Array, sizeMax: number): Uint8Array | "tooLarge" | "invalid";
 }

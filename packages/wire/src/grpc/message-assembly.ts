@@ -1,29 +1,29 @@
 /**
- * Length-prefixed messages out of DATA frames (gRPC over HTTP2, "Length-Prefixed-Message"):
+ * Reassembles length-prefixed messages from DATA frames (gRPC over HTTP2, "Length-Prefixed-Message"):
  *
- *     compressed-flag (8) | length (32, big endian) | message
+ * `compressed-flag (8) | length (32, big endian) | message`
  *
- * This is the slow way, for a message whose bytes do not lie in one frame: it copies them together. Memory grows with
- * the bytes that came, never with the length that was announced.
+ * This is the slow path, which copies a message that spans frames. Memory grows with the bytes received, never with the
+ * announced length.
  */
 
-/** Bytes in front of every message: flag and length. */
+/** Size of the gRPC message prefix: compressed flag and length. */
 export const prefixSize = 5;
 
 const initialSizeBytes = 4096;
 
-/** One message on its way in. */
+/** Buffer for one partially received message. */
 export class MessageAssembly {
-  /** The compressed flag, once the prefix is whole. */
+  /** The compressed flag; valid once the prefix is complete. */
   flag = 0;
-  /** Announced size of the message, or -1 until the prefix is whole. */
+  /** Announced size of the message, or -1 until the prefix is complete. */
   sizeBytes = -1;
   #body: Uint8Array = new Uint8Array(0);
   #filled = 0;
   readonly #prefix = new Uint8Array(prefixSize);
   #prefixFilled = 0;
 
-  /** Takes bytes of the prefix from `bytes[start, end)`; returns where the rest starts. */
+  /** Consumes prefix bytes from `bytes[start, end)`; returns the offset of the first unconsumed byte. */
   takePrefix(bytes: Uint8Array, start: number, end: number): number {
     let at = start;
     while (this.#prefixFilled < prefixSize && at < end) this.#prefix[this.#prefixFilled++] = bytes[at++]!;
@@ -34,7 +34,7 @@ export class MessageAssembly {
     return at;
   }
 
-  /** Takes bytes of the message; returns where the rest starts. */
+  /** Consumes message bytes from `bytes[start, end)`; returns the offset of the first unconsumed byte. */
   takeBody(bytes: Uint8Array, start: number, end: number): number {
     const taken = Math.min(this.sizeBytes - this.#filled, end - start);
     this.#ensure(this.#filled + taken);
@@ -43,7 +43,7 @@ export class MessageAssembly {
     return start + taken;
   }
 
-  /** Whether every byte is there. */
+  /** Whether the whole message has been received. */
   get isComplete(): boolean {
     return this.sizeBytes >= 0 && this.#filled === this.sizeBytes;
   }
@@ -67,7 +67,7 @@ export class MessageAssembly {
   }
 }
 
-/** Size in a message prefix at `bytes[at…]`. */
+/** Reads the message length from the prefix at `bytes[at…]`. */
 export function messageSizeAt(bytes: Uint8Array, at: number): number {
   return ((bytes[at + 1]! << 24) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!) >>> 0;
 }

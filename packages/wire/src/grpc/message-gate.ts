@@ -1,14 +1,14 @@
 /**
- * Holds incoming messages of a streaming call while its reader has paused or is not there yet, in order, and the half
- * close behind them. What waits is bounded in number, and in size by the stream's receive window, which gets no
- * credit meanwhile.
+ * Buffers the incoming messages of a streaming call, and the half-close after them, while the reader is paused or not
+ * yet attached. The buffer is bounded by count, and in size by the stream's receive window, which gets no credit
+ * meanwhile.
  */
 import type { Http2Stream } from "../http2/index.ts";
 
-/** Bounds what empty messages cost, which take no window to speak of. */
+/** Maximum number of buffered messages. Needed because empty messages use almost no flow-control window. */
 const heldCountMax = 16_384;
 
-/** Between the messages of a stream and their reader. */
+/** Delivers a stream's messages to their reader in order, and buffers them while it is paused. */
 export class MessageGate {
   readonly #stream: Http2Stream;
   #messageListener: ((message: Uint8Array) => void) | undefined;
@@ -23,24 +23,24 @@ export class MessageGate {
     this.#stream = stream;
   }
 
-  /** Names the reader of messages. */
+  /** Sets the message listener and delivers buffered messages. */
   onMessage(run: (message: Uint8Array) => void): void {
     this.#messageListener = run;
     this.#deliver();
   }
 
-  /** Names the reader of the end; called once. */
+  /** Sets the listener that is called once after the last message. */
   onEnd(run: () => void): void {
     this.#endListener = run;
     this.#deliver();
   }
 
-  /** Counts payload that will wait here. */
+  /** Withholds flow-control credit for incoming payload if it will be buffered. */
   beforeData(sizeBytes: number): void {
     if (this.#waits() && !this.#isShut) this.#stream.connection.inbound.hold(this.#stream, sizeBytes);
   }
 
-  /** A message came; false when too many wait already. */
+  /** Delivers or buffers a message; returns false if the buffer is full. */
   push(message: Uint8Array): boolean {
     if (this.#isShut) return true;
     if (this.#waits() || this.#isDelivering) return this.#hold(message);
@@ -52,29 +52,29 @@ export class MessageGate {
 
   #hold(message: Uint8Array): boolean {
     if (this.#held.length >= heldCountMax) return false;
-    // A copy, because a view of a few bytes keeps the whole chunk they came in.
+    // Copy, because a small view would retain the whole chunk it points into.
     this.#held.push(message.slice());
     return true;
   }
 
-  /** Nothing comes after what was pushed. */
+  /** Marks the end of the stream, after the messages pushed so far. */
   end(): void {
     this.#hasEnd = true;
     this.#deliver();
   }
 
-  /** Holds all messages back until `resume`. */
+  /** Buffers all messages until `resume`. */
   pause(): void {
     this.#isPaused = true;
   }
 
-  /** Delivers what waits and what comes. */
+  /** Delivers the buffered messages and resumes delivery. */
   resume(): void {
     this.#isPaused = false;
     this.#deliver();
   }
 
-  /** Drops what waits; delivers nothing any more. */
+  /** Discards the buffered messages and stops delivery permanently. */
   shut(): void {
     this.#isShut = true;
     this.#held = [];

@@ -1,7 +1,7 @@
 /**
- * Reads gRPC messages, for all calls of servers and clients: cuts the payload of DATA frames into messages, checks their
- * size and inflates them. The common case, one whole message in one frame, is handed over in place; the others are put
- * together by `message-assembly.ts`.
+ * Parses gRPC messages for server and client calls: splits DATA payloads into messages, checks their size and
+ * decompresses them. A message contained in one frame (the common case) is delivered without a copy; others are
+ * reassembled by `message-assembly.ts`.
  */
 import { Http2Stream } from "../http2/index.ts";
 import { assert } from "../lib/index.ts";
@@ -15,22 +15,22 @@ export interface MessageIntake {
   readonly messageSizeMax: number;
 }
 
-/** An HTTP/2 stream that takes what it receives for gRPC messages. */
+/** An HTTP/2 stream that parses its incoming data as gRPC messages. */
 export abstract class MessageReceiver extends Http2Stream {
   #assembly: MessageAssembly | undefined = undefined;
 
-  /** Called with each whole message, inflated. */
+  /** Called with each complete message, after decompression. */
   protected abstract onWholeMessage(message: Uint8Array): void;
-  /** The peer sent something that is no acceptable message: the call ends with this status. */
+  /** Called when the peer sent an invalid or oversized message; must end the call with this status. */
   protected abstract onBadMessage(code: number, message: string): void;
   /** Limits and codecs of the connection. */
   protected abstract get intake(): MessageIntake;
   /** The peer's `grpc-encoding`, or the empty string. */
   protected abstract get peerEncoding(): string;
-  /** Whether messages are still wanted. */
+  /** Whether to parse further messages; if false, incoming data is discarded. */
   protected abstract get wantsMessages(): boolean;
 
-  /** Whether part of a message has come and the rest has not. */
+  /** Whether a message has been only partially received. */
   protected get isMidMessage(): boolean {
     return this.#assembly !== undefined;
   }
@@ -53,14 +53,14 @@ export abstract class MessageReceiver extends Http2Stream {
     }
   }
 
-  /** Gives back the memory of an unfinished message; to be called when the call ends. */
+  /** Frees the buffer of a partially received message. Call it when the call ends. */
   protected dropAssembly(): void {
     if (this.#assembly === undefined) return;
     this.#assembly = undefined;
     this.connection.inbound.uploads.release(this);
   }
 
-  /** Called when an assembled message is complete, before `onWholeMessage`: it no longer counts against the connection. */
+  /** Called when a reassembled message is complete, before `onWholeMessage`. Releases it from the upload throttle. */
   protected onAssembled(): void {
     this.connection.inbound.uploads.release(this);
   }

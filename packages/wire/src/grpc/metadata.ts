@@ -1,6 +1,6 @@
 /**
- * Metadata of a call: names in lower case with string values, or bytes where the name ends in `-bin` (base64 on the
- * wire). What a peer sent is shared by all calls with the same header block and therefore sealed.
+ * gRPC call metadata: lowercase names with string values, or binary values (base64 on the wire) if the name ends in
+ * `-bin`. Received metadata is shared by all calls with the same header block, so it is sealed (read-only).
  */
 import { assert, decodeBase64, encodeBase64 } from "../lib/index.ts";
 
@@ -14,7 +14,7 @@ export class Metadata {
   readonly #entries: [name: string, wireValue: string][] = [];
   #isSealed = false;
 
-  /** Makes metadata of pairs of names and values. */
+  /** Creates metadata from name-value pairs. */
   static of(entries: Iterable<readonly [name: string, value: string | Uint8Array]>): Metadata {
     const metadata = new Metadata();
     for (const [name, value] of entries) metadata.add(name, value);
@@ -37,13 +37,13 @@ export class Metadata {
     return this;
   }
 
-  /** Appends an entry as it came over the wire. */
+  /** Appends an entry in wire form, without validation. */
   addWire(name: string, wireValue: string): void {
     assert(!this.#isSealed, "metadata of a peer is read only");
     this.#entries.push([name, wireValue]);
   }
 
-  /** Allows no further change, and returns itself. */
+  /** Makes the metadata read-only and returns it. */
   seal(): this {
     this.#isSealed = true;
     return this;
@@ -60,7 +60,7 @@ export class Metadata {
     return this.#entries.filter(([known]) => known === name).map(([, value]) => value);
   }
 
-  /** First value of a `-bin` name as bytes; undefined when there is none or it is no base64. */
+  /** Returns the first value of a `-bin` name as bytes; undefined if it is missing or not valid base64. */
   getBytes(name: string): Uint8Array | undefined {
     // Several values may be joined by commas (RFC 9110 section 5.3).
     const value = this.get(name)?.split(",")[0];

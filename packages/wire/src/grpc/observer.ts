@@ -3,34 +3,34 @@
 import type { PeerInfo } from "../http2/index.ts";
 import type { Metadata } from "./metadata.ts";
 
-/** Receives what a server does, to count it. */
+/** Receives server events, for metrics and tracing. */
 export interface WireObserver {
-  /** A call of a known method began; calls with the same header block have the same metadata object. */
+  /** Called when a call of a registered method starts. Calls with the same header block share the metadata object. */
   onCallStarted(path: string, metadata: Metadata): void;
-  /** It ended with this status code, cancelled ones with 1. */
+  /** Called when a call ends, with its status code: CANCELLED (1) if it was cancelled. */
   onCallHandled(path: string, code: number, call: HandledCall): void;
-  /** A message came; for streams with the call and the message, which are to be read at once. */
+  /** Called for each received message. Streaming calls also pass the call and the message; read them synchronously. */
   onMessageReceived(path: string, call?: HandledCall, message?: Uint8Array): void;
   onMessageSent(path: string): void;
-  /** Bytes passed the transport, framing included. */
+  /** Called for bytes read from or written to the transport, including framing. */
   onTraffic(receivedBytes: number, sentBytes: number): void;
 }
 
-/** Facts about a call at its end; to be read at once. */
+/** Details of a call, passed to a `WireObserver`. Read them synchronously. */
 export interface HandledCall {
-  /** When it began, on the server's clock. */
+  /** Start time of the call, on the server's clock. */
   readonly startedMs: number;
   readonly peer: PeerInfo;
   readonly metadata: Metadata;
   /** The request of a unary call; undefined for streams. */
   readonly message: Uint8Array | undefined;
-  /** The name that the handler of a unary call gave it, if any. */
+  /** The label that the handler of a unary call set, if any. */
   readonly observedAs?: string | undefined;
-  /** Size of a unary call's answer; 0 when it has none. */
+  /** Size of a unary call's response; 0 if there is none. */
   readonly answerBytes: number;
 }
 
-/** An observer that counts nothing at all. */
+/** An observer that ignores all events. */
 export const silentObserver: WireObserver = {
   onCallStarted() {},
   onCallHandled() {},

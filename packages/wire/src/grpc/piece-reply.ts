@@ -1,9 +1,9 @@
 /**
- * The one message of a unary reply, handed over in pieces. Its prefix carries the announced size, so what was announced
- * must come: a reply that cannot be completed resets its stream, because a client would take trailers in the middle
- * of a message for a broken one.
+ * A unary response whose single message is written in chunks. The gRPC prefix announces the size up front, so a
+ * response that cannot be completed resets its stream: a client would treat trailers in mid-message as a malformed
+ * message.
  */
-import { type Http2Stream, putUint32, SendPatience } from "../http2/index.ts";
+import { type Http2Stream, putUint32, SendDeadline } from "../http2/index.ts";
 import { assert } from "../lib/index.ts";
 import type { ReplyPieces } from "./calls.ts";
 import { prefixSize } from "./message-assembly.ts";
@@ -12,20 +12,20 @@ import { sendBytes } from "./send-message.ts";
 /** Largest message size that the prefix can announce. */
 const announcedSizeMax = 2 ** 32 - 1;
 
-/** How the call ends; exactly one of them is called, unless the call ends from outside. */
+/** Completion callbacks. Exactly one is called, unless the call is ended externally. */
 export interface PieceReplyEnd {
   onComplete(): void;
   onAbort(): void;
 }
 
-/** A reply that is sent in pieces, as they are made. */
+/** A response that is sent in chunks as they are produced. */
 export class PieceReply implements ReplyPieces {
   readonly #stream: Http2Stream;
   readonly #end: PieceReplyEnd;
-  readonly #patience: SendPatience;
+  readonly #sendDeadline: SendDeadline;
   #missingBytes: number;
   #writableListener: (() => void) | undefined;
-  #wantsRoom = false;
+  #needsDrain = false;
   #isShut = false;
 
   constructor(stream: Http2Stream, sizeBytes: number, end: PieceReplyEnd) {
@@ -33,10 +33,10 @@ export class PieceReply implements ReplyPieces {
     this.#stream = stream;
     this.#missingBytes = sizeBytes;
     this.#end = end;
-    this.#patience = new SendPatience(stream);
+    this.#sendDeadline = new SendDeadline(stream);
   }
 
-  /** Sends the prefix, behind the headers, in one frame with what follows. */
+  /** Queues the gRPC prefix after the headers, so that it can share a frame with the first chunk. */
   begin(): void {
     const prefix = new Uint8Array(prefixSize);
     putUint32(prefix, 1, this.#missingBytes);
@@ -57,9 +57,9 @@ export class PieceReply implements ReplyPieces {
       this.#complete();
       return true;
     }
-    this.#patience.onQueueChange();
+    this.#sendDeadline.onQueueChange();
     const hasRoom = this.#waitingBytes() <= this.#stream.connection.limits.sendHighWaterSize;
-    this.#wantsRoom ||= !hasRoom;
+    this.#needsDrain ||= !hasRoom;
     return hasRoom;
   }
 
@@ -73,16 +73,16 @@ export class PieceReply implements ReplyPieces {
     this.#end.onAbort();
   }
 
-  /** Some of the queue has left. */
+  /** Called after part of the stream's queue has been sent. */
   onSent(): void {
     if (this.#isShut) return;
-    this.#patience.onQueueChange();
-    if (!this.#wantsRoom || this.#waitingBytes() * 2 > this.#stream.connection.limits.sendHighWaterSize) return;
-    this.#wantsRoom = false;
+    this.#sendDeadline.onQueueChange();
+    if (!this.#needsDrain || this.#waitingBytes() * 2 > this.#stream.connection.limits.sendHighWaterSize) return;
+    this.#needsDrain = false;
     this.#writableListener?.();
   }
 
-  /** The call is over: nothing is taken any more. */
+  /** Makes further writes no-ops, because the call has ended. */
   shut(): void {
     this.#isShut = true;
     this.#writableListener = undefined;

@@ -224,7 +224,7 @@ describe("the reader of a reply in pieces", () => {
     assert.deepEqual(served.codes, [1]);
   });
 
-  it("loses no patience while the producer is the slow one", () => {
+  it("does not run down the send deadline while the producer is slow", () => {
     const message = pattern(300_000);
     const { link, producer, result } = serving(message, { server: { limits } });
     for (let until = 30_000; until <= message.length; until += 30_000) {

@@ -1,5 +1,5 @@
 /**
- * A request that is answered without a handler: not gRPC, malformed metadata, or a path nobody serves. It only waits
+ * The stream of a request rejected without a handler: not gRPC, malformed metadata, or an unknown path. It only waits
  * for the peer to stop sending.
  */
 import { Http2Stream } from "../http2/index.ts";

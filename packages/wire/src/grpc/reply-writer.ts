@@ -1,6 +1,6 @@
 /**
- * The frames of replies. The headers and trailers of a successful one are the same octets every time, so a reply is
- * two small copies around the message; everything else is encoded field by field.
+ * Writes response frames. The headers and trailers of a successful response are identical every time, so they are
+ * cached and copied around the message. All others are encoded field by field.
  */
 import { HeaderField } from "../hpack/index.ts";
 import { type Http2Connection, type OutgoingField, RepeatedHeaders, writeHeaders } from "../http2/index.ts";
@@ -12,7 +12,7 @@ const http200: OutgoingField = { field: new HeaderField(":status", "200"), repea
 const contentType: OutgoingField = { field: new HeaderField("content-type", "application/grpc"), repeats: true };
 const statusOk: OutgoingField = { field: new HeaderField("grpc-status", "0"), repeats: true };
 
-/** Writes the replies of one connection. */
+/** Writes the responses of one connection. */
 export class ReplyWriter {
   readonly #connection: Http2Connection;
   readonly #head: RepeatedHeaders;
@@ -25,8 +25,8 @@ export class ReplyWriter {
   }
 
   /**
-   * Appends a whole successful reply but for its message, and returns the offset the message belongs at. The caller
-   * counts it against the windows.
+   * Appends a complete successful response with space reserved for its message, and returns the offset of that space.
+   * The caller must debit the flow-control windows.
    */
   whole(id: number, messageSize: number): number {
     const { out } = this.#connection;
@@ -56,13 +56,13 @@ export class ReplyWriter {
     else writeHeaders(this.#connection, [http200, contentType, ...fieldsOf(metadata)], { id, endStream: false });
   }
 
-  /** Appends trailers that say this status. */
+  /** Appends the trailers for this status. */
   trailers(id: number, status: GrpcStatus): void {
     if (status.code === 0 && status.metadata === undefined && status.message === "") this.#ok.write(id);
     else writeHeaders(this.#connection, statusFields(status), { id, endStream: true });
   }
 
-  /** Appends headers and trailers in one: a call that failed before it sent anything. */
+  /** Appends a Trailers-Only response, for a call that failed before sending headers. */
   trailersOnly(id: number, status: GrpcStatus, httpStatus: number): void {
     const http = { field: new HeaderField(":status", String(httpStatus)), repeats: httpStatus === 200 };
     writeHeaders(this.#connection, [http, contentType, ...statusFields(status)], { id, endStream: true });
@@ -76,7 +76,9 @@ function statusFields(status: GrpcStatus): OutgoingField[] {
   return status.metadata === undefined ? fields : [...fields, ...fieldsOf(status.metadata)];
 }
 
-/** Metadata as fields; credentials come with every call and enter the table. */
+/**
+ * Converts metadata to header fields. Credentials repeat on every call, so they are added to the HPACK dynamic table.
+ */
 export function fieldsOf(metadata: Metadata): OutgoingField[] {
   return Array.from(metadata.entries(), ([name, value]) => ({
     field: new HeaderField(name, value),

@@ -1,7 +1,7 @@
 /**
- * Reads a request's header block, derived once per distinct block: requests of one client mostly repeat the same octets, so this result is found
- * ready in the block's memo. Malformed HTTP (RFC 9113 section 8.3) is a stream error; a well-formed request that is no acceptable gRPC call gets
- * grpc-go's answer.
+ * Parses a request's header block. A client mostly repeats the same blocks, so the result is cached in the block's
+ * `memo`. Malformed HTTP (RFC 9113 section 8.3) is a stream error; a well-formed request that is not a valid gRPC call
+ * gets the same response as from grpc-go.
  */
 import { FieldKind, type HeaderBlock, type HeaderField } from "../hpack/index.ts";
 import { decodeBase64 } from "../lib/index.ts";
@@ -10,7 +10,7 @@ import { Metadata } from "./metadata.ts";
 import { GrpcCode } from "./status.ts";
 import { parseTimeout } from "./timeout.ts";
 
-/** An answer in place of a call. */
+/** The error response to a request that is rejected before reaching a handler. */
 export interface Refusal {
   readonly httpStatus: number;
   readonly code: number;
@@ -22,13 +22,13 @@ export interface Refusal {
 export interface RequestFields {
   readonly path: string;
   readonly metadata: Metadata;
-  /** Milliseconds, or -1 for no limit. */
+  /** Timeout in milliseconds, or -1 for none. */
   readonly timeoutMs: number;
   /** The `grpc-encoding`, or the empty string. */
   readonly encoding: string;
   /** Announced body size, or -1. */
   readonly contentLength: number;
-  /** Whether it says to be a gRPC call; others may be for whoever serves pages on the port. */
+  /** Whether the content type is gRPC. Other requests go to the connection's `HttpService`, if it has one. */
   readonly isGrpc: boolean;
   readonly refusal: Refusal | undefined;
 }
@@ -47,7 +47,7 @@ class RequestBuilder {
   #seen = 0;
   #hasRegular = false;
 
-  /** Takes a field; false when it makes the request malformed. */
+  /** Adds a field; returns false if it makes the request malformed. */
   add(field: HeaderField): boolean {
     if (field.kind === FieldKind.malformed || field.kind === FieldKind.status) return false;
     if (field.kind >= FieldKind.method && field.kind <= FieldKind.authority) return this.#pseudo(field);
@@ -89,7 +89,7 @@ class RequestBuilder {
   }
 }
 
-/** Derives a request's fields; undefined when the request is malformed. */
+/** Parses the fields of a request; returns undefined if it is malformed. */
 export function readRequest(block: HeaderBlock): RequestFields | undefined {
   const builder = new RequestBuilder();
   for (const field of block.fields) if (!builder.add(field)) return undefined;
@@ -134,7 +134,7 @@ function isGrpcContentType(value: string): boolean {
   return next === undefined || next === "+" || next === ";";
 }
 
-/** grpc-go's answer to a path nobody serves; `serves` tells which services there are. */
+/** Returns grpc-go's error for an unregistered path. `serves` reports whether a service is registered. */
 export function unknownPath(path: string, serves: (service: string) => boolean): Refusal {
   const name = path.startsWith("/") ? path.slice(1) : path;
   const slash = name.lastIndexOf("/");
@@ -146,7 +146,10 @@ export function unknownPath(path: string, serves: (service: string) => boolean):
   return { httpStatus: 200, code: GrpcCode.unimplemented, message };
 }
 
-/** grpc-go's answer to a `grpc-encoding` we cannot inflate, whether a message uses it or not, with what we could as the protocol asks. */
+/**
+ * Returns grpc-go's error for an unsupported `grpc-encoding`, even if no message is compressed, or undefined if it is
+ * supported. The error lists the supported encodings, as the protocol requires.
+ */
 export function unknownEncoding(encoding: string, codecs: readonly MessageCodec[]): Refusal | undefined {
   if (encoding === "" || encoding === "identity") return undefined;
   if (codecs.some((codec) => codec.name === encoding)) return undefined;

@@ -1,4 +1,7 @@
-/** Reads a response's header block, once per distinct block and left in its memo: the blocks of successful replies are the same octets every time. */
+/**
+ * Parses a response's header block. Successful responses repeat the same blocks, so the result is cached in the block's
+ * `memo`.
+ */
 import { FieldKind, type HeaderBlock } from "../hpack/index.ts";
 import { Metadata } from "./metadata.ts";
 import { codeOfHttpStatus, decodeStatusMessage, GrpcCode } from "./status.ts";
@@ -15,7 +18,7 @@ export interface ResponseFields {
   readonly metadata: Metadata;
 }
 
-/** Reads a block; undefined when it is malformed. */
+/** Parses response headers or trailers; returns undefined if they are malformed. */
 export function readResponse(block: HeaderBlock): ResponseFields | undefined {
   if (block.isTooLarge) return undefined;
   let [httpStatus, contentType, code, message, encoding] = ["", "", -1, "", ""];
@@ -41,7 +44,7 @@ export function readResponse(block: HeaderBlock): ResponseFields | undefined {
   };
 }
 
-/** The status of a response that is HTTP but no gRPC, as grpc-go words it. */
+/** Returns the gRPC status for a non-gRPC HTTP response, with grpc-go's message text. */
 export function statusOfHttp(fields: ResponseFields): { code: number; message: string } {
   const type = fields.metadata.get("content-type");
   const status = `unexpected HTTP status code received from server: ${fields.httpStatus}`;

@@ -1,6 +1,6 @@
 /**
- * Sends messages: a DATA frame with the gRPC prefix and the message, straight into the output when windows allow, else
- * queued in two pieces. `message-receiver.ts` reads those that come in.
+ * Sends gRPC messages: directly into the output buffer as one DATA frame if flow control allows, and otherwise queued
+ * as prefix and message. The receiving side is `message-receiver.ts`.
  */
 import {
   burstSizeBytes,
@@ -16,7 +16,7 @@ import { prefixSize } from "./message-assembly.ts";
 
 const dataFrame = typeAndFlags(FrameType.data, 0);
 const lastDataFrame = typeAndFlags(FrameType.data, Flag.endStream);
-/** Output of whole messages that is written before the turn ends. */
+/** Output buffer size above which it is written immediately, without waiting for the end of the turn. */
 export const flushSizeBytes = 512 * 1024;
 
 /** Size of the frame that carries a message of this size. */
@@ -24,7 +24,7 @@ export function messageFrameSize(messageSize: number): number {
   return frameHeaderSize + prefixSize + messageSize;
 }
 
-/** Stores frame header and prefix at `bytes[at…]` and returns where the message belongs. */
+/** Writes the frame header and gRPC prefix at `bytes[at…]` and returns the offset for the message. */
 export function putMessageHead(
   bytes: Uint8Array,
   at: number,
@@ -38,19 +38,19 @@ export function putMessageHead(
   return at + frameHeaderSize + prefixSize;
 }
 
-/** Copies a message; short ones are faster by hand. */
+/** Copies a message. For short messages a loop is faster than `set`. */
 export function putMessage(bytes: Uint8Array, at: number, message: Uint8Array): void {
   const size = message.length;
   if (size > 32) bytes.set(message, at);
   else for (let index = 0; index < size; index++) bytes[at + index] = message[index]!;
 }
 
-/** Whether a message fits the windows, a frame and the transport right now. */
+/** Whether a message can be sent now as one frame: the windows allow it and the transport is not blocked. */
 export function canSendMessage(stream: Http2Stream, messageSize: number): boolean {
   return stream.connection.canSend(stream, messageSize + prefixSize);
 }
 
-/** Sends a message in its turn; false when the stream's queue is above its high-water mark. */
+/** Sends or queues a message; returns false if the stream's queue is above its high-water mark. */
 export function sendMessage(stream: Http2Stream, message: Uint8Array): boolean {
   const { connection } = stream;
   if (!canSendMessage(stream, message.length)) {
@@ -68,8 +68,8 @@ export function sendMessage(stream: Http2Stream, message: Uint8Array): boolean {
 }
 
 /**
- * Sends bytes that are framed already, as far as windows and transport allow at once; the rest waits its turn. Of bytes that are
- * lent, whose memory their owner will use again, the rest is copied.
+ * Sends bytes that already have gRPC prefixes, as far as flow control and the transport allow, and queues the rest. Set
+ * `areLent` if the caller will reuse the memory: the queued part is then copied.
  */
 export function sendBytes(stream: Http2Stream, bytes: Uint8Array, { areLent }: { areLent: boolean }): void {
   const { scheduler } = stream.connection;
@@ -78,7 +78,7 @@ export function sendBytes(stream: Http2Stream, bytes: Uint8Array, { areLent }: {
   stream.connection.scheduleFlush();
 }
 
-/** Puts DATA frames into the output; answers how many of the bytes they carry. */
+/** Appends DATA frames to the output buffer; returns the number of payload bytes written. */
 function putData(stream: Http2Stream, bytes: Uint8Array): number {
   const { connection } = stream;
   const { out, scheduler, peerSettings } = connection;
@@ -106,7 +106,7 @@ export function queueMessage(stream: Http2Stream, message: Uint8Array): void {
   stream.connection.scheduler.enqueue(stream, message);
 }
 
-/** Counts a message that went into the output against the windows. */
+/** Debits the stream and connection send windows for a message written to the output buffer. */
 export function spendWindow(stream: Http2Stream, messageSize: number): void {
   stream.sendWindow -= messageSize + prefixSize;
   stream.connection.scheduler.windowBytes -= messageSize + prefixSize;

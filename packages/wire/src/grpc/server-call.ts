@@ -12,19 +12,19 @@ import type { ReplyWriter } from "./reply-writer.ts";
 import type { RequestFields } from "./request-head.ts";
 import { deadlineExceededText, GrpcCode, type GrpcStatus } from "./status.ts";
 
-/** Parts of a server's connection that its calls work with; `GrpcServerConnection` is the only one. */
+/** The parts of `GrpcServerConnection` that its calls depend on. */
 export interface ServerCallOwner extends MessageIntake {
   readonly connection: StreamConnection;
   readonly writer: ReplyWriter;
   readonly observer: WireObserver;
 }
 
-/** Base of the calls of a server. */
+/** Base class of unary and streaming server calls. */
 export abstract class GrpcServerCall extends MessageReceiver implements ServerCall, HandledCall {
   readonly #head: RequestFields;
   protected readonly owner: ServerCallOwner;
   readonly startedMs: number;
-  /** Whether the handler gave its final answer, or lost the chance. */
+  /** Whether the handler has sent its final response, or the call was cancelled. */
   protected isAnswered = false;
   #isCancelled = false;
   #finalStatus: GrpcStatus | undefined = undefined;
@@ -65,7 +65,7 @@ export abstract class GrpcServerCall extends MessageReceiver implements ServerCa
     this.#cancelListener = run;
   }
 
-  /** Sends the final status after whatever is queued. */
+  /** Sends the final status after any queued messages. */
   protected finish(status: GrpcStatus): void {
     this.isAnswered = true;
     this.dropAssembly();
@@ -78,7 +78,7 @@ export abstract class GrpcServerCall extends MessageReceiver implements ServerCa
     this.connection.scheduleFlush();
   }
 
-  /** Gives the peer a bounded time to take what is queued. */
+  /** Sets a deadline for the peer to read the queued data. */
   protected guardSending(): void {
     const { clock, limits, guard } = this.connection;
     this.guardMs = Math.ceil(clock.nowMs() + limits.sendStallMs + (this.queuedBytes * 1000) / limits.sendRateMin);
@@ -101,7 +101,7 @@ export abstract class GrpcServerCall extends MessageReceiver implements ServerCa
   }
 
   override onHeaders(_block: HeaderBlock, _endStream: boolean): void {
-    // Trailers of a request carry nothing gRPC knows; their END_STREAM is told by onRemoteEnd.
+    // gRPC defines no request trailers; their END_STREAM flag is reported through onRemoteEnd.
   }
 
   override onReset(_code: number): void {
@@ -112,14 +112,14 @@ export abstract class GrpcServerCall extends MessageReceiver implements ServerCa
 
   override onDeadline(): void {
     if (this.isAnswered) return;
-    // What the peer has not taken in time is of no use to it.
+    // Discard the queued data: the peer has no use for it after the deadline.
     this.queue = undefined;
     this.queuedBytes = 0;
     this.finish({ code: GrpcCode.deadlineExceeded, message: deadlineExceededText });
     this.cancel();
   }
 
-  /** Tells the handler once that nobody waits for its answer. */
+  /** Marks the call as cancelled and notifies the handler once. */
   protected cancel(): void {
     if (this.#isCancelled) return;
     this.#isCancelled = true;
@@ -143,7 +143,7 @@ export abstract class GrpcServerCall extends MessageReceiver implements ServerCa
     return this.#head.encoding;
   }
 
-  /** Ends the exchange without an answer. */
+  /** Resets the stream with CANCEL, without a response. */
   protected abort(): void {
     this.connection.reset(this, ErrorCode.cancel);
   }

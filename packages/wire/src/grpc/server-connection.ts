@@ -1,6 +1,7 @@
 /**
- * One client's connection to a gRPC server: turns request headers into calls, and hands on what is none where somebody serves that. The result of reading a header block,
- * route included, stays in the block's memo, so a repeated request costs no parsing at all.
+ * One client connection of a gRPC server. Creates calls from request headers, and passes non-gRPC requests to the HTTP
+ * service, if any. The parsed header block and its route are cached in the block's `memo`, so a repeated request is not
+ * parsed again.
  */
 import type { HeaderBlock } from "../hpack/index.ts";
 import { HttpCall, type HttpHead, type HttpService, readHttpHead } from "../http/index.ts";
@@ -21,7 +22,7 @@ import { type Refusal, type RequestFields, readRequest, unknownEncoding, unknown
 import { GrpcStreamCall } from "./stream-call.ts";
 import { GrpcUnaryCall } from "./unary-call.ts";
 
-/** A handler by the kind of its method. */
+/** A registered method: its kind and its handler. */
 export type Route =
   | { readonly kind: "unary"; readonly handler: (call: UnaryCall) => void }
   | { readonly kind: "stream"; readonly handler: (call: StreamCall) => void };
@@ -35,15 +36,15 @@ export interface ServerShared {
   onConnectionClosed(connection: GrpcServerConnection): void;
 }
 
-/** Settings and collaborators of one connection. */
+/** Options and dependencies of one server connection. */
 export interface ServerConnectionOptions extends ConnectionOptions {
-  /** Serves requests that are no gRPC calls; without it they get grpc-go's refusal. */
+  /** Serves non-gRPC requests. Without it they are rejected as grpc-go rejects them. */
   readonly http: HttpService | undefined;
 }
 
-/** The meaning of a header block: a call with its route, a page, or a refusal. */
+/** A parsed header block: a routed gRPC call, a plain HTTP request, or a rejection. */
 interface Request {
-  /** Present when it is no gRPC call and somebody serves those. */
+  /** Set for a non-gRPC request if the connection has an HTTP service. */
   readonly httpHead?: HttpHead | undefined;
   readonly head: RequestFields | undefined;
   readonly route: Route | undefined;
@@ -68,7 +69,7 @@ export class GrpcServerConnection implements ConnectionRole, MessageIntake {
     this.codecs = shared.codecs;
     this.messageSizeMax = options.limits.messageSizeMax;
     this.connection = new Http2Connection(this, options);
-    // Where there are pages too, Go's servers have TLS connections served by its HTTP library, which does not judge pings.
+    // On a port shared with HTTP, Go servers serve TLS connections with net/http, which enforces no ping policy.
     this.connection.inbound.pings.isLifted = options.http !== undefined && options.stream.peer.tls !== undefined;
     this.writer = new ReplyWriter(this.connection);
   }

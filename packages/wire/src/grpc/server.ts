@@ -1,6 +1,6 @@
 /**
- * A gRPC server over any byte streams. Register the methods, then hand it each accepted connection; a method that is
- * registered later is not seen by clients that asked for it before.
+ * A gRPC server over arbitrary byte streams. Register all methods first, then pass it each accepted connection. Routes
+ * are cached per connection, so a method registered later stays unknown to clients that already requested it.
  */
 
 import type { HttpService } from "../http/index.ts";
@@ -11,13 +11,13 @@ import type { MessageCodec } from "./compression.ts";
 import { silentObserver, type WireObserver } from "./observer.ts";
 import { GrpcServerConnection, type Route, type ServerShared } from "./server-connection.ts";
 
-/** Settings and collaborators of a gRPC server. */
+/** Options and dependencies of a `GrpcServer`. */
 export interface GrpcServerOptions {
   readonly clock: WireClock;
-  /** Limits that differ from `defaultLimits`. */
+  /** Overrides for individual limits in `defaultLimits`. */
   readonly limits?: Partial<WireLimits>;
   readonly observer?: WireObserver;
-  /** Encodings accepted for incoming messages beside `identity`. */
+  /** Encodings accepted for incoming messages, in addition to `identity`. */
   readonly codecs?: readonly MessageCodec[];
 }
 
@@ -62,7 +62,7 @@ export class GrpcServer {
     this.#services.add(path.slice(1, slash));
   }
 
-  /** Serves a connection until it ends; `http` serves the requests on it that are no gRPC calls. */
+  /** Serves a connection until it closes. `http` handles its non-gRPC requests. */
   accept(stream: ByteStream, http?: HttpService): void {
     if (this.#isClosed) {
       stream.destroy();
@@ -79,8 +79,8 @@ export class GrpcServer {
   }
 
   /**
-   * Refuses new connections and calls, lets those under way finish, and resolves when all connections are closed, at
-   * the latest after `timeoutMs`.
+   * Shuts down gracefully: rejects new connections and calls, and lets in-flight calls finish. Resolves when all
+   * connections are closed; those still open after `timeoutMs` are destroyed.
    */
   drain(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
@@ -94,7 +94,7 @@ export class GrpcServer {
     });
   }
 
-  /** Drops all connections at once and accepts no more. */
+  /** Destroys all connections immediately and rejects new ones. */
   close(): void {
     this.#isClosed = true;
     for (const { connection } of [...this.#connections]) connection.destroy("the server was closed");

@@ -4,7 +4,7 @@
  */
 import type { Metadata } from "./metadata.ts";
 
-/** The codes every gRPC implementation shares. */
+/** The standard gRPC status codes, by name. */
 export const GrpcCode = {
   ok: 0,
   cancelled: 1,
@@ -24,24 +24,24 @@ export const GrpcCode = {
   dataLoss: 15,
   unauthenticated: 16,
 } as const;
-/** Number of a code in `GrpcCode`. */
+/** A numeric status code from `GrpcCode`. */
 export type GrpcCode = (typeof GrpcCode)[keyof typeof GrpcCode];
 
-/** How a call ended other than well. */
+/** The status with which a server ends a call. */
 export interface GrpcStatus {
   readonly code: number;
   readonly message: string;
-  /** Sent as trailers beside the status. */
+  /** Sent in the trailers together with the status. */
   readonly metadata?: Metadata | undefined;
 }
 
-/** Status text of both ends when a call's time is up. */
+/** Status message that client and server use when a deadline expires. */
 export const deadlineExceededText = "context deadline exceeded";
 
 const messageSizeMax = 8192;
 const utf8 = new TextEncoder();
 
-/** Escapes a message for the `grpc-message` field; overlong ones are cut. */
+/** Percent-encodes a message for the `grpc-message` field, truncating it if it is too long. */
 export function encodeStatusMessage(message: string): string {
   const text = message.length > messageSizeMax ? message.slice(0, messageSizeMax) : message;
   if (/^[\x20-\x24\x26-\x7e]*$/.test(text) && !text.startsWith(" ") && !text.endsWith(" ")) return text;
@@ -55,7 +55,7 @@ export function encodeStatusMessage(message: string): string {
   return escaped;
 }
 
-/** Undoes `encodeStatusMessage`; escapes that are none stay as they are. */
+/** Reverses `encodeStatusMessage`. Invalid escape sequences are left unchanged. */
 export function decodeStatusMessage(escaped: string): string {
   if (!escaped.includes("%")) return escaped;
   const bytes: number[] = [];
@@ -69,7 +69,7 @@ export function decodeStatusMessage(escaped: string): string {
   return new TextDecoder().decode(new Uint8Array(bytes));
 }
 
-/** The code of a reply that is HTTP but not gRPC. */
+/** Maps the HTTP status of a non-gRPC response to a gRPC code. */
 export function codeOfHttpStatus(status: string): number {
   if (status === "400") return GrpcCode.internal;
   if (status === "401") return GrpcCode.unauthenticated;

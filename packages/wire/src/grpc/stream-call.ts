@@ -1,8 +1,8 @@
 /**
- * A streaming call on a server. Messages the peer does not take wait in the stream's queue, and `send` tells when to
- * stop; messages the handler does not take wait at the gate.
+ * A streaming server call. Outgoing messages are buffered in the stream's queue, and `send` signals backpressure.
+ * Incoming messages are buffered in a `MessageGate` until the handler reads them.
  */
-import { SendPatience, UnreadLimit } from "../http2/index.ts";
+import { SendDeadline, UnreadLimit } from "../http2/index.ts";
 import type { StreamCall } from "./calls.ts";
 import { type EncodeMessage, sendEncoded } from "./encoded-message.ts";
 import { MessageGate } from "./message-gate.ts";
@@ -11,16 +11,16 @@ import { sendBytes, sendMessage } from "./send-message.ts";
 import { GrpcServerCall } from "./server-call.ts";
 import { GrpcCode, type GrpcStatus } from "./status.ts";
 
-/** Messages of this size gain nothing by being put together. */
+/** Average message size from which batching has no benefit. */
 const joinedSizeBytes = 16 * 1024;
 const okStatus: GrpcStatus = { code: GrpcCode.ok, message: "" };
 
-/** Any number of messages in both directions. */
+/** A bidirectional streaming call on the server side. */
 export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
   readonly #gate = new MessageGate(this);
   #writableListener: (() => void) | undefined;
-  #wantsRoom = false;
-  #patience: SendPatience | undefined = undefined;
+  #needsDrain = false;
+  #sendDeadline: SendDeadline | undefined = undefined;
   #unread: UnreadLimit | undefined = undefined;
 
   get message(): undefined {
@@ -80,8 +80,8 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
   }
 
   #noteRoom(hasRoom: boolean): boolean {
-    this.#wantsRoom ||= !hasRoom;
-    this.#patience?.onQueueChange();
+    this.#needsDrain ||= !hasRoom;
+    this.#sendDeadline?.onQueueChange();
     return hasRoom;
   }
 
@@ -95,8 +95,8 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
 
   limitStalls(): void {
     if (this.isAnswered) return;
-    this.#patience ??= new SendPatience(this);
-    this.#patience.onQueueChange();
+    this.#sendDeadline ??= new SendDeadline(this);
+    this.#sendDeadline.onQueueChange();
   }
 
   #isOverfull(): boolean {
@@ -129,14 +129,14 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
   override onSent(): void {
     super.onSent();
     if (this.isAnswered) return;
-    this.#patience?.onQueueChange();
+    this.#sendDeadline?.onQueueChange();
     this.#giveRoom();
   }
 
   #giveRoom(): void {
-    if (!this.#wantsRoom || this.#unread?.isHolding) return;
+    if (!this.#needsDrain || this.#unread?.isHolding) return;
     if (this.queuedBytes * 2 > this.connection.limits.sendHighWaterSize) return;
-    this.#wantsRoom = false;
+    this.#needsDrain = false;
     this.#writableListener?.();
   }
 

@@ -3,7 +3,7 @@
  */
 const unitMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
 
-/** Milliseconds of the field's text, or undefined when it is malformed. */
+/** Parses a `grpc-timeout` value into milliseconds; returns undefined if it is malformed. */
 export function parseTimeout(text: string): number | undefined {
   const unit = unitMs[text.slice(-1)];
   const digits = text.slice(0, -1);
@@ -11,7 +11,7 @@ export function parseTimeout(text: string): number | undefined {
   return Number(digits) * unit;
 }
 
-/** Text for a timeout, in the finest unit that fits eight digits, rounded up. */
+/** Formats a `grpc-timeout` value in the finest unit that fits eight digits, rounded up. */
 export function formatTimeout(timeoutMs: number): string {
   if (timeoutMs <= 0) return "1n";
   for (const unit of ["u", "m", "S", "M"]) {

@@ -1,7 +1,7 @@
 /**
- * A unary call on a server. The handler runs as soon as the message is whole, while the chunk it came in is still being read: an answer
- * given at once leaves in one write with the others to that chunk. Later ones gather until the end of the turn, with many streams open
- * perhaps that of the next: see `scheduleFlush` in `http2/connection.ts`.
+ * A unary server call. The handler runs as soon as the message is complete, while its input chunk is still being
+ * processed, so synchronous responses to one chunk share one write. Later responses are batched until the end of the
+ * turn, or of the next turn if many streams are open: see `scheduleFlush` in `http2/connection.ts`.
  */
 import { ErrorCode } from "../http2/index.ts";
 import type { ReplyPieces, UnaryCall } from "./calls.ts";
@@ -16,15 +16,15 @@ import { GrpcCode, type GrpcStatus } from "./status.ts";
 const noBytes = new Uint8Array(0);
 const okStatus: GrpcStatus = { code: GrpcCode.ok, message: "" };
 
-/** A call with one request and one reply. */
+/** A server call with one request and one response. */
 export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
   message: Uint8Array = noBytes;
   answerBytes = 0;
   observedAs: string | undefined = undefined;
-  /** The one that `GrpcServer.unary` was given for the path of this call. */
+  /** The handler registered with `GrpcServer.unary` for this call's path. */
   readonly #handler: (call: UnaryCall) => void;
   #hasMessage = false;
-  /** The reply in pieces that is not complete. */
+  /** The chunked response in progress, if any. */
   #pieces: PieceReply | undefined = undefined;
 
   constructor(
@@ -82,7 +82,7 @@ export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
     this.finish(okStatus);
   }
 
-  /** Ends a reply in pieces before its time. */
+  /** Aborts a chunked response and resets the stream. */
   #endPieces(code: number, resetCode: number): void {
     this.#forgetPieces(code);
     this.connection.reset(this, resetCode);
@@ -120,7 +120,10 @@ export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
     connection.scheduleFlush();
   }
 
-  /** Sends a reply that does not fit one frame or has to wait: `send` puts the message between headers and trailers. */
+  /**
+   * Sends a response that spans frames, must be queued or has trailers. `send` writes the message between headers and
+   * trailers.
+   */
   #replySlowly(messageSize: number, send: () => void, trailers?: Metadata): void {
     const { owner } = this;
     owner.writer.head(this.id, undefined);
@@ -164,7 +167,7 @@ export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
 
   override onRemoteEnd(): void {
     if (this.#hasMessage || this.isAnswered) return;
-    // The code and the texts are grpc-go's, which reports the bare error of its reader.
+    // The code and messages match grpc-go, which reports its reader's error unwrapped.
     this.fail({ code: GrpcCode.unknown, message: this.isMidMessage ? "unexpected EOF" : "EOF" });
   }
 }

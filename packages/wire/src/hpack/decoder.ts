@@ -1,9 +1,9 @@
 /**
- * HPACK decoding (RFC 7541). The decoder judges bytes of a peer: a malformed block is a value (`undefined`), after
- * which the connection cannot go on, because the tables of the two ends differ. A list that grows over the limit
- * is still decoded to its end, to keep the table right, but no longer collected.
+ * HPACK decoding (RFC 7541) of untrusted input. A malformed block returns `undefined` and is a connection error,
+ * because the two dynamic tables are then out of sync. A header list over the size limit is still decoded to its end,
+ * to keep the table in sync, but its remaining fields are dropped.
  *
- * Bounds: the table by its capacity, the list by `listSizeMax`, a string by the block that holds it.
+ * Memory bounds: the table by its capacity, the list by `listSizeMax`, and a string by the size of its block.
  */
 import { decodeLatin1 } from "../lib/index.ts";
 import { DynamicTable } from "./dynamic-table.ts";
@@ -15,20 +15,22 @@ import { staticCount, staticFields } from "./static-table.ts";
 const integerMax = 2 ** 28;
 const noBytes = new Uint8Array(0);
 
-/** The receiving end of one direction of one connection. */
+/** Decodes the incoming header blocks of one connection. */
 export class HpackDecoder {
   readonly #table: DynamicTable;
   readonly #tableSizeMax: number;
   readonly #listSizeMax: number;
   readonly #cache = new HeaderBlockCache();
   #scratch: Uint8Array = new Uint8Array(256);
-  // The cursor of the block being decoded; `#failed` ends it.
+  // Cursor in the block being decoded; `#failed` stops decoding.
   #bytes: Uint8Array = noBytes;
   #at = 0;
   #end = 0;
   #failed = false;
 
-  /** `tableSizeMax` is what our SETTINGS announce; `listSizeMax` bounds the decoded size of one block. */
+  /**
+   * `tableSizeMax` is the advertised SETTINGS_HEADER_TABLE_SIZE; `listSizeMax` limits the decoded size of one block.
+   */
   constructor(options: { tableSizeMax: number; listSizeMax: number }) {
     this.#tableSizeMax = options.tableSizeMax;
     this.#listSizeMax = options.listSizeMax;
@@ -90,7 +92,7 @@ export class HpackDecoder {
   }
 
   #insert(field: HeaderField): void {
-    // An entry that does not fit empties the table; the count of insertions does not show that.
+    // An oversized entry empties the table without changing `insertedCount`, so clear the cache here.
     if (!this.#table.insert(field)) this.#cache.clear();
   }
 

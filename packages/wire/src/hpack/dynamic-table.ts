@@ -1,14 +1,14 @@
 /**
- * The dynamic table of RFC 7541 section 2.3.2: a bounded queue of fields, newest first, addressed by age. Held as
- * a ring, so that an insertion moves nothing. `insertedCount` names entries for ever, which is what an encoder
- * needs to find an entry again after others came in.
+ * The dynamic table of RFC 7541 section 2.3.2: a bounded queue of fields, indexed from the newest. It is a ring buffer,
+ * so an insertion moves nothing. `insertedCount` gives each entry a stable sequence number, with which an encoder finds
+ * it after later insertions.
  */
 import { assert } from "../lib/index.ts";
 import { entryOverheadBytes, type HeaderField } from "./header-field.ts";
 
 /** A size-bounded first-in first-out table of header fields. */
 export class DynamicTable {
-  /** Fields ever inserted; grows with each insertion. */
+  /** Total number of fields ever inserted. */
   insertedCount = 0;
   /** Number of entries held now. */
   count = 0;
@@ -16,7 +16,7 @@ export class DynamicTable {
   sizeBytes = 0;
   #capacityBytes: number;
   #ring: (HeaderField | undefined)[] = new Array(16).fill(undefined);
-  /** Called with each field that leaves, oldest first. */
+  /** Called with each evicted field, oldest first. */
   readonly #evicted: ((field: HeaderField) => void) | undefined;
 
   constructor(capacityBytes: number, evicted?: (field: HeaderField) => void) {
@@ -35,7 +35,7 @@ export class DynamicTable {
     return this.#ring[(this.insertedCount - 1 - age) & (this.#ring.length - 1)];
   }
 
-  /** Inserts a field, evicting the oldest until it fits; one larger than the table empties it. */
+  /** Inserts a field, evicting the oldest until it fits. A field larger than the table empties it and returns false. */
   insert(field: HeaderField): boolean {
     this.#shrinkTo(this.#capacityBytes - field.sizeBytes);
     if (field.sizeBytes > this.#capacityBytes) return false;

@@ -1,7 +1,7 @@
 /**
- * HPACK encoding (RFC 7541) into an output buffer. The caller decides which fields enter the dynamic table: those
- * that come again. `generation` changes with the table, so a block that was encoded without changing it may be kept
- * and written again as long as the generation is the same.
+ * HPACK encoding (RFC 7541) into an output buffer. The caller marks the fields that repeat, which are added to the
+ * dynamic table. `generation` changes with the table, so a block that did not modify the table can be cached and resent
+ * while the generation is unchanged.
  */
 import { encodeLatin1, type OutputBuffer } from "../lib/index.ts";
 import { DynamicTable } from "./dynamic-table.ts";
@@ -9,12 +9,12 @@ import type { HeaderField } from "./header-field.ts";
 import { encodeHuffman, huffmanSize } from "./huffman.ts";
 import { staticCount, staticIndexOf, staticIndexOfName } from "./static-table.ts";
 
-/** RFC 9113 section 6.5.2: the table both ends begin with. */
+/** Initial size of the dynamic table (RFC 9113 section 6.5.2). */
 export const initialTableSizeBytes = 4096;
 
-/** The sending end of one direction of one connection. */
+/** Encodes the outgoing header blocks of one connection. */
 export class HpackEncoder {
-  /** Changes whenever a block encoded before may mean something else now. */
+  /** Incremented whenever previously encoded blocks may have become invalid. */
   generation = 0;
   readonly #table: DynamicTable;
   readonly #positions = new Map<string, number>();
@@ -42,7 +42,7 @@ export class HpackEncoder {
     this.generation++;
   }
 
-  /** Appends a field; a `repeats` one enters the dynamic table and costs one octet from then on. */
+  /** Appends a field. With `repeats` it is added to the dynamic table, and later occurrences take one octet. */
   field(output: OutputBuffer, field: HeaderField, repeats: boolean): void {
     const index = this.#indexOf(field);
     if (index > 0) {

@@ -1,6 +1,6 @@
 /**
- * A decoded field section. Blocks that change no table state are kept by the decoder and handed out again when the
- * same octets come again, so a block is immutable, and whoever derives something from it may leave that in `memo`.
+ * A decoded header block. The decoder caches blocks that do not modify the dynamic table and returns the same object
+ * for the same octets. A block is therefore immutable, and derived data can be cached in its `memo`.
  */
 import type { HeaderField } from "./header-field.ts";
 
@@ -10,7 +10,7 @@ export class HeaderBlock {
   readonly fields: readonly HeaderField[];
   /** Whether the fields exceeded the decoder's list limit (sizes as in RFC 7541 section 4.1). */
   readonly isTooLarge: boolean;
-  /** Owned by the layer above: what it derived from the fields. */
+  /** Cache slot in which the layer above stores data derived from the fields. */
   memo: unknown = undefined;
 
   constructor(fields: readonly HeaderField[], isTooLarge: boolean) {
@@ -23,17 +23,17 @@ const slotCount = 64;
 const cachedSizeMax = 512;
 
 /**
- * Remembers blocks by their exact octets for as long as the dynamic table stays as it is. A block is kept when it
- * comes for the second time: those with a timeout of their own never do.
+ * Caches blocks by their exact octets until the dynamic table changes. A block is cached on its second occurrence,
+ * which keeps out one-off blocks such as those with a `grpc-timeout`.
  */
 export class HeaderBlockCache {
   readonly #blocks: (HeaderBlock | undefined)[] = new Array(slotCount).fill(undefined);
   readonly #octets: (Uint8Array | undefined)[] = new Array(slotCount).fill(undefined);
-  /** By slot, the hash of the last block that was not kept. */
+  /** For each slot, the hash of the last block that was seen but not cached. */
   readonly #seen = new Int32Array(slotCount);
   #isEmpty = true;
 
-  /** The block these octets were decoded to under the present table, or undefined. */
+  /** Returns the cached block for these octets, or undefined. */
   find(bytes: Uint8Array, start: number, end: number): HeaderBlock | undefined {
     if (this.#isEmpty || end - start > cachedSizeMax) return undefined;
     const slot = hashOf(bytes, start, end) & (slotCount - 1);
@@ -57,7 +57,7 @@ export class HeaderBlockCache {
     this.#isEmpty = false;
   }
 
-  /** Forgets everything: the table changed, and with it the meaning of indexes. */
+  /** Empties the cache. Call it when the dynamic table changes, because that changes what indexes refer to. */
   clear(): void {
     if (this.#isEmpty) return;
     this.#blocks.fill(undefined);

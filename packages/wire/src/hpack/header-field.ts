@@ -1,6 +1,6 @@
 /**
- * One field of a header section, classified once when it is made: table entries are shared by all the requests
- * that refer to them, so the checks of RFC 9113 section 8.2 cost nothing for an indexed field.
+ * A header field, validated and classified once at construction. Table entries are shared by all requests that
+ * reference them, so the checks of RFC 9113 section 8.2 cost nothing for an indexed field.
  */
 /** Kinds of header fields in HTTP/2. `malformed` fields make the whole message malformed. */
 export const FieldKind = {
@@ -34,7 +34,7 @@ const special = new Map<string, FieldKind>([
   ["upgrade", FieldKind.malformed],
 ]);
 
-/** RFC 7541 section 4.1: what an entry costs beside its name and value. */
+/** Size overhead of a table entry, in addition to its name and value (RFC 7541 section 4.1). */
 export const entryOverheadBytes = 32;
 
 /** An immutable name and value; octets are held as characters 0 to 255. */
@@ -69,15 +69,15 @@ function nameOctets(): Uint8Array {
   return allowed;
 }
 
-/** Whether the octets of a field name are the lowercase token characters; a colon is not. */
+/** Whether a field name is non-empty and has only lowercase token characters (which exclude the colon). */
 function isFieldName(name: string): boolean {
   for (let at = 0; at < name.length; at++) if (tokenOctets[name.charCodeAt(at)] !== 1) return false;
   return name.length > 0;
 }
 
 /**
- * RFC 9113 section 8.2.1: no NUL, CR or LF. It forbids space at either end too, but clients send what their users put into metadata, and
- * Go's servers take it.
+ * Whether a value has no NUL, CR or LF (RFC 9113 section 8.2.1). The RFC also forbids leading and trailing whitespace,
+ * but clients send user metadata unchanged and Go servers accept it.
  */
 function isFieldValue(value: string): boolean {
   for (let at = 0; at < value.length; at++) {

@@ -1,39 +1,43 @@
-/**
- * Requests over HTTP/2 that are no gRPC calls, as whoever serves them sees them. Methods of an exchange that is over do nothing.
- */
+/** The handler's view of plain (non-gRPC) HTTP/2 requests. Methods are no-ops once the exchange has ended. */
 import type { OutgoingField, PeerInfo } from "../http2/index.ts";
 import type { HttpHead } from "./http-head.ts";
 
-/** Serves what is no gRPC call. */
+/** Handles the non-gRPC requests of a connection. */
 export interface HttpService {
-  /** Largest body that is collected. */
+  /** Maximum size of a buffered request body, in bytes. */
   readonly bodySizeMax: number;
-  /** Takes a request, whole or too large; must not throw. */
+  /** Handles a request once its body is complete or known to be too large. Must not throw. */
   serve(exchange: HttpExchange): void;
 }
 
-/** A request and its answer, which may come at any time. */
+/** An HTTP request and its response, which may be sent asynchronously. */
 export interface HttpExchange {
   readonly head: HttpHead;
-  /** The whole body, a view that stays valid; `"too large"` beyond the service's bound, and then the rest is not read. */
+  /**
+   * The complete body, as a view that stays valid. `"too large"` if it exceeds `bodySizeMax`; the rest is then
+   * discarded.
+   */
   readonly body: Uint8Array | "too large";
   readonly peer: PeerInfo;
-  /** Whether the client is gone, or lost. */
+  /** Whether the stream was reset or the connection was lost. */
   readonly cancelled: boolean;
-  /** Calls `run` once when the client goes before the answer is complete. One listener; a later one replaces it. */
+  /** Calls `run` once if the exchange is cancelled before the response is complete. Replaces any previous listener. */
   onCancel(run: () => void): void;
   /** Whether `begin` was called before. */
   readonly hasHead: boolean;
-  /** Sends status and headers; with `isWhole` the answer ends there. */
+  /** Sends the status and headers. With `isWhole` the response ends there, without a body. */
   begin(status: number, fields: readonly OutgoingField[], isWhole: boolean): void;
-  /** Queues bytes of the body, which must not change afterwards. False: enough waits for the client, go on at `onWritable`. */
+  /** Queues body bytes, which must not be modified afterwards. Returns false on backpressure: wait for `onWritable`. */
   write(bytes: Uint8Array): boolean;
-  /** Calls `run` whenever there is room again after `write` answered false, and when the client goes. One listener; a later one replaces it. */
+  /**
+   * Calls `run` each time the queue drains after `write` returned false, and on cancellation. Replaces any previous
+   * listener.
+   */
   onWritable(run: () => void): void;
   /** Ends the body, with these last bytes. */
   end(bytes?: Uint8Array): void;
-  /** Gives up an answer that was begun. */
+  /** Abandons a started response, and resets the stream with INTERNAL_ERROR. */
   abort(): void;
-  /** Turns the request away untouched: its client may send it again. */
+  /** Rejects the request unprocessed, with REFUSED_STREAM, so that the client can safely retry it. */
   refuse(): void;
 }

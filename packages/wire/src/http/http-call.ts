@@ -1,6 +1,6 @@
 /**
- * An HTTP request and its answer on a stream of their own. The body is collected up to a bound and within a deadline, the answer waits
- * for the client's windows, and a client that takes too little for too long loses the stream.
+ * A plain HTTP request and response on one stream. The request body is buffered, with a size limit and a deadline. The
+ * response is subject to flow control, and the stream is reset if the client reads too slowly for too long.
  */
 import { HeaderField } from "../hpack/index.ts";
 import {
@@ -9,14 +9,14 @@ import {
   Http2Stream,
   type OutgoingField,
   type PeerInfo,
-  SendPatience,
+  SendDeadline,
   writeHeaders,
 } from "../http2/index.ts";
 import { OutputBuffer } from "../lib/index.ts";
 import type { HttpExchange, HttpService } from "./exchange.ts";
 import type { HttpHead } from "./http-head.ts";
 
-/** The parts that a request is made of, and who serves it. */
+/** The request head and the service that handles the request. */
 export interface HttpCallParts {
   readonly head: HttpHead;
   readonly service: HttpService;
@@ -24,20 +24,20 @@ export interface HttpCallParts {
 
 const noBytes = new Uint8Array(0);
 const initialBodyBytes = 4096;
-const goOn: readonly OutgoingField[] = [{ field: new HeaderField(":status", "100"), repeats: false }];
+const continueFields: readonly OutgoingField[] = [{ field: new HeaderField(":status", "100"), repeats: false }];
 
-/** See the top of this file. */
+/** Implements `HttpExchange` on an HTTP/2 stream. */
 export class HttpCall extends Http2Stream implements HttpExchange {
   readonly head: HttpHead;
   body: Uint8Array | "too large" = noBytes;
   cancelled = false;
   readonly #service: HttpService;
-  readonly #patience: SendPatience;
-  /** The body as far as it came, when it comes in pieces. */
+  readonly #sendDeadline: SendDeadline;
+  /** The body received so far, if it spans several frames. */
   #pieces: OutputBuffer | undefined;
   #isServed = false;
   #isEnded = false;
-  #wantsRoom = false;
+  #needsDrain = false;
   #cancelListener: (() => void) | undefined;
   #writableListener: (() => void) | undefined;
 
@@ -45,16 +45,19 @@ export class HttpCall extends Http2Stream implements HttpExchange {
     super(connection, id);
     this.head = head;
     this.#service = service;
-    this.#patience = new SendPatience(this);
+    this.#sendDeadline = new SendDeadline(this);
     this.guardMs = Math.ceil(connection.nowMs + connection.limits.requestDeadlineMs);
     connection.guard.wakeAt(this.guardMs);
   }
 
-  /** Begins to read a body, of which the head may tell that it is too large, or that its sender waits to be asked for it. */
+  /**
+   * Prepares to read the body: serves the request at once if its content-length is too large, and otherwise honors
+   * `Expect: 100-continue`.
+   */
   expectBody(): void {
     if (this.expectedBytes > this.#service.bodySizeMax) this.#serve("too large");
     else if (this.head.headers["expect"]?.toLowerCase() === "100-continue")
-      writeHeaders(this.connection, goOn, { id: this.id, endStream: false });
+      writeHeaders(this.connection, continueFields, { id: this.id, endStream: false });
   }
 
   override onData(bytes: Uint8Array, start: number, end: number): void {
@@ -75,7 +78,7 @@ export class HttpCall extends Http2Stream implements HttpExchange {
     if (!inbound.uploads.onPart(this, { sizeBytes, receivedBytes })) inbound.abort(this, ErrorCode.enhanceYourCalm);
   }
 
-  /** Gives back what is counted of an unfinished body. */
+  /** Drops the partial body and releases it from the upload throttle. */
   #dropPieces(): void {
     this.connection.inbound.uploads.release(this);
     this.#pieces = undefined;
@@ -122,7 +125,7 @@ export class HttpCall extends Http2Stream implements HttpExchange {
     if (this.isGone || this.#isEnded) return false;
     this.#send(bytes);
     const hasRoom = this.queuedBytes <= this.connection.limits.sendHighWaterSize;
-    this.#wantsRoom ||= !hasRoom;
+    this.#needsDrain ||= !hasRoom;
     return hasRoom;
   }
 
@@ -135,7 +138,7 @@ export class HttpCall extends Http2Stream implements HttpExchange {
 
   #send(bytes: Uint8Array): void {
     this.connection.scheduler.enqueue(this, bytes);
-    this.#patience.onQueueChange();
+    this.#sendDeadline.onQueueChange();
     this.connection.scheduleFlush();
   }
 
@@ -148,9 +151,9 @@ export class HttpCall extends Http2Stream implements HttpExchange {
   }
 
   override onSent(): void {
-    this.#patience.onQueueChange();
-    if (!this.#wantsRoom || this.queuedBytes * 2 > this.connection.limits.sendHighWaterSize) return;
-    this.#wantsRoom = false;
+    this.#sendDeadline.onQueueChange();
+    if (!this.#needsDrain || this.queuedBytes * 2 > this.connection.limits.sendHighWaterSize) return;
+    this.#needsDrain = false;
     this.#writableListener?.();
   }
 
@@ -161,7 +164,7 @@ export class HttpCall extends Http2Stream implements HttpExchange {
     this.#writableListener?.();
   }
 
-  /** Trailers of a request; nobody asks for them. */
+  /** Ignores request trailers, which no handler uses. */
   override onHeaders(): void {}
 
   override onDeadline(): void {}

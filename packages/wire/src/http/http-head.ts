@@ -1,21 +1,22 @@
-/**
- * A request's header block as HTTP/1.1 would have it: names in lower case, one value each, the authority as `host`.
- */
+/** Converts a request's header block to HTTP/1.1 form: lowercase names, one value each, and `:authority` as `host`. */
 import { FieldKind, type HeaderBlock } from "../hpack/index.ts";
 
-/** The part that stands before a request's body; shared by all requests with the same header block. */
+/** Method, target and headers of a request. Shared by all requests with the same header block. */
 export interface HttpHead {
   readonly method: string;
   /** Path and query as they were sent. */
   readonly target: string;
-  /** By name in lower case; repeated ones joined with `, `, cookies with `; `. */
+  /** Headers by lowercase name. Repeated headers are joined with `, `, and cookies with `; `. */
   readonly headers: Readonly<Record<string, string | undefined>>;
 }
 
-/** Space and control characters have no place in a path, and some servers behind a proxy would see two requests. */
+/**
+ * Excludes spaces and control characters, which are invalid in a path and could allow request smuggling through a
+ * proxy.
+ */
 const targetForm = /^(?:\/[\x21-\x7e\x80-\xff]*|\*)$/;
 
-/** Derives the head of a request that is known to be well-formed HTTP/2; undefined when its path is none. */
+/** Parses the head of a well-formed HTTP/2 request; returns undefined if its path is invalid. */
 export function readHttpHead(block: HeaderBlock): HttpHead | undefined {
   const headers: Record<string, string | undefined> = Object.create(null) as Record<string, string | undefined>;
   let [method, target, authority] = ["", "", ""];

@@ -1,9 +1,9 @@
 /**
- * A token bucket against floods: what carries no work costs tokens, time and useful work give them back. It fills
- * lazily, so a well-behaved connection never reads the clock for it.
+ * A token bucket against frame floods. Frames that do no useful work cost tokens; time and useful work refill them. The
+ * bucket is refilled lazily, only when it runs out.
  */
 
-/** Tokens of one kind of frame on one connection. */
+/** The token bucket for one class of frames on one connection. */
 export class AbuseBudget {
   readonly #burst: number;
   readonly #perSecond: number;
@@ -17,7 +17,7 @@ export class AbuseBudget {
     this.#filledMs = options.nowMs;
   }
 
-  /** Takes tokens; false when there were too few: the peer overdid it. */
+  /** Takes tokens; returns false if too few are left, which means the peer exceeded the limit. */
   spend(tokens: number, nowMs: number): boolean {
     if (this.#tokens < tokens) this.#fill(nowMs);
     if (this.#tokens < tokens) return false;
@@ -25,7 +25,7 @@ export class AbuseBudget {
     return true;
   }
 
-  /** Returns tokens for work that came with the frames. */
+  /** Refunds tokens for useful work, up to the burst size. */
   earn(tokens: number): void {
     this.#tokens = Math.min(this.#burst, this.#tokens + tokens);
   }

@@ -1,45 +1,45 @@
 /**
- * The ports of the engine: a duplex stream of bytes, a clock, and facts about the peer. Sockets, TLS and in-memory pipes are adapters of this;
- * the engine itself touches no platform API.
+ * The interfaces that the HTTP/2 engine depends on: a duplex byte stream, a clock and peer information. Sockets, TLS
+ * and in-memory pipes implement them; the engine itself uses no platform API.
  */
 
-/** Receives what happens on a byte stream. Calls never nest within each other. */
+/** Receives the events of a byte stream. Its methods are never called reentrantly. */
 export interface ByteListener {
-  /** Bytes arrived. The chunk belongs to the listener from now on: the stream must not write to it again. */
+  /** Called with received bytes. The listener takes ownership of the chunk: the stream must not modify it again. */
   onBytes(chunk: Uint8Array): void;
-  /** Writing may go on after a `write` that returned false. */
+  /** Called when writing may resume after `write` returned false. */
   onDrain(): void;
   /** Called when the peer finished sending. */
   onEnd(): void;
-  /** The stream is gone; nothing follows. */
+  /** Called when the stream has closed. No further events follow. */
   onClose(error?: Error): void;
 }
 
 /** A reliable, ordered duplex stream of bytes, such as a TCP connection. */
 export interface ByteStream {
-  /** Sends bytes; they belong to the stream from now on. False: send no more until `onDrain`. */
+  /** Writes bytes and takes ownership of them. Returns false on backpressure: wait for `onDrain`. */
   write(bytes: Uint8Array): boolean;
   /**
-   * Bytes written that something still refers to. While it is 0, the arrays passed to earlier writes may be filled
-   * again, which saves the engine an allocation per write. A stream that cannot tell leaves it out.
+   * Number of written bytes that the stream still references. When it is 0 the engine reuses the arrays of earlier
+   * writes, which saves an allocation per write. Omit it if unknown.
    */
   readonly bufferedBytes?: number;
-  /** Finishes sending, after what was written. */
+  /** Closes the sending side after flushing pending writes. */
   end(): void;
-  /** Drops the stream at once. */
+  /** Closes the stream immediately and discards pending writes. */
   destroy(reason?: Error): void;
-  /** Stops `onBytes` until `resume`; a chunk under way may still come. */
+  /** Stops `onBytes` until `resume`. A chunk already in flight may still be delivered. */
   pause(): void;
-  /** Lets bytes flow again after `pause`. */
+  /** Resumes `onBytes` after a `pause`. */
   resume(): void;
-  /** Names the one listener; bytes flow from then on, never during the call itself. */
+  /** Sets the only listener and starts reading. The listener is never called synchronously from here. */
   attach(listener: ByteListener): void;
   readonly peer: PeerInfo;
 }
 
 /** Address and certificate of the other end. */
 export interface PeerInfo {
-  /** `address:port`, or a path for a local socket. */
+  /** The peer's `address:port`. For a Unix socket it is a path or empty. */
   readonly address: string;
   /** Present when the stream is encrypted. */
   readonly tls: TlsPeer | undefined;
@@ -47,7 +47,7 @@ export interface PeerInfo {
 
 /** Result of a TLS handshake with a peer. */
 export interface TlsPeer {
-  /** Whether the certificate was verified against our authorities. */
+  /** Whether the peer's certificate was verified against the trusted CAs. */
   readonly isVerified: boolean;
   /** The peer's certificate, when it sent one. */
   readonly certificate: PeerCertificate | undefined;
@@ -61,14 +61,14 @@ export interface PeerCertificate {
   readonly uris: readonly string[];
 }
 
-/** Time for the engine; the server's Clock fits. */
+/** Time source and scheduler of the engine. The etcd server's `Clock` implements it. */
 export interface WireClock {
   /** Returns monotonic time in milliseconds. */
   nowMs(): number;
   /** Calls `run` once after at least `delayMs`. */
   setTimer(delayMs: number, run: () => void): { cancel(): void };
-  /** Calls `run` once when the present event-loop turn has handled its input. */
+  /** Calls `run` once after the current event loop turn has processed its input. */
   endOfTurn(run: () => void): void;
-  /** Calls `run` once when the end of the present turn is through, with all that it set off. */
+  /** Calls `run` once after the current turn's `endOfTurn` callbacks and all the work they triggered. */
   afterTurn(run: () => void): void;
 }

@@ -1,20 +1,21 @@
-/**
- * The layer above an HTTP/2 connection: a gRPC server, which streams are opened to, or a gRPC client, which opens them.
- */
+/** The layer above an HTTP/2 connection: a gRPC server, which accepts streams, or a gRPC client, which opens them. */
 import type { HeaderBlock } from "../hpack/index.ts";
 import type { Http2Stream } from "./stream.ts";
 
-/** Decides which streams a connection opens, and learns of its life. A method of the other end is never called. */
+/**
+ * Creates the streams of a connection and receives its lifecycle events. Methods marked for the other side can be
+ * no-ops.
+ */
 export interface ConnectionRole {
   readonly isServer: boolean;
-  /** Server: returns the stream that a peer opens with `block`, or undefined after it was refused with `refuse`. */
+  /** Server: returns a stream for the request `block`, or undefined after rejecting it with `refuse`. */
   openStream(id: number, block: HeaderBlock): Http2Stream | undefined;
-  /** Client: called when the peer allows more streams, or a stream ended. */
+  /** Client: called when another stream may be available, after the peer's SETTINGS or the end of a stream. */
   onCapacity(): void;
-  /** Client: called when the peer takes no new streams. */
+  /** Client: called when no more streams can be opened, after GOAWAY or when stream IDs run out. */
   onGoAway(): void;
   /** Called once, when the connection has ended and before its streams are reset. */
   onClosed(reason: string): void;
-  /** Called for all bytes that pass the transport. */
+  /** Called for all bytes read from or written to the transport. */
   onTraffic(receivedBytes: number, sentBytes: number): void;
 }

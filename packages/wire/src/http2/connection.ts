@@ -1,11 +1,10 @@
 /**
- * An HTTP/2 connection (RFC 9113) over a byte stream: its state, its output and its life. Frames from the peer are
- * judged in `inbound.ts`; what the streams mean is up to the role (a gRPC server or client).
+ * An HTTP/2 connection (RFC 9113) over a byte stream: state, output and lifecycle. `inbound.ts` validates incoming
+ * frames, and the role (a gRPC server or client) interprets the streams.
  *
- * Output gathers in one buffer and leaves in one write: at the end of a chunk's processing, or at the end of the
- * turn (perhaps of the next, see `scheduleFlush`) when something is sent in between. A server whose output the transport
- * does not take stops reading, so a peer that never reads costs a bounded amount of memory and, after `writeStallMs`, its
- * connection.
+ * Output is batched in one buffer and sent in one write: after an input chunk has been processed, or otherwise at the
+ * end of the turn (or of the next, see `scheduleFlush`). A server stops reading while the transport is blocked, so a
+ * peer that never reads uses bounded memory and is disconnected after `writeStallMs`.
  */
 import { HpackDecoder, HpackEncoder } from "../hpack/index.ts";
 import { assert, OutputBuffer } from "../lib/index.ts";
@@ -23,10 +22,13 @@ import { PeerSettings } from "./settings.ts";
 import type { Http2Stream } from "./stream.ts";
 import { StreamTable } from "./stream-table.ts";
 
-/** With more streams open, answers wait a turn for others. Measured: with 20 and 64 it saves writes, with one it costs time. */
+/**
+ * With more open streams than this, the flush is delayed by one turn to batch responses. Measured: it saves writes with
+ * 20 and 64 streams, and adds latency with one.
+ */
 const fewStreams = 8;
 
-/** Collaborators and limits of a connection. */
+/** Dependencies and limits of an HTTP/2 connection. */
 export interface ConnectionOptions {
   readonly stream: ByteStream;
   readonly clock: WireClock;
@@ -37,7 +39,7 @@ const initialOutSizeBytes = 4096;
 const closeDelayMs = 1000;
 const drainPing = new Uint8Array([0x64, 0x72, 0x61, 0x69, 0x6e, 0, 0, 1]);
 
-/** A connection, the same for both of its ends. */
+/** One end of an HTTP/2 connection, client or server. */
 export class Http2Connection implements ByteListener {
   readonly role: ConnectionRole;
   readonly limits: WireLimits;
@@ -52,13 +54,13 @@ export class Http2Connection implements ByteListener {
   readonly streams = new StreamTable();
   readonly guard: Guard;
   readonly inbound: Inbound;
-  /** Time of the last chunk or timer. */
+  /** Cached clock time, updated on each input chunk and deadline check. */
   nowMs: number;
-  /** The transport takes no bytes at present. */
+  /** Whether the transport is applying backpressure. */
   isBlocked = false;
-  /** Nothing is sent or understood any more. */
+  /** Whether the connection is closed: nothing more is sent or processed. */
   isClosed = false;
-  /** No new streams: we or the peer said GOAWAY. */
+  /** Whether new streams are disallowed, because either side sent GOAWAY. */
   isDraining = false;
   #isProcessing = false;
   #isFlushScheduled = false;
@@ -92,7 +94,7 @@ export class Http2Connection implements ByteListener {
     };
   }
 
-  /** Sends our preface and begins to listen. */
+  /** Sends the connection preface and starts reading. */
   start(): void {
     this.#writePreface();
     this.guard.start();
@@ -100,7 +102,7 @@ export class Http2Connection implements ByteListener {
     this.scheduleFlush();
   }
 
-  /** Bytes from the peer: every frame in them is handled, then everything they caused is written at once. */
+  /** Processes all frames in a chunk, then flushes the resulting output in one write. */
   onBytes(chunk: Uint8Array): void {
     if (this.isClosed) return;
     this.nowMs = this.clock.nowMs();
@@ -112,7 +114,7 @@ export class Http2Connection implements ByteListener {
     this.flush();
   }
 
-  /** The transport has room again. */
+  /** Resumes output after the transport has drained. */
   onDrain(): void {
     if (!this.isBlocked || this.isClosed) return;
     this.isBlocked = false;
@@ -120,7 +122,7 @@ export class Http2Connection implements ByteListener {
     this.flush();
   }
 
-  /** A peer that finished sending has nothing more to ask; answers under way are lost to it. */
+  /** Closes the connection when the peer half-closes it. Responses to in-flight requests are dropped. */
   onEnd(): void {
     if (this.isClosed) return;
     this.flush();
@@ -129,7 +131,7 @@ export class Http2Connection implements ByteListener {
     this.#destroyIn(this.limits.writeStallMs);
   }
 
-  /** Called when the transport is gone. */
+  /** Called when the transport has closed. */
   onClose(error?: Error): void {
     this.#isTransportGone = true;
     this.#pongTimer?.cancel();
@@ -137,7 +139,7 @@ export class Http2Connection implements ByteListener {
     this.#close(error === undefined ? "the connection was closed" : error.message);
   }
 
-  /** Writes what has gathered, after whatever waits for windows had its turn. */
+  /** Frames the queued data that flow control allows, then writes the output buffer. */
   flush(): void {
     if (this.isClosed) return;
     if (this.#unfinished.length > 0) this.#resetUnfinished();
@@ -147,8 +149,8 @@ export class Http2Connection implements ByteListener {
   }
 
   /**
-   * Makes sure that a flush follows: behind this turn, or, where many answers are under way and may share it, at the end of the next one.
-   * Answers are given while a turn is ending already, so `endOfTurn` means the next turn here.
+   * Schedules a flush: after this turn, or at the end of the next turn if many streams are open and their responses can
+   * share the write. Responses are produced while a turn is already ending, so `endOfTurn` means the next turn here.
    */
   scheduleFlush(): void {
     if (this.#isProcessing || this.#isFlushScheduled || this.isClosed) return;
@@ -157,11 +159,11 @@ export class Http2Connection implements ByteListener {
     else this.clock.afterTurn(this.#flushAtEndOfTurn);
   }
 
-  /** Hands the output buffer to the transport unless that is blocked. */
+  /** Writes the output buffer to the transport, unless the transport is blocked. */
   writeOut(): void {
     const out = this.out;
     if (out.length === 0 || this.isBlocked || this.isClosed) return;
-    this.#answerPing(this.#pong.takeFor(out.length, this.nowMs));
+    this.#ackPing(this.#pong.takeFor(out.length, this.nowMs));
     this.role.onTraffic(0, out.length);
     const accepted = this.transport.write(out.view());
     if (this.transport.bufferedBytes === 0) out.reuse();
@@ -169,15 +171,15 @@ export class Http2Connection implements ByteListener {
     if (!accepted) this.#block();
   }
 
-  /** Answers a ping that followed our own data: with one of the next outputs, or by itself in a moment. */
+  /** Delays the ack of a PING that followed our own data. It is sent with later output, or alone after a timeout. */
   answerPingSoon(payload: Uint8Array): void {
-    this.#answerPing(this.#pong.take());
+    this.#ackPing(this.#pong.take());
     this.#pong.hold(payload, { nowMs: this.nowMs, streamCount: this.streams.size });
     const leftMs = this.#pong.leftMs(this.nowMs);
     if (this.nowMs + leftMs < this.#pongTimerEndMs) this.#timePong(leftMs);
   }
 
-  /** One timer serves all answers: it is set anew where the present one has a while left, or is due sooner. */
+  /** Arms the single timer for delayed PING acks. It is re-armed if it fires early or a new ack is due sooner. */
   #timePong(delayMs: number): void {
     this.#pongTimer?.cancel();
     this.#pongTimerEndMs = this.clock.nowMs() + delayMs;
@@ -186,16 +188,19 @@ export class Http2Connection implements ByteListener {
       if (this.isClosed) return;
       const leftMs = this.#pong.leftMs(this.clock.nowMs());
       if (leftMs > 0) return this.#timePong(leftMs);
-      this.#answerPing(this.#pong.take());
+      this.#ackPing(this.#pong.take());
       this.flush();
     });
   }
 
-  #answerPing(payload: Uint8Array | undefined): void {
+  #ackPing(payload: Uint8Array | undefined): void {
     if (payload !== undefined) writePing(this.out, { bytes: payload, start: 0, isAck: true });
   }
 
-  /** Notes that header or data frames went out; useful ones balance the peer's window updates. */
+  /**
+   * Records that HEADERS or DATA frames were sent. Useful ones refund the tokens that the peer's WINDOW_UPDATE frames
+   * cost.
+   */
   hasSent(isUseful: boolean): void {
     this.inbound.pings.hasSent = true;
     if (isUseful) this.inbound.idleFrames.earn(2);
@@ -212,7 +217,7 @@ export class Http2Connection implements ByteListener {
     );
   }
 
-  /** Client: whether the peer admits another stream. */
+  /** Client: whether the connection state and the peer's stream limit allow another stream. */
   get canOpen(): boolean {
     const { isClosed, isDraining, inbound, streams, peerSettings } = this;
     return !isClosed && !isDraining && inbound.hasSettings && streams.size < peerSettings.streamCountMax;
@@ -223,7 +228,7 @@ export class Http2Connection implements ByteListener {
     return (id & 1) === 1 && id < this.#nextId;
   }
 
-  /** Client: gives a stream its id; its HEADERS frame must be next in the output. */
+  /** Client: assigns the next stream ID. The stream's HEADERS frame must be written next. */
   open(stream: Http2Stream): void {
     assert(this.canOpen && !this.role.isServer, "a stream was opened against the rules");
     stream.id = this.#nextId;
@@ -235,7 +240,7 @@ export class Http2Connection implements ByteListener {
     this.role.onGoAway();
   }
 
-  /** Our side of a stream has sent its END_STREAM. */
+  /** Records that END_STREAM was sent on a stream. */
   finishLocal(stream: Http2Stream): void {
     stream.localClosed = true;
     if (stream.remoteClosed) this.remove(stream);
@@ -245,12 +250,12 @@ export class Http2Connection implements ByteListener {
     }
   }
 
-  /** Forgets a stream whose peer ended its side, if ours has ended too. */
+  /** Handles the peer's END_STREAM: removes the stream if the local side is closed too. */
   finishRemote(stream: Http2Stream): void {
     if (stream.localClosed && !stream.isGone) this.remove(stream);
   }
 
-  /** Forgets a stream that both ends have finished. */
+  /** Removes a closed stream and releases its resources. */
   remove(stream: Http2Stream): void {
     stream.isGone = true;
     stream.queue = undefined;
@@ -261,7 +266,7 @@ export class Http2Connection implements ByteListener {
     if (this.isDraining && this.streams.size === 0) this.#endDrained();
   }
 
-  /** Sends RST_STREAM and forgets the stream, which learns of it by `onReset`. */
+  /** Sends RST_STREAM, removes the stream and calls its `onReset`. */
   reset(stream: Http2Stream, code: number): void {
     if (stream.isGone) return;
     writeReset(this.out, stream.id, code);
@@ -271,7 +276,7 @@ export class Http2Connection implements ByteListener {
     this.scheduleFlush();
   }
 
-  /** Ends the connection because of the peer: GOAWAY with the code, then close. */
+  /** Handles a connection error: sends GOAWAY with the code, then closes. */
   fail(code: number, debug: string): undefined {
     if (this.isClosed) return;
     writeGoAway(this.out, { lastId: this.inbound.lastId, code, debug });
@@ -282,13 +287,16 @@ export class Http2Connection implements ByteListener {
     this.#destroyIn(closeDelayMs);
   }
 
-  /** Drops the connection without a word. */
+  /** Closes the connection immediately, without GOAWAY. */
   destroy(reason: string): void {
     this.transport.destroy(new Error(reason));
     this.#close(reason);
   }
 
-  /** Takes no new streams and closes after the last one: GOAWAY twice, so that no call in flight is lost. */
+  /**
+   * Starts a graceful shutdown, which closes the connection after its last stream. GOAWAY is sent twice, so that no
+   * in-flight request is lost.
+   */
   drain(): void {
     if (this.isClosed || this.inbound.isDrainAnnounced) return;
     this.inbound.isDrainAnnounced = true;
@@ -297,7 +305,7 @@ export class Http2Connection implements ByteListener {
     this.scheduleFlush();
   }
 
-  /** The second GOAWAY, once the peer has answered the ping after the first. */
+  /** Sends the final GOAWAY, once the peer has acked the PING that followed the first. */
   finishDrain(): undefined {
     if (this.isDraining || !this.inbound.isDrainAnnounced) return;
     this.isDraining = true;
@@ -306,7 +314,7 @@ export class Http2Connection implements ByteListener {
     else this.scheduleFlush();
   }
 
-  /** Client: the peer said GOAWAY; streams it will not serve are lost, the rest go on. */
+  /** Client: handles GOAWAY. Streams above `lastId` fail with REFUSED_STREAM; the others continue. */
   acceptGoAway(lastId: number): void {
     this.isDraining = true;
     for (const stream of this.streams.all()) {
@@ -342,7 +350,7 @@ export class Http2Connection implements ByteListener {
     this.guard.onBlocked();
   }
 
-  /** Streams we answered before the peer finished asking: tell it that the rest is not wanted. */
+  /** Resets, with NO_ERROR, streams whose response completed before their request, so that the peer stops sending. */
   #resetUnfinished(): void {
     const streams = this.#unfinished;
     this.#unfinished = [];
@@ -363,7 +371,7 @@ export class Http2Connection implements ByteListener {
     this.#destroyIn(closeDelayMs);
   }
 
-  /** A peer that reads nothing would keep the transport open for ever. */
+  /** Destroys the transport after a delay. Otherwise a peer that never reads would keep it open forever. */
   #destroyIn(delayMs: number): void {
     if (this.#isTransportGone || delayMs === Number.POSITIVE_INFINITY) return;
     this.#destroyTimer = this.clock.setTimer(delayMs, () => this.transport.destroy());
@@ -380,7 +388,7 @@ export class Http2Connection implements ByteListener {
       stream.isGone = true;
       stream.queue = undefined;
     }
-    // The role first: it words what the streams will report.
+    // Notify the role first: it sets the error message that the streams report.
     this.role.onClosed(reason);
     for (const stream of streams) stream.onReset(connectionLost);
   }

@@ -1,17 +1,17 @@
 /**
- * Cuts a stream of chunks into frames. A frame that lies whole in a chunk is handed over in place; only one that
- * straddles chunks is copied, into memory of its own, so the bytes of a frame stay valid for as long as anyone
- * keeps a view of them. Holds at most one unfinished frame.
+ * Splits input chunks into frames. A frame contained in one chunk is delivered without a copy; one that spans chunks is
+ * copied into its own array. Either way, a view of a frame's bytes stays valid for as long as it is referenced. At most
+ * one partial frame is buffered.
  */
 import { clientPreface, frameHeaderSize } from "./frames.ts";
 
-/** Takes frames; each method answers whether reading goes on. */
+/** Receives parsed frames and framing errors. */
 export interface FrameSink {
-  /** A frame with its payload in `bytes[start, end)`. */
+  /** Handles a frame with its payload in `bytes[start, end)`. Returns false to stop reading. */
   onFrame(type: number, flags: number, id: number, bytes: Uint8Array, start: number, end: number): boolean;
-  /** The length field exceeds what we announced. */
+  /** Called when a frame's length exceeds the advertised maximum. */
   onOversizedFrame(sizeBytes: number): void;
-  /** The connection did not begin as RFC 9113 section 3.4 says. */
+  /** Called when the connection preface is invalid (RFC 9113 section 3.4). */
   onBadPreface(): void;
 }
 
@@ -23,7 +23,7 @@ export class FrameReader {
   readonly #frameSizeMax: number;
   #prefaceLeft: number;
   #isStopped = false;
-  // An unfinished frame: `#carry[0, #carried)`; the array has the frame's size as soon as that is known.
+  // The partial frame is `#carry[0, #carried)`. The array is sized to the frame once its length is known.
   #carry: Uint8Array = noBytes;
   #carried = 0;
 
@@ -47,7 +47,7 @@ export class FrameReader {
     if (from >= 0) this.#frames(chunk, from);
   }
 
-  /** Takes no further chunk, and drops what is unfinished. */
+  /** Ignores further chunks and discards any partial frame. */
   stop(): void {
     this.#isStopped = true;
     this.#carry = noBytes;
@@ -106,7 +106,10 @@ export class FrameReader {
     this.#carried = left;
   }
 
-  /** Fills the unfinished frame from the chunk; returns where the next one starts, or -1 when there is nothing more. */
+  /**
+   * Continues the partial frame from the chunk. Returns the offset of the next frame, or -1 if there is nothing more to
+   * read.
+   */
   #completeCarry(chunk: Uint8Array, start: number): number {
     let at = start;
     if (this.#carried < frameHeaderSize) {

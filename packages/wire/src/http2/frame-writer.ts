@@ -1,6 +1,6 @@
 /**
- * Frames into an output buffer. Each function appends one whole frame; the hot ones take an offset the caller has
- * reserved, so that a reply of several frames needs one reservation.
+ * Serializes frames into an output buffer. The `write` functions append one complete frame. The hot-path `put`
+ * functions take an offset that the caller reserved, so a multi-frame response needs only one reservation.
  */
 import type { OutputBuffer } from "../lib/index.ts";
 import { Flag, FrameType, frameHeaderSize } from "./frames.ts";
@@ -77,7 +77,7 @@ export function writeSettingsAck(output: OutputBuffer): void {
   putFrameHeader(output.bytes, at, 0, typeAndFlags(FrameType.settings, Flag.ack), 0);
 }
 
-/** Appends GOAWAY with an ASCII explanation. */
+/** Appends GOAWAY with ASCII debug data. */
 export function writeGoAway(output: OutputBuffer, content: { lastId: number; code: number; debug: string }): void {
   const size = 8 + content.debug.length;
   const at = output.reserve(frameHeaderSize + size);

@@ -51,10 +51,10 @@ export const ErrorCode = {
   inadequateSecurity: 12,
   http11Required: 13,
 } as const;
-/** Number of a code in `ErrorCode`. */
+/** A numeric error code from `ErrorCode`. */
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 
-/** In place of an error code: the connection ended under the stream. */
+/** Pseudo error code for `onReset`: the stream's connection was closed. */
 export const connectionLost = -1;
 
 /** Settings by their numbers, from RFC 9113 section 6.5.2. */
@@ -69,13 +69,13 @@ export const SettingId = {
 /** Number of a setting in `SettingId`. */
 export type SettingId = (typeof SettingId)[keyof typeof SettingId];
 
-/** The bytes with which a client's connection begins. */
+/** The HTTP/2 client connection preface (RFC 9113 section 3.4). */
 export const clientPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/** The window both ends begin with, of a stream and of the connection. */
+/** Initial flow-control window of streams and of the connection. */
 export const initialWindowSizeBytes = 65535;
 
-/** The largest window; one octet more is an error. */
+/** Maximum flow-control window; exceeding it is a FLOW_CONTROL_ERROR. */
 export const windowSizeMax = 2 ** 31 - 1;
 
 /** The largest identifier a stream can have. */

@@ -1,7 +1,7 @@
 /**
- * The deadlines of a connection: handshake, field sections, frames, a blocked transport, keepalive, idleness, and
- * the deadlines of its streams. One watchdog timer serves them all; a check walks the streams, which is why it runs
- * only when one of them may be due.
+ * Enforces the deadlines of a connection: handshake, header blocks, frames, blocked writes, keepalive, idle timeout and
+ * per-stream deadlines. They share one watchdog timer. A check iterates over all streams, so it runs only when a
+ * deadline may have expired.
  */
 import type { FrameReader } from "./frame-reader.ts";
 import { writePing } from "./frame-writer.ts";
@@ -11,7 +11,7 @@ import { Watchdog } from "./watchdog.ts";
 
 const keepalivePing = new Uint8Array(8);
 
-/** Parts of a connection that are watched, and the ways to end it. */
+/** The connection state that `Guard` monitors, and the methods it uses to close the connection. */
 export interface GuardedConnection extends ReceivingConnection {
   readonly inbound: Inbound;
   nowMs: number;
@@ -20,7 +20,7 @@ export interface GuardedConnection extends ReceivingConnection {
   destroy(reason: string): void;
 }
 
-/** Watches over the time a connection takes. */
+/** Enforces the deadlines and keepalive of one connection. */
 export class Guard {
   readonly #connection: GuardedConnection;
   readonly #reader: FrameReader;
@@ -44,24 +44,24 @@ export class Guard {
     this.#idleSinceMs = connection.nowMs;
   }
 
-  /** Starts the watchdog, for the handshake first. */
+  /** Arms the watchdog for the earliest of the handshake, keepalive and idle deadlines. */
   start(): void {
     const { limits } = this.#connection;
     const firstMs = Math.min(limits.handshakeDeadlineMs, limits.keepaliveIntervalMs, limits.idleTimeoutMs);
     this.#watchdog.wakeAt(this.#openedMs + firstMs);
   }
 
-  /** Stops the watchdog: nothing is due any more. */
+  /** Stops the watchdog, which disables all deadlines. */
   stop(): void {
     this.#watchdog.stop();
   }
 
-  /** Makes sure a check runs at this time. */
+  /** Schedules a check no later than `dueMs`. */
   wakeAt(dueMs: number): void {
     this.#watchdog.wakeAt(dueMs);
   }
 
-  /** Notes that a chunk of the peer was processed. */
+  /** Updates the deadlines after an input chunk was processed. */
   onChunk(nowMs: number): void {
     const connection = this.#connection;
     this.#receivedMs = nowMs;
@@ -77,13 +77,13 @@ export class Guard {
     }
   }
 
-  /** The transport stopped taking bytes. */
+  /** Starts the write stall timeout when the transport blocks. */
   onBlocked(): void {
     this.#blockedMs = this.#connection.clock.nowMs();
     this.#watchdog.wakeAt(this.#blockedMs + this.#connection.limits.writeStallMs);
   }
 
-  /** Ends the connection at the latest after `timeoutMs`. */
+  /** Destroys the connection if it is still open after `timeoutMs`. */
   limitDrain(timeoutMs: number): void {
     this.#drainMs = this.#connection.clock.nowMs() + timeoutMs;
     this.#watchdog.wakeAt(this.#drainMs);
@@ -174,7 +174,7 @@ export class Guard {
         stream.onDeadline();
       }
       if (stream.guardMs > 0 && nowMs >= stream.guardMs && !stream.isGone) {
-        // A stream that we hold back is not late.
+        // Extend the deadline of a stream that the upload throttle is delaying.
         if (inbound.uploads.holdsBack(stream)) stream.guardMs = Math.ceil(nowMs + limits.requestDeadlineMs);
         else inbound.abort(stream, ErrorCode.cancel);
       }

@@ -1,10 +1,10 @@
 /**
- * Joins a HEADERS frame with its CONTINUATION frames. Nothing may come between them (RFC 9113 section 4.3), and both
- * their number and their total size are bounded: an endless run was the attack of 2024.
+ * Joins a HEADERS frame with its CONTINUATION frames. No other frame may come between them (RFC 9113 section 4.3).
+ * Their number and total size are bounded, against the CONTINUATION flood attack of 2024.
  */
 import type { WireLimits } from "./limits.ts";
 
-/** A field section that is not yet whole. */
+/** A partially received header block (field section). */
 export class HeaderAssembly {
   readonly id: number;
   readonly endStream: boolean;
@@ -20,14 +20,14 @@ export class HeaderAssembly {
     this.#sizeBytes = start.part.length;
   }
 
-  /** Adds a continuation; false when the section grew beyond the limits. */
+  /** Adds a CONTINUATION payload; returns false if the block exceeds the limits. */
   add(part: Uint8Array, limits: WireLimits): boolean {
     this.#parts.push(part);
     this.#sizeBytes += part.length;
     return this.#parts.length - 1 <= limits.continuationCountMax && this.#sizeBytes <= limits.headerBlockSizeMax;
   }
 
-  /** The whole section in one array. */
+  /** Returns the complete header block as one array. */
   join(): Uint8Array {
     const whole = new Uint8Array(this.#sizeBytes);
     let at = 0;

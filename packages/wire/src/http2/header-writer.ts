@@ -1,7 +1,7 @@
 /**
- * HEADERS frames. A block that left the table alone is kept with its frame and written again by copying, which is
- * how the headers and trailers of nearly every reply are made. A block larger than a frame goes on in CONTINUATION
- * frames.
+ * Writes HEADERS frames. A block that did not modify the HPACK dynamic table is cached with its frame header and
+ * copied, which covers the headers and trailers of nearly every response. A block larger than one frame continues in
+ * CONTINUATION frames.
  */
 import type { HeaderField } from "../hpack/index.ts";
 import { OutputBuffer } from "../lib/index.ts";
@@ -9,7 +9,7 @@ import { putFrameHeader, putUint32, typeAndFlags } from "./frame-writer.ts";
 import { Flag, FrameType, frameHeaderSize } from "./frames.ts";
 import type { StreamConnection } from "./stream.ts";
 
-/** A field to send; a `repeats` one enters the HPACK table. */
+/** A header field to send. Set `repeats` to add it to the HPACK dynamic table. */
 export interface OutgoingField {
   readonly field: HeaderField;
   readonly repeats: boolean;
@@ -41,7 +41,7 @@ export function writeHeaders(
   } while (from < scratch.length);
 }
 
-/** A HEADERS frame that is the same for many streams but for its identifier. */
+/** A cached HEADERS frame that differs between streams only in the stream ID. */
 export class RepeatedHeaders {
   readonly #connection: StreamConnection;
   readonly #fields: readonly OutgoingField[];
@@ -55,7 +55,7 @@ export class RepeatedHeaders {
     this.#endStream = endStream;
   }
 
-  /** The frame's size when it can be copied, or 0: then `write` must encode it. */
+  /** Size of the cached frame, or 0 if the cache is stale and `write` must encode it. */
   get sizeBytes(): number {
     return this.#generation === this.#connection.encoder.generation ? this.#frame.length : 0;
   }

@@ -1,26 +1,27 @@
 /**
- * The answer to a ping that followed our own data, held back for a while. Go's gRPC library sends such a ping, with a window update, whenever data
- * reach it and none is unanswered, to learn how much a connection carries. Answered at once, each small call would bring both ends another one to
- * read and to write. Where a stream is open the answer leaves with the next output: the client gives long streams the windows that it has measured.
+ * Delays the ack of a PING that followed our own data. grpc-go sends such a PING, with a WINDOW_UPDATE, whenever it
+ * receives data and has none outstanding, to estimate the bandwidth-delay product (BDP). An immediate ack would add a
+ * read and a write at both ends to every small call. While a stream is open the ack is sent with the next output,
+ * because the client sizes the windows of long-lived streams from that estimate.
  */
 
-/** An answer may leave with whatever is sent from the first age on, and leaves by itself at the second. */
+/** Delays with no stream open: the ack may join other output after `ripeMs`, and is sent alone after `delayMs`. */
 const betweenCalls = { ripeMs: 100, delayMs: 200 };
-/** Nobody takes a connection for dead while the answer to Go's measuring ping is missing, so that one may wait longer. */
+/** Longer delays for grpc-go's BDP ping, whose ack is not used to detect a dead connection. */
 const betweenGoCalls = { ripeMs: 1000, delayMs: 2000 };
 const goPayload = [2, 4, 16, 16, 9, 14, 7, 7];
 const besideStreams = { ripeMs: 0, delayMs: 20 };
-/** It leaves with this much output, however young it is. */
+/** Amount of output that triggers the ack regardless of its age. */
 const muchBytes = 16_384;
 
-/** At most one answer, and what was sent since. */
+/** Holds at most one pending PING ack, and counts the bytes sent since the PING. */
 export class HeldPong {
   #payload: Uint8Array | undefined;
   #sinceMs = 0;
   #sentBytes = 0;
   #ages = betweenCalls;
 
-  /** Holds the answer to a ping that came at `nowMs`, when so many streams were open; the one before has to be taken first. */
+  /** Holds the ack of a PING received at `nowMs` with `streamCount` streams open. Take the previous ack first. */
   hold(payload: Uint8Array, { nowMs, streamCount }: { readonly nowMs: number; readonly streamCount: number }): void {
     this.#payload = payload;
     if (streamCount > 0) this.#ages = besideStreams;
@@ -29,19 +30,19 @@ export class HeldPong {
     this.#sentBytes = 0;
   }
 
-  /** Returns the payload of the answer if there is one and it should leave with an output of so many bytes. */
+  /** Takes the pending ack's payload if it should be sent with a write of `sizeBytes`. */
   takeFor(sizeBytes: number, nowMs: number): Uint8Array | undefined {
     if (this.#payload === undefined) return undefined;
     this.#sentBytes += sizeBytes;
     return this.#sentBytes >= muchBytes || nowMs - this.#sinceMs >= this.#ages.ripeMs ? this.take() : undefined;
   }
 
-  /** Returns how long until the answer has to leave by itself; 0 when it is time or there is none. */
+  /** Returns the time until the ack must be sent alone; 0 if it is due or none is pending. */
   leftMs(nowMs: number): number {
     return this.#payload === undefined ? 0 : Math.max(0, this.#sinceMs + this.#ages.delayMs - nowMs);
   }
 
-  /** Returns the payload of the answer if there is one, whatever its age. */
+  /** Takes the pending ack's payload, if any, regardless of its age. */
   take(): Uint8Array | undefined {
     const payload = this.#payload;
     this.#payload = undefined;

@@ -1,10 +1,10 @@
 /**
- * Judges the peer's frames (RFC 9113 sections 5 and 6) and passes what they mean to the streams. A violation ends
- * the stream or the connection as the specification says; frames that carry no work draw on a budget, and so do
- * streams that are reset early, whichever end resets them (the attacks of 2023 and 2025).
+ * Validates incoming frames (RFC 9113 sections 5 and 6) and dispatches them to streams. A violation is a stream or
+ * connection error, as the RFC specifies. Frames that do no useful work are rate-limited, and so are early stream
+ * resets by either end (the Rapid Reset attack of 2023 and MadeYouReset of 2025).
  *
- * Methods that end a stream or the connection have the type `undefined` instead of `void`: `return this.abort(stream, code)` then ends
- * the judgement of a frame in one line.
+ * Methods that end a stream or the connection return `undefined` instead of `void`, so that a frame handler can exit
+ * with `return this.abort(stream, code)`.
  */
 import type { HeaderBlock, HpackDecoder } from "../hpack/index.ts";
 import { AbuseBudget } from "./abuse-budget.ts";
@@ -21,7 +21,7 @@ import type { Http2Stream, StreamConnection } from "./stream.ts";
 import type { StreamTable } from "./stream-table.ts";
 import { throttledWindowSize, UploadThrottle } from "./upload-throttle.ts";
 
-/** Costs in tokens of the idle-frame budget; an unknown frame costs 1. */
+/** Token cost of each frame type that does no useful work. An unknown frame costs 1. */
 const cost = {
   settings: 20,
   ping: 5,
@@ -34,13 +34,13 @@ const cost = {
 } as const;
 
 /**
- * Costs in tokens of the budget of resets. A client that waits for an answer before it cancels is held back by us already. One that does not
- * is honest as a rule (it lost patience, or its caller did), but could go on for ever at no cost of its own. A stream that is reset
- * before it asked for anything, or for breaking the rules, is of no use to anybody.
+ * Token cost of a stream reset. A reset after the response headers is free, because our response rate already limits
+ * it. A reset before them is usually a legitimate timeout or cancellation, but a client could repeat it indefinitely at
+ * no cost. A reset before any request data, or for a protocol violation, has no legitimate use.
  */
 const resetCost = { answered: 0, asked: 1, useless: 5 } as const;
 
-/** Parts of a connection that frames from the peer act on. */
+/** The parts of a connection that incoming frames act on. */
 export interface ReceivingConnection extends StreamConnection {
   readonly role: ConnectionRole;
   readonly decoder: HpackDecoder;
@@ -57,9 +57,9 @@ export interface ReceivingConnection extends StreamConnection {
   fail(code: number, debug: string): undefined;
 }
 
-/** Receives for a connection: every frame is judged here, and the streams learn what it means. */
+/** The receiving side of a connection: validates each frame and dispatches it. */
 export class Inbound implements FrameSink {
-  /** Highest stream the peer has opened. */
+  /** Highest stream ID that the peer has opened. */
   lastId = 0;
   /** Whether the peer's first SETTINGS arrived. */
   hasSettings = false;
@@ -91,12 +91,12 @@ export class Inbound implements FrameSink {
     this.#resets = new AbuseBudget({ burst: limits.resetBurst, perSecond: limits.resetsPerSecond, nowMs });
   }
 
-  /** When the field section under way began, or undefined. */
+  /** Start time of the partially received header block, or undefined. */
   get assemblyStartedMs(): number | undefined {
     return this.#assembly?.startedMs;
   }
 
-  /** Judges a whole frame; returns false once the connection is closed. */
+  /** Handles a complete frame; returns false once the connection is closed. */
   onFrame(type: number, flags: number, id: number, bytes: Uint8Array, start: number, end: number): boolean {
     this.frameCount++;
     if (this.#assembly !== undefined && type !== FrameType.continuation) this.#violation("expected CONTINUATION");
@@ -108,28 +108,28 @@ export class Inbound implements FrameSink {
     return !this.#connection.isClosed;
   }
 
-  /** A frame larger than we allow. */
+  /** Fails the connection with FRAME_SIZE_ERROR for an oversized frame. */
   onOversizedFrame(): void {
     this.#connection.fail(ErrorCode.frameSizeError, "frame too large");
   }
 
-  /** Ends a connection that does not begin like HTTP/2. */
+  /** Fails the connection with PROTOCOL_ERROR for an invalid preface. */
   onBadPreface(): void {
     this.#connection.fail(ErrorCode.protocolError, "invalid preface");
   }
 
-  /** Notes that frames for this stream may still be on their way. */
+  /** Records that we reset a stream, so that its in-flight frames are ignored. */
   rememberReset(id: number): void {
     this.#recentResets.add(id);
   }
 
-  /** Counts bytes a paused reader keeps. */
+  /** Withholds flow-control credit for bytes buffered for a paused reader. */
   hold(stream: Http2Stream, sizeBytes: number): void {
     stream.heldBytes += sizeBytes;
     this.#heldBytes += sizeBytes;
   }
 
-  /** Bytes a reader kept are consumed, or its stream ended. */
+  /** Returns the credit withheld by `hold`, once the bytes are consumed or the stream has ended. */
   release(stream: Http2Stream, sizeBytes: number): void {
     if (sizeBytes === 0) return;
     stream.heldBytes -= sizeBytes;
@@ -138,7 +138,7 @@ export class Inbound implements FrameSink {
     this.#connection.scheduleFlush();
   }
 
-  /** Gives the connection's window back when enough has been consumed. */
+  /** Sends a connection-level WINDOW_UPDATE once enough bytes have been consumed. */
   giveCredit(): void {
     const { limits, out, nowMs } = this.#connection;
     const held = this.#heldBytes > limits.heldSizeMax ? this.#heldBytes : 0;
@@ -146,12 +146,12 @@ export class Inbound implements FrameSink {
     if (increment > 0) writeWindowUpdate(out, 0, increment);
   }
 
-  /** Resets a stream for what the peer did; too many of these end the connection. */
+  /** Resets a stream because of a peer error. Too many resets fail the connection. */
   abort(stream: Http2Stream, code: number): undefined {
     if (this.#spendReset(resetCost.useless)) this.#connection.reset(stream, code);
   }
 
-  /** Refuses a stream that was never opened. */
+  /** Sends RST_STREAM for an ID that has no open stream. */
   refuse(id: number, code: number): undefined {
     if (!this.#spendReset(resetCost.useless)) return;
     this.rememberReset(id);
@@ -177,7 +177,7 @@ export class Inbound implements FrameSink {
     const isEnd = (flags & Flag.endStream) !== 0;
     if (from === to && !isEnd && !this.#spend(cost.emptyData)) return;
     if (!expects(stream, to - from, isEnd)) return this.abort(stream, ErrorCode.protocolError);
-    // Set before the bytes are handed over, so that an answer given at once finds a stream it can close.
+    // Set before the data is delivered, so that a synchronous response can close the stream.
     stream.remoteClosed = isEnd;
     if (to > from) stream.onData(bytes, from, to);
     if (isEnd) this.#ended(stream);
@@ -203,7 +203,7 @@ export class Inbound implements FrameSink {
   #setInitialWindow(sizeBytes: number): void {
     const connection = this.#connection;
     writeSettings(connection.out, [[SettingId.initialWindowSize, sizeBytes]]);
-    // The acknowledgement is one that we asked for.
+    // Refund the cost of the SETTINGS ack that this triggers.
     this.idleFrames.earn(cost.settings);
     for (const stream of connection.streams.all()) this.#creditStream(stream);
     connection.scheduleFlush();
@@ -259,7 +259,7 @@ export class Inbound implements FrameSink {
 
   #further(stream: Http2Stream, block: HeaderBlock, endStream: boolean): undefined {
     const { isServer } = this.#connection.role;
-    // A client opens its streams itself, so what comes back on them is work.
+    // A client opens its own streams, so headers received on them count as useful work.
     if (isServer && !this.#spend(cost.trailers)) return;
     if (!isServer) this.idleFrames.earn(2);
     if (stream.remoteClosed) return this.abort(stream, ErrorCode.streamClosed);
@@ -350,7 +350,7 @@ export class Inbound implements FrameSink {
     const connection = this.#connection;
     if (id !== 0) return this.#violation("PING on a stream");
     if (end - start !== 8) return this.#wrongSize("PING");
-    // Peers that measure the bandwidth ping whenever data reaches them: such a ping belongs to the work.
+    // Peers that estimate the bandwidth-delay product ping whenever they receive data; such pings cost less.
     const { hasSent } = this.pings;
     const isExpected = hasSent || !connection.role.isServer;
     if (!this.#spend(isExpected ? cost.expectedPing : cost.ping)) return;
@@ -447,7 +447,7 @@ function costOfReset(stream: Http2Stream): number {
   return stream.remoteClosed || stream.receiveUsed !== 0 ? resetCost.asked : resetCost.useless;
 }
 
-/** Counts payload against an announced content-length; false when they disagree. */
+/** Counts payload against the declared content-length; returns false on a mismatch. */
 function expects(stream: Http2Stream, sizeBytes: number, isEnd: boolean): boolean {
   if (stream.expectedBytes < 0) return true;
   stream.expectedBytes -= sizeBytes;

@@ -1,71 +1,79 @@
 /**
- * Every bound of a connection in one place. The defaults keep an etcd member alive under hostile clients without a
- * well-behaved one ever noticing them; sources: etcd's own defaults (message size, keepalive, ping enforcement),
- * and the lists of attacks of 2019 (Netflix), 2023 (rapid reset), 2024 (CONTINUATION) and
- * 2025 (made you reset).
+ * All per-connection limits. The defaults protect an etcd member from hostile clients without affecting well-behaved
+ * ones. Sources: etcd's defaults (message size, keepalive, ping enforcement), and the HTTP/2 advisories of 2019
+ * (Netflix), 2023 (Rapid Reset), 2024 (CONTINUATION flood) and 2025 (MadeYouReset).
  */
 
-/** Bounds of one connection; times in milliseconds, `Infinity` switches a deadline off. */
+/** Limits of one connection. Times are in milliseconds; `Infinity` disables a deadline. */
 export interface WireLimits {
-  /** Calls open at once; more are refused. */
+  /** Maximum number of concurrent streams. Further streams get REFUSED_STREAM. */
   readonly streamCountMax: number;
-  /** Bytes of the largest inbound gRPC message. */
+  /** Maximum size of an inbound gRPC message, in bytes. */
   readonly messageSizeMax: number;
-  /** Large inbound messages of one connection, together; flow control slows their sender to stay below it. */
+  /**
+   * Memory budget in bytes for all large inbound messages of a connection. Flow control throttles the sender to stay
+   * within it.
+   */
   readonly assemblySizeMax: number;
-  /** Largest decoded field section, as RFC 7541 counts it. */
+  /** Maximum decoded size of a header list, as defined in RFC 7541. */
   readonly headerListSizeMax: number;
-  /** Largest encoded field section: one HEADERS frame and its continuations. */
+  /** Maximum encoded size of a header block: one HEADERS frame and its CONTINUATION frames. */
   readonly headerBlockSizeMax: number;
-  /** CONTINUATION frames per field section. */
+  /** Maximum number of CONTINUATION frames per header block. */
   readonly continuationCountMax: number;
-  /** Our end of the HPACK table. */
+  /** Size of the HPACK decoder's dynamic table, in bytes. */
   readonly headerTableSize: number;
-  /** Receive window of a stream. */
+  /** Receive window of each stream, in bytes. */
   readonly streamWindowSize: number;
-  /** Receive window the connection begins with. */
+  /** Initial receive window of the connection, in bytes. */
   readonly connectionWindowSize: number;
-  /** Receive window the connection may grow to when it proves too small. */
+  /** Maximum size to which the connection's receive window grows under load. */
   readonly connectionWindowSizeMax: number;
-  /** Bytes of paused streams above which the connection gives no more window. */
+  /** Total bytes buffered for paused streams above which connection-level flow-control credit is withheld. */
   readonly heldSizeMax: number;
-  /** Queued output of a stream above which `send` answers false. */
+  /** High-water mark of a stream's send queue, in bytes. Above it `send` returns false. */
   readonly sendHighWaterSize: number;
-  /** Queued output of a stream above which it is ended, because its producer ignored the answer. */
+  /**
+   * Hard limit of a stream's send queue, in bytes. A call that ignores backpressure and exceeds it ends with
+   * RESOURCE_EXHAUSTED.
+   */
   readonly sendQueueSizeMax: number;
-  /** From the start of the connection to the peer's SETTINGS. */
+  /** Timeout from the start of the connection to the peer's first SETTINGS. */
   readonly handshakeDeadlineMs: number;
-  /** From a HEADERS frame to the end of its field section. */
+  /** Timeout from a HEADERS frame to the end of its header block. */
   readonly headerDeadlineMs: number;
-  /** From the first to the last byte of a frame. */
+  /** Timeout from the first to the last byte of a frame. */
   readonly frameDeadlineMs: number;
-  /** From the start of a unary call to its message. */
+  /** Timeout from the start of a unary call or HTTP request until its message or body is complete. */
   readonly requestDeadlineMs: number;
-  /** For a finished reply to leave, plus the time its size takes at `sendRateMin`. */
+  /** Time allowed for the peer to read a queued response, in addition to the time its size takes at `sendRateMin`. */
   readonly sendStallMs: number;
-  /** Bytes a second below which the reader of a finished reply counts as stalled. */
+  /** Minimum rate, in bytes per second, at which the peer must read a queued response. */
   readonly sendRateMin: number;
-  /** How long the transport may accept nothing. */
+  /** Time the transport may stay blocked before the connection is destroyed. */
   readonly writeStallMs: number;
-  /** Silence after which we ask whether the peer is alive. */
+  /** Time without input after which a keepalive PING is sent. */
   readonly keepaliveIntervalMs: number;
-  /** How long the answer may take. */
+  /** Time to wait for any input after a keepalive PING before the connection is destroyed. */
   readonly keepaliveTimeoutMs: number;
   /** Time without calls after which the connection is closed. */
   readonly idleTimeoutMs: number;
-  /** A peer's pings closer together than this are strikes; the third ends the connection. */
+  /** Minimum interval between a client's pings. An earlier ping is a strike; the third strike closes the connection. */
   readonly pingIntervalMinMs: number;
-  /** Whether a peer may ping while it has no call; otherwise only every two hours. */
+  /** Whether a client may send keepalive pings with no call open. If false, a server allows one every two hours. */
   readonly allowsPingWithoutStream: boolean;
-  /** Calls cancelled before any answer that are tolerated in a burst, and per second; a stream that never asked counts as five. */
+  /**
+   * Burst size of the stream reset rate limit; `resetsPerSecond` is its refill rate. A call cancelled before its
+   * response costs 1; a stream reset before any request data, or for a protocol violation, costs 5.
+   */
   readonly resetBurst: number;
   readonly resetsPerSecond: number;
-  /** Frames that carry no work which are tolerated in a burst, and per second. */
+  /** Burst size of the rate limit on frames that do no useful work; `idleFramesPerSecond` is its refill rate. */
   readonly idleFrameBurst: number;
   readonly idleFramesPerSecond: number;
 }
 
-/** The limits of a server that names none. */
+/** The default limits of a server connection. */
 export const defaultLimits: WireLimits = {
   streamCountMax: 8192,
   messageSizeMax: 2 * 1024 * 1024,

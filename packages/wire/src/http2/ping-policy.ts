@@ -1,17 +1,17 @@
 /**
- * How often a client may ping, with grpc-go's rules: a ping too close to the one before is a strike, more than two
- * strikes end the connection, and whatever we send forgives all strikes.
+ * grpc-go's keepalive enforcement policy: a ping too soon after the previous one is a strike, more than two strikes
+ * close the connection, and sending headers or data resets the count.
  */
 import type { WireLimits } from "./limits.ts";
 
 const strikeCountMax = 2;
 const idlePingIntervalMs = 2 * 3_600_000;
 
-/** Judges the pings of one client. */
+/** Enforces the minimum ping interval for one client. */
 export class PingPolicy {
-  /** Set by whoever sends header or data frames. */
+  /** Set when HEADERS or DATA frames were sent since the last ping. */
   hasSent = false;
-  /** The client is none that knows gRPC's rules; the budget of idle frames still bounds its pings. */
+  /** Disables the policy, for clients that may not be gRPC clients. The frame rate limit still bounds their pings. */
   isLifted = false;
   readonly #limits: WireLimits;
   #strikes = 0;
@@ -21,7 +21,7 @@ export class PingPolicy {
     this.#limits = limits;
   }
 
-  /** Counts a ping; false when it is one too many. */
+  /** Records a ping; returns false if the client exceeded the strike limit. */
   allows(nowMs: number, streamCount: number): boolean {
     const sinceMs = nowMs - this.#lastMs;
     this.#lastMs = nowMs;

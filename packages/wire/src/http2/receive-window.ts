@@ -1,6 +1,6 @@
 /**
- * How much the peer may send us on the whole connection. Credit is given back in large steps, to spare frames; and
- * when a whole window passes in a short time, the window was what held the peer back, so it doubles.
+ * The connection-level receive window. Credit is returned in large increments to save frames. If a whole window is
+ * consumed within a short interval, the window is the bottleneck and is doubled.
  */
 import { initialWindowSizeBytes } from "./frames.ts";
 
@@ -18,25 +18,28 @@ export class ReceiveWindow {
     this.#sizeMax = sizeMax;
   }
 
-  /** Present size of the window, in bytes. */
+  /** Current size of the window, in bytes. */
   get sizeBytes(): number {
     return this.#size;
   }
 
-  /** Counts received bytes; false when the peer sent more than it was allowed. */
+  /** Counts received bytes; returns false if the peer exceeded the window. */
   take(sizeBytes: number): boolean {
     this.#used += sizeBytes;
     return this.#used <= this.#size;
   }
 
-  /** Enlarges the window at the start; returns the increment to announce. */
+  /** Sets the initial window size; returns the increment for the WINDOW_UPDATE. */
   open(sizeBytes: number): number {
     const increment = Math.max(0, sizeBytes - this.#size);
     this.#size += increment;
     return increment;
   }
 
-  /** The credit due now, all but `heldBytes` of what was received, or 0 while too little has gathered. */
+  /**
+   * Returns the WINDOW_UPDATE increment for the bytes received except `heldBytes`, or 0 if that is less than half the
+   * window.
+   */
   credit(nowMs: number, heldBytes: number): number {
     const due = this.#used - heldBytes;
     if (due * 2 < this.#size) return 0;

@@ -1,13 +1,13 @@
 /**
- * The last stream identifiers we reset: frames the peer sent before it knew are to be ignored, not punished.
+ * The IDs of streams that we recently reset. Frames that the peer sent before it saw the reset are ignored, not errors.
  */
 const capacity = 1024;
 
-/** A bounded set that forgets its oldest members. */
+/** A bounded set that evicts its oldest entries. */
 export class RecentIds {
   readonly #ids = new Set<number>();
 
-  /** Adds an identifier, and forgets the oldest beyond the capacity. */
+  /** Adds a stream ID, and evicts the oldest if the set is full. */
   add(id: number): void {
     this.#ids.add(id);
     if (this.#ids.size <= capacity) return;
@@ -17,7 +17,7 @@ export class RecentIds {
     }
   }
 
-  /** Whether the identifier is among the last. */
+  /** Whether the stream ID is still in the set. */
   has(id: number): boolean {
     return this.#ids.has(id);
   }

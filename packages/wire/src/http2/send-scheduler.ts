@@ -1,14 +1,14 @@
 /**
- * Sends what had to wait: for a stream's window, the connection's window or the transport. Streams that may send take
- * turns, one frame each, so a large reply does not hold back small ones. A stream whose own window is shut waits
- * outside the queue until the peer opens it.
+ * Sends data that was queued because of the stream window, the connection window or transport backpressure. Ready
+ * streams are served round-robin, one frame each, so a large response does not block small ones. A stream whose own
+ * window is exhausted leaves the ready queue until the peer extends it.
  */
 
 import { putFrameHeader, typeAndFlags } from "./frame-writer.ts";
 import { Flag, FrameType, frameHeaderSize, initialWindowSizeBytes, windowSizeMax } from "./frames.ts";
 import type { Http2Stream, StreamConnection } from "./stream.ts";
 
-/** Output of this size is written before more is framed: the peer begins to read, and the buffer keeps its size. */
+/** Output is written once it reaches this size, so that the peer can start reading and the buffer does not grow. */
 export const burstSizeBytes = 64 * 1024;
 const worthwhileSizeBytes = 512;
 
@@ -20,7 +20,7 @@ export type SendingConnection = Pick<
 
 /** The connection's send window and the streams waiting for it. */
 export class SendScheduler {
-  /** Bytes the peer lets us send on all streams together. */
+  /** The connection-level send window, in bytes. */
   windowBytes = initialWindowSizeBytes;
   readonly #connection: SendingConnection;
   #ready: Http2Stream[] = [];
@@ -30,7 +30,7 @@ export class SendScheduler {
     this.#connection = connection;
   }
 
-  /** Whether any stream could go on if the connection could. */
+  /** Whether any stream is waiting only for the connection window or the transport. */
   get hasReady(): boolean {
     return this.#head < this.#ready.length;
   }
@@ -43,7 +43,7 @@ export class SendScheduler {
     this.ready(stream);
   }
 
-  /** Gives a stream its turn if it has something to send and is allowed to; one without an id is not open yet. */
+  /** Adds a stream to the ready queue if it is open (has an ID), has queued data and its window allows sending. */
   ready(stream: Http2Stream): void {
     if (stream.isReady || stream.isGone || stream.queue === undefined || stream.id === 0) return;
     if (stream.sendWindow <= 0 && stream.queuedBytes > 0) return;
@@ -57,7 +57,7 @@ export class SendScheduler {
     return this.windowBytes <= windowSizeMax;
   }
 
-  /** Sends frames until nothing is ready, the window is shut or the transport is full. */
+  /** Sends frames until no stream is ready, the connection window is exhausted or the transport blocks. */
   pump(): void {
     const connection = this.#connection;
     while (this.hasReady && !connection.isBlocked && !connection.isClosed) {

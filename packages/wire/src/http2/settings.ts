@@ -1,6 +1,6 @@
 /**
- * The peer's SETTINGS (RFC 9113 section 6.5) and their checks. Unknown settings are ignored; the values start as
- * the specification says and change with every SETTINGS frame.
+ * Validates and stores the peer's SETTINGS (RFC 9113 section 6.5). Values start at the RFC's defaults; unknown settings
+ * are ignored.
  */
 import { initialTableSizeBytes } from "../hpack/index.ts";
 import { ErrorCode, initialWindowSizeBytes, SettingId, windowSizeMax } from "./frames.ts";
@@ -9,7 +9,7 @@ const frameSizeMin = 16384;
 const frameSizeLimit = 2 ** 24 - 1;
 const countedStreamsMax = 2 ** 31 - 1;
 
-/** More settings than this in one frame are a flood, not a wish. */
+/** A frame with more settings than this is rejected as a flood. */
 const settingCountMax = 128;
 
 /** Limits that the peer has set for what we send. */
@@ -48,7 +48,7 @@ export class PeerSettings {
 
   #setFrameSize(value: number): number {
     if (value < frameSizeMin || value > frameSizeLimit) return ErrorCode.protocolError;
-    // Larger frames gain nothing and make streams wait for each other.
+    // Larger frames bring no gain and increase head-of-line blocking between streams.
     this.frameSizeMax = frameSizeMin;
     return ErrorCode.noError;
   }

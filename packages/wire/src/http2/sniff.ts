@@ -1,13 +1,13 @@
 /**
- * Tells HTTP/2 with prior knowledge from HTTP/1.1 by the first bytes of a connection, so that both can share a port.
- * No HTTP/1.1 method begins like the HTTP/2 preface beyond its first letters.
+ * Distinguishes HTTP/2 with prior knowledge from HTTP/1.1 by the first bytes of a connection, so that both can share a
+ * port. No HTTP/1.1 method matches the HTTP/2 preface beyond its first letters.
  */
 import { clientPreface } from "./frames.ts";
 
-/** Bytes after which the answer is certain. */
+/** Number of matching preface bytes that identify HTTP/2. */
 const decisiveSize = 14;
 
-/** The protocol that begins with `bytes`; undefined while they fit both. */
+/** Detects the protocol from a connection's first bytes; returns undefined if more bytes are needed. */
 export function sniffProtocol(bytes: Uint8Array): "http2" | "http1" | undefined {
   const size = Math.min(bytes.length, decisiveSize);
   for (let at = 0; at < size; at++) if (bytes[at] !== clientPreface.charCodeAt(at)) return "http1";

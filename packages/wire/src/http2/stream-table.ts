@@ -1,12 +1,13 @@
 /**
- * The open streams of a connection by their identifiers. Not a `Map`: V8 links the tables that a map outgrows or wears out by removals, and
- * once one of them has grown old, every stream that was ever in the later ones is kept until the next full collection.
+ * A hash table of a connection's open streams, by ID. Not a `Map`: when a map rehashes (on growth or after deletions),
+ * V8 links the old backing table to the new one. Once one of them is promoted to the old generation, it retains every
+ * stream that was ever in the later ones until the next full garbage collection.
  */
 import type { Http2Stream } from "./stream.ts";
 
 const bucketsMin = 16;
 
-/** The table; a stream is linked from its bucket, and to others there, only while it is open. */
+/** A chained hash table, linked through `Http2Stream.alike`. A stream is linked only while it is open. */
 export class StreamTable {
   #buckets = bucketsOf(bucketsMin);
   #size = 0;
@@ -24,11 +25,11 @@ export class StreamTable {
   /** Adds a stream, whose identifier must be new. */
   add(stream: Http2Stream): void {
     if (this.#size === this.#buckets.length) this.#grow();
-    this.#hang(stream);
+    this.#link(stream);
     this.#size++;
   }
 
-  /** Takes a stream out, if it is here. */
+  /** Removes a stream, if it is present. */
   remove(stream: Http2Stream): void {
     const bucket = this.#bucketOf(stream.id);
     let before = this.#buckets[bucket];
@@ -51,12 +52,12 @@ export class StreamTable {
     return streams.sort((left, right) => left.id - right.id);
   }
 
-  /** Identifiers of one end are all odd. */
+  /** Returns the bucket index. The low bit is dropped because client stream IDs are all odd. */
   #bucketOf(id: number): number {
     return (id >>> 1) & (this.#buckets.length - 1);
   }
 
-  #hang(stream: Http2Stream): void {
+  #link(stream: Http2Stream): void {
     const bucket = this.#bucketOf(stream.id);
     stream.alike = this.#buckets[bucket];
     this.#buckets[bucket] = stream;
@@ -65,7 +66,7 @@ export class StreamTable {
   #grow(): void {
     const streams = this.all();
     this.#buckets = bucketsOf(2 * this.#buckets.length);
-    for (const stream of streams) this.#hang(stream);
+    for (const stream of streams) this.#link(stream);
   }
 }
 

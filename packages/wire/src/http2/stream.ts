@@ -1,7 +1,7 @@
 /**
- * One HTTP/2 stream. Calls are subclasses of it, so that a call is one object. The fields belong to the engine:
- * subclasses read them and go through the connection to change them. Times are whole milliseconds and 0 stands for
- * none, which keeps the fields small integers.
+ * One HTTP/2 stream. Calls subclass it, so that each call is a single object. The engine owns the fields: subclasses
+ * read them, and change them through the connection. Times are integer milliseconds with 0 for none, so that V8 stores
+ * them as small integers.
  */
 import type { HeaderBlock, HpackEncoder } from "../hpack/index.ts";
 import type { OutputBuffer } from "../lib/index.ts";
@@ -9,7 +9,7 @@ import type { ByteStream, WireClock } from "./byte-stream.ts";
 import type { WireLimits } from "./limits.ts";
 import type { PeerSettings } from "./settings.ts";
 
-/** Parts of a connection that its streams work with; `Http2Connection` says what each does. */
+/** The parts of a connection that its streams depend on, documented in `Http2Connection`. */
 export interface StreamConnection {
   readonly limits: WireLimits;
   readonly clock: WireClock;
@@ -43,40 +43,40 @@ export interface StreamConnection {
   reset(stream: Http2Stream, code: number): void;
 }
 
-/** Base of every exchange on a connection; the abstract methods tell it what the peer and the engine do. */
+/** Base class of all HTTP/2 streams. The engine reports stream events through the abstract methods. */
 export abstract class Http2Stream {
   readonly connection: StreamConnection;
-  /** 0 until a client's stream is opened. */
+  /** The stream ID; 0 until a client stream is opened. */
   id: number;
-  /** Bytes the peer lets us send; negative after it shrank the window. */
+  /** Send window in bytes. May be negative after the peer lowers its initial window size. */
   sendWindow: number;
-  /** Bytes received that no WINDOW_UPDATE gave back; negative where window was granted in advance. */
+  /** Bytes received and not yet credited by a WINDOW_UPDATE; negative if credit was granted in advance. */
   receiveUsed = 0;
-  /** Of these, bytes kept because the reader paused. */
+  /** The part of `receiveUsed` that is buffered for a paused reader. */
   heldBytes = 0;
-  /** Left of an announced content-length, or -1. */
+  /** Remaining bytes of the declared content-length, or -1 if there is none. */
   expectedBytes = -1;
-  /** The peer finished its side. */
+  /** Whether the peer has sent END_STREAM. */
   remoteClosed = false;
   /** Whether our side of the stream has ended. */
   localClosed = false;
-  /** Server: response headers went out. */
+  /** Server: whether the response headers were sent. */
   hasHead = false;
-  /** Closed, reset or lost: the connection knows it no more. */
+  /** Whether the stream was removed from its connection: closed, reset or disconnected. */
   isGone = false;
   /** When `onDeadline` is due, or 0. */
   expiresMs = 0;
-  /** When the engine gives the stream up, or 0. */
+  /** Deadline at which the engine resets a stalled stream, or 0. */
   guardMs = 0;
-  /** Bytes that wait for a window or for the transport, in order; undefined when there are none. */
+  /** Chunks waiting for flow control or the transport, in order; undefined if there are none. */
   queue: Uint8Array[] | undefined = undefined;
   /** Sum of the queued chunks, in bytes. */
   queuedBytes = 0;
-  /** Whether the scheduler has it in its queue. */
+  /** Whether the stream is in the scheduler's ready queue. */
   isReady = false;
-  /** Whether the end of the queue is the end of our side. */
+  /** Whether to set END_STREAM on the last queued DATA frame. */
   endsWithData = false;
-  /** For the connection's table alone: the next open stream in its bucket. */
+  /** Internal to `StreamTable`: the next stream in the same hash bucket. */
   alike: Http2Stream | undefined = undefined;
 
   constructor(connection: StreamConnection, id: number) {
@@ -85,18 +85,18 @@ export abstract class Http2Stream {
     this.sendWindow = connection.peerSettings.initialWindowSize;
   }
 
-  /** A further header block: a response, or trailers when `endStream`. */
+  /** Called with response headers, or with trailers if `endStream` is set. */
   abstract onHeaders(block: HeaderBlock, endStream: boolean): void;
-  /** Payload in `bytes[start, end)`, never empty; the bytes stay valid. */
+  /** Called with DATA payload in `bytes[start, end)`, which is never empty. The bytes stay valid after the call. */
   abstract onData(bytes: Uint8Array, start: number, end: number): void;
-  /** The peer finished its side in order. */
+  /** Called when the peer has sent END_STREAM. */
   abstract onRemoteEnd(): void;
-  /** The stream is gone before its time: reset by either end, or the connection was lost. */
+  /** Called when either end resets the stream, or the connection is lost (code -1). */
   abstract onReset(code: number): void;
-  /** Called when `expiresMs` has come. */
+  /** Called when the `expiresMs` deadline expires. */
   abstract onDeadline(): void;
-  /** Some of the queue has left. */
+  /** Called after part of the queue has been sent. */
   abstract onSent(): void;
-  /** The peer made the stream's window larger. */
+  /** Called after the peer changed the stream's send window. */
   onCredit(): void {}
 }

@@ -1,19 +1,20 @@
 /**
- * Holds a stream back whose reader is slow. A peer gives a stream's window back as somebody reads, so what is missing of it is on its way
- * or lies unread. While that is more than half of a window, more of it brings nothing sooner, and what waits here can still be joined.
+ * Applies early backpressure to a stream with a slow reader. A peer returns flow-control credit as its application
+ * reads, so the used part of the window is in flight or unread. While that exceeds half the window, sending more
+ * delivers nothing sooner, and messages that stay with the producer can still be batched.
  */
 import type { Http2Stream } from "./stream.ts";
 
-/** When a peer gives windows back is its own affair: after this time the stream goes on. */
+/** Maximum hold time, because a peer is free to delay its WINDOW_UPDATE frames. */
 const holdMaxMs = 100;
 
-/** The limit of what one stream has sent and the peer has not read. */
+/** Limits the data that one stream has sent and the peer has not read. */
 export class UnreadLimit {
   readonly #stream: Http2Stream;
   readonly #onEnd: () => void;
   #timer: { cancel(): void } | undefined;
 
-  /** `onEnd` is called each time after `holds` answered true, once the stream may go on. */
+  /** `onEnd` is called when the stream may continue after `holds` returned true. */
   constructor(stream: Http2Stream, onEnd: () => void) {
     this.#stream = stream;
     this.#onEnd = onEnd;
@@ -24,19 +25,19 @@ export class UnreadLimit {
     return this.#timer !== undefined;
   }
 
-  /** Returns whether to wait with what comes next. */
+  /** Returns whether the producer should wait, and if so starts the hold timer. */
   holds(): boolean {
     if (!this.#isReached()) return false;
     this.#timer ??= this.#stream.connection.clock.setTimer(holdMaxMs, () => this.#end());
     return true;
   }
 
-  /** To be called after the peer made the stream's window larger. */
+  /** Ends the hold if enough credit has returned. Call it after the stream's send window changed. */
   onCredit(): void {
     if (this.isHolding && !this.#isReached()) this.#end();
   }
 
-  /** Forgets the wait: the stream is over. */
+  /** Cancels the hold without calling `onEnd`. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

@@ -11,7 +11,10 @@ import type { Http2Stream, StreamConnection } from "./stream.ts";
 
 /** Initial window of a stream while the connection is throttled. Messages up to this size are not counted. */
 export const throttledWindowSize = 4096;
-/** How long a complete request counts without a response: a call that blocks, such as a lock, must not stop the others. */
+/**
+ * Maximum time a complete request stays counted without a response, so that a blocking call (a lock) cannot stall
+ * others.
+ */
 const responseWaitMs = 5_000;
 
 /** Flow control of the connection, as the throttle drives it. */
@@ -140,7 +143,7 @@ export class UploadThrottle {
   #admit(stream: Http2Stream, upload: Upload): void {
     const { nowMs, limits } = this.#connection;
     this.#reserve(stream, upload);
-    // The time in the queue was not the sender's fault.
+    // Time spent queued does not count against the request deadline.
     if (stream.guardMs > 0) stream.guardMs = Math.max(stream.guardMs, Math.ceil(nowMs + limits.requestDeadlineMs));
     this.#windows.credit(stream);
     this.#connection.scheduleFlush();

@@ -1,13 +1,13 @@
 /**
- * One timer for all the deadlines of a connection. Deadlines mostly move later, which nobody reports: the timer just
- * fires, asks what is due next and sleeps again. Only an earlier deadline has to be announced, so a call with a
- * deadline costs one comparison.
+ * One timer for all deadlines of a connection. Deadlines mostly move later, which needs no update: the timer fires
+ * early, runs the check and is re-armed for the next deadline. Only an earlier deadline re-arms it, so a call with a
+ * deadline usually costs one comparison.
  */
 import type { WireClock } from "./byte-stream.ts";
 
 const intervalMinMs = 5;
 
-/** Calls a check when the earliest deadline may have come. */
+/** Runs a check when the earliest deadline may have expired. */
 export class Watchdog {
   readonly #clock: WireClock;
   readonly #check: (nowMs: number) => number;
@@ -15,7 +15,7 @@ export class Watchdog {
   #dueMs = Number.POSITIVE_INFINITY;
   #isStopped = false;
 
-  /** `check` handles what is due and returns when it wants to be called next. */
+  /** `check` handles expired deadlines and returns the time of the next one. */
   constructor(clock: WireClock, check: (nowMs: number) => number) {
     this.#clock = clock;
     this.#check = check;
@@ -27,11 +27,11 @@ export class Watchdog {
     this.#timer?.cancel();
     this.#dueMs = dueMs;
     const delayMs = Math.max(intervalMinMs, dueMs - this.#clock.nowMs());
-    // Longer timers than 31 bits of milliseconds end at once on some platforms.
+    // On some platforms a timer fires immediately if its delay exceeds 2^31 - 1 ms.
     this.#timer = this.#clock.setTimer(Math.min(delayMs, 2 ** 31 - 1), () => this.#wake());
   }
 
-  /** Never calls the check again. */
+  /** Cancels the timer and prevents further checks. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();

@@ -1,12 +1,12 @@
 /**
- * Assertions that stay on in production. A failed one is a bug of ours or of the calling program, never something
- * a peer can cause: bytes from the network are judged by values, not by exceptions.
+ * Assertions that stay enabled in production. A failure is a bug in this package or its caller, and never something a
+ * peer can trigger: invalid network input is reported through return values, not exceptions.
  */
 export class AssertionError extends Error {
   override readonly name = "AssertionError";
 }
 
-/** Stops with the given message unless the condition holds. */
+/** Throws an `AssertionError` with the given message unless the condition holds. */
 export function assert(condition: boolean, message: string): asserts condition {
   if (condition) return;
   throw new AssertionError(message);

@@ -1,6 +1,4 @@
-/**
- * Base64 (RFC 4648 section 4) for binary metadata. gRPC peers may or may not pad; decoding takes both.
- */
+/** Base64 (RFC 4648 section 4) for binary metadata. Padding is optional in gRPC, so decoding accepts both forms. */
 const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 const digits = new Int8Array(256).fill(-1);
 for (let index = 0; index < 64; index++) digits[alphabet.charCodeAt(index)] = index;

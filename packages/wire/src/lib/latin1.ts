@@ -1,6 +1,6 @@
 /**
- * Octets to strings and back, one character per octet, as HTTP fields are made. Names and values are short, and
- * for short strings a handful of character codes per call is faster than a TextDecoder.
+ * Latin-1 conversion (one character per octet) for HTTP header fields. These are short, and for short strings
+ * `String.fromCharCode` with several codes per call is faster than a TextDecoder.
  */
 const longSizeBytes = 512;
 

@@ -1,7 +1,7 @@
 /**
- * The bytes a connection is about to write: one growing array that frames are encoded straight into, so that a
- * burst of replies costs one write. Whoever reserves space must fill all of it. The fields are public because
- * every frame writer stores into them byte by byte.
+ * The output buffer of a connection: one growable array that frames are encoded directly into, so that a burst of
+ * responses takes one write. Reserved space must be filled completely. The fields are public because frame writers
+ * store into them byte by byte.
  */
 const keptSizeBytes = 256 * 1024;
 
@@ -12,7 +12,7 @@ export class OutputBuffer {
   /** Number of bytes filled so far. */
   length = 0;
   readonly #initialSizeBytes: number;
-  /** Largest recent need: a buffer that sends much grows in one step, one that sends little holds little. */
+  /** Capacity at the last `release`. A busy buffer regrows to it in one step, while an idle one stays small. */
   #usualSizeBytes = 0;
 
   constructor(initialSizeBytes: number) {
@@ -20,7 +20,7 @@ export class OutputBuffer {
     this.bytes = new Uint8Array(initialSizeBytes);
   }
 
-  /** Makes room for `sizeBytes` more and returns the offset at which they start. */
+  /** Reserves `sizeBytes` more bytes and returns their offset. */
   reserve(sizeBytes: number): number {
     const at = this.length;
     const end = at + sizeBytes;
@@ -34,13 +34,13 @@ export class OutputBuffer {
     return new Uint8Array(this.bytes.buffer, 0, this.length);
   }
 
-  /** Forgets the content and keeps the memory: only when nobody holds the last view any more. */
+  /** Empties the buffer and reuses its memory. Safe only if the last `view` is no longer referenced. */
   reuse(): void {
     if (this.bytes.length > keptSizeBytes) this.bytes = new Uint8Array(this.#initialSizeBytes);
     this.length = 0;
   }
 
-  /** Forgets the content and the memory: the holder of the last view owns it from now on. */
+  /** Empties the buffer and allocates new memory; the holder of the last `view` owns the old memory. */
   release(): void {
     this.#usualSizeBytes = Math.min(this.bytes.length, keptSizeBytes);
     this.bytes = new Uint8Array(this.#initialSizeBytes);

@@ -1,13 +1,13 @@
 /**
- * Two connected byte streams in memory: a client and a server in one process talk without a socket. What one end writes reaches the
- * other behind the present turn of the event loop, never during the write.
+ * A connected pair of in-memory byte streams, for a client and a server in one process without a socket. Writes are
+ * delivered at the end of the event loop turn, never synchronously.
  */
 import type { ByteListener, ByteStream, PeerInfo, WireClock } from "../http2/index.ts";
 
-/** Written and not yet delivered, above which writing answers false. */
+/** Number of undelivered bytes above which `write` returns false. */
 const highWaterSize = 256 * 1024;
 
-/** Returns the two ends of a connection; each calls itself `address` to the other. */
+/** Returns the two ends of an in-memory connection. Each reports `address` as its peer address. */
 export function streamPair(clock: Pick<WireClock, "endOfTurn">, address = "memory"): [ByteStream, ByteStream] {
   const [one, two] = [new MemoryEnd(clock, address), new MemoryEnd(clock, address)];
   one.other = two;
@@ -20,12 +20,12 @@ class MemoryEnd implements ByteStream {
   other: MemoryEnd | undefined;
   readonly #clock: Pick<WireClock, "endOfTurn">;
   #listener: ByteListener | undefined;
-  /** Bytes on their way to this end's listener. */
+  /** Chunks not yet delivered to this end's listener. */
   #incoming: Uint8Array[] = [];
   #incomingSize = 0;
   #isOtherBlocked = false;
   #isOtherEnded = false;
-  #isEndTold = false;
+  #isEndDelivered = false;
   #isPaused = false;
   #isGone = false;
   #isScheduled = false;
@@ -99,10 +99,10 @@ class MemoryEnd implements ByteStream {
       this.#isOtherBlocked = false;
       this.other!.#listener?.onDrain();
     }
-    if (!this.#isOtherEnded || this.#isEndTold) return;
-    this.#isEndTold = true;
+    if (!this.#isOtherEnded || this.#isEndDelivered) return;
+    this.#isEndDelivered = true;
     listener.onEnd();
-    // Where both ends have finished, the connection is over, as with a socket.
-    if (this.other!.#isEndTold) this.destroy();
+    // Once both ends have half-closed, the connection closes, like a socket.
+    if (this.other!.#isEndDelivered) this.destroy();
   }
 }

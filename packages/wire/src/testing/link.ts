@@ -1,6 +1,6 @@
 /**
- * A server and one connection to it in memory, with scripted time: bytes move only in `settle`, until both ends and
- * the clock have nothing left to do.
+ * A test server with one in-memory connection and a manual clock. Bytes are delivered only in `settle`, which runs
+ * until both ends and the clock are idle.
  */
 import { GrpcClient, type GrpcClientOptions, GrpcServer, type GrpcServerOptions } from "../grpc/index.ts";
 import type { ByteStream } from "../http2/index.ts";
@@ -10,10 +10,10 @@ import { MemoryStream } from "./memory-stream.ts";
 
 const stepCountMax = 100_000;
 
-/** A way to cut a chunk into the pieces it arrives in. */
+/** Splits a written chunk into the pieces in which it is delivered. */
 export type Cut = (bytes: Uint8Array) => Uint8Array[];
 
-/** Moves bytes both ways until nothing moves. */
+/** Delivers bytes in both directions until both ends are idle. */
 export function settle(clock: ManualClock, end: MemoryStream, cut?: Cut): void {
   const other = end.other;
   assert(other !== undefined, "the stream is not connected");
@@ -25,7 +25,7 @@ export function settle(clock: ManualClock, end: MemoryStream, cut?: Cut): void {
   assert(false, "the two ends never come to rest");
 }
 
-/** Lets time pass in small steps, after each of which bytes move. */
+/** Advances the clock in small steps, delivering bytes after each. */
 export function advance(clock: ManualClock, durationMs: number, settleAll: () => void): void {
   const stepMs = Math.max(1, durationMs / 100);
   for (let passedMs = 0; passedMs < durationMs; passedMs += stepMs) {
@@ -34,7 +34,7 @@ export function advance(clock: ManualClock, durationMs: number, settleAll: () =>
   }
 }
 
-/** A gRPC server and a client of it. */
+/** A gRPC server and a client, connected in memory. */
 export class Link {
   readonly clock = new ManualClock();
   readonly server: GrpcServer;
@@ -60,12 +60,12 @@ export class Link {
     this.settle();
   }
 
-  /** Moves bytes until nothing moves. */
+  /** Delivers bytes until both ends are idle. */
   settle(): void {
     settle(this.clock, this.clientEnd, this.#cut);
   }
 
-  /** Lets time pass, with everything it causes. */
+  /** Advances the clock, running timers and delivering bytes. */
   advance(durationMs: number): void {
     advance(this.clock, durationMs, () => this.settle());
   }

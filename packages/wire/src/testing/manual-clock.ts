@@ -1,9 +1,7 @@
-/**
- * A clock that moves only when it is told to. Turns end when `settle` is called, or with `advance`.
- */
+/** A manually advanced clock. End-of-turn callbacks run in `settle`, and after each timer in `advance`. */
 import type { WireClock } from "../http2/index.ts";
 
-/** Scripted time for tests and simulations. */
+/** A manual `WireClock` for tests and simulations. */
 export class ManualClock implements WireClock {
   #nowMs = 1000;
   #timers: { dueMs: number; run: () => void }[] = [];
@@ -31,19 +29,19 @@ export class ManualClock implements WireClock {
     this.endOfTurn(run);
   }
 
-  /** Number of timers that wait. */
+  /** Number of timers that are pending. */
   get timerCount(): number {
     return this.#timers.length;
   }
 
-  /** Ends the turn, and those that follow from it. */
+  /** Runs end-of-turn callbacks until none are left; returns whether there were any. */
   settle(): boolean {
     const hadWork = this.#turnEnd.length > 0;
     while (this.#turnEnd.length > 0) for (const run of this.#turnEnd.splice(0)) run();
     return hadWork;
   }
 
-  /** Lets time pass, running what becomes due in order. */
+  /** Advances the time, running the due timers in order. */
   advance(durationMs: number): void {
     const untilMs = this.#nowMs + durationMs;
     for (let next = this.#earliest(untilMs); next !== undefined; next = this.#earliest(untilMs)) {

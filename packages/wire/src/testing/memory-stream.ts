@@ -1,6 +1,6 @@
 /**
- * Two connected byte streams in memory. Bytes travel when `deliver` is called, whole writes or cut into pieces, so a
- * test decides what arrives together. Writing answers false above a high-water mark, as a socket does.
+ * A connected pair of in-memory byte streams for tests. Bytes move only in `deliver`, as whole writes or split up, so a
+ * test controls chunk boundaries. `write` returns false above a high-water mark, like a socket.
  */
 import type { ByteListener, ByteStream, PeerInfo } from "../http2/index.ts";
 
@@ -72,7 +72,7 @@ export class MemoryStream implements ByteStream {
     this.#listener = listener;
   }
 
-  /** Hands what this end wrote to the other end; true when something moved. */
+  /** Delivers this end's writes to the other end; returns whether there were any. */
   deliver(cut: (bytes: Uint8Array) => Uint8Array[] = (bytes) => [bytes]): boolean {
     const { other } = this;
     if (other === undefined || other.isPaused || other.#listener === undefined || this.isDestroyed) return false;

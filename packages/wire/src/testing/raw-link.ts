@@ -1,6 +1,4 @@
-/**
- * A gRPC server and a peer that writes frames by hand, in memory and with scripted time.
- */
+/** A gRPC server and a raw-frame client, connected in memory with a manual clock. */
 import { GrpcServer, type StreamCall, type UnaryCall } from "../grpc/index.ts";
 import type { HttpService } from "../http/index.ts";
 import { defaultLimits, type WireLimits } from "../http2/index.ts";
@@ -9,7 +7,7 @@ import { ManualClock } from "./manual-clock.ts";
 import { MemoryStream } from "./memory-stream.ts";
 import { RawPeer } from "./raw-peer.ts";
 
-/** The server answers `/t.T/Echo`, keeps the calls of `/t.T/Wait` and `/t.T/Open`. */
+/** A test server that echoes `/t.T/Echo`, and collects the calls of `/t.T/Wait` and `/t.T/Open` without responding. */
 export class RawLink {
   readonly clock = new ManualClock();
   readonly server: GrpcServer;
@@ -48,12 +46,12 @@ export class RawLink {
     return link;
   }
 
-  /** Moves bytes until nothing moves. */
+  /** Delivers bytes until both ends are idle. */
   settle(): void {
     settle(this.clock, this.peerEnd);
   }
 
-  /** Lets what was written arrive, then time pass, with everything it causes. */
+  /** Delivers pending bytes, then advances the clock, running timers and delivering bytes. */
   advance(durationMs: number): void {
     this.settle();
     advance(this.clock, durationMs, () => this.settle());

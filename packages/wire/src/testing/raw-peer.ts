@@ -1,6 +1,6 @@
 /**
- * A client that writes frames by hand, right or wrong, and keeps the frames it gets. For tests of what a server does
- * with peers that break the rules.
+ * A test client that writes raw frames, valid or not, and records the frames it receives. Used to test how a server
+ * handles protocol violations.
  */
 import { HeaderField, HpackDecoder, HpackEncoder } from "../hpack/index.ts";
 import { clientPreface, FrameType, frameHeaderSize, putFrameHeader, putUint32, typeAndFlags } from "../http2/index.ts";

@@ -1,12 +1,13 @@
 /**
- * How long a reader may take over what is sent bit by bit. It begins with `sendStallMs`; time in which bytes wait for it
- * is taken off, and every byte it takes earns the time that byte takes at `sendRateMin`, never beyond the beginning. So
- * a reader that is slow for long, or still for `sendStallMs`, loses its stream, and one that waits for us loses nothing.
+ * The deadline for a peer to read a response that is sent incrementally. The time budget starts at `sendStallMs` and
+ * runs down while bytes are queued. Each byte sent refunds the time it takes at `sendRateMin`, up to the initial
+ * budget. So the stream is reset if the peer is slow for long or stalls for `sendStallMs`; time spent waiting for the
+ * producer does not count.
  */
 import type { Http2Stream } from "./stream.ts";
 
-/** The patience with the reader of one stream; it keeps the stream's `guardMs`. */
-export class SendPatience {
+/** Tracks the send deadline of one stream and stores it in the stream's `guardMs`. */
+export class SendDeadline {
   readonly #stream: Http2Stream;
   #leftMs: number;
   #sinceMs = 0;
@@ -17,7 +18,7 @@ export class SendPatience {
     this.#leftMs = stream.connection.limits.sendStallMs;
   }
 
-  /** To be called after bytes were queued or some of the queue has left. */
+  /** Updates the deadline. Call it after bytes were queued or sent from the queue. */
   onQueueChange(): void {
     const { clock, limits, guard } = this.#stream.connection;
     const nowMs = clock.nowMs();
