@@ -54,7 +54,8 @@ async function showsPuts(page: Page, member: ClusterMember): Promise<void> {
   await page.getByRole("link", { name: "Graphs", exact: true }).click();
   await page.getByRole("button", { name: member.name }).click();
   await page.getByRole("button", { name: "2 minutes" }).click();
-  const graph = page.getByRole("figure", { name: "Requests per second", exact: true });
+  // While the pointer is over the graph, its caption also shows the time.
+  const graph = page.getByRole("figure", { name: /^Requests per second/ });
   const { x, y, width, height } = (await graph.boundingBox())!;
   const legend = graph.getByRole("listitem").filter({ hasText: "put" });
   for (let place = 0; place < places; place++) {
