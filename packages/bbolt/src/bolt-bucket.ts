@@ -61,7 +61,7 @@ export class BoltBucket {
 
   async #page(id: number): Promise<Page> {
     for await (const page of this.#source.pages([id])) return page;
-    throw new Error("a source of pages gave none");
+    throw new Error("the page source returned no page");
   }
 
   async *#below(
@@ -94,5 +94,5 @@ export class BoltBucket {
 }
 
 function endless({ offset }: Page): BoltCorruptionError {
-  return new BoltCorruptionError({ offset, expected: "a tree of pages", found: "pages that lead back to themselves" });
+  return new BoltCorruptionError({ offset, expected: "a tree of pages", found: "a cycle of page references" });
 }

@@ -69,7 +69,7 @@ export class BoltFile {
       return new DataView((await this.#reader.read(id, 1 + head.getUint32(12, true))).buffer);
     }
     const offset = id * this.pageSizeBytes + 8;
-    throw new BoltCorruptionError({ offset, expected: "a list of free pages", found: `kind ${kind}` });
+    throw new BoltCorruptionError({ offset, expected: "a freelist page", found: `kind ${kind}` });
   }
 }
 
@@ -110,5 +110,5 @@ async function metaAt(source: BoltSource, offset: number): Promise<Meta | BoltCo
   const size = await source.read(page, offset);
   const meta = decodeMeta(page.subarray(0, size), offset);
   if (meta instanceof BoltCorruptionError || pageSizesBytes.includes(meta.pageSizeBytes)) return meta;
-  return new BoltCorruptionError({ offset, expected: "a size of pages", found: `${meta.pageSizeBytes}` });
+  return new BoltCorruptionError({ offset, expected: "a valid page size", found: `${meta.pageSizeBytes}` });
 }

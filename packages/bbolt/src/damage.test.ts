@@ -55,7 +55,7 @@ test("something else altogether is refused with what was expected, found, and wh
   const fault = await faultOf(new Uint8Array(9000));
   assert.deepEqual(
     { ...fault },
-    { name: "BoltCorruptionError", offset: 16, expected: "bbolt's mark ed0cdaed", found: "0" },
+    { name: "BoltCorruptionError", offset: 16, expected: "the magic number ed0cdaed", found: "0" },
   );
 });
 

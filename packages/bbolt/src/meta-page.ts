@@ -60,7 +60,7 @@ export function decodeMeta(page: Uint8Array, offset: number): Meta | BoltCorrupt
   if (page.length < metaPageBytes) return wrong(page.length, "a meta page", "the end of the file");
   const view = new DataView(page.buffer, page.byteOffset, page.length);
   const mark = view.getUint32(at.magic, true);
-  if (mark !== magic) return wrong(at.magic, `bbolt's mark ${magic.toString(16)}`, mark.toString(16));
+  if (mark !== magic) return wrong(at.magic, `the magic number ${magic.toString(16)}`, mark.toString(16));
   const format = view.getUint32(at.version, true);
   if (format !== version) return wrong(at.version, `format ${version}`, `format ${format}`);
   const [checksum, computed] = [view.getBigUint64(at.checksum, true), checksumOf(page)];

@@ -107,14 +107,14 @@ export class Page {
   }
 
   #checkOrder(at: number, last: Uint8Array | undefined, key: Uint8Array): void {
-    if (last !== undefined && compareKeys(last, key) >= 0) throw this.#wrong(at, `a key behind ${hex(last)}`, hex(key));
+    if (last !== undefined && compareKeys(last, key) >= 0) throw this.#wrong(at, `a key after ${hex(last)}`, hex(key));
   }
 
   /** For the first key and the last one: as long as they ascend, all others lie between. */
   #checkBounds(at: number, key: Uint8Array, { from, below }: KeyBounds): void {
-    if (from !== undefined && compareKeys(from, key) > 0) throw this.#wrong(at, `a key behind ${hex(from)}`, hex(key));
+    if (from !== undefined && compareKeys(from, key) > 0) throw this.#wrong(at, `a key after ${hex(from)}`, hex(key));
     if (below !== undefined && compareKeys(key, below) >= 0)
-      throw this.#wrong(at, `a key below ${hex(below)}`, hex(key));
+      throw this.#wrong(at, `a key before ${hex(below)}`, hex(key));
   }
 
   #wrong(place: number, expected: string, found: string): BoltCorruptionError {

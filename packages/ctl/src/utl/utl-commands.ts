@@ -14,7 +14,7 @@ const failed = (error: unknown): ExitError => {
 const statusCommand: Command<UtlSession> = {
   use: "status <filename>",
   short: "Gets backend snapshot status of a given file",
-  long: "Shows what a snapshot holds: hash, revision, number of keys, size, version.",
+  long: "Prints a snapshot's hash, revision, number of keys, size and storage version.",
   async run(session) {
     const [path] = session.args;
     if (path === undefined || session.args.length !== 1) throw refuse("snapshot status requires exactly one argument");
@@ -38,9 +38,9 @@ const statusCommand: Command<UtlSession> = {
 const restoreCommand: Command<UtlSession> = {
   use: "restore <filename> --data-dir {output dir} [options]",
   short: "Restores an etcd member snapshot to an etcd directory",
-  long: `Makes the data directory of a member of a new cluster that begins with the keys of a snapshot.
+  long: `Creates a data directory from a snapshot, for one member of a new cluster.
 
-Run it once for each member, with the same file and the same --initial-cluster; then start the members on their directories.`,
+Run it once for each member, with the same snapshot and the same --initial-cluster. Then start each member on its data directory.`,
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the output data directory" },
     { name: "wal-dir", kind: "string", preset: "", usage: "Path to the WAL directory (use --data-dir if none given)" },
@@ -69,7 +69,13 @@ Run it once for each member, with the same file and the same --initial-cluster; 
       preset: "false",
       usage: "Ignore snapshot integrity hash value (required if copied from data directory)",
     },
-    { name: "initial-memory-map-size", kind: "uint", preset: "0", usage: "Has no effect here", hidden: true },
+    {
+      name: "initial-memory-map-size",
+      kind: "uint",
+      preset: "0",
+      usage: "Ignored; accepted for compatibility",
+      hidden: true,
+    },
     {
       name: "bump-revision",
       kind: "uint",
@@ -177,10 +183,10 @@ export const defragCommand: Command<UtlSession> = {
 /** Describes `etcdutl export` and runs it: the way back to Go's etcd. */
 export const exportCommand: Command<UtlSession> = {
   use: "export --data-dir {dir}",
-  short: "Makes Go's etcd start on the data directory of a stopped member",
-  long: `Writes the store of a stopped member as the database of Go's etcd, member/snap/db.
+  short: "Converts the data directory of a stopped member for use by Go etcd",
+  long: `Writes the store of a stopped member as Go etcd's bbolt database, member/snap/db.
 
-Go's etcd then goes on as this member: start it with the same flags, in the release that the cluster's version names.`,
+Go etcd can then run as this member: start the release that matches the cluster version, with the same flags.`,
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
     { name: "wal-dir", kind: "string", preset: "", usage: "Path to the WAL directory (use --data-dir if none given)" },
@@ -188,7 +194,7 @@ Go's etcd then goes on as this member: start it with the same flags, in the rele
       name: "drop-v2",
       kind: "bool",
       preset: "false",
-      usage: "Leave out the keys of API 2 where etcd has none, which is from 3.6 on",
+      usage: "Drop the v2 keys when exporting to etcd 3.6 or later, which has no v2 store",
     },
   ],
   async run(session) {
@@ -207,7 +213,7 @@ Go's etcd then goes on as this member: start it with the same flags, in the rele
 /** Describes `etcdutl backup`, by which `ETCDCTL_API=2 etcdctl backup` reaches the files. */
 export const backupCommand: Command<UtlSession> = {
   use: "backup",
-  short: "Copies what a stopped member has of API 2",
+  short: "Backs up the v2 data of a stopped member",
   isHidden: true,
   flags: ["data-dir", "wal-dir", "backup-dir", "backup-wal-dir"].map((name) => {
     return { name, kind: "string", preset: "", usage: "", isRequired: !name.includes("wal") };
@@ -224,7 +230,7 @@ export const backupCommand: Command<UtlSession> = {
 export const migrateCommand: Command<UtlSession> = {
   use: "migrate",
   short: "Migrates schema of etcd data dir files to make them compatible with different etcd version",
-  long: "Says whether a data directory fits a release. The store has one form for every release from 3.4 on, so nothing is changed.",
+  long: "Checks that a data directory is compatible with the target version. The storage format is the same for 3.4 and later, so nothing is modified.",
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the etcd data dir", isRequired: true },
     {

@@ -8,10 +8,10 @@ import { helpTitles } from "./help-titles.ts";
 import { ProgressLine } from "./progress-line.ts";
 import type { Session } from "./session.ts";
 
-const example = `  # Save what the member at 127.0.0.1:2379 has
+const example = `  # Save a snapshot of the member at 127.0.0.1:2379
   etcdctl snapshot save backup.db
 
-  # The same from another member, over TLS
+  # Save a snapshot of another member, over TLS
   etcdctl --endpoints=https://10.0.0.2:2379 --cacert=ca.crt --cert=client.crt --key=client.key snapshot save backup.db`;
 
 /** Database files are made of whole blocks, and a SHA-256 follows them. */
@@ -75,11 +75,11 @@ async function saveSnapshot(session: Session, path: string): Promise<string> {
 
 const restoreFlags: readonly Flag[] = [
   ...["data-dir", "wal-dir", "name", "initial-cluster", "initial-cluster-token", "initial-advertise-peer-urls"].map(
-    (name): Flag => ({ name, kind: "string", preset: "", usage: "As in etcdutl" }),
+    (name): Flag => ({ name, kind: "string", preset: "", usage: "See etcdutl snapshot restore --help" }),
   ),
-  { name: "bump-revision", kind: "string", preset: "", usage: "As in etcdutl" },
-  { name: "skip-hash-check", kind: "bool", preset: "false", usage: "As in etcdutl" },
-  { name: "mark-compacted", kind: "bool", preset: "false", usage: "As in etcdutl" },
+  { name: "bump-revision", kind: "string", preset: "", usage: "See etcdutl snapshot restore --help" },
+  { name: "skip-hash-check", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
+  { name: "mark-compacted", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
 ];
 
 /** Runs a subcommand through `etcdutl`. An unknown one would print the help and exit with 0, which a script takes for success. */

@@ -158,7 +158,7 @@ test("a short password is set with a warning, one too long for the hash is refus
   const log = { debug() {}, info() {}, warn: (message: string) => void warnings.push(message), error() {} };
   const api = await ApiMember.start({ log });
   await api.ask(Auth.UserAdd, { name: "a", password: "short" });
-  assert.deepEqual(warnings, ["a short password is easily guessed"]);
+  assert.deepEqual(warnings, ["weak password: it is short enough to guess"]);
   await api.ask(Auth.UserAdd, { name: "b", password: "x".repeat(72) });
   await assert.rejects(api.ask(Auth.UserAdd, { name: "c", password: "x".repeat(73) }), { code: "passwordTooLong" });
 });

@@ -121,12 +121,14 @@ class AuthService {
     await caughtUp(this.#member);
     this.#router.callers.mustBeRoot(call);
     if (this.#member.cluster.hasEtcdBefore("3.5.0")) {
-      this.#log.warn("passwords have to be set at a member of etcd 3.4 while there is one: it knows no hashes");
+      this.#log.warn(
+        "cannot set a password: an etcd 3.4 member does not support hashed passwords; send the request to that member",
+      );
       throw etcdError("notCapable");
     }
     if (new TextEncoder().encode(password).length > passwordBytesMax) throw etcdError("passwordTooLong");
     if (password.length < passwordCharsSafe)
-      this.#log.warn("a short password is easily guessed", { "user-name": name });
+      this.#log.warn("weak password: it is short enough to guess", { "user-name": name });
     return btoa(await this.#passwords.hash(password));
   }
 }

@@ -169,8 +169,7 @@ export class MemberCluster {
         changes: this.changes,
         earlyElection: this.#earlyElection,
       },
-      onRemoved: () =>
-        this.#removed("other members say that this member has been permanently removed from the cluster"),
+      onRemoved: () => this.#removed("peers report that this member has been permanently removed from the cluster"),
     });
   }
 

@@ -25,7 +25,7 @@ export async function backUpV2(ports: BackupPorts, { from, to }: Backup): Promis
   const { disk } = ports;
   const source = memberPaths(from);
   await refuseIncomplete(disk, from.dataDir);
-  if (!(await Wal.exists(disk, source.wal))) throw new Error(`no log in ${source.wal}`);
+  if (!(await Wal.exists(disk, source.wal))) throw new Error(`no WAL found in ${source.wal}`);
   const lock = await disk.lockDirectory(from.dataDir);
   try {
     let lastIndex = 0;

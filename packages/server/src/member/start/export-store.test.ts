@@ -100,7 +100,7 @@ test("an export that ends at any moment leaves the member as it was, and etcd no
     assert.deepEqual(await stateOf(await ours.start(of34)), state);
     etcds.store = new MemoryDisk();
     const found = await etcds.start(of34).then(stateOf, (error: Error) => error.message);
-    if (!isDone && typeof found === "string") assert.match(found, /older than the log/, `operation ${++refusals}`);
+    if (!isDone && typeof found === "string") assert.match(found, /older than the WAL/, `operation ${++refusals}`);
     else assert.deepEqual(found, state);
   }
   assert.ok(refusals > 0);
@@ -108,7 +108,7 @@ test("an export that ends at any moment leaves the member as it was, and etcd no
 
 test("keys of API 2 are refused for a release that has none, unless they may be lost", async () => {
   const { host, state } = await leave({});
-  await assert.rejects(exported(host), /holds keys of API 2, which etcd 3\.7 does not have: .* --drop-v2/);
+  await assert.rejects(exported(host), /contains v2 keys, which etcd 3\.7 does not support: .* --drop-v2/);
   assert.deepEqual(await stateOf(await host.start()), state);
 });
 
@@ -128,12 +128,12 @@ test("entries behind the store are left in a form that the release reads", async
 test("a store that the log has left behind is refused", async () => {
   const { host } = await leave(of34);
   host.store = new MemoryDisk();
-  await assert.rejects(exported(host), /start the member once more/);
+  await assert.rejects(exported(host), /the store is behind the WAL/);
 });
 
 test("a log that is elsewhere is asked for", async () => {
   const { host } = await leave({ ...of34, walDir: "/fast/wal" });
-  await assert.rejects(exported(host), /whose log is not in m1\.etcd\/member\/wal: say where it is with --wal-dir/);
+  await assert.rejects(exported(host), /whose WAL is not in m1\.etcd\/member\/wal: set --wal-dir to its location/);
   assert.deepEqual(await exported(host, { walDir: "/fast/wal" }), { path: database, clusterVersion: "3.4.0" });
 });
 

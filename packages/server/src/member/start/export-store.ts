@@ -58,8 +58,8 @@ export async function exportStore(
     const guardsV2 = !options.dropsV2 && compareMinor(release, firstWithoutV2) >= 0;
     if (guardsV2 && (V2Store.open({ backend }).peek(namespaces.keys)?.nodes ?? []).length > 0) {
       const [major, minor] = release.split(".");
-      const reason = `the store holds keys of API 2, which etcd ${major}.${minor} does not have`;
-      throw new Error(`${reason}: delete them before, or leave them out with --drop-v2`);
+      const reason = `the store contains v2 keys, which etcd ${major}.${minor} does not support`;
+      throw new Error(`${reason}: delete them first, or omit them with --drop-v2`);
     }
     await shortenLog(ports, { options, view, release, guardsV2 });
     const path = `${memberPaths(options).snapshots}/db`;
@@ -92,7 +92,9 @@ async function shortenLog(ports: StoragePorts, { options, view, release, guardsV
     const rest = entries.slice(index - start.index);
     const isWhole = index >= start.index && index <= start.index + entries.length && confState !== undefined;
     if (!isWhole || (guardsV2 && rest.some(changesV2))) {
-      throw new Error("the store is behind the log: start the member once more, and stop it when it serves");
+      throw new Error(
+        "the store is behind the WAL: start the member, wait until it serves clients, stop it, and export again",
+      );
     }
     const metadata = { index, term, confState };
     await files.saveStream(metadata, piecesOf(storedSnapshotPieces(view, { release })));

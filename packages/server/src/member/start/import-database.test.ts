@@ -154,7 +154,7 @@ test("what cannot be taken whole is refused with the reason, and nothing is kept
   const { host, end, state } = await leave();
   const path = `${snapshots}/db`;
   host.disk.place(path, end);
-  await assert.rejects(host.begin({ version: "3.5.0" }), /db is of storage version 3\.6\.0, and this server reads/);
+  await assert.rejects(host.begin({ version: "3.5.0" }), /db has storage version 3\.6\.0, but this server supports/);
   // A page of the keys: the file's last ones.
   const damaged = end.slice().fill(0xff, end.length - 4096);
   host.disk.place(path, damaged);
@@ -167,7 +167,7 @@ test("a database without its log is no empty directory", async () => {
   const { end } = await leave();
   const host = new FakeHost();
   host.disk.place(`${snapshots}/db`, end);
-  await assert.rejects(host.begin(), /belongs to a member whose log is not in m1\.etcd\/member\/wal: .*--wal-dir/);
+  await assert.rejects(host.begin(), /belongs to a member whose WAL is not in m1\.etcd\/member\/wal: .*--wal-dir/);
 });
 
 test("a database that an earlier release left after its take-over is removed at the next start", async () => {

@@ -65,13 +65,15 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
     : await findDatabase(ports.disk, options, storage);
   if (found === undefined) return false;
   const { path, file, database, appliedIndex } = found;
-  ports.log.info("importing the database of another etcd", { path, "consistent-index": appliedIndex });
+  ports.log.info("importing the bbolt database of Go etcd", { path, "consistent-index": appliedIndex });
   try {
     await checkVersion(found, options.version);
     const term = storage.raftLog.term(appliedIndex);
     if (typeof term === "string") {
       const lastIndex = storage.raftLog.lastIndex();
-      throw new Error(`${path} holds entry ${appliedIndex} but the log ends at ${lastIndex}: log segments are missing`);
+      throw new Error(
+        `${path} is at applied index ${appliedIndex} but the WAL ends at ${lastIndex}: log segments are missing`,
+      );
     }
     // What an import left that was cut off: it does not count without the place in the log, which comes last.
     await backend.replace(nothing());
@@ -175,7 +177,7 @@ async function checkVersion({ path, database }: FoundDatabase, version: string):
   const value = await (await database.bucket(buckets.meta))?.get(encodeText("storageVersion"));
   const stored = value && new TextDecoder().decode(value);
   if (stored !== undefined && compareMinor(stored, version) > 0) {
-    throw new Error(`${path} is of storage version ${stored}, and this server reads those up to ${version}`);
+    throw new Error(`${path} has storage version ${stored}, but this server supports only up to ${version}`);
   }
 }
 

@@ -61,7 +61,7 @@ for (const bucket of ["key", "lease", "authUsers"])
     await (await host.start()).stop();
     host.store = new MemoryDisk();
     host.disk.place(database, bbolt(bucket, { keys: 1 }));
-    await assert.rejects(host.begin(), /holds state of version 3/);
+    await assert.rejects(host.begin(), /contains v3 data/);
   });
 
 test("a bbolt file that cannot be read is refused", async () => {

@@ -41,7 +41,7 @@ export async function importSnapshot({ ports, options, storage, backend }: Impor
   writeConfState(backend, snapshot.metadata.confState);
   writeApplied(backend, snapshot.metadata);
   await backend.commit();
-  ports.log.info("restored the v2 tree of a snapshot file", { "snapshot-index": snapshot.metadata.index });
+  ports.log.info("restored the v2 store from a snapshot file", { "snapshot-index": snapshot.metadata.index });
   await backend.close();
   return true;
 }
@@ -61,7 +61,7 @@ async function checkNoV3(v2: V2Store, { ports, options }: Pick<Import, "ports" |
   const file = await disk.open(path, "read");
   try {
     if (!(await holdsV3State(file))) return;
-    throw new Error(`${path} holds state of version 3 that is older than the log: entries between the two are missing`);
+    throw new Error(`${path} contains v3 data that is older than the WAL: the entries in between are missing`);
   } finally {
     await file.close();
   }

@@ -1,11 +1,11 @@
-/** A directory with state in it and no log: that is elsewhere, most likely, and who started or exported it forgot to say where. */
+/** Errors for a data directory that has a store but no WAL. The usual cause is a missing `--wal-dir`. */
 import { readAppliedIndex } from "../../mvcc/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 
 /** Returns the error for what was found at `path`, while there is no log in `wal`. */
 export function missingLog({ path, wal }: { readonly path: string; readonly wal: string }): Error {
   return new Error(
-    `${path} belongs to a member whose log is not in ${wal}: say where it is with --wal-dir. ` +
+    `${path} belongs to a member whose WAL is not in ${wal}: set --wal-dir to its location. ` +
       "If a restore was interrupted, empty the data directory and restore again",
   );
 }
@@ -23,5 +23,5 @@ export async function refuseStoreWithoutLog(
   await backend.close();
   if (appliedIndex > 0) throw missingLog({ path: store, wal });
   // Earlier releases restored without a marker file.
-  throw new Error(`${store} has no log in ${wal}, so a restore was interrupted: remove ${member} and restore again`);
+  throw new Error(`${store} has no WAL in ${wal}, so a restore was interrupted: remove ${member} and restore again`);
 }

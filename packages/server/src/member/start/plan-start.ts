@@ -98,7 +98,7 @@ const founderPatienceMs = 1_000;
 
 function inTime(clock: Clock, answer: Promise<PeerAnswer>): Promise<PeerAnswer> {
   return new Promise((resolve, reject) => {
-    const timer = clock.setTimer(founderPatienceMs, () => reject(new Error("no answer in time")));
+    const timer = clock.setTimer(founderPatienceMs, () => reject(new Error("request timed out")));
     answer.then(resolve, reject).finally(() => timer.cancel());
   });
 }
@@ -133,7 +133,7 @@ async function planMeeting(ports: StartPorts, options: MemberOptions, meeting: M
   const cluster = accepted(parseInitialCluster(met));
   const problem = checkMeeting(cluster, options);
   if (problem !== undefined) throw new Error(problem);
-  ports.log.info("discovered the founders of the cluster", { "initial-cluster": formatInitialCluster(cluster) });
+  ports.log.info("discovered the initial cluster members", { "initial-cluster": formatInitialCluster(cluster) });
   await checkNotBootstrapped(ports, { others: othersOf(cluster, name), memberId });
   const { clusterId, members: founders } = accepted(foundCluster(cluster, discovery.token));
   return { identity: { memberId, clusterId }, founders, members: founders };

@@ -149,7 +149,7 @@ test("a store whose log is elsewhere is no empty directory, and gets no log of i
   await first.stop();
   // Where the live store would lie, which the fake keeps apart.
   await host.disk.mkdir("m1.etcd/member/store");
-  const refusal = /member\/store belongs to a member whose log is not in m1\.etcd\/member\/wal: .*--wal-dir/;
+  const refusal = /member\/store belongs to a member whose WAL is not in m1\.etcd\/member\/wal: .*--wal-dir/;
   await assert.rejects(host.start(), refusal);
   assert.equal(await host.disk.stat("m1.etcd/member/wal"), undefined);
   const second = await host.start({ walDir });

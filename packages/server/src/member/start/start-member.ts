@@ -73,7 +73,7 @@ async function resumeStart(
   const [planned, kept] = [plan.identity, identity].map(
     (one) => `${formatId(one.memberId)} of ${formatId(one.clusterId)}`,
   );
-  throw new Error(`the flags make this member ${planned}, but its data directory was made for member ${kept}`);
+  throw new Error(`the flags identify this member as ${planned}, but its data directory was made for member ${kept}`);
 }
 
 interface Opening {
