@@ -9,7 +9,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { Database, RootDatabase, Transaction } from "lmdb";
 import { DiskError, diskErrorCodes } from "../../ports/index.ts";
-import { freeBytesAt } from "../free-space.ts";
+import { freeBytesAt } from "../os/free-space.ts";
 import { openLending } from "./lending-database.ts";
 import { databaseNames } from "./manifest.ts";
 import { allBuckets } from "./record-format.ts";

@@ -11,7 +11,7 @@ import {
   type PairSlice,
   slicesOf,
 } from "../../ports/index.ts";
-import { NodeDisk } from "../node-disk.ts";
+import { NodeDisk } from "../os/node-disk.ts";
 import { assertSpace, dataFileOf, openEnvironment } from "./environment.ts";
 import { BackgroundWriter, DataFileBuilder } from "./file/index.ts";
 import { databaseNames, emptySums, encodeManifest, manifestDatabase, manifestKey } from "./manifest.ts";

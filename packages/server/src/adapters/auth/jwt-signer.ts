@@ -1,0 +1,123 @@
+/**
+ * Tokens signed as JSON Web Tokens, with keys from files that are read again when they change. They are etcd's in both directions: the
+ * claims are `username`, `revision` and `exp`.
+ */
+import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
+import { readFileSync, statSync } from "node:fs";
+import { etcdError } from "@etcd-ts/proto";
+import type { Clock, Logger, SignedUser, SigningConfig, TokenSigner, VerifiedToken } from "../../ports/index.ts";
+
+type Jose = typeof import("jose");
+
+/** The parts that a `JwtSigner` is made of. */
+export interface JwtSignerParts {
+  readonly config: SigningConfig;
+  readonly clock: Pick<Clock, "nowMs" | "wallMs">;
+  readonly log: Logger;
+}
+
+interface Keys {
+  /** Absent where tokens can only be verified. */
+  readonly signing: KeyObject | Uint8Array | undefined;
+  readonly verifying: KeyObject | Uint8Array;
+}
+
+/** Files are looked at no more often than this. */
+const checkEveryMs = 1_000;
+
+/** See the top of this file. */
+export class JwtSigner implements TokenSigner {
+  readonly #parts: JwtSignerParts;
+  readonly #jose: Jose;
+  #keys: Keys;
+  #fingerprint: string;
+  #checkedMs: number;
+  /** Tokens signed for this second: who logs in again gets the same. */
+  #recent = { second: 0, tokens: new Map<string, Promise<string>>() };
+
+  private constructor(parts: JwtSignerParts, jose: Jose) {
+    this.#parts = parts;
+    this.#jose = jose;
+    this.#fingerprint = fingerprintOf(parts.config);
+    this.#keys = readKeys(parts.config);
+    this.#checkedMs = parts.clock.nowMs();
+  }
+
+  /** Reads the keys; rejects when one is missing, cannot be read or does not fit the other. */
+  static async open(parts: JwtSignerParts): Promise<JwtSigner> {
+    return new JwtSigner(parts, await import("jose"));
+  }
+
+  refresh(): boolean {
+    const { config, clock, log } = this.#parts;
+    const nowMs = clock.nowMs();
+    if (nowMs - this.#checkedMs < checkEveryMs) return false;
+    this.#checkedMs = nowMs;
+    try {
+      const fingerprint = fingerprintOf(config);
+      if (fingerprint === this.#fingerprint) return false;
+      this.#keys = readKeys(config);
+      this.#fingerprint = fingerprint;
+    } catch (error) {
+      log.warn("failed to reload the JWT keys; keeping the previous keys", { error });
+      return false;
+    }
+    this.#recent.tokens.clear();
+    log.info("reloaded the JWT keys");
+    return true;
+  }
+
+  sign(user: SignedUser): Promise<string> {
+    const second = Math.floor(this.#parts.clock.wallMs() / 1000);
+    if (second !== this.#recent.second) this.#recent = { second, tokens: new Map() };
+    const id = `${user.revision} ${user.username}`;
+    const token = this.#recent.tokens.get(id) ?? this.#sign(user, second);
+    this.#recent.tokens.set(id, token);
+    return token;
+  }
+
+  async verify(token: string): Promise<VerifiedToken | undefined> {
+    const { config, clock } = this.#parts;
+    try {
+      const { payload } = await this.#jose.jwtVerify(token, this.#keys.verifying, {
+        algorithms: [config.method],
+        currentDate: new Date(clock.wallMs()),
+      });
+      const { username, revision, exp } = payload;
+      if (typeof username !== "string" || typeof revision !== "number") return undefined;
+      return { username, revision, expiresMs: exp === undefined ? undefined : exp * 1000 };
+    } catch (error) {
+      if (error instanceof this.#jose.errors.JOSEError || error instanceof TypeError) return undefined;
+      throw error;
+    }
+  }
+
+  async #sign({ username, revision }: SignedUser, second: number): Promise<string> {
+    const { signing } = this.#keys;
+    if (signing === undefined) throw etcdError("authVerifyOnly");
+    const { method, ttlMs } = this.#parts.config;
+    const claims = { username, revision, exp: Math.floor(second + ttlMs / 1000) };
+    return new this.#jose.SignJWT(claims).setProtectedHeader({ alg: method, typ: "JWT" }).sign(signing);
+  }
+}
+
+/** Changes when one of the files is written or replaced. */
+function fingerprintOf({ publicKeyFile, privateKeyFile }: SigningConfig): string {
+  const files = [publicKeyFile, privateKeyFile].filter((file) => file !== "").map((file) => statSync(file));
+  return files.map(({ ino, size, mtimeMs }) => `${ino} ${size} ${mtimeMs}`).join(",");
+}
+
+function readKeys({ method, publicKeyFile, privateKeyFile }: SigningConfig): Keys {
+  const content = (file: string) => (file === "" ? undefined : readFileSync(file));
+  const [publicKey, privateKey] = [content(publicKeyFile), content(privateKeyFile)];
+  if (method.startsWith("HS")) {
+    if (privateKey === undefined || privateKey.length === 0) throw etcdError("authMissingKey");
+    return { signing: privateKey, verifying: privateKey };
+  }
+  const signing = privateKey && createPrivateKey(privateKey);
+  const derived = signing && createPublicKey(signing);
+  const verifying = publicKey === undefined ? derived : createPublicKey(publicKey);
+  if (verifying === undefined) throw etcdError("authMissingKey");
+  if (derived !== undefined && !derived.equals(verifying)) throw etcdError("authKeyMismatch");
+  return { signing, verifying };
+}

@@ -1,0 +1,70 @@
+/**
+ * The files of the dashboard's page, which lie in `dist/dashboard` beside this program. They are read once, when somebody asks for the first
+ * one: some hundred kilobytes. `x.js.br` and `x.js.gz` are other forms of `x.js`.
+ */
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync } from "node:fs";
+import { extname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { PageFile, PageFiles } from "../../ports/index.ts";
+
+/** From the bundled program, from a library's part beside it, and from a compiled module in a clone. */
+const places = ["./dashboard/", "../dashboard/", "../../../../../dist/dashboard/"];
+const encodings: Readonly<Record<string, string>> = { ".br": "br", ".gz": "gzip" };
+const types: Readonly<Record<string, string>> = {
+  ".html": "text/html; charset=utf-8",
+  ".js": "text/javascript; charset=utf-8",
+  ".css": "text/css; charset=utf-8",
+  ".svg": "image/svg+xml",
+  ".png": "image/png",
+  ".ico": "image/x-icon",
+  ".json": "application/json",
+  ".txt": "text/plain; charset=utf-8",
+  ".webmanifest": "application/manifest+json",
+};
+const tagLetters = 20;
+
+/** Finds files by their path below the folder; there are none where the page was not built. */
+export class BuiltPage implements PageFiles {
+  readonly #folders: readonly string[];
+  #files: ReadonlyMap<string, PageFile> | undefined;
+
+  /** `folders` are tried in turn; the first that holds a page counts. */
+  constructor(folders = places.map((place) => fileURLToPath(new URL(place, import.meta.url)))) {
+    this.#folders = folders;
+  }
+
+  find(path: string): PageFile | undefined {
+    this.#files ??= this.#folders.map(readFolder).find((files) => files.has("index.html")) ?? new Map();
+    return this.#files.get(path);
+  }
+}
+
+function readFolder(folder: string): ReadonlyMap<string, PageFile> {
+  const contents = new Map(namesIn(folder).map((name) => [name, readFileSync(join(folder, name))]));
+  const files = new Map<string, PageFile>();
+  for (const [name, identity] of contents) {
+    if (encodings[extname(name)] !== undefined) continue;
+    const packed = Object.entries(encodings).flatMap(([ending, encoding]) => {
+      const content = contents.get(name + ending);
+      return content === undefined ? [] : [[encoding, content] as const];
+    });
+    files.set(name, {
+      type: types[extname(name)] ?? "application/octet-stream",
+      tag: createHash("sha256").update(identity).digest("base64url").slice(0, tagLetters),
+      forms: { identity, ...Object.fromEntries(packed) },
+    });
+  }
+  return files;
+}
+
+/** Paths of all files below a folder, with `/` between their names; none when there is no such folder. */
+function namesIn(folder: string): string[] {
+  try {
+    return readdirSync(folder, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map((entry) => join(entry.parentPath, entry.name).slice(folder.length).replaceAll("\\", "/").replace(/^\//, ""));
+  } catch {
+    return [];
+  }
+}

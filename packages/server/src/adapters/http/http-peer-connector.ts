@@ -1,0 +1,269 @@
+/**
+ * Connections to other members over `node:http` and `node:https`; streams are read by themselves (`plain-stream.ts`). Requests
+ * reuse idle connections, long-lived streams have one each. Every wait has a deadline: connecting, silence on a stream, the answer to a request.
+ */
+import { type ClientRequest, Agent as HttpAgent, request as httpRequest, type IncomingMessage } from "node:http";
+import { type AgentOptions, Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from "node:https";
+import type { TcpNetConnectOpts } from "node:net";
+import { isSecure, isUnix, type MemberUrl, parseUrl } from "../../membership/index.ts";
+import {
+  type LinkAnswer,
+  type LinkHeaders,
+  type LinkRequest,
+  type OpenedStream,
+  type PeerConnector,
+  type StreamEvents,
+  silenceReason,
+} from "../../ports/index.ts";
+import { SystemHosts } from "../net/system-hosts.ts";
+import { PeerTlsAgent, type PeerTlsMaterial } from "../tls/peer-tls-material.ts";
+import { openPlainStream } from "./plain-stream.ts";
+
+/** Idle connections are dropped before the other side does it. */
+const idleTimeoutMs = 4_000;
+const answerBytesMax = 100 * 1024 * 1024;
+/** Bytes that a stream reads ahead. */
+const highWaterBytes = 256 * 1024;
+
+/** How other members are reached. */
+export interface HttpPeerConnectorOptions {
+  readonly tls: PeerTlsMaterial | undefined;
+  /** How long a connection may take to be made, the look-up of the host included. */
+  readonly connectTimeoutMs: number;
+  /** The address of this machine to speak from; absent: the system chooses. */
+  readonly localAddress?: string | undefined;
+}
+
+/** The question for a stream. */
+type StreamRequest = Parameters<PeerConnector["openStream"]>[1];
+/** The file or the address of a socket. */
+type Place = Partial<TcpNetConnectOpts> & { readonly path?: string };
+
+const pooled: AgentOptions = { keepAlive: true, timeout: idleTimeoutMs, maxSockets: 16, noDelay: true };
+
+export class HttpPeerConnector implements PeerConnector {
+  readonly #connecting: Omit<HttpPeerConnectorOptions, "tls">;
+  readonly #tls: PeerTlsMaterial | undefined;
+  readonly #http = new HttpAgent(pooled);
+  readonly #https: HttpsAgent;
+  /** For streams, which have a connection each. */
+  readonly #httpsAlone: HttpsAgent;
+  /** Ends each connection that is in use. */
+  readonly #open = new Set<() => void>();
+  readonly #hosts = new SystemHosts();
+
+  constructor({ tls, ...connecting }: HttpPeerConnectorOptions) {
+    this.#connecting = connecting;
+    this.#tls = tls;
+    const agent = (options: AgentOptions) => (tls ? new PeerTlsAgent(tls, options) : new HttpsAgent(options));
+    this.#https = agent(pooled);
+    this.#httpsAlone = agent({});
+  }
+
+  openStream(url: string, request: StreamRequest, events: StreamEvents): OpenedStream {
+    const parsed = parseUrl(url);
+    if (!parsed.ok || (isSecure(parsed.value) && this.#tls === undefined))
+      return this.#requestStream(url, request, events);
+    const { address } = parsed.value;
+    const tls = isSecure(parsed.value) ? this.#tls : undefined;
+    let stream: OpenedStream;
+    const close = () => stream.close();
+    try {
+      stream = openPlainStream(
+        { ...request, where: this.#placeOf(parsed.value), host: address, tls },
+        {
+          onOpen: (headers) => events.onOpen(headers),
+          onData: (chunk) => events.onData(chunk),
+          onEnd: (how) => {
+            this.#open.delete(close);
+            events.onEnd(how);
+          },
+          // Whatever it was, `node:http` reads all answers. It is asked again: a refusal has done nothing, and a stream takes the place of the last.
+          onUnusual: () => {
+            this.#open.delete(close);
+            stream = this.#requestStream(url, request, events);
+          },
+        },
+      );
+    } catch (error) {
+      return endedLater(error as Error, events);
+    }
+    this.#open.add(close);
+    return { close };
+  }
+
+  #requestStream(url: string, request: StreamRequest, events: StreamEvents): OpenedStream {
+    let ended = false;
+    let outgoing: ClientRequest | undefined;
+    const end = (how: Parameters<StreamEvents["onEnd"]>[0]) => {
+      if (ended) return;
+      ended = true;
+      outgoing?.destroy();
+      events.onEnd(how);
+    };
+    try {
+      outgoing = this.#request(url, { method: "GET", path: request.path, headers: request.headers, isAlone: true });
+    } catch (error) {
+      return endedLater(error as Error, events);
+    }
+    outgoing.setTimeout(request.silenceMs, () => end({ error: new Error(silenceReason) }));
+    outgoing.on("error", (error: NodeJS.ErrnoException) =>
+      end({ error, nobodyListens: error.code === "ECONNREFUSED" }),
+    );
+    let isAnswered = false;
+    outgoing.on("close", () => {
+      if (!isAnswered) end({ error: new Error("the connection was closed without an answer") });
+    });
+    outgoing.on("response", (incoming) => {
+      isAnswered = true;
+      incoming.on("error", (error) => end({ error }));
+      if (incoming.statusCode !== 200) {
+        void collect(incoming).then(
+          (answer) => end({ refusal: answer }),
+          (error: Error) => end({ error }),
+        );
+        return;
+      }
+      events.onOpen(incoming.headers as LinkHeaders);
+      incoming.on("data", (chunk: Uint8Array) => {
+        if (!ended) events.onData(chunk);
+      });
+      incoming.on("close", () => end({}));
+    });
+    outgoing.end();
+    return { close: () => end({}) };
+  }
+
+  request(url: string, { method, path, headers, body, timeoutMs }: LinkRequest): Promise<LinkAnswer> {
+    return new Promise((resolve, reject) => {
+      const fixed = body instanceof Uint8Array ? { "Content-Length": String(body.length) } : {};
+      const outgoing = this.#request(url, { method, path, headers: { ...headers, ...fixed } });
+      let isAnswered = false;
+      const fail = (error: Error) => {
+        reject(error);
+        outgoing.destroy();
+      };
+      const giveUp = () => fail(new Error(`no answer within ${timeoutMs} ms`));
+      // Silence breaks an upload; from its last byte on, an answer that drips in has no more time than one that does not come.
+      outgoing.setTimeout(timeoutMs, giveUp);
+      let timer: NodeJS.Timeout | undefined;
+      const awaitAnswer = () => {
+        if (!outgoing.destroyed) timer = setTimeout(giveUp, timeoutMs);
+      };
+      outgoing.on("error", fail);
+      outgoing.on("close", () => {
+        clearTimeout(timer);
+        if (!isAnswered) fail(new Error("the connection was closed without an answer"));
+      });
+      outgoing.on("response", (incoming) => {
+        isAnswered = true;
+        void collect(incoming).then((answer) => {
+          resolve(answer);
+          // Whoever has answered already does not want the rest.
+          if (!outgoing.writableEnded) outgoing.destroy();
+        }, fail);
+      });
+      if (!(body instanceof Uint8Array)) return void send(outgoing, body).then(awaitAnswer, fail);
+      awaitAnswer();
+      outgoing.end(body);
+    });
+  }
+
+  close(): void {
+    for (const end of this.#open) end();
+    this.#http.destroy();
+    this.#https.destroy();
+  }
+
+  /** Where a member is to be reached, as sockets are told. */
+  #placeOf(url: MemberUrl): Place {
+    const { host, port, path } = url;
+    if (isUnix(url)) return { path };
+    const { connectTimeoutMs, localAddress } = this.#connecting;
+    return {
+      host,
+      port: Number(port),
+      localAddress,
+      lookup: this.#hosts.lookup,
+      // Of a host with several addresses the next is tried only then: Node gives up the one before, and a far one needs its time.
+      // Node accepts only an integer.
+      autoSelectFamilyAttemptTimeout: Math.ceil(connectTimeoutMs / 2),
+    };
+  }
+
+  #request(
+    url: string,
+    options: { method: string; path: string; headers: LinkHeaders; isAlone?: true },
+  ): ClientRequest {
+    const parsed = parseUrl(url);
+    if (!parsed.ok) throw new Error(parsed.error);
+    const headers = Object.fromEntries(Object.entries(options.headers).filter(([, value]) => value !== undefined));
+    const { path: socketPath, ...where } = this.#placeOf(parsed.value);
+    const common: RequestOptions = {
+      ...where,
+      socketPath,
+      method: options.method,
+      path: options.path,
+      headers,
+      timeout: this.#connecting.connectTimeoutMs,
+    };
+    const { isAlone = false } = options;
+    const outgoing = isSecure(parsed.value)
+      ? httpsRequest({ ...common, agent: isAlone ? this.#httpsAlone : this.#https })
+      : httpRequest({ ...common, agent: !isAlone && this.#http, highWaterMark: highWaterBytes } as RequestOptions);
+    outgoing.setNoDelay(true);
+    const end = () => void outgoing.destroy();
+    this.#open.add(end);
+    outgoing.on("close", () => this.#open.delete(end));
+    return outgoing;
+  }
+}
+
+/** Ends a stream that could not even be asked for. Addresses come from the log; one that cannot be used is a peer that cannot be reached. */
+function endedLater(error: Error, events: StreamEvents): OpenedStream {
+  let hasEnded = false;
+  const end = (how: Parameters<StreamEvents["onEnd"]>[0]) => {
+    if (!hasEnded) events.onEnd(how);
+    hasEnded = true;
+  };
+  setImmediate(() => end({ error }));
+  return { close: () => end({}) };
+}
+
+async function send(outgoing: ClientRequest, body: AsyncIterable<Uint8Array>): Promise<void> {
+  for await (const piece of body) {
+    if (outgoing.destroyed) return;
+    if (!outgoing.write(piece)) await drained(outgoing);
+  }
+  outgoing.end();
+}
+
+function drained(outgoing: ClientRequest): Promise<void> {
+  return new Promise((resolve) => {
+    const goOn = () => {
+      outgoing.removeListener("drain", goOn);
+      outgoing.removeListener("close", goOn);
+      resolve();
+    };
+    outgoing.on("drain", goOn);
+    outgoing.on("close", goOn);
+  });
+}
+
+function collect(incoming: IncomingMessage): Promise<LinkAnswer> {
+  return new Promise((resolve, reject) => {
+    const chunks: Buffer[] = [];
+    let size = 0;
+    incoming.on("data", (chunk: Buffer) => {
+      size += chunk.length;
+      if (size > answerBytesMax) incoming.destroy(new Error("the answer is too large"));
+      else chunks.push(chunk);
+    });
+    incoming.on("end", () => {
+      const headers = incoming.headers as LinkHeaders;
+      resolve({ status: incoming.statusCode ?? 0, headers, body: Buffer.concat(chunks) });
+    });
+    incoming.on("error", reject);
+    incoming.on("close", () => reject(new Error("the answer was cut off")));
+  });
+}

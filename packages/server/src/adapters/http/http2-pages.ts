@@ -1,0 +1,119 @@
+/**
+ * Carries what comes over HTTP/2 and is no gRPC call to the `HttpHandler` that serves HTTP/1.1 too. Deadlines, windows and the
+ * collecting of bodies are the connection's. As many requests are served at once as HTTP/1.1 may have connections; those count whose
+ * clients have gone, as long as their handlers work.
+ */
+import { HeaderField, type HttpExchange, type HttpService, type OutgoingField } from "@etcd-ts/wire";
+import type { ClientSignal, HttpRequest, HttpResponse, HttpTls } from "../../ports/index.ts";
+import { dateOf, hasBody, isSendable } from "./http1-answer.ts";
+import { splitTarget } from "./http1-request.ts";
+import { type Http1ServerOptions, http1Limits } from "./http1-server.ts";
+import { LeaveSignal } from "./leave-signal.ts";
+
+const plainText = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
+const tooLarge: HttpResponse = { status: 413, headers: plainText, body: "http: request body too large\n" };
+const twoHosts: HttpResponse = { status: 400, headers: plainText, body: "400 Bad Request: too many Host headers\n" };
+const internalError: HttpResponse = { status: 500, headers: plainText, body: "Internal Server Error\n" };
+/** They speak of an HTTP/1.1 connection and have no meaning here. */
+const connectionHeaders: ReadonlySet<string> = new Set(["connection", "keep-alive", "transfer-encoding", "upgrade"]);
+const noBytes = new Uint8Array(0);
+
+/** Serves the pages of one handler on any number of HTTP/2 connections. */
+export class Http2Pages implements HttpService {
+  readonly bodySizeMax: number;
+  readonly #options: Http1ServerOptions;
+  readonly #servedMax: number;
+  #servedCount = 0;
+
+  constructor(options: Http1ServerOptions) {
+    const { bodyBytesMax, connectionsMax } = { ...http1Limits, ...options.limits };
+    this.#options = options;
+    this.bodySizeMax = bodyBytesMax;
+    this.#servedMax = connectionsMax;
+  }
+
+  serve(exchange: HttpExchange): void {
+    if (this.#servedCount >= this.#servedMax) exchange.refuse();
+    else void this.#serve(exchange);
+  }
+
+  async #serve(exchange: HttpExchange): Promise<void> {
+    const { handler, log } = this.#options;
+    this.#servedCount++;
+    try {
+      const { body } = exchange;
+      // Repeated headers arrive joined.
+      if (exchange.head.headers["host"]?.includes(", ") === true) await this.#send(twoHosts, exchange);
+      else await this.#send(body === "too large" ? tooLarge : await handler(requestOf(exchange, body)), exchange);
+    } catch (error) {
+      log.error("HTTP handler failed", { path: exchange.head.target, method: exchange.head.method, error });
+      // Once the head is out, only the end is left.
+      if (exchange.hasHead) exchange.abort();
+      else await this.#send(internalError, exchange);
+    }
+    this.#servedCount--;
+  }
+
+  async #send(answer: HttpResponse, exchange: HttpExchange): Promise<void> {
+    const { status, body } = answer;
+    const fields = [...fieldsOf(answer.headers), ...fieldsOf(answer.commonHeaders ?? {})];
+    fields.push(fieldOf("date", dateOf(this.#options.clock.wallMs())));
+    const isShown = hasBody(status) && exchange.head.method !== "HEAD";
+    if (typeof body === "string" || body instanceof Uint8Array) {
+      const bytes = typeof body === "string" ? Buffer.from(body) : body;
+      if (hasBody(status)) fields.push(fieldOf("content-length", String(bytes.length)));
+      exchange.begin(status, fields, !isShown || bytes.length === 0);
+      if (isShown) exchange.end(bytes);
+      return;
+    }
+    exchange.begin(status, fields, !isShown);
+    if (isShown) await sendStream(body, exchange);
+  }
+}
+
+/** Sends pieces as they come, at the speed the client reads them; stops asking for more when it has gone. */
+async function sendStream(body: AsyncIterable<Uint8Array>, exchange: HttpExchange): Promise<void> {
+  for await (const piece of body) {
+    if (exchange.cancelled) return;
+    if (!exchange.write(piece)) await new Promise<void>((resolve) => exchange.onWritable(resolve));
+  }
+  exchange.end(noBytes);
+}
+
+function fieldsOf(headers: Readonly<Record<string, string>>): OutgoingField[] {
+  return Object.entries(headers).flatMap(([name, value]) => {
+    if (!isSendable(name, value)) throw new TypeError(`header ${name} cannot be sent`);
+    const lower = name.toLowerCase();
+    return connectionHeaders.has(lower) ? [] : [fieldOf(lower, value)];
+  });
+}
+
+function fieldOf(name: string, value: string): OutgoingField {
+  return { field: new HeaderField(name, value), repeats: false };
+}
+
+/** As handlers see it, whatever carries it. */
+function requestOf(exchange: HttpExchange, body: Uint8Array): HttpRequest {
+  const { method, target, headers } = exchange.head;
+  const { peer } = exchange;
+  let signal: LeaveSignal | undefined;
+  return {
+    method,
+    ...splitTarget(target),
+    headers,
+    body,
+    get tls(): HttpTls | undefined {
+      if (peer.tls === undefined) return undefined;
+      const { isVerified, certificate } = peer.tls;
+      return { clientCommonName: (isVerified && certificate?.commonName) || "" };
+    },
+    remoteAddress: peer.address,
+    get signal(): ClientSignal {
+      if (signal !== undefined) return signal;
+      const made = new LeaveSignal(exchange.cancelled);
+      exchange.onCancel(() => made.abort());
+      signal = made;
+      return made;
+    },
+  };
+}

@@ -1,0 +1,176 @@
+import assert from "node:assert/strict";
+import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders } from "node:http2";
+import { type AddressInfo, createServer } from "node:net";
+import { afterEach, describe, test } from "node:test";
+import { routeSocket } from "@etcd-ts/wire/node";
+import { type HttpHandler, type HttpRequest, silentLogger } from "../../ports/index.ts";
+import { NodeClock } from "../os/node-clock.ts";
+import type { Http1Limits } from "./http1-server.ts";
+import { PageServer } from "./page-server.ts";
+
+const text = { "Content-Type": "text/plain" };
+const cleanups: (() => void)[] = [];
+afterEach(() => {
+  for (const cleanup of cleanups.splice(0)) cleanup();
+});
+
+/** A server on a free port, and a client's connection to it over HTTP/2. */
+async function start(handler: HttpHandler, limits: Partial<Http1Limits> = {}) {
+  const pages = new PageServer({ handler, clock: new NodeClock(), log: silentLogger, limits });
+  const listener = createServer((socket) => routeSocket(socket, { ...pages, sniffDeadlineMs: 10_000 }));
+  await new Promise<void>((done) => listener.listen(0, "127.0.0.1", done));
+  const url = `http://127.0.0.1:${(listener.address() as AddressInfo).port}`;
+  const session = connect(url);
+  session.on("error", () => {});
+  cleanups.push(() => {
+    listener.close();
+    session.destroy();
+  });
+  return { pages, url, session };
+}
+
+interface Asked {
+  readonly path?: string;
+  readonly method?: string;
+  readonly body?: string;
+}
+
+interface Answer {
+  readonly status: number;
+  readonly headers: Record<string, unknown>;
+  readonly body: string;
+}
+
+function ask(session: ClientHttp2Session, { path = "/", method = "GET", body }: Asked): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    const stream = session.request({ ":path": path, ":method": method, "x-told": "1" });
+    let answer: IncomingHttpHeaders = {};
+    let said = "";
+    stream.on("response", (headers) => {
+      answer = headers;
+    });
+    stream.on("data", (chunk) => {
+      said += chunk;
+    });
+    stream.on("error", reject);
+    stream.on("end", () => {
+      // Node adds a symbol of its own, which entries leave out.
+      const { ":status": status, date, ...headers } = Object.fromEntries(Object.entries(answer));
+      assert.ok(date);
+      resolve({ status: Number(status), headers, body: said });
+    });
+    stream.end(body);
+  });
+}
+
+/** The same request over HTTP/1.1. */
+async function askPlainly(url: string, { path = "/", ...request }: Asked): Promise<Answer> {
+  const answer = await fetch(url + path, { ...request, headers: { "x-told": "1", connection: "close" } });
+  const { date, connection, ...headers } = Object.fromEntries(answer.headers);
+  assert.ok(date && connection);
+  return { status: answer.status, headers, body: await answer.text() };
+}
+
+async function* pieces(...texts: string[]): AsyncGenerator<Uint8Array> {
+  for (const piece of texts) yield new TextEncoder().encode(piece);
+}
+
+const tell = (request: HttpRequest) => {
+  const { method, path, query, headers, tls } = request;
+  return JSON.stringify([method, path, query, headers["host"], headers["x-told"], tls, String(request.body)]);
+};
+
+describe("a page is the same over HTTP/2 and HTTP/1.1:", () => {
+  const pages: readonly (readonly [string, Asked, HttpHandler])[] = [
+    ["a text", {}, (request) => ({ status: 200, headers: text, body: tell(request) })],
+    [
+      "a query",
+      { path: "/v2/keys/a%20b?wait=true&x" },
+      (request) => ({ status: 201, headers: {}, body: tell(request) }),
+    ],
+    [
+      "a body",
+      { method: "PUT", body: "value=ü" },
+      async (request) => ({ status: 200, headers: text, body: request.body }),
+    ],
+    ["common headers", {}, () => ({ status: 200, headers: text, commonHeaders: { "X-Etcd-Index": "1" }, body: "" })],
+    ["HEAD", { method: "HEAD" }, () => ({ status: 200, headers: text, body: "unseen" })],
+    ["no content", { method: "PUT" }, () => ({ status: 204, headers: {}, body: "" })],
+    ["a body too large", { method: "PUT", body: "x".repeat(101) }, () => ({ status: 200, headers: {}, body: "" })],
+    ["a large answer", {}, () => ({ status: 200, headers: text, body: "x".repeat(3_000_000) })],
+    ["a failure", {}, () => Promise.reject(new Error("secret"))],
+    ["a header that cannot be sent", {}, () => ({ status: 200, headers: { a: "b\r\nc: d" }, body: "" })],
+  ];
+  for (const [name, request, handler] of pages)
+    test(name, async () => {
+      const { url, session } = await start(handler, { bodyBytesMax: 100 });
+      assert.deepEqual(await ask(session, request), await askPlainly(url, request));
+    });
+
+  test("a stream", async () => {
+    const { url, session } = await start(() => ({ status: 200, headers: text, body: pieces("a", "", "bc") }));
+    const { headers, ...plain } = await askPlainly(url, {});
+    assert.equal(headers["transfer-encoding"], "chunked");
+    assert.deepEqual(await ask(session, {}), { ...plain, headers: { "content-type": "text/plain" } });
+  });
+});
+
+test("a handler learns that its client has gone, whose connection goes on", async () => {
+  let asked = () => {};
+  const begun = new Promise<void>((resolve) => {
+    asked = resolve;
+  });
+  let left = () => {};
+  const gone = new Promise<void>((resolve) => {
+    left = resolve;
+  });
+  const { session } = await start(async ({ path, signal }) => {
+    if (path === "/wait") {
+      asked();
+      await new Promise<void>((done) => signal.addEventListener("abort", () => done()));
+      left();
+    }
+    return { status: 200, headers: text, body: path };
+  });
+  const waiting = session.request({ ":path": "/wait" });
+  waiting.on("error", () => {});
+  await begun;
+  waiting.close(constants.NGHTTP2_CANCEL);
+  await gone;
+  assert.equal((await ask(session, { path: "/next" })).body, "/next");
+});
+
+test("requests beyond the bound are refused, so that clients ask again", async () => {
+  let answer = () => {};
+  const { session } = await start(
+    () =>
+      new Promise((resolve) => {
+        answer = () => resolve({ status: 200, headers: text, body: "late" });
+      }),
+    { connectionsMax: 1 },
+  );
+  const first = ask(session, {});
+  await assert.rejects(ask(session, {}), /NGHTTP2_REFUSED_STREAM/);
+  answer();
+  assert.equal((await first).body, "late");
+});
+
+test("close() lets an answer under way finish, then ends the connection", async () => {
+  let answer = () => {};
+  let asked = () => {};
+  const begun = new Promise<void>((resolve) => {
+    asked = resolve;
+  });
+  const { pages, session } = await start(() => {
+    asked();
+    return new Promise((resolve) => {
+      answer = () => resolve({ status: 200, headers: text, body: "late" });
+    });
+  });
+  const first = ask(session, {});
+  await begun;
+  const closed = pages.close({ graceMs: 60_000 });
+  answer();
+  assert.equal((await first).body, "late");
+  await closed;
+});

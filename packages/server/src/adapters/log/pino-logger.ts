@@ -1,0 +1,116 @@
+/**
+ * Logs through pino in the shape of etcd's zap logger: one JSON object a line with `level`, `ts`, `msg` and the fields
+ * by their kebab-case names; or, with the format `console`, tab-separated for people. Lines are written synchronously:
+ * the last words of a dying member are the ones that matter. What an output does not take now, a full disk say, it gets with the next
+ * line, up to `heldBytesMax`; it never ends the member. pino is loaded with the first logger: an embedded member has none.
+ */
+import { createRequire } from "node:module";
+import type { pino } from "pino";
+import type { LogFields, Logger, LogLevel, LogRotation } from "../../ports/index.ts";
+import { JournalOutput, type LogTarget } from "./journal-output.ts";
+import { RotatingFile, type RotatingFileOptions } from "./rotating-file.ts";
+
+/** Bytes that are kept of lines that could not be written; later lines are lost. */
+const heldBytesMax = 1024 * 1024;
+
+let library: typeof pino | undefined;
+
+function loadPino(): typeof pino {
+  library ??= (createRequire(import.meta.url)("pino") as { readonly pino: typeof pino }).pino;
+  return library;
+}
+
+/** The log flags in the form that the configuration has. */
+export interface PinoLoggerOptions {
+  readonly level: LogLevel;
+  readonly format: "json" | "console";
+  /** `stderr`, `stdout`, `systemd/journal`, or paths of files to append to. */
+  readonly outputs: readonly string[];
+  /** For files among the outputs; absent: they grow. */
+  readonly rotation?: LogRotation | undefined;
+}
+
+/** The `Logger` of a running member. */
+export class PinoLogger implements Logger {
+  readonly #pino: pino.Logger;
+  readonly #files: readonly { end(): void }[];
+
+  /** Opens the outputs; throws when a file cannot be opened. */
+  constructor({ level, format, outputs, rotation }: PinoLoggerOptions) {
+    const onFailure = (error: unknown) => this.warn("failed to rotate the log file", { error });
+    const targets = outputs.map((output) => openOutput(output, rotation && { rotation, onFailure }));
+    this.#files = targets.filter((_, i) => outputs[i] !== "stderr" && outputs[i] !== "stdout");
+    const write = (line: string) => {
+      const text = format === "console" ? consoleLine(line) : line;
+      for (const target of targets) target.write(text);
+    };
+    const stream = targets.length === 1 && format === "json" ? targets[0]! : { write };
+    this.#pino = loadPino()({ ...shape, level: pinoLevel(level) }, stream);
+  }
+
+  debug(message: string, fields?: LogFields): void {
+    if (this.#pino.isLevelEnabled("debug")) this.#pino.debug({ caller: callerOf(this.debug), ...fields }, message);
+  }
+
+  info(message: string, fields?: LogFields): void {
+    if (this.#pino.isLevelEnabled("info")) this.#pino.info({ caller: callerOf(this.info), ...fields }, message);
+  }
+
+  warn(message: string, fields?: LogFields): void {
+    if (this.#pino.isLevelEnabled("warn")) this.#pino.warn({ caller: callerOf(this.warn), ...fields }, message);
+  }
+
+  error(message: string, fields?: LogFields): void {
+    if (this.#pino.isLevelEnabled("error")) this.#pino.error({ caller: callerOf(this.error), ...fields }, message);
+  }
+
+  /** Takes effect with the next line. */
+  setLevel(level: LogLevel): void {
+    this.#pino.level = pinoLevel(level);
+  }
+
+  /** Closes the files; lines after that are lost. */
+  close(): void {
+    this.#pino.level = "silent";
+    for (const file of this.#files) file.end();
+  }
+}
+
+/** Returns the file and line that called a method of the logger, `server.js:12`. */
+function callerOf(method: (message: string, fields?: LogFields) => void): string {
+  const { stackTraceLimit } = Error;
+  const place: { stack?: string } = {};
+  Error.stackTraceLimit = 1;
+  Error.captureStackTrace(place, method);
+  Error.stackTraceLimit = stackTraceLimit;
+  return /([^/\\(\s]+:\d+):\d+\)?$/.exec(place.stack ?? "")?.[1] ?? "unknown";
+}
+
+const shape: pino.LoggerOptions = {
+  base: null,
+  timestamp: () => `,"ts":"${new Date().toISOString()}"`,
+  formatters: { level: (label) => ({ level: label }) },
+  serializers: { error: (error: unknown) => (error instanceof Error ? error.message : error) },
+};
+
+/** `panic` and `fatal` silence everything that a member logs through the port. */
+function pinoLevel(level: LogLevel): string {
+  return level === "panic" ? "fatal" : level;
+}
+
+function openOutput(output: string, rotating?: Omit<RotatingFileOptions, "path">): LogTarget {
+  if (output === "systemd/journal") return new JournalOutput(openOutput("stderr"));
+  const dest = output === "stderr" ? 2 : output === "stdout" ? 1 : output;
+  const isFile = typeof dest === "string";
+  const target = loadPino().destination({ dest, append: true, sync: true, maxLength: heldBytesMax });
+  // Without a listener a failed write would throw where the line was logged.
+  target.on("error", () => {});
+  return isFile && rotating !== undefined ? new RotatingFile(target, { path: dest, ...rotating }) : target;
+}
+
+/** Time, level, caller, message, and the fields as JSON, with tabs between. */
+function consoleLine(line: string): string {
+  const { level, ts, caller, msg, ...fields } = JSON.parse(line) as Record<string, unknown>;
+  const rest = Object.keys(fields).length > 0 ? `\t${JSON.stringify(fields)}` : "";
+  return `${ts}\t${level}\t${caller}\t${msg}${rest}\n`;
+}

@@ -1,0 +1,14 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RecordedMetrics } from "../../testing/index.ts";
+import { declareRuntimeMetrics } from "./runtime-metrics.ts";
+
+test("memory has the figures that Go's programs have, and they fit together", () => {
+  const metrics = new RecordedMetrics();
+  declareRuntimeMetrics(metrics);
+  const read = (name: string) => metrics.value(`go_memstats_${name}_bytes`)!;
+  assert.ok(read("alloc") > 0);
+  assert.ok(read("heap_inuse") <= read("heap_sys"));
+  assert.ok(read("heap_idle") > 0);
+  assert.ok(read("sys") > read("alloc"));
+});

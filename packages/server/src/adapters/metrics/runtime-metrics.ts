@@ -1,0 +1,56 @@
+/**
+ * Figures of the runtime under the names that Go's programs have for them, where Node has the same: dashboards and alerts on memory and
+ * threads go on. What only Go has (goroutines, its allocator's parts) is left out; `nodejs_*` tells more.
+ */
+import { readFileSync } from "node:fs";
+import { getHeapStatistics } from "node:v8";
+import type { Metrics } from "../../ports/index.ts";
+import { residentBytes } from "./resident-memory.ts";
+
+const figures: readonly [name: string, help: string, read: () => number][] = [
+  [
+    "go_memstats_alloc_bytes",
+    "Number of bytes allocated in heap and currently in use. Equals to /memory/classes/heap/objects:bytes.",
+    () => getHeapStatistics().used_heap_size,
+  ],
+  [
+    "go_memstats_heap_alloc_bytes",
+    "Number of heap bytes allocated and currently in use, same as go_memstats_alloc_bytes. Equals to /memory/classes/heap/objects:bytes.",
+    () => getHeapStatistics().used_heap_size,
+  ],
+  [
+    "go_memstats_heap_inuse_bytes",
+    "Number of heap bytes that are in use. Equals to /memory/classes/heap/objects:bytes + /memory/classes/heap/unused:bytes",
+    () => getHeapStatistics().used_heap_size,
+  ],
+  [
+    "go_memstats_heap_idle_bytes",
+    "Number of heap bytes waiting to be used. Equals to /memory/classes/heap/released:bytes + /memory/classes/heap/free:bytes.",
+    () => getHeapStatistics().total_heap_size - getHeapStatistics().used_heap_size,
+  ],
+  [
+    "go_memstats_heap_sys_bytes",
+    "Number of heap bytes obtained from system. Equals to /memory/classes/heap/objects:bytes + /memory/classes/heap/unused:bytes + /memory/classes/heap/released:bytes + /memory/classes/heap/free:bytes.",
+    () => getHeapStatistics().total_heap_size,
+  ],
+  [
+    "go_memstats_sys_bytes",
+    "Number of bytes obtained from system. Equals to /memory/classes/total:byte.",
+    residentBytes,
+  ],
+  ["go_threads", "Number of OS threads created.", threadCount],
+];
+
+/** Declares the figures; they are read when somebody scrapes. */
+export function declareRuntimeMetrics(metrics: Metrics): void {
+  for (const [name, help, read] of figures) metrics.gaugeOf({ name, help }, read);
+}
+
+/** Threads of this process; 0 where the system does not tell. */
+function threadCount(): number {
+  try {
+    return Number(/^Threads:\s+(\d+)$/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1] ?? 0);
+  } catch {
+    return 0;
+  }
+}

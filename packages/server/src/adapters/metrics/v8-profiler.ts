@@ -1,0 +1,63 @@
+/**
+ * Profiles by V8's own sampling, in the formats that Chromium's developer tools and speedscope open: `.cpuprofile` and `.heapprofile`.
+ * Nothing is sampled, and the inspector not even loaded, until somebody asks.
+ */
+import type { Session } from "node:inspector/promises";
+import type { ClientSignal, ProfileKind, Profiler } from "../../ports/index.ts";
+
+/** Samples a second; a profile of some minutes still fits the memory. */
+const cpuIntervalMicros = 1_000;
+const heapIntervalBytes = 128 * 1024;
+
+/** The `Profiler` of a running server. */
+export class V8Profiler implements Profiler {
+  readonly commandLine = process.argv;
+  #isBusy = false;
+
+  async take(
+    kind: ProfileKind,
+    { seconds, signal }: { readonly seconds: number; readonly signal: ClientSignal },
+  ): Promise<string | undefined> {
+    if (this.#isBusy) return undefined;
+    this.#isBusy = true;
+    const { Session } = await import("node:inspector/promises");
+    const session = new Session();
+    session.connect();
+    try {
+      const stop = kind === "cpu" ? await startCpu(session) : await startHeap(session, kind);
+      await passed(seconds, signal);
+      return JSON.stringify(await stop());
+    } finally {
+      session.disconnect();
+      this.#isBusy = false;
+    }
+  }
+}
+
+async function startCpu(session: Session): Promise<() => Promise<object>> {
+  await session.post("Profiler.enable");
+  await session.post("Profiler.setSamplingInterval", { interval: cpuIntervalMicros });
+  await session.post("Profiler.start");
+  return async () => (await session.post("Profiler.stop")).profile;
+}
+
+async function startHeap(session: Session, kind: "heap" | "allocations"): Promise<() => Promise<object>> {
+  const isAll = kind === "allocations";
+  const collected = { includeObjectsCollectedByMajorGC: isAll, includeObjectsCollectedByMinorGC: isAll };
+  await session.post("HeapProfiler.startSampling", { samplingInterval: heapIntervalBytes, ...collected });
+  return async () => (await session.post("HeapProfiler.stopSampling")).profile;
+}
+
+/** Resolves after so many seconds, or when the signal is given. */
+function passed(seconds: number, signal: ClientSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const done = () => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", done);
+      resolve();
+    };
+    const timer = setTimeout(done, seconds * 1000);
+    signal.addEventListener("abort", done, { once: true });
+    if (signal.aborted) done();
+  });
+}

@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { Socket } from "node:net";
+import { test } from "node:test";
+import { silentLogger } from "../../ports/index.ts";
+import { FakeClock } from "../../testing/index.ts";
+import { connectionShares } from "./connection-limit.ts";
+import { type ConnectionUse, EvictingLimit } from "./evicting-limit.ts";
+
+/** Fills a limit with connections of these uses, oldest first, and admits one more; returns the positions of those that were closed. */
+function closedBy(uses: readonly ConnectionUse[]): number[] {
+  const clock = new FakeClock();
+  const limit = new EvictingLimit({ connectionsMax: uses.length, side: "peer", clock, log: silentLogger });
+  const sockets = [...uses, "idle" as const].map((use) => {
+    const socket = new Socket();
+    if (limit.admit(socket)) limit.mark(socket, use);
+    return socket;
+  });
+  return sockets.flatMap(({ destroyed }, at) => (destroyed ? [at] : []));
+}
+
+test("a new connection evicts the oldest idle one, else the oldest active one, and never a pinned one", () => {
+  assert.deepEqual(closedBy(["pinned", "active", "idle", "idle"]), [2]);
+  assert.deepEqual(closedBy(["pinned", "active", "active"]), [1]);
+  assert.deepEqual(closedBy(["pinned", "pinned"]), [2]);
+});
+
+test("stalled requests do not make new connections evict each other", () => {
+  assert.deepEqual(closedBy(["active", "active", "active", "active", "active", "idle"]), [0]);
+});
+
+test("the shares leave descriptors for files under every limit", () => {
+  for (const descriptors of [128, 200, 256, 300, 512, 1024, 4096, 65_536, 1_048_576]) {
+    const { clients, peers, metrics } = connectionShares(descriptors);
+    assert.ok(descriptors - clients - peers - metrics >= Math.min(150, descriptors / 3), `with ${descriptors}`);
+  }
+});

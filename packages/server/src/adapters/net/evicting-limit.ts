@@ -1,0 +1,69 @@
+/**
+ * A limit on connections under which a new connection evicts an old one. Leaked connections therefore cannot lock anybody out: they
+ * are the oldest. It suits listeners whose clients reconnect at no loss, such as peers and monitoring.
+ */
+import type { Socket } from "node:net";
+import type { Clock, Logger } from "../../ports/index.ts";
+import { RejectionLog } from "../tls/rejection-log.ts";
+import type { ConnectionGate } from "./connection-limit.ts";
+
+/** `idle`: waits for a request. `active`: in a request. `pinned`: a raft stream or a snapshot, which is never evicted. */
+export type ConnectionUse = "idle" | "active" | "pinned";
+
+/** The limit, the name of the listeners for the log, and the log. */
+export interface EvictingLimitOptions {
+  readonly connectionsMax: number;
+  readonly side: "peer" | "metrics";
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** Counts the connections of all listeners that share it. */
+export class EvictingLimit implements ConnectionGate {
+  readonly #options: EvictingLimitOptions;
+  readonly #evictions: RejectionLog;
+  /** Each set is in the order in which its sockets came to that use. */
+  readonly #sockets: Readonly<Record<ConnectionUse, Set<Socket>>> = {
+    idle: new Set(),
+    active: new Set(),
+    pinned: new Set(),
+  };
+
+  constructor(options: EvictingLimitOptions) {
+    this.#options = options;
+    this.#evictions = new RejectionLog(options);
+  }
+
+  /** Counts a new connection as idle, and makes room for it; it is refused only if all others are pinned. */
+  admit(socket: Socket): boolean {
+    const { idle, active, pinned } = this.#sockets;
+    if (idle.size + active.size + pinned.size >= this.#options.connectionsMax) {
+      // A few idle ones among many active ones are new arrivals, not the leak.
+      const [evicted = socket] = idle.size * 4 >= active.size ? idle : active;
+      this.#evict(evicted);
+      if (evicted === socket) return false;
+    }
+    idle.add(socket);
+    socket.once("close", () => this.#forget(socket));
+    return true;
+  }
+
+  /** Records what an admitted connection is used for now; does nothing once it is closed. */
+  mark(socket: Socket, use: ConnectionUse): void {
+    if (this.#forget(socket)) this.#sockets[use].add(socket);
+  }
+
+  #forget(socket: Socket): boolean {
+    const { idle, active, pinned } = this.#sockets;
+    return idle.delete(socket) || active.delete(socket) || pinned.delete(socket);
+  }
+
+  #evict(socket: Socket): void {
+    const { side, connectionsMax } = this.#options;
+    const source = socket.remoteAddress ?? "";
+    const message = `closed a connection on ${side} endpoint: too many are open; look for a leak, or raise ulimit -n`;
+    this.#evictions.warn(message, { source, reason: side }, { "remote-addr": source, limit: connectionsMax });
+    this.#forget(socket);
+    socket.destroy();
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * DNS over `node:dns`: hosts as the system resolves them (hosts file included); SRV records and the names of addresses from
+ * the name servers it is configured with, or from those that are named.
+ */
+import { Resolver } from "node:dns/promises";
+import type { DnsResolver, HostLookup, ServiceRecord } from "../../ports/index.ts";
+import { SystemHosts } from "./system-hosts.ts";
+
+export class NodeDns implements DnsResolver, HostLookup {
+  readonly #resolver = new Resolver();
+  readonly #hosts = new SystemHosts();
+
+  /** `servers`: IP addresses of name servers, with or without a port; empty: the system's. */
+  constructor({ servers }: { readonly servers: readonly string[] }) {
+    if (servers.length > 0) this.#resolver.setServers(servers);
+  }
+
+  async services(service: string): Promise<readonly ServiceRecord[]> {
+    const records = await answered(service, this.#resolver.resolveSrv(service));
+    return records.map(({ name, port, priority, weight }) => ({ host: name, port, priority, weight }));
+  }
+
+  async address(host: string): Promise<string> {
+    return (await this.addresses(host))[0]!;
+  }
+
+  async addresses(host: string): Promise<readonly string[]> {
+    const found = await answered(host, this.#hosts.addresses(host));
+    return found.map(({ address }) => address);
+  }
+
+  async names(address: string): Promise<readonly string[]> {
+    return answered(address, this.#resolver.reverse(address));
+  }
+}
+
+async function answered<T>(question: string, answer: Promise<T>): Promise<T> {
+  try {
+    return await answer;
+  } catch (error) {
+    const { code, message } = error as Error & { code?: string };
+    // Go's words for what happens most.
+    const reason = code === "ENOTFOUND" || code === "ENODATA" ? "no such host" : message;
+    throw new Error(`lookup ${question}: ${reason}`, { cause: error });
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * Passes connections on to members of a cluster, byte by byte: for clients that know only one address. Every connection goes to the
+ * endpoint whose turn it is; one that cannot be reached is left out until it answers again.
+ */
+import { connect, createServer, type Server, type Socket } from "node:net";
+import type { ClientEndpoint, EndpointPool } from "../../discovery/index.ts";
+import { shortageOf } from "../../lib/shortage.ts";
+import type { Clock, Logger, Timer } from "../../ports/index.ts";
+import { RejectionLog } from "../tls/rejection-log.ts";
+import { boundAddress, type ListenAddress, listenOn } from "./bound-address.ts";
+import { ConnectionLimit, descriptorLimit, tooManyConnections } from "./connection-limit.ts";
+
+/** Longest wait for an endpoint to take a connection. */
+const connectTimeoutMs = 10_000;
+/** A shorter `--retry-delay` would probe a member that is down in a busy loop. */
+const retryDelayMsMin = 100;
+
+/** Settings and collaborators of a gateway: an address, the endpoints, a clock and a log. */
+export interface TcpGatewayOptions {
+  readonly where: ListenAddress;
+  readonly pool: EndpointPool;
+  /** Pause between two tries to reach endpoints that do not answer. */
+  readonly retryDelayMs: number;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** A gateway that takes connections. */
+export class TcpGateway {
+  readonly #options: TcpGatewayOptions;
+  readonly #server: Server;
+  readonly #sockets = new Set<Socket>();
+  readonly #limit = new ConnectionLimit({ descriptors: descriptorLimit(), descriptorsEach: 2 });
+  readonly #rejections: RejectionLog;
+  #retry: Timer | undefined;
+
+  private constructor(options: TcpGatewayOptions) {
+    this.#options = options;
+    this.#rejections = new RejectionLog(options);
+    this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => void this.#serve(client));
+  }
+
+  /** Starts listening; rejects when the address cannot be had. */
+  static async open(options: TcpGatewayOptions): Promise<TcpGateway> {
+    const gateway = new TcpGateway(options);
+    await listenOn(gateway.#server, options.where);
+    // Accepting may fail for lack of memory or descriptors; a later connection may succeed.
+    gateway.#server.on("error", (error) => options.log.warn("failed to accept a connection", { error }));
+    gateway.#retryLater();
+    return gateway;
+  }
+
+  /** Address that the gateway listens on, as `host:port`. */
+  get address(): string {
+    return boundAddress(this.#server);
+  }
+
+  /** Ends all connections and stops listening. */
+  async close(): Promise<void> {
+    this.#retry?.cancel();
+    const closed = new Promise<void>((resolve) => {
+      this.#server.close(() => resolve());
+    });
+    for (const socket of this.#sockets) socket.destroy();
+    await closed;
+  }
+
+  async #serve(client: Socket): Promise<void> {
+    if (!this.#limit.admit(client)) return this.#rejections.warn(tooManyConnections, { source: "", reason: "" }, {});
+    this.#track(client);
+    const { pool, retryDelayMs, log } = this.#options;
+    for (let endpoint = pool.next(); endpoint !== undefined; endpoint = pool.next()) {
+      const member = await this.#reach(endpoint);
+      const shortage = shortageOf(member);
+      if (shortage !== undefined) {
+        // The endpoint is not at fault, and stays active.
+        this.#rejections.warn("rejected a client connection", { source: "", reason: shortage }, { error: shortage });
+        break;
+      }
+      if (member instanceof Error) {
+        pool.failed(endpoint);
+        const address = addressOf(endpoint);
+        log.warn("deactivated endpoint", { address, "retry-delay-ms": retryDelayMs, error: member.message });
+      } else if (client.destroyed) {
+        member.destroy();
+        return;
+      } else {
+        client.pipe(member);
+        member.pipe(client);
+        client.once("close", () => member.destroy());
+        member.once("close", () => client.destroy());
+        return;
+      }
+    }
+    client.destroy();
+  }
+
+  #reach({ host, port }: ClientEndpoint): Promise<Socket | Error> {
+    return new Promise((resolve) => {
+      const socket = connect({ host, port, allowHalfOpen: true, noDelay: true, timeout: connectTimeoutMs });
+      this.#track(socket);
+      socket.once("connect", () => {
+        socket.setTimeout(0);
+        resolve(socket);
+      });
+      socket.once("timeout", () => socket.destroy(new Error(`no answer within ${connectTimeoutMs} ms`)));
+      socket.once("error", resolve);
+      socket.once("close", () => resolve(new Error("closed")));
+    });
+  }
+
+  /** Looks now and then whether endpoints that were left out answer again. */
+  #retryLater(): void {
+    const { pool, log, clock, retryDelayMs } = this.#options;
+    const tryAgain = async () => {
+      const tries = pool.silent.map(async (endpoint) => {
+        const socket = await this.#reach(endpoint);
+        if (socket instanceof Error) return;
+        socket.destroy();
+        pool.answered(endpoint);
+        log.info("activated", { address: addressOf(endpoint) });
+      });
+      await Promise.all(tries);
+      if (this.#server.listening) this.#retryLater();
+    };
+    this.#retry = clock.setTimer(Math.max(retryDelayMs, retryDelayMsMin), () => void tryAgain());
+  }
+
+  #track(socket: Socket): void {
+    this.#sockets.add(socket);
+    socket.setKeepAlive(true, 30_000);
+    socket.on("error", () => {});
+    socket.once("close", () => this.#sockets.delete(socket));
+  }
+}
+
+function addressOf({ host, port }: ClientEndpoint): string {
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}

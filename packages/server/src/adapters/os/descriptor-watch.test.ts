@@ -1,0 +1,21 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeClock } from "../../testing/index.ts";
+import { usedDescriptors, watchDescriptors } from "./descriptor-watch.ts";
+
+test("the log tells once when 80 % of the descriptors are used, and again when it was better meanwhile", () => {
+  const clock = new FakeClock();
+  const told: unknown[] = [];
+  let used = 79;
+  watchDescriptors({ clock, log: { warn: (_, fields) => told.push(fields) }, used: () => used, limit: () => 100 });
+  for (const now of [80, 95, 20, 81]) {
+    used = now;
+    clock.advance(60_000);
+  }
+  assert.deepEqual(told, [
+    { used: 80, limit: 100 },
+    { used: 81, limit: 100 },
+  ]);
+});
+
+test("usedDescriptors() counts what this process has open", () => assert.ok(usedDescriptors() > 2));

@@ -1,0 +1,123 @@
+/**
+ * Time of the real machine: `performance.now`, `Date.now`, Node's timers. All work handed to `endOfTurn` in one turn
+ * shares one `setImmediate`, so that a thousand requests read from the sockets cost one flush:
+ *
+ *     input ─▶ … ─▶ setImmediate: work of endOfTurn ─▶ promises that it settled ─▶ setImmediate: work of afterTurn ─▶ input
+ */
+import { performance } from "node:perf_hooks";
+import type { Clock, Timer } from "../../ports/index.ts";
+import { LoopLoad } from "./loop-load.ts";
+import { starvedMs } from "./starved-thread.ts";
+import { WakefulLoop } from "./wakeful-loop.ts";
+
+/** Node runs longer delays at once; they are waited for in pieces. */
+const delayMsMax = 2 ** 31 - 1;
+
+/** The `Clock` of a running member. */
+export class NodeClock implements Clock {
+  #batch: (() => void)[] = [];
+  #last: (() => void)[] = [];
+  #isScheduled = false;
+  /** The end of a turn is under way, promises included. */
+  #isEnding = false;
+  readonly #loop: WakefulLoop;
+  readonly #load = new LoopLoad({ nowMs: () => this.nowMs(), idleMs: () => this.idleMs(), starvedMs });
+  readonly #end = (): void => {
+    this.#isScheduled = false;
+    this.#isEnding = true;
+    const batch = this.#batch;
+    this.#batch = [];
+    runAll(batch, (run) => this.endOfTurn(run));
+  };
+  readonly #finish = (): void => {
+    this.#isEnding = false;
+    const last = this.#last;
+    this.#last = [];
+    runAll(last, (run) => this.afterTurn(run));
+    if (!this.#isScheduled) this.#loop.turnEnded();
+  };
+
+  /** `staysAwake: false` spares the processor between requests in quick succession, for whoever else lives in this process. */
+  constructor({ staysAwake }: { readonly staysAwake: boolean } = { staysAwake: true }) {
+    this.#loop = new WakefulLoop({
+      nowMs: () => performance.now(),
+      inNextRound: setImmediate,
+      starvedMs: staysAwake ? starvedMs : () => undefined,
+    });
+  }
+
+  nowMs(): number {
+    return performance.now();
+  }
+
+  wallMs(): number {
+    return Date.now();
+  }
+
+  idleMs(): number {
+    return performance.eventLoopUtilization().idle + this.#loop.awakeMs;
+  }
+
+  isBusy(): boolean {
+    return this.#load.isBusy();
+  }
+
+  setTimer(delayMs: number, run: () => void): Timer {
+    return new NodeTimer(delayMs, run);
+  }
+
+  endOfTurn(run: () => void): void {
+    this.#batch.push(run);
+    this.#schedule();
+  }
+
+  afterTurn(run: () => void): void {
+    this.#last.push(run);
+    if (!this.#isEnding) this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    if (!this.#isEnding) this.#loop.turnBegan();
+    // Both run in one round of the loop, and between the two Node runs all ticks and promises.
+    setImmediate(this.#end);
+    setImmediate(this.#finish);
+  }
+}
+
+/** One failing piece must not swallow the others of its turn: they go to `again`. */
+function runAll(batch: readonly (() => void)[], again: (run: () => void) => void): void {
+  let done = 0;
+  try {
+    while (done < batch.length) batch[done++]!();
+  } finally {
+    for (; done < batch.length; done++) again(batch[done]!);
+  }
+}
+
+class NodeTimer implements Timer {
+  readonly #dueMs: number;
+  readonly #run: () => void;
+  #handle: NodeJS.Timeout | undefined;
+
+  constructor(delayMs: number, run: () => void) {
+    this.#dueMs = performance.now() + delayMs;
+    this.#run = run;
+    this.#arm(delayMs);
+  }
+
+  cancel(): void {
+    clearTimeout(this.#handle);
+  }
+
+  #arm(delayMs: number): void {
+    const waitMs = Math.min(delayMsMax, Math.max(0, Math.ceil(delayMs)));
+    this.#handle = setTimeout(() => {
+      // Node's timers count whole milliseconds of the loop's own clock and may come a fraction early.
+      const leftMs = this.#dueMs - performance.now();
+      if (leftMs > 0) this.#arm(leftMs);
+      else this.#run();
+    }, waitMs);
+  }
+}

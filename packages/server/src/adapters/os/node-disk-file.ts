@@ -1,0 +1,167 @@
+/**
+ * An open file of the real disk. Space is reserved by writing zeros: Node has no `fallocate`, and blocks that were
+ * written once sync faster than blocks only promised (44 µs against 73 µs for 4 KiB on ext4), because no later sync
+ * has to record that they became valid.
+ */
+import * as fs from "node:fs";
+import type { FileHandle } from "node:fs/promises";
+import { assert } from "../../lib/assert.ts";
+import { type DiskDone, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
+import { tryLockDescriptor } from "./file-lock.ts";
+import { nodeDiskError } from "./node-disk-error.ts";
+
+/**
+ * Zeros go out in pieces. Linux caches a piece as one folio, if it can, and looks at all of its pages at every later write
+ * and sync in it: a record of 368 bytes costs 46 µs of processor time in a folio of 2 MiB, 22 µs in one of 64 KiB.
+ */
+const zeroPieceBytes = 64 * 1024;
+/** Synced as often as this, so that the log's own syncs never queue behind a whole segment of zeros. */
+const zeroSyncBytes = 2 * 1024 * 1024;
+let zeros: Uint8Array | undefined;
+
+/** A `DiskFile` over a file handle, which it owns: closing this closes the handle. */
+export class NodeDiskFile implements DiskFile {
+  readonly path: string;
+  readonly #handle: FileHandle;
+  readonly #syncs: boolean;
+  #closed = false;
+
+  /** Without `syncs` every sync answers at once. */
+  constructor(handle: FileHandle, { path, syncs }: { path: string; syncs: boolean }) {
+    this.path = path;
+    this.#handle = handle;
+    this.#syncs = syncs;
+  }
+
+  tryLock(): boolean {
+    try {
+      return tryLockDescriptor(this.#descriptor());
+    } catch (error) {
+      throw this.#failed("lock", error);
+    }
+  }
+
+  sizeBytes(): Promise<number> {
+    return this.#attempt("stat", async () => (await this.#handle.stat()).size);
+  }
+
+  read(into: Uint8Array, position: number): Promise<number> {
+    return this.#attempt("read", async () => {
+      let count = 0;
+      while (count < into.byteLength) {
+        const { bytesRead } = await this.#handle.read(into, count, into.byteLength - count, position + count);
+        if (bytesRead === 0) break;
+        count += bytesRead;
+      }
+      return count;
+    });
+  }
+
+  write(chunks: readonly Uint8Array[], position: number, done: DiskDone): void {
+    const sizeBytes = byteLength(chunks);
+    fs.writev(this.#descriptor(), chunks, position, (error, written) => {
+      if (error !== null) return done(this.#failed("write", error));
+      if (written === sizeBytes) return done();
+      if (written === 0) return done(this.#stuck());
+      // A short write is usually a full disk: writing the rest brings the reason to light.
+      this.write([joinedFrom(chunks, written)], position + written, done);
+    });
+  }
+
+  writeNow(chunks: readonly Uint8Array[], position: number): void {
+    try {
+      // Node looks at every element of a list, which takes longer than a short write.
+      let written =
+        chunks.length === 1
+          ? fs.writeSync(this.#descriptor(), chunks[0]!, 0, chunks[0]!.length, position)
+          : fs.writevSync(this.#descriptor(), chunks, position);
+      if (written === byteLength(chunks)) return;
+      for (let rest = joinedFrom(chunks, written); rest.byteLength > 0; ) {
+        const count = fs.writeSync(this.#descriptor(), rest, 0, rest.byteLength, position + written);
+        if (count === 0) throw this.#stuck();
+        written += count;
+        rest = rest.subarray(count);
+      }
+    } catch (error) {
+      throw this.#failed("write", error);
+    }
+  }
+
+  truncate(sizeBytes: number): Promise<void> {
+    return this.#attempt("truncate", () => this.#handle.truncate(sizeBytes));
+  }
+
+  preallocate(sizeBytes: number): Promise<void> {
+    return this.#attempt("preallocate", async () => {
+      zeros ??= new Uint8Array(zeroPieceBytes);
+      let syncedTo = (await this.#handle.stat()).size;
+      for (let at = syncedTo; at < sizeBytes; ) {
+        const { bytesWritten } = await this.#handle.write(zeros, 0, Math.min(zeroPieceBytes, sizeBytes - at), at);
+        at += bytesWritten;
+        if (at - syncedTo < zeroSyncBytes && at < sizeBytes) continue;
+        if (this.#syncs) await this.#handle.datasync();
+        syncedTo = at;
+      }
+    });
+  }
+
+  datasync(done: DiskDone): void {
+    if (!this.#syncs) return done();
+    fs.fdatasync(this.#descriptor(), (error) => {
+      if (error === null) done();
+      else done(this.#failed("datasync", error));
+    });
+  }
+
+  datasyncNow(): void {
+    if (!this.#syncs) return;
+    try {
+      fs.fdatasyncSync(this.#descriptor());
+    } catch (error) {
+      throw this.#failed("datasync", error);
+    }
+  }
+
+  sync(): Promise<void> {
+    if (!this.#syncs) return Promise.resolve();
+    return this.#attempt("sync", () => this.#handle.sync());
+  }
+
+  async close(): Promise<void> {
+    if (this.#closed) return;
+    this.#closed = true;
+    await this.#attempt("close", () => this.#handle.close());
+  }
+
+  #descriptor(): number {
+    assert(!this.#closed, () => `${this.path} is closed`);
+    return this.#handle.fd;
+  }
+
+  async #attempt<T>(operation: string, act: () => Promise<T>): Promise<T> {
+    try {
+      return await act();
+    } catch (error) {
+      throw this.#failed(operation, error);
+    }
+  }
+
+  #stuck(): DiskError {
+    return new DiskError(diskErrorCodes.io, { operation: "write", path: this.path });
+  }
+
+  #failed(operation: string, error: unknown): DiskError {
+    return nodeDiskError(error, { operation, path: this.path });
+  }
+}
+
+function byteLength(chunks: readonly Uint8Array[]): number {
+  let sum = 0;
+  for (const chunk of chunks) sum += chunk.length;
+  return sum;
+}
+
+/** Returns the chunks without their first `skip` bytes, in one piece. */
+function joinedFrom(chunks: readonly Uint8Array[], skip: number): Uint8Array {
+  return new Uint8Array(Buffer.concat(chunks)).subarray(skip);
+}

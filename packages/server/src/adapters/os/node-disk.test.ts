@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { chmod, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { diskContract } from "../../ports/index.ts";
+import { NodeDisk } from "./node-disk.ts";
+
+for (const { name, run } of diskContract) {
+  test(`real disk: ${name}`, async (t) => {
+    const dir = await mkdtemp(join(tmpdir(), "etcd-disk-"));
+    t.after(() => rm(dir, { recursive: true, force: true }));
+    await run({ disk: new NodeDisk(), dir }, assert);
+  });
+}
+
+test("stat() tells the permissions of a directory that others may enter", async (t) => {
+  const dir = await mkdtemp(join(tmpdir(), "etcd-disk-"));
+  t.after(() => rm(dir, { recursive: true, force: true }));
+  const modes = [];
+  for (const mode of [0o700, 0o755, 0o710]) {
+    await chmod(dir, mode);
+    modes.push((await new NodeDisk().stat(dir))?.openMode);
+  }
+  assert.deepEqual(modes, [undefined, "drwxr-xr-x", "drwx--x---"]);
+});
+
+test("mkdir() fails at once where the system makes no directories, as below /proc", async () => {
+  await assert.rejects(new NodeDisk({ syncs: true }).mkdir("/proc/etcd/member"), /mkdir/);
+});
+
+test("lockDirectory() refuses a directory of another process, and takes it once that one was killed", async (t) => {
+  const dir = await mkdtemp(join(tmpdir(), "etcd-disk-"));
+  t.after(() => rm(dir, { recursive: true, force: true }));
+  const module = new URL("./node-disk.js", import.meta.url).href;
+  const script = `
+    const { NodeDisk } = await import(${JSON.stringify(module)});
+    await new NodeDisk().lockDirectory(${JSON.stringify(dir)});
+    process.stdout.write("locked");
+    setInterval(() => {}, 1000);`;
+  const owner = spawn(process.execPath, ["--input-type=module", "-e", script], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  t.after(() => owner.kill("SIGKILL"));
+  await once(owner.stdout, "data");
+  const disk = new NodeDisk();
+  await assert.rejects(disk.lockDirectory(dir), { code: "ELOCKED" });
+  owner.kill("SIGKILL");
+  await once(owner, "exit");
+  await (await disk.lockDirectory(dir)).release();
+});

@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { type Logger, silentLogger } from "../../ports/index.ts";
+import { DatagramReceiver } from "../../testing/index.ts";
+import { JournalOutput } from "../log/journal-output.ts";
+import { tellServiceManager } from "./service-manager.ts";
+
+const dir = mkdtempSync(join(tmpdir(), "notify-"));
+after(() => rmSync(dir, { recursive: true }));
+
+async function received(path: string, send: () => void): Promise<string> {
+  const receiver = await DatagramReceiver.open(path);
+  send();
+  return receiver.next().finally(() => receiver.close());
+}
+
+for (const path of [join(dir, "notify"), `@etcd-test-${process.pid}`])
+  test(`systemd hears that the service is ready, at ${path[0] === "@" ? "an abstract name" : "a file"}`, async () => {
+    const tell = () => tellServiceManager("READY=1", { socket: path, log: silentLogger });
+    assert.equal(await received(path, tell), "READY=1");
+  });
+
+test("without systemd nothing is told, and one that does not listen is a warning", () => {
+  const said: string[] = [];
+  const log: Logger = {
+    ...silentLogger,
+    warn: (message, fields) => void said.push(`${message}: ${fields?.["error"]}`),
+  };
+  tellServiceManager("READY=1", { socket: undefined, log });
+  tellServiceManager("STOPPING=1", { socket: join(dir, "nobody"), log });
+  assert.equal(said.length, 1);
+  assert.match(said[0]!, /^failed to notify systemd: Error: cannot send to .*nobody: ENOENT$/);
+});
+
+test("the journal gets a line as one message, with its priority; what it does not take goes elsewhere", async () => {
+  const elsewhere: string[] = [];
+  const otherwise = { write: (text: string) => elsewhere.push(text), end() {} };
+  const line = '{"level":"warn","ts":"2026-01-01T00:00:00.000Z","msg":"slow"}';
+  const path = join(dir, "journal");
+  const data = await received(path, () => {
+    const journal = new JournalOutput(otherwise, { path });
+    journal.write(`${line}\n`);
+    journal.write(`${"x".repeat(2 ** 20)}\n`);
+    journal.end();
+  });
+  const size = String.fromCharCode(line.length, 0, 0, 0, 0, 0, 0, 0);
+  assert.equal(data, `PRIORITY=4\nSYSLOG_IDENTIFIER=etcd\nMESSAGE\n${size}${line}\n`);
+  new JournalOutput(otherwise, { path: join(dir, "nobody") }).write("last words\n");
+  assert.deepEqual(
+    elsewhere.map(({ length }) => length),
+    [2 ** 20 + 1, 11],
+  );
+});

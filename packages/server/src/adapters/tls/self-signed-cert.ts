@@ -1,0 +1,99 @@
+/**
+ * The certificate a member makes for itself under `--auto-tls`: ECDSA P-256, for the hosts it listens on, kept as
+ * `cert.pem` and `key.pem` where etcd keeps its own, and used again by every later start until it runs out. It encrypts;
+ * it proves nothing to a client that was not given this very certificate.
+ */
+import { KeyObject, randomBytes, webcrypto, type X509Certificate } from "node:crypto";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Clock, Logger } from "../../ports/index.ts";
+import { readKeyPair } from "./tls-files.ts";
+
+/** Where the certificate is kept and whom it names. */
+export interface SelfSignedOptions {
+  readonly dir: string;
+  /** Host names and IP addresses, without ports. */
+  readonly hosts: readonly string[];
+  readonly validityYears: number;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** Paths as `--cert-file` and `--key-file` take them. */
+export interface CertificateFiles {
+  readonly certFile: string;
+  readonly keyFile: string;
+}
+
+const dayMs = 24 * 3_600_000;
+const yearMs = 365 * dayMs;
+/** The latest date that a certificate can name, which stands for no expiry (RFC 5280, section 4.1.2.5). */
+const lastDateMs = Date.UTC(9999, 11, 31, 23, 59, 59);
+const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
+
+/** Whether a certificate has run out or will within a day: time for a new one. */
+export function isRunningOut({ validTo }: X509Certificate, clock: Clock): boolean {
+  return Date.parse(validTo) - clock.wallMs() < dayMs;
+}
+
+/** The files of the member's own certificate; made now unless there is one that can be used and is not about to run out. */
+export async function selfSignedCertificate(options: SelfSignedOptions): Promise<CertificateFiles> {
+  const { dir, hosts, validityYears, clock, log } = options;
+  const files = { certFile: join(dir, "cert.pem"), keyFile: join(dir, "key.pem") };
+  if (isUsable(files, options)) return files;
+  const notBefore = new Date(clock.wallMs());
+  const notAfter = new Date(Math.min(clock.wallMs() + validityYears * yearMs, lastDateMs));
+  log.warn("automatically generate certificates", { "certificate-validity-bound-not-after": notAfter });
+  const { cert, key } = await generate({ hosts, notBefore, notAfter });
+  mkdirSync(dir, { recursive: true, mode: 0o700 });
+  writeFileSync(files.keyFile, key, { mode: 0o600 });
+  writeFileSync(files.certFile, cert);
+  log.info("created cert file", { path: files.certFile });
+  log.info("created key file", { path: files.keyFile });
+  return files;
+}
+
+function isUsable(files: CertificateFiles, { clock, log }: SelfSignedOptions): boolean {
+  if (!existsSync(files.certFile) || !existsSync(files.keyFile)) return false;
+  try {
+    const certificate = readKeyPair(files).chain[0]!;
+    if (!isRunningOut(certificate, clock)) return true;
+    log.info("the self-signed certificate runs out", { path: files.certFile, "not-after": certificate.validTo });
+  } catch (error) {
+    // A crash may have come between the two files.
+    log.warn("the self-signed certificate cannot be used", { path: files.certFile, error });
+  }
+  return false;
+}
+
+async function generate(options: {
+  hosts: readonly string[];
+  notBefore: Date;
+  notAfter: Date;
+}): Promise<{ cert: string; key: string }> {
+  // Loaded here because only a first start with --auto-tls needs it; the polyfill has to come first.
+  await import("reflect-metadata");
+  const x509 = await import("@peculiar/x509");
+  const keys = (await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"])) as webcrypto.CryptoKeyPair;
+  const { KeyUsageFlags: usage, ExtendedKeyUsage: purpose } = x509;
+  const names = options.hosts.map((host) => {
+    const isAddress = host.includes(":") || /^\d+\.\d+\.\d+\.\d+$/.test(host);
+    return { type: isAddress ? "ip" : "dns", value: host } as const;
+  });
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
+    serialNumber: `00${randomBytes(16).toString("hex")}`,
+    name: "O=etcd",
+    notBefore: options.notBefore,
+    notAfter: options.notAfter,
+    keys,
+    signingAlgorithm: algorithm,
+    extensions: [
+      new x509.BasicConstraintsExtension(true, undefined, true),
+      new x509.KeyUsagesExtension(usage.digitalSignature | usage.keyCertSign | usage.cRLSign, true),
+      new x509.ExtendedKeyUsageExtension([purpose.serverAuth, purpose.clientAuth]),
+      new x509.SubjectAlternativeNameExtension(names),
+    ],
+  });
+  const key = KeyObject.from(keys.privateKey as webcrypto.CryptoKey).export({ type: "sec1", format: "pem" });
+  return { cert: certificate.toString("pem"), key: key.toString() };
+}

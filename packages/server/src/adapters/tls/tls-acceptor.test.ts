@@ -1,0 +1,213 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { type AddressInfo, connect as connectTcp, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, afterEach, before, test } from "node:test";
+import type { ConnectionOptions, PeerCertificate } from "node:tls";
+import type { CertificateNames } from "../../peer/index.ts";
+import type { TlsConfig } from "../../ports/index.ts";
+import { Authority, type Issued } from "../testing/authority.ts";
+import { type Greeted, type Greeter, greet, openGreeter, plainTls } from "../testing/tls-greeter.ts";
+import type { TlsAcceptorOptions } from "./tls-acceptor.ts";
+import { alternativeNamesOf, commonNameOf } from "./tls-identity.ts";
+
+const dir = mkdtempSync(join(tmpdir(), "tls-acceptor-"));
+const cleanups: (() => void)[] = [];
+let authority: Authority;
+let alice: Issued;
+let mallory: Issued;
+
+before(async () => {
+  authority = await Authority.create("CN=authority");
+  const server = await authority.issue("CN=server", { hosts: ["localhost"] });
+  alice = await authority.issue("CN=alice", { hosts: ["alice.example", "*.wild.example", "10.0.0.1"] });
+  mallory = await authority.issue("CN=alice.example");
+  for (const [name, text] of Object.entries({
+    "ca.pem": authority.cert,
+    "server.pem": server.cert,
+    "server.key": server.key,
+  }))
+    writeFileSync(join(dir, name), text);
+});
+afterEach(() => {
+  for (const cleanup of cleanups.splice(0)) cleanup();
+});
+after(() => rmSync(dir, { recursive: true }));
+
+const plain: TlsConfig = { ...plainTls, certFile: join(dir, "server.pem"), keyFile: join(dir, "server.key") };
+const mutual: TlsConfig = { ...plain, clientCertAuth: true, trustedCaFile: join(dir, "ca.pem") };
+
+async function start(config: TlsConfig, options?: Partial<TlsAcceptorOptions>): Promise<Greeter> {
+  const greeter = await openGreeter(config, options);
+  cleanups.push(() => greeter.close());
+  return greeter;
+}
+
+async function enter(port: number, options: ConnectionOptions = {}): Promise<Greeted> {
+  const greeted = await greet(port, { ca: authority.cert, ...options });
+  cleanups.push(() => greeted.socket.destroy());
+  return greeted;
+}
+
+const said = async (port: number, options?: ConnectionOptions) => (await enter(port, options)).said;
+const turn = () => new Promise((done) => setImmediate(done));
+
+test("a connection is admitted after its handshake, over HTTP/2 where that is offered", async () => {
+  const { port, acceptor, admitted, clock } = await start(plain);
+  assert.equal(await said(port, { ALPNProtocols: ["h2"] }), "hello");
+  assert.equal(await said(port, { ALPNProtocols: ["http/1.1", "h2"] }), "hello");
+  assert.equal(await said(port, { ALPNProtocols: ["http/1.1"] }), "hello");
+  assert.deepEqual(
+    admitted.map(({ alpnProtocol }) => alpnProtocol),
+    ["h2", "h2", "http/1.1"],
+  );
+  assert.deepEqual([acceptor.pendingCount, clock.pendingTimers], [0, 0]);
+});
+
+test("a handshake that takes too long is ended", async () => {
+  const { port, acceptor, clock } = await start(plain, { handshakeTimeoutMs: 1000 });
+  const raw = connectTcp(port, "127.0.0.1");
+  const closed = new Promise<void>((done) => raw.on("close", () => done()));
+  while (acceptor.pendingCount === 0) await turn();
+  clock.advance(999);
+  assert.equal(acceptor.pendingCount, 1);
+  clock.advance(1);
+  raw.resume();
+  await closed;
+  while (acceptor.pendingCount > 0) await turn();
+});
+
+test("what breaks the encryption ends the connection", async () => {
+  const { port, admitted } = await start(plain);
+  let spoil = () => {};
+  const relay = createServer((near) => {
+    const far = connectTcp(port, "127.0.0.1");
+    near.pipe(far).pipe(near);
+    spoil = () => void far.write("no record of TLS");
+  });
+  await new Promise<void>((done) => relay.listen(0, "127.0.0.1", done));
+  cleanups.push(() => relay.close());
+  assert.equal(await said((relay.address() as AddressInfo).port), "hello");
+  const closed = new Promise((done) => admitted[0]!.on("close", done));
+  spoil();
+  await closed;
+});
+
+test("a client cannot shake hands again to show another certificate", async () => {
+  const { port, admitted } = await start(mutual);
+  const { socket } = await enter(port, { ...alice, maxVersion: "TLSv1.2" });
+  const refused = new Promise<NodeJS.ErrnoException>((done) => socket.on("error", done));
+  socket.renegotiate({ rejectUnauthorized: false }, () => {});
+  assert.equal((await refused).code, "ERR_SSL_NO_RENEGOTIATION");
+  assert.equal(admitted.length, 1);
+});
+
+test("with client certificates required, clients of the authority are admitted, and known by name", async () => {
+  const { port, admitted } = await start(mutual);
+  assert.equal(await said(port, alice), "hello");
+  assert.deepEqual(admitted.map(commonNameOf), ["alice"]);
+});
+
+test("an authority alone already requires certificates, as in etcd", async () => {
+  const { port } = await start({ ...mutual, clientCertAuth: false });
+  assert.deepEqual([await said(port), await said(port, alice)], ["", "hello"]);
+});
+
+test("a client that takes up its earlier session is admitted and known as before", async () => {
+  const { port, admitted } = await start(mutual);
+  for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
+    const session = await (await enter(port, { ...alice, maxVersion })).session;
+    assert.equal(await said(port, { ...alice, maxVersion, session }), "hello");
+    assert.equal(admitted.at(-1)!.isSessionReused(), true);
+  }
+  assert.deepEqual(admitted.map(commonNameOf), ["alice", "alice", "alice", "alice"]);
+});
+
+test("allowed host names are looked for in the alternative names, not in the common name", async () => {
+  const admitted = async (...allowedHostnames: string[]) => {
+    const { port } = await start({ ...mutual, allowedHostnames });
+    return [await said(port, alice), await said(port, mallory)];
+  };
+  assert.deepEqual(await admitted("other", "alice.example"), ["hello", ""]);
+  assert.deepEqual(await admitted("x.wild.example"), ["hello", ""]);
+  assert.deepEqual(await admitted("10.0.0.1"), ["hello", ""]);
+  assert.deepEqual(await admitted("bob.example"), ["", ""]);
+});
+
+test("allowed common names admit nobody else", async () => {
+  const { port } = await start({ ...mutual, allowedCommonNames: ["bob", "alice"] });
+  assert.deepEqual([await said(port, alice), await said(port, mallory)], ["hello", ""]);
+});
+
+test("a refused client is told of with its address, its names and the reason, in etcd's words", async () => {
+  const { port, told } = await start({ ...mutual, allowedCommonNames: ["nobody"] });
+  const stranger = await (await Authority.create("CN=stranger")).issue("CN=eve", { hosts: ["eve.example"] });
+  await said(port, stranger);
+  await said(port);
+  await said(port, alice);
+  const raw = connectTcp(port, "127.0.0.1", () => raw.write("GET / HTTP/1.1\r\n\r\n"));
+  cleanups.push(() => raw.destroy());
+  while (told.length < 4) await turn();
+  assert.deepEqual(
+    told.map(([message, { error }]) => [message, error]),
+    [
+      "tls: failed to verify certificate: x509: certificate signed by unknown authority",
+      "tls: client didn't provide a certificate",
+      "client certificate authentication failed",
+      "tls: first record does not look like a TLS handshake",
+    ].map((error) => ["rejected connection on client endpoint", error]),
+  );
+  const { error: _, "remote-addr": address, ...names } = told[0]![1];
+  assert.match(String(address), /^127\.0\.0\.1:\d+$/);
+  assert.deepEqual(names, {
+    "server-name": "localhost",
+    "common-name": "eve",
+    "ip-addresses": [],
+    "dns-names": ["eve.example"],
+  });
+});
+
+test("a certificate is admitted from its own address only, where that is asked for", async () => {
+  const asked: [CertificateNames, string][] = [];
+  const checkAddress = async (names: CertificateNames, remote: string) => {
+    asked.push([names, remote]);
+    return names.hosts.includes("alice.example") ? undefined : "tls: does not match";
+  };
+  const { port, clock, acceptor } = await start(mutual, { checkAddress, side: "peer" });
+  assert.deepEqual([await said(port, alice), await said(port, mallory)], ["hello", ""]);
+  const names = { addresses: ["10.0.0.1"], hosts: ["alice.example", "*.wild.example"] };
+  assert.deepEqual(asked[0], [names, "127.0.0.1"]);
+  assert.deepEqual([acceptor.pendingCount, clock.pendingTimers], [0, 0]);
+});
+
+test("alternative names are told apart, quoted ones included", () => {
+  const subjectaltname = 'DNS:a, URI:"x, DNS:evil", IP Address:10.0.0.1, DNS:*.b, IP Address:FD00:0:0:0:0:0:0:1';
+  const certificate = { subjectaltname } as PeerCertificate;
+  const names = { addresses: ["10.0.0.1", "FD00:0:0:0:0:0:0:1"], hosts: ["a", "*.b"] };
+  assert.deepEqual(alternativeNamesOf(certificate), names);
+  assert.deepEqual(alternativeNamesOf({} as PeerCertificate), { addresses: [], hosts: [] });
+});
+
+test("who shows no certificate is not asked where it comes from", async () => {
+  const { port } = await start(plain, { checkAddress: async () => "asked" });
+  assert.equal(await said(port), "hello");
+});
+
+test("a look-up of names that takes too long ends the connection", async () => {
+  let onAsked = () => {};
+  const started = new Promise<void>((done) => {
+    onAsked = done;
+  });
+  const checkAddress = () => {
+    onAsked();
+    return new Promise<string | undefined>(() => {});
+  };
+  const { port, clock, acceptor, admitted } = await start(mutual, { checkAddress });
+  const greeting = said(port, alice);
+  await started;
+  clock.advance(10_000);
+  assert.equal(await greeting, "");
+  while (acceptor.pendingCount > 0) await turn();
+  assert.equal(admitted.length, 0);
+});

@@ -1,0 +1,295 @@
+/** The TLS of one side, seen by those who connect: trust, revocation, versions, and files that change. */
+import "reflect-metadata";
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, afterEach, before, test } from "node:test";
+import type { ConnectionOptions } from "node:tls";
+import * as x509 from "@peculiar/x509";
+import { silentLogger, type TlsConfig } from "../../ports/index.ts";
+import { FakeClock } from "../../testing/index.ts";
+import { Authority, type Issued, longAgo } from "../testing/authority.ts";
+import { type Greeted, type Greeter, greet, openGreeter, plainTls } from "../testing/tls-greeter.ts";
+import { openTlsMaterial } from "./tls-material.ts";
+
+const dir = mkdtempSync(join(tmpdir(), "tls-material-"));
+const cleanups: (() => void)[] = [];
+let root: Authority;
+let issuing: Authority;
+let server: Issued;
+let alice: Issued;
+
+before(async () => {
+  root = await Authority.create("CN=root");
+  issuing = await root.delegate("CN=issuing", { serial: "02" });
+  server = await root.issue("CN=server", { serial: "10", hosts: ["localhost"] });
+  alice = await issuing.issue("CN=alice", { serial: "11" });
+});
+afterEach(() => {
+  for (const cleanup of cleanups.splice(0)) cleanup();
+});
+after(() => rmSync(dir, { recursive: true }));
+
+function save(name: string, content: string | Uint8Array): string {
+  writeFileSync(join(dir, name), content);
+  return join(dir, name);
+}
+
+/** The files as they stood before any test; `trusted` is what clients must come from. */
+function configOf(overrides: Partial<TlsConfig> = {}, trusted?: string): TlsConfig {
+  const certFile = save("server.pem", server.cert);
+  const keyFile = save("server.key", server.key);
+  const trustedCaFile = trusted === undefined ? "" : save("ca.pem", trusted);
+  return { ...plainTls, certFile, keyFile, trustedCaFile, fixturesDir: join(dir, "fixtures"), ...overrides };
+}
+
+async function start(config: TlsConfig): Promise<Greeter> {
+  const greeter = await openGreeter(config);
+  cleanups.push(() => greeter.close());
+  return greeter;
+}
+
+async function enter(port: number, options: ConnectionOptions = {}): Promise<Greeted> {
+  const greeted = await greet(port, { ca: root.cert, ...options });
+  cleanups.push(() => greeted.socket.destroy());
+  return greeted;
+}
+
+const said = async (port: number, options?: ConnectionOptions) => (await enter(port, options)).said;
+const withChain = ({ cert, key }: Issued, ...authorities: Authority[]) => ({
+  cert: [cert, ...authorities.map((authority) => authority.cert)].join(""),
+  key,
+});
+
+/** Whether a client is admitted where these certificates are trusted. */
+async function isAdmitted(trusted: readonly string[], client: Issued): Promise<boolean> {
+  const { port } = await start(configOf({}, trusted.join("")));
+  return (await said(port, client)) === "hello";
+}
+
+test("whatever stands in --trusted-ca-file is an anchor: the root, the issuing authority alone, the certificate itself", async () => {
+  assert.equal(await isAdmitted([root.cert], withChain(alice, issuing)), true);
+  assert.equal(await isAdmitted([root.cert], alice), false);
+  assert.equal(await isAdmitted([issuing.cert], alice), true);
+  assert.equal(await isAdmitted([issuing.cert], withChain(alice, issuing, root)), true);
+  assert.equal(await isAdmitted([alice.cert], alice), true);
+  assert.equal(await isAdmitted([alice.cert], withChain(alice, issuing)), true);
+  assert.equal(await isAdmitted([alice.cert], await issuing.issue("CN=bob")), false);
+});
+
+test("an expired root beside the issuing authority that it signed locks nobody out; an expired anchor alone does", async () => {
+  const notAfter = new Date("2021-01-01");
+  const old = await Authority.create("CN=old", { notAfter });
+  const below = await old.delegate("CN=below");
+  const client = await below.issue("CN=client");
+  assert.equal(await isAdmitted([old.cert, below.cert], client), true);
+  assert.equal(await isAdmitted([old.cert], withChain(client, below)), false);
+  assert.equal(await isAdmitted([issuing.cert], await issuing.issue("CN=late", { notAfter })), false);
+});
+
+test("of two authorities with one name both count, also when certificates do not say which key signed them", async () => {
+  for (const namesKey of [false, true]) {
+    const pair = [await Authority.create("CN=twin", { namesKey }), await Authority.create("CN=twin", { namesKey })];
+    const bundle = pair.map(({ cert }) => cert);
+    for (const one of pair) assert.equal(await isAdmitted(bundle, await one.issue("CN=client")), true);
+    assert.equal(await isAdmitted(bundle, await (await Authority.create("CN=twin")).issue("CN=client")), false);
+  }
+});
+
+test("a certificate may have the name of its authority", async () => {
+  const local = await Authority.create("CN=localhost");
+  assert.equal(await isAdmitted([local.cert], await local.issue("CN=localhost")), true);
+  assert.equal(
+    await isAdmitted([local.cert], await (await Authority.create("CN=localhost")).issue("CN=localhost")),
+    false,
+  );
+});
+
+test("what a second authority of one name has issued is refused for every other reason as before", async () => {
+  const { ExtendedKeyUsage: purpose, KeyUsageFlags: usage } = x509;
+  const constraints = new x509.Extension("2.5.29.30", true, Buffer.from("3008a00630048202612e", "hex"));
+  const twins = [await Authority.create("CN=twin"), await Authority.create("CN=twin")] as const;
+  const bundle = twins.map(({ cert }) => cert);
+  const isTaken = async (options: Parameters<Authority["issue"]>[1]) =>
+    isAdmitted(bundle, await twins[1].issue("CN=client", options));
+  assert.equal(await isTaken({ extensions: [new x509.ExtendedKeyUsageExtension([purpose.clientAuth])] }), true);
+  assert.equal(await isTaken({ extensions: [new x509.KeyUsagesExtension(usage.keyEncipherment, true)] }), true);
+  assert.equal(await isTaken({ extensions: [new x509.ExtendedKeyUsageExtension([purpose.serverAuth])] }), false);
+  assert.equal(await isTaken({ notAfter: new Date("2021-01-01") }), false);
+  assert.equal(await isTaken({ extensions: [new x509.Extension("1.2.3.4", true, new Uint8Array([5, 0]))] }), false);
+  assert.equal(await isTaken({ extensions: [new x509.Extension("1.2.3.4", false, new Uint8Array([5, 0]))] }), true);
+  const limited = await Authority.create("CN=twin", { extensions: [constraints] });
+  assert.equal(await isAdmitted([twins[0].cert, limited.cert], await limited.issue("CN=client")), false);
+  const expired = await Authority.create("CN=twin", { notAfter: new Date("2021-01-01") });
+  assert.equal(await isAdmitted([twins[0].cert, expired.cert], await expired.issue("CN=client")), false);
+});
+
+test("a client's key usage is not looked at, its extended key usage is", async () => {
+  const usages = x509.KeyUsageFlags.keyEncipherment | x509.KeyUsageFlags.dataEncipherment;
+  const encrypting = new x509.KeyUsagesExtension(usages);
+  const serving = new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]);
+  assert.equal(await isAdmitted([issuing.cert], await issuing.issue("CN=c", { extensions: [encrypting] })), true);
+  assert.equal(
+    await isAdmitted([issuing.cert], await issuing.issue("CN=c", { extensions: [encrypting, serving] })),
+    false,
+  );
+  assert.equal(await isAdmitted([issuing.cert], await issuing.issue("CN=c", { extensions: [serving] })), false);
+});
+
+test("without a file of authorities those of the machine count, as in Go", async (t) => {
+  const before = process.env["SSL_CERT_FILE"];
+  t.after(() => {
+    if (before === undefined) delete process.env["SSL_CERT_FILE"];
+    else process.env["SSL_CERT_FILE"] = before;
+  });
+  process.env["SSL_CERT_FILE"] = save("machine.pem", issuing.cert);
+  const { port } = await start(configOf({ clientCertAuth: true }));
+  assert.deepEqual([await said(port, alice), await said(port, await root.issue("CN=eve"))], ["hello", ""]);
+});
+
+test("of a revocation list only the serial numbers count, not whose it is nor how old", async () => {
+  const other = await Authority.create("CN=other");
+  const bob = await issuing.issue("CN=bob", { serial: "0c" });
+  const lists = [
+    await issuing.revoke(["0c"]),
+    await issuing.revoke(["0c"], longAgo),
+    await other.revoke(["0c"], longAgo),
+  ];
+  for (const list of lists) {
+    const { port, told } = await start(configOf({ crlFile: save("crl", list) }, root.cert + issuing.cert));
+    assert.deepEqual([await said(port, alice), await said(port, bob)], ["hello", ""]);
+    assert.equal(told.at(-1)?.[1]["error"], "transport: certificate serial c revoked");
+  }
+});
+
+test("a revoked issuing authority takes those with it who show it", async () => {
+  const { port } = await start(configOf({ crlFile: save("crl", await root.revoke(["02"])) }, root.cert));
+  assert.equal(await said(port, withChain(alice, issuing)), "");
+  assert.equal(await said(port, await root.issue("CN=carol")), "hello");
+});
+
+test("a new authority, a new revocation list and a new certificate count from the next connection on, each for itself", async () => {
+  const next = await Authority.create("CN=next");
+  const dave = await next.issue("CN=dave");
+  const { port, clock } = await start(configOf({ crlFile: save("crl", await root.revoke([])) }, issuing.cert));
+  assert.deepEqual([await said(port, alice), await said(port, dave)], ["hello", ""]);
+  save("ca.pem", issuing.cert + next.cert);
+  // The key that belongs to it is not there yet.
+  save("server.pem", (await root.issue("CN=server", { serial: "20", hosts: ["localhost"] })).cert);
+  clock.advance(1000);
+  assert.deepEqual([await said(port, alice), await said(port, dave)], ["hello", "hello"]);
+  const renewed = await root.issue("CN=server", { serial: "21", hosts: ["localhost"] });
+  save("server.pem", renewed.cert);
+  save("server.key", renewed.key);
+  save("crl", await issuing.revoke(["11"]));
+  clock.advance(1000);
+  assert.equal(await said(port, alice), "");
+  assert.equal((await enter(port, dave)).serial, "21");
+});
+
+test("a session from before a new list is no way around it", async () => {
+  const { port, clock } = await start(configOf({ crlFile: save("crl", await root.revoke([])) }, root.cert));
+  const client = withChain(alice, issuing);
+  const session = await (await enter(port, client)).session;
+  assert.equal(await said(port, { ...client, session }), "hello");
+  save("crl", await root.revoke(["02"]));
+  clock.advance(1000);
+  assert.equal(await said(port, { ...client, session }), "");
+});
+
+test("files that are gone, cut off or of no use leave the old ones in force, and are told of once", async () => {
+  const { port, clock, told } = await start(configOf({}, issuing.cert));
+  const ways = [
+    () => save("ca.pem", ""),
+    () => save("ca.pem", (root.cert + issuing.cert).slice(0, -30)),
+    () => rmSync(join(dir, "server.key")),
+  ];
+  for (const spoil of ways) {
+    spoil();
+    for (let i = 0; i < 3; i++) {
+      clock.advance(1000);
+      assert.equal(await said(port, alice), "hello");
+    }
+  }
+  const reasons = told.map(([message, { error }]) => `${message}: ${(error as Error).message}`);
+  assert.equal(reasons.length, 3);
+  for (const reason of reasons) assert.match(reason, /^failed to reload certificates; going on with the old ones: /);
+});
+
+test("files are looked at once a second, not once a connection", async () => {
+  const { material, clock } = await start(configOf());
+  save("server.pem", `${server.cert}\n`);
+  assert.equal(material.refresh(), false);
+  clock.advance(1000);
+  assert.equal(material.refresh(), true);
+  clock.advance(1000);
+  assert.equal(material.refresh(), false);
+});
+
+test("a certificate that ends while the member runs is told of, once", async () => {
+  const { material, clock, told } = await start(configOf());
+  const messagesAfter = (years: number) => {
+    clock.jumpWall(years * 366 * 24 * 3_600_000);
+    clock.advance(1000);
+    material.refresh();
+    return told.map(([message]) => message);
+  };
+  assert.deepEqual(messagesAfter(0), []);
+  assert.deepEqual(messagesAfter(100), ["the certificate has expired"]);
+  assert.deepEqual(messagesAfter(1), ["the certificate has expired"]);
+});
+
+test("versions and cipher suites are those asked for, else Go's", async () => {
+  const protocol = async (config: Partial<TlsConfig>, options: ConnectionOptions = {}) => {
+    const { port } = await start(configOf(config));
+    const { said: greeting, socket } = await enter(port, options);
+    return greeting === "" ? "refused" : `${socket.getProtocol()} ${socket.getCipher().name}`;
+  };
+  assert.equal(await protocol({}), "TLSv1.3 TLS_AES_128_GCM_SHA256");
+  assert.equal(await protocol({ maxVersion: "TLSv1.2" }), "TLSv1.2 ECDHE-ECDSA-AES128-GCM-SHA256");
+  assert.equal(await protocol({ minVersion: "TLSv1.3" }, { maxVersion: "TLSv1.2" }), "refused");
+  const suites = { cipherSuites: ["ECDHE-ECDSA-AES256-GCM-SHA384"] };
+  assert.equal(await protocol(suites, { maxVersion: "TLSv1.2" }), "TLSv1.2 ECDHE-ECDSA-AES256-GCM-SHA384");
+  assert.match(await protocol(suites), /^TLSv1.3 /);
+  const newest = { cipherSuites: ["TLS_AES_128_GCM_SHA256"] };
+  assert.match(await protocol(newest), /^TLSv1.3 /);
+  assert.equal(await protocol(newest, { maxVersion: "TLSv1.2" }), "refused");
+  const old = (ciphers: string): ConnectionOptions => ({ maxVersion: "TLSv1.2", ciphers });
+  for (const ciphers of ["ECDHE-ECDSA-AES128-SHA", "ECDHE-ECDSA-AES256-SHA", "ECDHE-ECDSA-CHACHA20-POLY1305"])
+    assert.equal(await protocol({}, old(ciphers)), `TLSv1.2 ${ciphers}`);
+  assert.equal(await protocol({}, old("ECDHE-ECDSA-AES128-SHA256")), "refused");
+});
+
+test("the material is the given certificate, else the member's own when asked for, else none", async () => {
+  const subject = async (overrides: Partial<TlsConfig>) => {
+    const { port } = await start(configOf(overrides));
+    return (await enter(port, { rejectUnauthorized: false })).socket.getPeerX509Certificate()?.subject;
+  };
+  const none = { certFile: "", keyFile: "" };
+  assert.equal(await subject({ autoTls: true }), "CN=server");
+  assert.equal(await subject({ ...none, autoTls: true }), "O=etcd");
+  const options = { config: configOf(none), hosts: ["localhost"], clock: new FakeClock(), log: silentLogger };
+  assert.equal(await openTlsMaterial(options), undefined);
+});
+
+test("a self-made certificate is made anew while the member runs, before it runs out", async () => {
+  const { port, clock } = await start(configOf({ certFile: "", keyFile: "", autoTls: true }));
+  const serial = async () => (await enter(port, { rejectUnauthorized: false })).serial;
+  const first = await serial();
+  const dayMs = 24 * 3_600_000;
+  clock.advance(363 * dayMs);
+  assert.equal(await serial(), first);
+  clock.advance(1.5 * dayMs);
+  // Whoever comes first sets it off.
+  while ((await serial()) === first) clock.advance(1000);
+});
+
+test("what a member would show as a client is checked at the start, as in etcd", async () => {
+  const open = (overrides: Partial<TlsConfig>) =>
+    openTlsMaterial({ config: configOf(overrides), hosts: [], clock: new FakeClock(), log: silentLogger });
+  const [clientCertFile, clientKeyFile] = [save("alice.pem", alice.cert), save("alice.key", alice.key)];
+  assert.ok(await open({ clientCertFile, clientKeyFile }));
+  await assert.rejects(open({ clientCertFile }), /must both be present or both absent/);
+  await assert.rejects(open({ clientCertFile, clientKeyFile: save("other.key", server.key) }), /does not match/);
+});
