@@ -15,7 +15,7 @@ export function startCalls(
   options: { clients: number; next: () => Call; meter: Meter; perSecond?: number | undefined },
 ): () => void {
   const { clients, next, meter, perSecond } = options;
-  const pace = perSecond === undefined ? undefined : new Pace(perSecond);
+  const pace = perSecond === undefined ? undefined : new Throttle(perSecond);
   let stopped = false;
   for (let index = 0; index < clients; index++) {
     const connection = connections[index % connections.length] as LoadClient;
@@ -40,7 +40,7 @@ export function startCalls(
 }
 
 /** Gives out the moments of a fixed rate; a request that comes too late for its own counts from then on, as its user would. */
-class Pace {
+class Throttle {
   readonly #intervalMs: number;
   #dueMs = performance.now();
 

@@ -8,8 +8,8 @@ import { type ClusterMember, eventually, freePorts, type Place, ProcessCluster }
 import type { Shown } from "./etcdctl.ts";
 import { type ClusterStep, clusterSteps } from "./etcdctl-cluster-steps.ts";
 
-const founders = ["m1", "m2", "m3"];
-const names = [...founders, "m4"];
+const bootstrapMembers = ["m1", "m2", "m3"];
+const names = [...bootstrapMembers, "m4"];
 const patienceMs = 90_000;
 const againMs = 250;
 /** Changes of the membership are refused until the members have been connected for five seconds. */
@@ -75,7 +75,7 @@ class Session {
   }
 
   async found(): Promise<void> {
-    for (const name of founders) await this.#cluster.plan(name);
+    for (const name of bootstrapMembers) await this.#cluster.plan(name);
     await Promise.all(this.#cluster.members.map((member) => this.#cluster.run(member)));
     for (const member of this.#cluster.members) {
       const { header } = await member.client.call("Maintenance.Status", {}, 5_000);
@@ -93,7 +93,7 @@ class Session {
       await this.#act(step.act);
       return undefined;
     }
-    const { args = "", to = founders.join(" ") } = step;
+    const { args = "", to = bootstrapMembers.join(" ") } = step;
     const { output, code } = await this.#finish(step, {
       endpoints: to.split(" ").map((name) => this.#endpointOf(name)),
       words: args.split(" ").map((word) => this.#word(word)),
@@ -160,7 +160,7 @@ class Session {
   #mask(output: string, { isUnordered }: ClusterStep): string {
     let text = output;
     for (const [name, id] of this.#ids) {
-      if (founders.includes(name)) continue;
+      if (bootstrapMembers.includes(name)) continue;
       const decimal = BigInt(`0x${id}`).toString();
       // etcdctl puts spaces in front of ids that are short by chance.
       text = text

@@ -22,7 +22,7 @@ export const protections: readonly Protection[] = [
   { isSecure: true, hasUsers: true },
 ];
 
-const founding = [
+const bootstrap = [
   ...["root", "alice", "nobody"].map((name) => `user add ${name}:secret`),
   "role add app",
   "role grant-permission app readwrite app/ --prefix",
@@ -63,7 +63,7 @@ export async function showSecured(binary: string, { isSecure, hasUsers }: Protec
     }
   };
   try {
-    await run(founding);
+    await run(bootstrap);
     if (hasUsers) {
       await run(["auth enable", "put app/x 1"]);
       await run(["put app/x 1"], "alice:wrong");

@@ -34,8 +34,8 @@ export async function checkSnapshot(binary: string): Promise<string[]> {
     etcdctl(`snapshot status ${file}`);
     const ports = (await freePorts(2)) as [number, number];
     const peerUrl = `http://127.0.0.1:${ports[1]}`;
-    const founding = `--name n1 --initial-cluster n1=${peerUrl} --initial-advertise-peer-urls ${peerUrl}`;
-    etcdctl(`snapshot restore ${file} --data-dir ${dataDir} ${founding}`);
+    const bootstrap = `--name n1 --initial-cluster n1=${peerUrl} --initial-advertise-peer-urls ${peerUrl}`;
+    etcdctl(`snapshot restore ${file} --data-dir ${dataDir} ${bootstrap}`);
     restored = await ServerProcess.start({ binary: "etcd", ports, dataDir });
     const [wanted, found] = [server, restored].map((one) => listings.map((command) => etcdctl(command, one)));
     return listings.flatMap((command, i) => {

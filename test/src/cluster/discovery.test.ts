@@ -19,17 +19,21 @@ after(async () => {
 
 /** Starts a founder that has been given nothing but the meeting place. */
 async function spawn(name: string, flags: readonly string[]): Promise<ServerProcess> {
-  const founder = await ServerProcess.spawn({ binary, foundsAlone: false, flags: ["--name", name, ...flags] });
-  running.push(founder);
-  return founder;
+  const bootstrapMember = await ServerProcess.spawn({
+    binary,
+    bootstrapsAlone: false,
+    flags: ["--name", name, ...flags],
+  });
+  running.push(bootstrapMember);
+  return bootstrapMember;
 }
 
 /** Three founders meet, are one cluster, and have no place for a fourth. */
 async function meet(flags: readonly string[]): Promise<void> {
-  const founders = [];
-  for (const name of ["m1", "m2", "m3"]) founders.push(await spawn(name, flags));
-  await Promise.all(founders.map((founder) => founder.waitUntilHealthy(startTimeoutMs)));
-  const member = new EtcdClient(founders[0]!.endpoint);
+  const bootstrapMembers = [];
+  for (const name of ["m1", "m2", "m3"]) bootstrapMembers.push(await spawn(name, flags));
+  await Promise.all(bootstrapMembers.map((bootstrapMember) => bootstrapMember.waitUntilHealthy(startTimeoutMs)));
+  const member = new EtcdClient(bootstrapMembers[0]!.endpoint);
   const { members } = await member.call("Cluster.MemberList", {});
   member.close();
   assert.deepEqual(members.map(({ name }: { name: string }) => name).sort(), ["m1", "m2", "m3"]);

@@ -136,20 +136,20 @@ test(
   "a founder of etcd that comes late reads a log in which v2 was written, now and after a restart",
   options,
   async () => {
-    const founding = new ProcessCluster();
+    const bootstrap = new ProcessCluster();
     try {
-      for (const name of ["ours1", "ours2", "etcd"]) await founding.plan(name);
-      const [writer, other, late] = founding.members;
-      await Promise.all([founding.run(writer!), founding.run(other!)]);
+      for (const name of ["ours1", "ours2", "etcd"]) await bootstrap.plan(name);
+      const [writer, other, late] = bootstrap.members;
+      await Promise.all([bootstrap.run(writer!), bootstrap.run(other!)]);
       assert.equal((await v2(writer!, "/early", { value: "x" })).status, 201);
-      await founding.run(late!, "new", etcd);
+      await bootstrap.run(late!, "new", etcd);
       await late!.process!.kill("SIGKILL");
-      await founding.run(late!, "new", etcd);
+      await bootstrap.run(late!, "new", etcd);
       const { members } = await late!.client.call("Cluster.MemberList", {});
       assert.deepEqual(members.map(({ name }: ClusterMember) => name).sort(), ["etcd", "ours1", "ours2"]);
       assert.equal((await v2(writer!, "/early?quorum=true")).status, 200);
     } finally {
-      await founding.stop();
+      await bootstrap.stop();
     }
   },
 );

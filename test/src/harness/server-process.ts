@@ -28,7 +28,7 @@ export interface ServerOptions {
   /** Client and peer port; default: free ones. */
   readonly ports?: readonly [number, number];
   /** False when `flags` let the server find its founders; default: it founds a cluster of its own. */
-  readonly foundsAlone?: boolean;
+  readonly bootstrapsAlone?: boolean;
   /** Command-line flags beside the usual ones. */
   readonly flags?: readonly string[];
   /** Serve clients over TLS, with a certificate that the server makes for itself. */
@@ -98,7 +98,7 @@ export class ServerProcess {
       ["--name", "n1", "--data-dir", dataDir, "--log-level", "error"],
       ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
       ["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl],
-      options.foundsAlone === false ? [] : ["--initial-cluster", `n1=${peerUrl}`],
+      options.bootstrapsAlone === false ? [] : ["--initial-cluster", `n1=${peerUrl}`],
       isSecure ? ["--auto-tls"] : [],
       options.flags ?? [],
     ].flat();

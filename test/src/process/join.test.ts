@@ -35,8 +35,8 @@ async function refusal(process: EtcdProcess): Promise<string> {
 
 test("a machine that cannot join says why in one line, and the cluster stays as it was", async () => {
   const [client = 0, peer = 0, otherClient = 0, otherPeer = 0] = await freePorts(4);
-  const founder = machine({ name: "n1", dir: "n1", ports: [client, peer] });
-  await founder.serving();
+  const bootstrapMember = machine({ name: "n1", dir: "n1", ports: [client, peer] });
+  await bootstrapMember.serving();
   const ports = [otherClient, otherPeer];
   const before = "error setting up initial cluster: ";
   assert.equal(
@@ -49,7 +49,7 @@ test("a machine that cannot join says why in one line, and the cluster stays as 
   );
   const machines = await fetch(`http://127.0.0.1:${client}/v2/machines`);
   assert.equal(await machines.text(), `http://127.0.0.1:${client}`);
-  await founder.stop();
+  await bootstrapMember.stop();
 });
 
 test("a restart keeps what a machine of before 2.0 has stored, and -f throws it away", async () => {

@@ -38,9 +38,9 @@ test("three members restored from one snapshot hold what it held, and go on toge
   const cluster = peerUrls.map((url, at) => `r${at}=${url}`).join(",");
   const restored = peerUrls.map(async (url, at) => {
     const dataDir = join(folder, `r${at}`);
-    const founding = ["--name", `r${at}`, "--initial-cluster", cluster, "--initial-advertise-peer-urls", url];
-    await call("etcdutl", "snapshot", "restore", file, "--data-dir", dataDir, ...founding);
-    const place = { ports: [ports[at]!, ports[at + 3]!] as const, dataDir, foundsAlone: false };
+    const bootstrap = ["--name", `r${at}`, "--initial-cluster", cluster, "--initial-advertise-peer-urls", url];
+    await call("etcdutl", "snapshot", "restore", file, "--data-dir", dataDir, ...bootstrap);
+    const place = { ports: [ports[at]!, ports[at + 3]!] as const, dataDir, bootstrapsAlone: false };
     const server = await ServerProcess.start({ binary: bin("etcd"), ...place, flags: ["--name", `r${at}`] });
     servers.push(server);
     return server;

@@ -8,7 +8,7 @@ import { makeCa, makeCert } from "./make-certificates.ts";
 
 after(endAll);
 
-interface Founding {
+interface Bootstrap {
   readonly scheme: "http" | "https";
   /** The name under which the records stand. */
   readonly service: string;
@@ -16,12 +16,12 @@ interface Founding {
 }
 
 /** Three founders that are told a domain, and nothing of each other. */
-async function found(t: TestContext, { scheme, service, flags }: Founding) {
+async function found(t: TestContext, { scheme, service, flags }: Bootstrap) {
   const ports = await freePorts(3);
   const names = await NameServer.open({ [service]: ports.map((port) => ({ host: "localhost", port })) });
   t.after(() => names.close());
   const client = "http://127.0.0.1:0";
-  const founders = ports.map(
+  const bootstrapMembers = ports.map(
     (port, i) =>
       new EtcdProcess([
         ...["--name", `m${i}`, "--data-dir", freshDirectory(t), "--name-servers", names.address],
@@ -31,11 +31,11 @@ async function found(t: TestContext, { scheme, service, flags }: Founding) {
         ...flags,
       ]),
   );
-  return { names, founders };
+  return { names, bootstrapMembers };
 }
 
-async function membersOf(founder: EtcdProcess): Promise<string[]> {
-  const client = new EtcdClient(await founder.serving());
+async function membersOf(bootstrapMember: EtcdProcess): Promise<string[]> {
+  const client = new EtcdClient(await bootstrapMember.serving());
   try {
     const { members } = await client.call("Cluster.MemberList", {});
     return members.map(({ name }: { name: string }) => name).sort();
@@ -45,11 +45,15 @@ async function membersOf(founder: EtcdProcess): Promise<string[]> {
 }
 
 test("founders find each other by SRV records", async (t) => {
-  const { names, founders } = await found(t, { scheme: "http", service: "_etcd-server._tcp.example.com", flags: [] });
-  for (const founder of founders) await founder.serving();
-  assert.deepEqual(await membersOf(founders[0]!), ["m0", "m1", "m2"]);
+  const { names, bootstrapMembers } = await found(t, {
+    scheme: "http",
+    service: "_etcd-server._tcp.example.com",
+    flags: [],
+  });
+  for (const bootstrapMember of bootstrapMembers) await bootstrapMember.serving();
+  assert.deepEqual(await membersOf(bootstrapMembers[0]!), ["m0", "m1", "m2"]);
   assert.ok(names.asked.includes("_etcd-server-ssl._tcp.example.com"), "https is asked for as well");
-  for (const founder of founders) await founder.stop();
+  for (const bootstrapMember of bootstrapMembers) await bootstrapMember.stop();
 });
 
 test("founders find each other over TLS by SRV records with a suffix", async (t) => {
@@ -60,15 +64,15 @@ test("founders find each other over TLS by SRV records with a suffix", async (t)
   const trust = ["--peer-trusted-ca-file", join(dir, "ca.pem"), "--peer-client-cert-auth"];
   const flags = ["--discovery-srv-name", "prod", ...pair, ...trust];
   const service = "_etcd-server-ssl-prod._tcp.example.com";
-  const { founders } = await found(t, { scheme: "https", service, flags });
-  for (const founder of founders) await founder.serving();
-  assert.deepEqual(await membersOf(founders[1]!), ["m0", "m1", "m2"]);
-  for (const founder of founders) await founder.stop();
+  const { bootstrapMembers } = await found(t, { scheme: "https", service, flags });
+  for (const bootstrapMember of bootstrapMembers) await bootstrapMember.serving();
+  assert.deepEqual(await membersOf(bootstrapMembers[1]!), ["m0", "m1", "m2"]);
+  for (const bootstrapMember of bootstrapMembers) await bootstrapMember.stop();
 });
 
 test("a member that stands in no SRV record founds nothing, and says so", async (t) => {
   const service = "_etcd-server._tcp.example.com";
-  const { founders } = await found(t, { scheme: "http", service, flags: ["--discovery-srv-name", "other"] });
-  for (const founder of founders) assert.equal((await founder.ended).code, 1);
-  assert.match(founders[0]!.stderr, /lookup _etcd-server-other\._tcp\.example\.com: no such host/);
+  const { bootstrapMembers } = await found(t, { scheme: "http", service, flags: ["--discovery-srv-name", "other"] });
+  for (const bootstrapMember of bootstrapMembers) assert.equal((await bootstrapMember.ended).code, 1);
+  assert.match(bootstrapMembers[0]!.stderr, /lookup _etcd-server-other\._tcp\.example\.com: no such host/);
 });

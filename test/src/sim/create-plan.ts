@@ -62,8 +62,8 @@ export function createPlan({ seed, seconds, hosts: wanted = 0 }: PlanOptions): P
   }
   const clusterFaults = hosts === 1 ? 0 : draw.below(Math.max(2, Math.floor(seconds / 4)));
   for (let i = 0; i < clusterFaults; i++) add(draw.below(durationMs), draw.clusterFault(hosts));
-  const founders = hosts > 2 && draw.oneIn(4) ? 1 + draw.below(hosts) : hosts;
-  for (let index = founders; index < hosts; index++) add(draw.below(durationMs / 2), draw.placing(true), index);
+  const bootstrapMembers = hosts > 2 && draw.oneIn(4) ? 1 + draw.below(hosts) : hosts;
+  for (let index = bootstrapMembers; index < hosts; index++) add(draw.below(durationMs / 2), draw.placing(true), index);
   const changes = hosts < 3 ? 0 : draw.below(4);
   for (let i = 0; i < changes; i++) add(draw.below(durationMs), draw.change());
   const snapshotCount = draw.pick([5, 20, 50, 1000]);
@@ -74,7 +74,7 @@ export function createPlan({ seed, seconds, hosts: wanted = 0 }: PlanOptions): P
   for (const [at, { atMs, what }] of auth.entries()) add(atMs, what, at % hosts);
   steps.sort((a, b) => a.atMs - b.atMs);
   const v2Dialect = seed % 3 === 0 ? "2.3" : "3.4";
-  return { seed, hosts, founders, durationMs, snapshotCount, v2Dialect, ...ending, steps };
+  return { seed, hosts, bootstrapMembers, durationMs, snapshotCount, v2Dialect, ...ending, steps };
 }
 
 /** How members start, and whether all but one are lost in the end. */

@@ -88,7 +88,7 @@ class Simulation {
         network: this.#network,
         index,
         seed: plan.seed * 16 + index,
-        options: index < plan.founders ? memberOptions(plan, index) : undefined,
+        options: index < plan.bootstrapMembers ? memberOptions(plan, index) : undefined,
         v2Dialect: plan.v2Dialect,
         mutation,
         onServing: (life) => this.#serving(index, life),
@@ -323,8 +323,8 @@ function logOf(step: number, { key, end, prevKv, filters }: WatchSpec): WatchLog
   return { step, key, end, prevKv, filters, told: [] };
 }
 
-function memberOptions({ founders, snapshotCount, tickAdvance, preVote }: Plan, index: number): MemberOptions {
-  const names = Array.from({ length: founders }, (_, one) => `m${one}=${Network.urlOf(one)}`);
+function memberOptions({ bootstrapMembers, snapshotCount, tickAdvance, preVote }: Plan, index: number): MemberOptions {
+  const names = Array.from({ length: bootstrapMembers }, (_, one) => `m${one}=${Network.urlOf(one)}`);
   return {
     name: `m${index}`,
     dataDir: "/data",

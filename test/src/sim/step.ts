@@ -135,7 +135,7 @@ export interface Plan {
   readonly seed: number;
   readonly hosts: number;
   /** The first so many hosts found the cluster; the others wait for a place. */
-  readonly founders: number;
+  readonly bootstrapMembers: number;
   readonly durationMs: number;
   readonly snapshotCount: number;
   /** Whether members hurry with their first election. */

@@ -33,7 +33,7 @@ testSamples("importRule() refuses", importRule, [
   },
   {
     name: "a file inside another folder",
-    path: `${server}/machine/apply.ts`,
+    path: `${server}/apply/apply.ts`,
     text: 'import { a } from "../mvcc/store.ts";',
     expected: ["1 ../mvcc/store.ts is inside folder mvcc: import its index.ts"],
   },
@@ -114,7 +114,7 @@ testSamples("importRule() refuses", importRule, [
 testSamples("importRule() accepts", importRule, [
   {
     name: "arrows that point downward, through index.ts or lib",
-    path: `${server}/machine/apply.ts`,
+    path: `${server}/apply/apply.ts`,
     text: 'import { a } from "../mvcc/index.ts";\nimport { assert } from "../lib/assert.ts";\nimport { c } from "@etcd-ts/proto";',
     expected: [],
   },

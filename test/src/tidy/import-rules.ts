@@ -37,7 +37,7 @@ const serverLevels: readonly (readonly string[])[] = [
   ["backend", "wal", "bolt"],
   ["mvcc"],
   ["lease", "auth", "membership", "alarm", "v2"],
-  ["machine", "discovery"],
+  ["apply", "discovery"],
   ["member"],
   ["peer"],
   ["api"],

@@ -57,8 +57,10 @@ const addCommand: V2Command = {
     const { id } = (await session.ask(client, request, [201])) as V2Member;
     session.shell.out(`Added member named ${name} with ID ${id} to cluster\n`);
     const members = await listMembers(session, client);
-    const founding = members.flatMap((one) => one.peerURLs.map((peer) => `${one.id === id ? name : one.name}=${peer}`));
-    session.shell.out(`\nETCD_NAME=${goQuote(name)}\nETCD_INITIAL_CLUSTER=${goQuote(founding.join(","))}\n`);
+    const bootstrap = members.flatMap((one) =>
+      one.peerURLs.map((peer) => `${one.id === id ? name : one.name}=${peer}`),
+    );
+    session.shell.out(`\nETCD_NAME=${goQuote(name)}\nETCD_INITIAL_CLUSTER=${goQuote(bootstrap.join(","))}\n`);
     session.shell.out('ETCD_INITIAL_CLUSTER_STATE="existing"\n');
   },
 };

@@ -4,8 +4,8 @@ import { etcdserverpb, mvccpb, services } from "@etcd-ts/proto";
 import { GrpcCode, GrpcServer, type GrpcStatus, type StreamCall } from "@etcd-ts/wire";
 import { connect, listen, type WireListener } from "@etcd-ts/wire/node";
 import { NodeClock } from "../adapters/index.ts";
+import { ServiceAwayError } from "./backoff.ts";
 import { GrpcKeys, type GrpcKeysOptions } from "./grpc-keys.ts";
-import { ServiceAwayError } from "./patience.ts";
 
 const clock = new NodeClock();
 const { Range, Put } = services.KV;

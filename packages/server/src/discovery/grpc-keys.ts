@@ -5,7 +5,7 @@
 import { etcdserverpb, services } from "@etcd-ts/proto";
 import { type ByteStream, GrpcClient, GrpcCode, Metadata } from "@etcd-ts/wire";
 import type { Clock } from "../ports/index.ts";
-import { ServiceAwayError } from "./patience.ts";
+import { ServiceAwayError } from "./backoff.ts";
 import type { V3Entry, V3Keys } from "./v3-keys.ts";
 
 /** A way to an endpoint. */

@@ -55,8 +55,8 @@ class FakeService implements WebClient {
 
   /** Some services list the configuration beside the founders. */
   #listed(): Node[] {
-    const founders = [...this.#nodes.values()].filter(({ key }) => !key.includes("_config"));
-    return [{ key: "/meeting/_config", value: "", createdIndex: 1 }, ...founders];
+    const bootstrapMembers = [...this.#nodes.values()].filter(({ key }) => !key.includes("_config"));
+    return [{ key: "/meeting/_config", value: "", createdIndex: 1 }, ...bootstrapMembers];
   }
 
   #create(name: string, value: string): WebAnswer {

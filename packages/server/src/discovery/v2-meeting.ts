@@ -6,8 +6,8 @@
 import { waitMs } from "../lib/wait.ts";
 import { formatId, parseInitialCluster } from "../membership/index.ts";
 import type { Clock, DiscoveringMember, Logger, WebClient } from "../ports/index.ts";
+import { Backoff } from "./backoff.ts";
 import { clusterFullText } from "./meeting-full.ts";
-import { Patience } from "./patience.ts";
 import { type V2Entry, V2Service } from "./v2-service.ts";
 
 /** Collaborators of a meeting over v2: the service's HTTP client, and a clock for the pauses. */
@@ -30,10 +30,10 @@ export async function meetInV2(ports: V2MeetingPorts, url: string, self: Discove
   const { log } = ports;
   const service = new V2Service(ports.web, url);
   const name = formatId(self.memberId);
-  const patience = new Patience(ports);
-  const look = () => patience.insist("cluster status check", () => lookAt(service, name));
+  const backoff = new Backoff(ports);
+  const look = () => backoff.insist("cluster status check", () => lookAt(service, name));
   await look();
-  await register({ service, patience }, { ...self, name });
+  await register({ service, backoff }, { ...self, name });
   let found = await look();
   while (found.entries.length < found.size) {
     log.info("found peers from discovery server; waiting for more", {
@@ -42,7 +42,7 @@ export async function meetInV2(ports: V2MeetingPorts, url: string, self: Discove
       "needed-peers": found.size - found.entries.length,
     });
     const { index } = found;
-    await patience.insist("waiting for other nodes", () => service.changeBehind(index));
+    await backoff.insist("waiting for other nodes", () => service.changeBehind(index));
     found = await look();
     // A service that does not know how to wait must not be asked without end.
     if (found.index <= index) await waitMs(ports.clock, pauseMs);
@@ -62,13 +62,13 @@ async function lookAt(service: V2Service, self: string): Promise<Found> {
 
 interface Registering {
   readonly service: V2Service;
-  readonly patience: Patience;
+  readonly backoff: Backoff;
 }
 
-async function register({ service, patience }: Registering, self: DiscoveringMember & { name: string }): Promise<void> {
+async function register({ service, backoff }: Registering, self: DiscoveringMember & { name: string }): Promise<void> {
   // Of a request without an answer nobody knows what it did: a second try may find the first one's work.
   let mayBeThere = self.resuming;
-  await patience.insist("register member itself", async () => {
+  await backoff.insist("register member itself", async () => {
     const expected = mayBeThere;
     mayBeThere = true;
     const isNew = await service.create(self.name, self.entry);

@@ -3,7 +3,7 @@
  * after its id. Answers are etcd's v2 JSON; what is wrong with the service itself is told in etcd's words.
  */
 import type { WebAnswer, WebClient, WebRequest } from "../ports/index.ts";
-import { ServiceAwayError } from "./patience.ts";
+import { ServiceAwayError } from "./backoff.ts";
 
 const requestTimeoutMs = 5_000;
 const keyNotFound = 100;

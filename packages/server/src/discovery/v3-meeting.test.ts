@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "../ports/index.ts";
 import { FakeClock } from "../testing/index.ts";
-import { ServiceAwayError } from "./patience.ts";
+import { ServiceAwayError } from "./backoff.ts";
 import type { V3Entry, V3Keys } from "./v3-keys.ts";
 import { meetInV3 } from "./v3-meeting.ts";
 

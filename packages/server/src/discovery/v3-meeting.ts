@@ -8,8 +8,8 @@
 import { waitMs } from "../lib/wait.ts";
 import { formatId, parseInitialCluster } from "../membership/index.ts";
 import type { Clock, DiscoveringMember, Logger } from "../ports/index.ts";
+import { Backoff } from "./backoff.ts";
 import { clusterFullText } from "./meeting-full.ts";
-import { Patience } from "./patience.ts";
 import type { V3Entry, V3Keys } from "./v3-keys.ts";
 
 /** Collaborators of a meeting over v3: the service's keys, and a clock for the pauses. */
@@ -32,10 +32,10 @@ export async function meetInV3(ports: V3MeetingPorts, token: string, self: Disco
   const { keys, log } = ports;
   const place = new MeetingPlace(keys, token);
   const own = place.keyOf(self.memberId);
-  const patience = new Patience(ports);
-  const look = () => patience.insist("cluster status check", () => place.lookFor(own));
+  const backoff = new Backoff(ports);
+  const look = () => backoff.insist("cluster status check", () => place.lookFor(own));
   await look();
-  await patience.insist("register member itself", () => keys.put(own, self.entry));
+  await backoff.insist("register member itself", () => keys.put(own, self.entry));
   log.info("register member itself successfully", { memberKey: own, memberInfo: self.entry });
   let found = await look();
   while (found.entries.length < found.size) {
@@ -44,7 +44,7 @@ export async function meetInV3(ports: V3MeetingPorts, token: string, self: Disco
       "found-peers": found.entries.length,
     });
     const { revision } = found;
-    await patience.insist("waiting for other members", () => place.changeBehind(revision));
+    await backoff.insist("waiting for other members", () => place.changeBehind(revision));
     found = await look();
     // A watch that ends without a change, refused for instance, must not be asked for without end.
     if (found.revision <= revision) await waitMs(ports.clock, pauseMs);
@@ -79,12 +79,12 @@ class MeetingPlace {
   async lookFor(own: string): Promise<Found> {
     const size = await this.#size();
     const { entries, revision } = await this.#keys.list(this.#members);
-    const founders = entries
+    const bootstrapMembers = entries
       .filter(({ value }) => value.includes("="))
       .sort((a, b) => a.createRevision - b.createRevision);
-    const at = founders.findIndex(({ key }) => key === own);
-    if ((at < 0 ? founders.length : at) >= size) throw new Error(clusterFullText);
-    return { size, entries: founders.slice(0, size), revision };
+    const at = bootstrapMembers.findIndex(({ key }) => key === own);
+    if ((at < 0 ? bootstrapMembers.length : at) >= size) throw new Error(clusterFullText);
+    return { size, entries: bootstrapMembers.slice(0, size), revision };
   }
 
   async #size(): Promise<number> {

@@ -9,7 +9,7 @@ import { CompactionRequest } from "@etcd-ts/proto";
 import { RawNode } from "@etcd-ts/raft";
 import { MemberCluster } from "./cluster/member-cluster.ts";
 import { CurrentLeader } from "./election/current-leader.ts";
-import { HeartbeatPace } from "./election/heartbeat-pace.ts";
+import { HeartbeatMonitor } from "./election/heartbeat-monitor.ts";
 import { StallGuard } from "./election/stall-guard.ts";
 import { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
 import { PeerHashes } from "./integrity/peer-hashes.ts";
@@ -28,7 +28,7 @@ import type {
   OuterParts,
   RequestParts,
 } from "./member-parts.ts";
-import { CommitPacer, commitPacing } from "./requests/commit-pacer.ts";
+import { CommitScheduler, commitSchedule } from "./requests/commit-scheduler.ts";
 import { EntryApplier } from "./requests/entry-applier.ts";
 import { RequestIds } from "./requests/pending-requests.ts";
 import { Proposer } from "./requests/proposer.ts";
@@ -93,11 +93,24 @@ export function createMember(given: MemberParts): Member {
 
 /** Makes the parts that work with the member as a whole: dealings with the others, a leader's tasks, and what looks after the data. */
 function createOuter(member: Member, inner: InnerParts): OuterParts {
-  const { ports, options, state, network, node, driver, pace, ids, lifetime, snapshots, counters, proposer } = inner;
+  const { ports, options, state, network, node, driver, heartbeats, ids, lifetime, snapshots, counters, proposer } =
+    inner;
   const { clock, log } = ports;
   const timeoutMs = requestTimeoutMs(options);
   const cluster = new MemberCluster({
-    ...{ member, ports, network, node, driver, pace, pending: proposer.pending, ids, lifetime, snapshots, counters },
+    ...{
+      member,
+      ports,
+      network,
+      node,
+      driver,
+      heartbeats,
+      pending: proposer.pending,
+      ids,
+      lifetime,
+      snapshots,
+      counters,
+    },
     ...{ timeoutMs, raftLog: inner.storage.raftLog, onRemoved: inner.onRemoved },
   });
   const compacting = {
@@ -150,9 +163,9 @@ function createCore(basic: BasicParts, later: Later): CoreParts {
     giveAway: () => void later.outer.cluster.leadership.giveAway(),
   });
   const { heartbeatMs } = options;
-  const pace = new HeartbeatPace({ clock, log, heartbeatMs, failures: counters.heartbeatSendFailures });
+  const heartbeats = new HeartbeatMonitor({ clock, log, heartbeatMs, failures: counters.heartbeatSendFailures });
   const driver = new RaftDriver({
-    ...{ node, memberId, raftLog, wal, network, pace, clock, leader, stalls },
+    ...{ node, memberId, raftLog, wal, network, heartbeats, clock, leader, stalls },
     applier: () => later.inner.applier,
     snapshots: () => later.inner.snapshots,
     hasWaitingWriters: () => later.inner.proposer.pending.count > 0,
@@ -162,7 +175,7 @@ function createCore(basic: BasicParts, later: Later): CoreParts {
     },
     onFatal: later.onFatal,
   });
-  return { leader, stalls, pace, driver };
+  return { leader, stalls, heartbeats, driver };
 }
 
 /** Makes what brings the state to the disk behind the log, and to other members: commits of the store, and snapshots. */
@@ -176,11 +189,17 @@ function createDisk(parts: BasicParts & CoreParts, later: Later): DiskParts {
     later.inner.proposer.schedule();
     later.inner.snapshots.storeCommitted();
   };
-  const pacer = new CommitPacer(
+  const commitScheduler = new CommitScheduler(
     { backend, clock, durationSeconds: counters.commitSeconds, onCommitted, onFatal },
-    commitPacing,
+    commitSchedule,
   );
-  const stateReader = new StateReader({ backend, pacer, v2, clock, snapshotSeconds: counters.snapshotSendSeconds });
+  const stateReader = new StateReader({
+    backend,
+    commitScheduler,
+    v2,
+    clock,
+    snapshotSeconds: counters.snapshotSendSeconds,
+  });
   const snapshotter = new Snapshotter(
     {
       ...{ raftLog, wal, files, clock, log, onFatal, reader: stateReader },
@@ -191,7 +210,7 @@ function createDisk(parts: BasicParts & CoreParts, later: Later): DiskParts {
     options,
   );
   const snapshots: SnapshotExchange = new SnapshotExchange({
-    ...{ state, storage, network, pacer, inbox, counters, clock, log },
+    ...{ state, storage, network, commitScheduler, inbox, counters, clock, log },
     confState: () => later.inner.applier.confState,
     step: (message) => driver.step([message]),
     beforeInstall: () => snapshotter.giveUp(),
@@ -204,24 +223,25 @@ function createDisk(parts: BasicParts & CoreParts, later: Later): DiskParts {
       later.inner.reads.release(index);
     },
   });
-  return { pacer, stateReader, snapshotter, snapshots };
+  return { commitScheduler, stateReader, snapshotter, snapshots };
 }
 
 /** Makes the way of a request: its proposal or its read round, and the entries that come back committed. */
 function createRequests(parts: BasicParts & CoreParts & DiskParts, later: Later): RequestParts {
-  const { ports, options, storage, state, counters, node, driver, lifetime, leader, pacer, snapshotter } = parts;
+  const { ports, options, storage, state, counters, node, driver, lifetime, leader, commitScheduler, snapshotter } =
+    parts;
   const { clock, log, random } = ports;
   const { machine, store, backend, membership, watchHub } = state;
   const limits = { timeoutMs: requestTimeoutMs(options), countMax: waitingMax };
   const answerTimes = declareAnswerTimes(ports.metrics);
   const proposer = new Proposer(
-    { clock, driver, lifetime, leader, pacer, answerTimes },
+    { clock, driver, lifetime, leader, commitScheduler, answerTimes },
     { ...limits, entryBytesMax: options.maxRequestBytes },
   );
   const reads = new ReadRounds({ clock, driver, lifetime, counters, nonce: random.uint64() }, limits);
   const applier: EntryApplier = new EntryApplier({
     ...{ machine, store, backend, membership, watchHub, node, clock, log, onFatal: later.onFatal },
-    ...{ pending: proposer.pending, reads, pacer, snapshotter },
+    ...{ pending: proposer.pending, reads, commitScheduler, snapshotter },
     ...{ warningApplyMs: options.warningApplyMs, slowApplies: counters.slowApplies },
     ...{ applyTimes: declareApplyTimes(ports.metrics), answerTimes },
     onEmptyEntry: () => later.outer.cluster.proposeLostChanges(),

@@ -3,7 +3,7 @@ import type { RawNode } from "@etcd-ts/raft";
 import type { PeerNetwork } from "../ports/index.ts";
 import type { MemberCluster } from "./cluster/member-cluster.ts";
 import type { CurrentLeader } from "./election/current-leader.ts";
-import type { HeartbeatPace } from "./election/heartbeat-pace.ts";
+import type { HeartbeatMonitor } from "./election/heartbeat-monitor.ts";
 import type { StallGuard } from "./election/stall-guard.ts";
 import type { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
 import type { AutoCompactor } from "./leader/auto-compactor.ts";
@@ -11,7 +11,7 @@ import type { LeaderTasks } from "./leader/leader-tasks.ts";
 import type { Lifetime } from "./lifetime.ts";
 import type { MemberCounters } from "./member-metrics.ts";
 import type { MemberOptions, MemberPorts } from "./member-options.ts";
-import type { CommitPacer } from "./requests/commit-pacer.ts";
+import type { CommitScheduler } from "./requests/commit-scheduler.ts";
 import type { EntryApplier } from "./requests/entry-applier.ts";
 import type { RequestIds } from "./requests/pending-requests.ts";
 import type { Proposer } from "./requests/proposer.ts";
@@ -56,13 +56,13 @@ export interface BasicParts extends MemberParts {
 export interface CoreParts {
   readonly leader: CurrentLeader;
   readonly stalls: StallGuard;
-  readonly pace: HeartbeatPace;
+  readonly heartbeats: HeartbeatMonitor;
   readonly driver: RaftDriver;
 }
 
 /** Parts that bring the state to the disk behind the log, and to other members. */
 export interface DiskParts {
-  readonly pacer: CommitPacer;
+  readonly commitScheduler: CommitScheduler;
   readonly stateReader: StateReader;
   readonly snapshotter: Snapshotter;
   readonly snapshots: SnapshotExchange;

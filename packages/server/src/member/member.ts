@@ -8,9 +8,9 @@
 import { etcdError, Request, type ResponseHeader, wrapInternalRequest } from "@etcd-ts/proto";
 import type { BasicStatus } from "@etcd-ts/raft";
 import type { Alarms } from "../alarm/index.ts";
+import type { RequestField } from "../apply/index.ts";
 import { type Auth, nobody, type Requester, rootName } from "../auth/index.ts";
 import { chooseLeaseId, type Lessor } from "../lease/index.ts";
-import type { RequestField } from "../machine/index.ts";
 import type { Membership, ReadonlyMember } from "../membership/index.ts";
 import type { MvccStore } from "../mvcc/index.ts";
 import type { WatchHub } from "../mvcc/watch/index.ts";
@@ -28,7 +28,7 @@ import type { Quota } from "./requests/quota.ts";
 import type { ReadDone } from "./requests/read-queue.ts";
 import { refusalOfV2 } from "./requests/v2-refusal.ts";
 import type { StateReader } from "./snapshot/state-reader.ts";
-import { founderPeers } from "./start/founder-peers.ts";
+import { bootstrapPeers } from "./start/bootstrap-peers.ts";
 
 /** One member: takes proposals and reads, shows the replicated state, and ends in order. */
 export class Member {
@@ -120,11 +120,11 @@ export class Member {
    * Starts ticking and, on a member that is alone, stands for election at once. `founders` are the first members of a
    * cluster whose log is still empty, `known` are those to talk to.
    */
-  run(founders: readonly ReadonlyMember[], known: readonly ReadonlyMember[]): void {
+  run(bootstrapMembers: readonly ReadonlyMember[], known: readonly ReadonlyMember[]): void {
     const { driver, node } = this.#parts;
     const { autoCompactor, corruptionMonitor } = this.#outer();
     this.cluster.start(known);
-    const peers = founderPeers(founders, this.options);
+    const peers = bootstrapPeers(bootstrapMembers, this.options);
     driver.run((core) => {
       if (peers.length > 0) core.bootstrap(peers);
     });
@@ -140,7 +140,7 @@ export class Member {
    * Rejects when it lacks what other founders began with.
    */
   async published(clientUrls = this.options.advertiseClientUrls): Promise<void> {
-    await this.cluster.checkFounding();
+    await this.cluster.checkBootstrapData();
     await publishSelf(this, { clock: this.#parts.ports.clock, clientUrls });
   }
 
@@ -240,11 +240,11 @@ export class Member {
 
   /** Gives free space of the store back; resolves when the smaller file is in its place. Commits wait meanwhile, nothing else does. */
   async defragment(): Promise<void> {
-    const { ports, state, pacer, counters } = this.#parts;
+    const { ports, state, commitScheduler, counters } = this.#parts;
     const startedMs = ports.clock.nowMs();
     counters.defragInflight.inc();
     try {
-      await pacer.commit();
+      await commitScheduler.commit();
       await state.backend.defragment();
     } finally {
       counters.defragInflight.dec();
@@ -265,7 +265,7 @@ export class Member {
 
   /** Stops: nothing new is taken, what is staged becomes durable, files are closed. */
   async stop(): Promise<void> {
-    const { lifetime, driver, pacer, snapshotter, network, storage, state } = this.#parts;
+    const { lifetime, driver, commitScheduler, snapshotter, network, storage, state } = this.#parts;
     if (lifetime.isStopping) return;
     await this.handOver();
     lifetime.isStopping = true;
@@ -280,8 +280,8 @@ export class Member {
     state.watchHub.close();
     state.store.close();
     // What could not be committed is still in the log; the failure has been told.
-    if (this.failure === undefined) await pacer.commit().catch(() => {});
-    pacer.stop();
+    if (this.failure === undefined) await commitScheduler.commit().catch(() => {});
+    commitScheduler.stop();
     await storage.wal.close();
     await state.backend.close();
     await storage.lock.release();

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 import fc from "fast-check";
 import { computeClusterId, computeMemberId, formatId, parseId } from "./ids.ts";
-import { foundCluster, parseInitialCluster } from "./initial-cluster.ts";
+import { bootstrapCluster, parseInitialCluster } from "./initial-cluster.ts";
 import { sha1Prefix64 } from "./sha1.ts";
 
 /** Flags, and the local-member-id, remote-peer-id and cluster-id that a real etcd 3.4.23 logged for them. */
@@ -31,11 +31,11 @@ for (const { initialCluster, token, ids, clusterId } of observed)
   test(`ids of ${initialCluster} are those of etcd`, () => {
     const cluster = parseInitialCluster(initialCluster);
     assert.ok(cluster.ok);
-    const founding = foundCluster(cluster.value, token);
-    assert.ok(founding.ok);
-    const byName = Object.fromEntries(founding.value.members.map((member) => [member.name, formatId(member.id)]));
+    const bootstrap = bootstrapCluster(cluster.value, token);
+    assert.ok(bootstrap.ok);
+    const byName = Object.fromEntries(bootstrap.value.members.map((member) => [member.name, formatId(member.id)]));
     assert.deepEqual({ ...byName }, ids);
-    assert.equal(formatId(founding.value.clusterId), clusterId);
+    assert.equal(formatId(bootstrap.value.clusterId), clusterId);
   });
 
 test("the order in which addresses and members are named does not matter, the token and the moment do", () => {

@@ -1,19 +1,19 @@
 export { compareIds, computeClusterId, computeMemberId, formatId, parseId } from "./ids.ts";
-export type { FoundingCluster, InitialCluster, LocalMember } from "./initial-cluster.ts";
+export type { BootstrappedCluster, InitialCluster, LocalMember } from "./initial-cluster.ts";
 export {
+  bootstrapCluster,
   checkBootstrap,
   checkJoin,
   checkMeeting,
   formatInitialCluster,
-  foundCluster,
   parseInitialCluster,
 } from "./initial-cluster.ts";
 export type { ConfigChangeContext, ReadonlyMember } from "./member-json.ts";
 export {
   decodeConfigChangeContext,
   decodeMember,
+  encodeBootstrapMember,
   encodeConfigChangeContext,
-  encodeFounder,
   encodeMember,
 } from "./member-json.ts";
 export type { DowngradeInfo, MemberAttributes, MembershipChange, MembershipRefusal } from "./membership.ts";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  bootstrapCluster,
   checkBootstrap,
   checkJoin,
   formatInitialCluster,
-  foundCluster,
   parseInitialCluster,
 } from "./initial-cluster.ts";
 
@@ -73,7 +73,7 @@ test("joining does not compare addresses, the cluster's members do that", () => 
 });
 
 test("two members with the same addresses would have the same id", () => {
-  const founding = foundCluster(parsed("a=http://a:1,b=http://a:1"), "t");
-  assert.ok(!founding.ok);
-  assert.match(founding.error, /^member exists with identical ID [0-9a-f]+$/);
+  const bootstrap = bootstrapCluster(parsed("a=http://a:1,b=http://a:1"), "t");
+  assert.ok(!bootstrap.ok);
+  assert.match(bootstrap.error, /^member exists with identical ID [0-9a-f]+$/);
 });

@@ -11,7 +11,7 @@ import { compareText, type MemberUrl, type Parsed, parseUrls } from "./urls.ts";
 export type InitialCluster = ReadonlyMap<string, readonly MemberUrl[]>;
 
 /** The ids that follow from an initial cluster, the members sorted by id. */
-export interface FoundingCluster {
+export interface BootstrappedCluster {
   readonly clusterId: bigint;
   readonly members: readonly ReadonlyMember[];
 }
@@ -64,7 +64,7 @@ export function checkMeeting(cluster: InitialCluster, local: LocalMember): strin
 }
 
 /** The members that found the cluster, with the ids every one of them computes alike. */
-export function foundCluster(cluster: InitialCluster, token: string): Parsed<FoundingCluster> {
+export function bootstrapCluster(cluster: InitialCluster, token: string): Parsed<BootstrappedCluster> {
   const members = new Map<bigint, ReadonlyMember>();
   for (const [name, urls] of cluster) {
     const peerUrls = urls.map((url) => url.text);

@@ -4,8 +4,8 @@ import fc from "fast-check";
 import {
   decodeConfigChangeContext,
   decodeMember,
+  encodeBootstrapMember,
   encodeConfigChangeContext,
-  encodeFounder,
   encodeMember,
 } from "./member-json.ts";
 
@@ -40,10 +40,10 @@ test("null lists, missing fields and an id of 0 are what Go leaves behind", () =
 
 test("the founder of a cluster as before 2.0 says so, any other reads as it always did", () => {
   for (const legacy of [true, false]) {
-    const context = decodeConfigChangeContext(encodeFounder(voter, { legacy }), voter.id);
+    const context = decodeConfigChangeContext(encodeBootstrapMember(voter, { legacy }), voter.id);
     assert.deepEqual(context, { ok: true, value: { member: voter, isPromote: false, legacy } });
   }
-  assert.deepEqual(encodeFounder(voter, { legacy: false }), encodeMember(voter));
+  assert.deepEqual(encodeBootstrapMember(voter, { legacy: false }), encodeMember(voter));
 });
 
 test("damaged values are told, not thrown", () => {

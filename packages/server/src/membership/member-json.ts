@@ -34,7 +34,10 @@ export function encodeConfigChangeContext({ member, isPromote }: Omit<ConfigChan
 }
 
 /** The context of the founder of a cluster; `legacy` as in `ConfigChangeContext`. */
-export function encodeFounder(member: ReadonlyMember, { legacy }: Pick<ConfigChangeContext, "legacy">): Uint8Array {
+export function encodeBootstrapMember(
+  member: ReadonlyMember,
+  { legacy }: Pick<ConfigChangeContext, "legacy">,
+): Uint8Array {
   return legacy ? new TextEncoder().encode(`{${memberFields(member)},"legacy":true}`) : encodeMember(member);
 }
 

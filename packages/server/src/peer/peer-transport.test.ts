@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request, wrapInternalRequest } from "@etcd-ts/proto";
 import { type Entry, EntryType, type Message, MessageType, newMessage } from "@etcd-ts/raft";
+import { entriesForRelease } from "../apply/index.ts";
 import { joined } from "../lib/bytes.ts";
-import { entriesForRelease } from "../machine/index.ts";
 import {
   type LinkHeaders,
   type LogFields,

@@ -4,8 +4,8 @@
  * that the reading side decides by which connection it wants to be reached.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
+import { entriesForFirstRelease, entriesForRelease } from "../apply/index.ts";
 import { formatGoDuration } from "../lib/go-duration.ts";
-import { entriesForFirstRelease, entriesForRelease } from "../machine/index.ts";
 import { formatId } from "../membership/index.ts";
 import {
   type Clock,

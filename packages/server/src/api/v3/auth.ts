@@ -11,7 +11,7 @@ import {
   services,
 } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
-import type { AppliedResponses, AuthResponses } from "../../machine/index.ts";
+import type { AppliedResponses, AuthResponses } from "../../apply/index.ts";
 import { type Logger, type Passwords, PasswordsBusyError } from "../../ports/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 import type { LocalLogins } from "./local-logins.ts";

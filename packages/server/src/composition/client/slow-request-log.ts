@@ -3,7 +3,7 @@
  * request says is shown for reads and writes of keys only, values by their size; other requests may hold credentials.
  */
 import type { HandledCall } from "@etcd-ts/wire";
-import { describeRequest } from "../../machine/index.ts";
+import { describeRequest } from "../../apply/index.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 
 const requestNames: Readonly<Record<string, string>> = {

@@ -76,12 +76,12 @@ class LegacyMachine implements Running {
     this.#comer = comer;
     if (await Wal.exists(ports.disk, memberPaths(config).wal)) {
       void comer.renew();
-      return founding(config);
+      return bootstrap(config);
     }
     try {
       const others = await comer.peers();
       comer.keep();
-      return others.length === 0 ? founding(config) : joining(config, others);
+      return others.length === 0 ? bootstrap(config) : joining(config, others);
     } catch (error) {
       const reason = `cannot register with the discovery service ${url}: ${(error as Error).message}`;
       if (peers.length === 0) throw new Error(reason, { cause: error });
@@ -185,7 +185,7 @@ function keptPaths(config: ServerConfig): string[] {
   return config.walDir === undefined ? [member] : [member, wal];
 }
 
-function founding(config: ServerConfig): ServerConfig {
+function bootstrap(config: ServerConfig): ServerConfig {
   const initialCluster = config.advertisePeerUrls.map((url) => `${config.name}=${url}`).join(",");
   return { ...config, discovery: undefined, initialCluster, initialClusterState: "new" };
 }

@@ -138,7 +138,7 @@ function memberOptions(config: ServerConfig): MemberOptions {
   const { compat, reportedVersion } = config;
   // Members tell each other what they really are; a release before 3.0 would be refused as too old.
   const version = compat === "3.4" || compat === "3.7" ? reportedVersion : reportedVersions["3.7"];
-  return { ...config, version, foundsLegacy: isLegacy(compat), unknownDeadlines: compat === "3.4" };
+  return { ...config, version, bootstrapsLegacy: isLegacy(compat), unknownDeadlines: compat === "3.4" };
 }
 
 /** Starts the member with its store and the network of the peer listeners, which are closed when it cannot start. */

@@ -3,7 +3,7 @@
  * back up the last copy of the data. It stays isolated, and reports that it is not ready, until it has published itself.
  */
 import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
-import { readLogRequest } from "../../machine/index.ts";
+import { readLogRequest } from "../../apply/index.ts";
 import type { Membership } from "../../membership/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import { namespaces } from "../../v2/index.ts";

@@ -13,10 +13,10 @@ import type { V2Store } from "../../v2/index.ts";
 import { EarlyElection } from "../election/early-election.ts";
 import { ElectionRetry } from "../election/election-retry.ts";
 import { FirstElection } from "../election/first-election.ts";
-import type { HeartbeatPace } from "../election/heartbeat-pace.ts";
+import type { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
 import { LeaderHistory } from "../election/leader-history.ts";
 import { Leadership } from "../election/leadership.ts";
-import { checkFounding } from "../integrity/founding-check.ts";
+import { checkBootstrapData } from "../integrity/bootstrap-check.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
 import { VersionMonitor } from "../leader/version-monitor.ts";
 import type { Lifetime } from "../lifetime.ts";
@@ -66,7 +66,7 @@ export interface MemberClusterParts {
   readonly node: Pick<RawNode, "status">;
   readonly raftLog: IsolationParts["raftLog"];
   readonly driver: RaftDriver;
-  readonly pace: Pick<HeartbeatPace, "reset">;
+  readonly heartbeats: Pick<HeartbeatMonitor, "reset">;
   readonly pending: PendingRequests;
   readonly ids: RequestIds;
   readonly lifetime: Lifetime;
@@ -193,7 +193,7 @@ export class MemberCluster {
 
   /** Takes up a leader's duties towards the others; to be called when this member has become leader. */
   lead(): void {
-    this.#parts.pace.reset();
+    this.#parts.heartbeats.reset();
     this.#versions.look();
   }
 
@@ -238,7 +238,7 @@ export class MemberCluster {
   }
 
   /** Throws when this member is a founder that never served, and members of etcd began with more than the log tells. */
-  async checkFounding(): Promise<void> {
+  async checkBootstrapData(): Promise<void> {
     const { member, network, ports } = this.#parts;
     const { store, membership, memberId } = member;
     const others = this.#known.filter(({ id }) => id !== memberId);
@@ -249,7 +249,7 @@ export class MemberCluster {
     await this.#caughtUp();
     const members = membership.members.filter(({ id }) => network.releaseOf(id)?.isOurs === false);
     const peers = new PeerHashes({ memberId, membership: { members }, network, log: ports.log });
-    await checkFounding({ store, peers, catchUp: () => this.#caughtUp() });
+    await checkBootstrapData({ store, peers, catchUp: () => this.#caughtUp() });
   }
 
   /** Resolves when everything is applied that was committed before this call, or this member has ended. */

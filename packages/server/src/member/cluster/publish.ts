@@ -1,7 +1,7 @@
 /**
  * Writes into the log what members say of themselves and of the cluster: a started member's name and client URLs, and the version that
  * the leader found all members to be fit for. Until both are applied a member serves no clients, so whatever it answers is from a
- * joined, caught-up state. Members that know other forms of these requests get them in theirs (`machine/entry-forms.ts`).
+ * joined, caught-up state. Members that know other forms of these requests get them in theirs (`apply/entry-forms.ts`).
  */
 import { membershippb } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";

@@ -15,8 +15,8 @@ import {
   MessageType,
   type RawNode,
 } from "@etcd-ts/raft";
+import { decodeCommittedChange } from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
-import { decodeCommittedChange } from "../../machine/index.ts";
 
 /** The consensus core of this member, and its log as it was opened. */
 export interface ChangeCommitsParts {

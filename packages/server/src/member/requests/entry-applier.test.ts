@@ -10,7 +10,7 @@ import {
   encodeConfChange,
   noBytes,
 } from "@etcd-ts/raft";
-import type { StateMachine } from "../../machine/index.ts";
+import type { StateMachine } from "../../apply/index.ts";
 import type { MvccStore } from "../../mvcc/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
@@ -42,7 +42,7 @@ function applier(backend: MemoryBackend, { held, refuses }: { held: number; refu
     pending: { requestOf: () => undefined, settle: () => undefined },
     membership: { members: [] },
     watchHub: { flush: () => {} },
-    pacer: { staged: () => {} },
+    commitScheduler: { staged: () => {} },
     reads: { release: () => {} },
     snapshotter: { applied: () => {} },
     onMembersChanged: () => {},

@@ -16,14 +16,14 @@ import {
   emptyConfState,
   type RawNode,
 } from "@etcd-ts/raft";
+import { decodeCommittedChange, describeEntry, type StateMachine, UnknownRequestError } from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
-import { decodeCommittedChange, describeEntry, type StateMachine, UnknownRequestError } from "../../machine/index.ts";
 import type { Membership, ReadonlyMember } from "../../membership/index.ts";
 import type { MvccStore } from "../../mvcc/index.ts";
 import type { WatchHub } from "../../mvcc/watch/index.ts";
 import type { Backend, Clock, Counter, Logger } from "../../ports/index.ts";
 import type { Snapshotter } from "../snapshot/snapshotter.ts";
-import type { CommitPacer } from "./commit-pacer.ts";
+import type { CommitScheduler } from "./commit-scheduler.ts";
 import { writeConfState } from "./conf-state-record.ts";
 import type { PendingRequests } from "./pending-requests.ts";
 import type { ReadQueue } from "./read-queue.ts";
@@ -50,7 +50,7 @@ export interface EntryApplierParts {
   readonly pending: Pick<PendingRequests, "requestOf" | "settle">;
   readonly membership: Pick<Membership, "members">;
   readonly watchHub: Pick<WatchHub, "flush">;
-  readonly pacer: Pick<CommitPacer, "staged">;
+  readonly commitScheduler: Pick<CommitScheduler, "staged">;
   readonly reads: Pick<ReadQueue, "release">;
   readonly snapshotter: Pick<Snapshotter, "applied">;
   /** Called when entries have changed the members, which were `before` until then. */
@@ -101,7 +101,7 @@ export class EntryApplier {
    * go on, and a snapshot of the log is begun when it is due.
    */
   apply(entries: readonly Entry[]): void {
-    const { machine, membership, watchHub, pacer, reads, snapshotter, onMembersChanged } = this.#parts;
+    const { machine, membership, watchHub, commitScheduler, reads, snapshotter, onMembersChanged } = this.#parts;
     const before = membership.members;
     try {
       this.#applyAll(entries);
@@ -118,7 +118,7 @@ export class EntryApplier {
     machine.stage();
     if (membership.members !== before) onMembersChanged(before);
     watchHub.flush();
-    pacer.staged();
+    commitScheduler.staged();
     reads.release(this.#appliedIndex);
     snapshotter.applied(this.#appliedIndex, () => this.#confState);
   }

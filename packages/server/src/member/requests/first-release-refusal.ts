@@ -3,7 +3,7 @@
  * release would skip them, and keep different users and permissions after its own upgrade.
  */
 import { type EtcdError, etcdError } from "@etcd-ts/proto";
-import { isSkippedByFirstRelease, type RequestField } from "../../machine/index.ts";
+import { isSkippedByFirstRelease, type RequestField } from "../../apply/index.ts";
 import type { Membership } from "../../membership/index.ts";
 import type { Logger, PeerNetwork } from "../../ports/index.ts";
 

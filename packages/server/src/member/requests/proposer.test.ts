@@ -32,7 +32,7 @@ function fixture({ countMax = 10, applyLag = 0, entryBytesMax = Number.POSITIVE_
           return state.ready ? 1n : 0n;
         },
       },
-      pacer: { overloaded: false },
+      commitScheduler: { overloaded: false },
     },
     { timeoutMs: 1000, countMax, entryBytesMax },
   );

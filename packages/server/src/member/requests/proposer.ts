@@ -7,12 +7,12 @@
  * `batchBytesMax`, or one entry that is larger.
  */
 import { etcdError } from "@etcd-ts/proto";
-import type { AppliedResponses, RequestField } from "../../machine/index.ts";
+import type { AppliedResponses, RequestField } from "../../apply/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import type { CurrentLeader } from "../election/current-leader.ts";
 import type { TimedOutRequest } from "../election/leader-history.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { CommitPacer } from "./commit-pacer.ts";
+import type { CommitScheduler } from "./commit-scheduler.ts";
 import { PendingRequests, type ProposalDone, type ProposedV2 } from "./pending-requests.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 import type { RequestTimes } from "./request-times.ts";
@@ -50,7 +50,7 @@ export interface ProposerParts {
   readonly driver: Pick<RaftDriver, "run" | "withNextBatch" | "countProposal" | "applyLag">;
   readonly lifetime: Pick<Lifetime, "isOver">;
   readonly leader: Pick<CurrentLeader, "id">;
-  readonly pacer: Pick<CommitPacer, "overloaded">;
+  readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
   /** Receives the requests of v3 that waited too long. */
   readonly answerTimes: Pick<RequestTimes, "observe">;
 }
@@ -141,8 +141,8 @@ export class Proposer {
 
   #flush(): void {
     this.#scheduled = false;
-    const { driver, leader, pacer } = this.#parts;
-    if (this.#queue.length === 0 || leader.id === 0n || pacer.overloaded) return;
+    const { driver, leader, commitScheduler } = this.#parts;
+    if (this.#queue.length === 0 || leader.id === 0n || commitScheduler.overloaded) return;
     const queue = this.#queue;
     // Emptied first: whoever is given up may propose again at once.
     this.#keep([]);

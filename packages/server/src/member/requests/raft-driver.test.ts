@@ -65,7 +65,7 @@ function leader(others: readonly bigint[] = []) {
     },
     clock,
     network: { send: (message) => void sent.push(message), flush: () => void member.steps.push("flush") },
-    pace: { sending() {} },
+    heartbeats: { sending() {} },
     leader: { update() {}, updateTerm() {} },
     applier: () => ({
       apply: (entries) => {

@@ -25,13 +25,13 @@ import {
 import type { Clock, PeerNetwork } from "../../ports/index.ts";
 import type { LogWriter, WalBatch } from "../../wal/index.ts";
 import type { CurrentLeader } from "../election/current-leader.ts";
-import type { HeartbeatPace } from "../election/heartbeat-pace.ts";
+import type { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
 import type { StallGuard } from "../election/stall-guard.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
-import { BatchPace } from "./batch-pace.ts";
 import { ChangeCommits } from "./change-commits.ts";
 import { CommitNotices } from "./commit-notices.ts";
 import type { EntryApplier } from "./entry-applier.ts";
+import { ProposalBatcher } from "./proposal-batcher.ts";
 
 /** Collaborators of the driver: the consensus core, the log, and those that send and apply for it. */
 export interface RaftDriverParts {
@@ -42,7 +42,7 @@ export interface RaftDriverParts {
   readonly wal: Pick<LogWriter, "append" | "hold">;
   /** The way to the other members; it may drop messages, and never blocks. */
   readonly network: Pick<PeerNetwork, "send" | "flush">;
-  readonly pace: Pick<HeartbeatPace, "sending">;
+  readonly heartbeats: Pick<HeartbeatMonitor, "sending">;
   readonly clock: Pick<Clock, "endOfTurn" | "afterTurn" | "nowMs" | "setTimer" | "isBusy">;
   readonly leader: Pick<CurrentLeader, "update" | "updateTerm">;
   /** Hears of every append to the log, to notice a disk that finishes none. */
@@ -63,7 +63,7 @@ export class RaftDriver {
   readonly #parts: RaftDriverParts;
   /** The way of all messages to other members; those of mere commits may wait there. */
   readonly #notices: CommitNotices;
-  readonly #batches: BatchPace;
+  readonly #batches: ProposalBatcher;
   readonly #changes: ChangeCommits;
   #pumping = false;
   /** Inputs to run against the core together, at the end of this turn. */
@@ -87,7 +87,7 @@ export class RaftDriver {
   constructor(parts: RaftDriverParts) {
     this.#parts = parts;
     this.#notices = new CommitNotices(parts);
-    this.#batches = new BatchPace({
+    this.#batches = new ProposalBatcher({
       clock: parts.clock,
       node: parts.node,
       onDue: () => this.atEndOfTurn(() => {}),
@@ -129,7 +129,7 @@ export class RaftDriver {
     });
   }
 
-  /** Like `atEndOfTurn`, for an input that proposes entries: a busy leader runs it when its last batch is committed (`batch-pace.ts`). */
+  /** Like `atEndOfTurn`, for an input that proposes entries: a busy leader runs it when its last batch is committed (`proposal-batcher.ts`). */
   withNextBatch(input: () => void): void {
     this.atEndOfTurn(() => this.#batches.add(input));
   }
@@ -303,7 +303,7 @@ export class RaftDriver {
   }
 
   #send(message: Message): void {
-    const { network, pace } = this.#parts;
+    const { network, heartbeats } = this.#parts;
     const late = this.#late;
     if (late?.to === message.to) {
       this.#late = undefined;
@@ -312,7 +312,7 @@ export class RaftDriver {
     if (message.type === MessageType.snap) return this.#parts.snapshots().send(message);
     if (message.type === MessageType.app && message.entries.length > 0)
       this.#batches.sent(message.index + message.entries.length);
-    pace.sending(message);
+    heartbeats.sending(message);
     this.#notices.send(message);
   }
 

@@ -17,7 +17,7 @@ import { recordsOfRequests, type SnapshotRecords, snapshotRecords, storedSnapsho
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { clusterRequestsIn } from "../start/members-in-database.ts";
 import { membersIn } from "../start/members-in-tree.ts";
-import { paced } from "./state-reader.ts";
+import { throttled } from "./state-reader.ts";
 
 /** A message may be so long; what a tree has beyond it cannot be sent. */
 const treeBytesMax = 500 * 1024 * 1024;
@@ -45,14 +45,14 @@ export interface EtcdSnapshot {
  */
 export async function encodeEtcdSnapshot(sent: SentState): Promise<EtcdSnapshot> {
   const { view, clock, release, clusterVersion } = sent;
-  const pace = { clock, afterPause() {}, onWorked() {} };
-  const data = await collected(paced(storedSnapshotPieces(view, { release }), pace));
+  const throttle = { clock, afterPause() {}, onWorked() {} };
+  const data = await collected(throttled(storedSnapshotPieces(view, { release }), throttle));
   const database = { view, storageVersion: storageVersionOf(clusterVersion) };
   // Measuring yields nothing, so the first result is its end.
-  const measured = await paced(writeDatabase(database), pace).next();
+  const measured = await throttled(writeDatabase(database), throttle).next();
   assert(measured.done === true, "a database is measured without a byte of it");
   const pieces = databasePieces(database, measured.value);
-  return { data, content: closing(view, paced(pieces, pace)) };
+  return { data, content: closing(view, throttled(pieces, throttle)) };
 }
 
 async function collected(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array> {

@@ -28,7 +28,7 @@ function fixture() {
       takesPairs: async () => true,
       sendSnapshot: (_message: Message, content: AsyncIterable<Uint8Array>) => void contents.push(content),
     },
-    pacer: { commit: async () => {} },
+    commitScheduler: { commit: async () => {} },
     ...{ clock: new FakeClock(), log: silentLogger },
     counters: { snapshotSendSeconds: new RecordedMetrics().histogram({ name: "s", help: "" }) },
     confState: () => ({ voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false }),

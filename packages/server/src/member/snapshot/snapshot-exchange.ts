@@ -12,7 +12,7 @@ import { formatId, type ReadonlyMember } from "../../membership/index.ts";
 import { readAppliedIndex, readAppliedTerm } from "../../mvcc/index.ts";
 import type { BackendView, Clock, Logger, PeerNetwork } from "../../ports/index.ts";
 import type { MemberCounters } from "../member-metrics.ts";
-import type { CommitPacer } from "../requests/commit-pacer.ts";
+import type { CommitScheduler } from "../requests/commit-scheduler.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
 import { type MemberState, reloadState } from "../start/member-state.ts";
 import type { MemberStorage } from "../start/open-storage.ts";
@@ -26,7 +26,7 @@ export interface SnapshotExchangeParts {
   readonly state: MemberState;
   readonly storage: MemberStorage;
   readonly network: PeerNetwork;
-  readonly pacer: Pick<CommitPacer, "commit">;
+  readonly commitScheduler: Pick<CommitScheduler, "commit">;
   readonly inbox: SnapshotInbox;
   readonly log: Logger;
   readonly clock: Pick<Clock, "nowMs" | "setTimer">;
@@ -145,9 +145,9 @@ export class SnapshotExchange {
   }
 
   async #sendView(message: Message, sending: Sending): Promise<void> {
-    const { state, pacer, network, clock, confState } = this.#parts;
+    const { state, commitScheduler, network, clock, confState } = this.#parts;
     const takesPairs = await network.takesPairs(message.to);
-    await pacer.commit();
+    await commitScheduler.commit();
     const view = state.backend.view();
     sending.view = view;
     const metadata = {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { EntryType, MemoryStorage, noBytes } from "@etcd-ts/raft";
 import { DiskError, type DiskErrorCode, silentLogger } from "../../ports/index.ts";
 import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
-import { CommitPacer } from "../requests/commit-pacer.ts";
+import { CommitScheduler } from "../requests/commit-scheduler.ts";
 import { Snapshotter, type SnapshotterParts } from "./snapshotter.ts";
 
 const confState = () => ({ voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false });
@@ -21,7 +21,7 @@ function fixture(
   const durationSeconds = new RecordedMetrics().histogram({ name: "seconds", help: "" });
   const onFatal = (error: Error) => void seen.push(`fatal: ${error.message}`);
   const backend = { stagedBytes: 0, commit };
-  const pacer = new CommitPacer(
+  const commitScheduler = new CommitScheduler(
     { backend, clock, durationSeconds, onCommitted: () => void seen.push("committed"), onFatal },
     { intervalMs: 100, worthwhileBytes: 100, delayMaxMs: 300, stagedBytesMax: 1000 },
   );
@@ -34,7 +34,7 @@ function fixture(
     seen.push("file");
   };
   const reading = { index: 10, term: 1, confState: confState(), tree, workedMs, close: () => void seen.push("closed") };
-  const reader = { open: async () => pacer.commit().then(() => reading), committed: () => reading };
+  const reader = { open: async () => commitScheduler.commit().then(() => reading), committed: () => reading };
   const snapshotter = new Snapshotter(
     {
       ...{ raftLog, clock, durationSeconds, log: silentLogger, onFatal, reader },

@@ -8,10 +8,10 @@ test("view() has everything that was staged until then, and its time counts as t
   const backend = new MemoryBackend();
   const clock = new FakeClock();
   const seconds: number[] = [];
-  const pacer = { commit: () => backend.commit() };
+  const commitScheduler = { commit: () => backend.commit() };
   const snapshotSeconds = { observe: (value: number) => void seconds.push(value) };
   const v2 = {} as StateReaderParts["v2"];
-  const reader = new StateReader({ backend, pacer, v2, clock, snapshotSeconds });
+  const reader = new StateReader({ backend, commitScheduler, v2, clock, snapshotSeconds });
   const [key, later] = [Uint8Array.of(1), Uint8Array.of(2)];
   backend.put(buckets.key, key, key);
   const view = await reader.view();

@@ -12,13 +12,13 @@ import { waitMs } from "../../lib/wait.ts";
 import { readAppliedIndex, readAppliedTerm } from "../../mvcc/index.ts";
 import type { Backend, BackendView, Clock, Histogram } from "../../ports/index.ts";
 import { storedKeysPieces, storedSnapshotPieces, type V2Store } from "../../v2/index.ts";
-import type { CommitPacer } from "../requests/commit-pacer.ts";
+import type { CommitScheduler } from "../requests/commit-scheduler.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
 
 /** The state, and when to read it. */
 export interface StateReaderParts {
   readonly backend: Pick<Backend, "view">;
-  readonly pacer: Pick<CommitPacer, "commit">;
+  readonly commitScheduler: Pick<CommitScheduler, "commit">;
   readonly v2: Pick<V2Store, "stats">;
   readonly clock: Pick<Clock, "nowMs" | "setTimer">;
   /** Counts how long clients take for a snapshot of the store. */
@@ -54,7 +54,7 @@ export class StateReader {
 
   /** Commits the store and opens what it holds then. */
   async open(): Promise<StateReading> {
-    await this.#parts.pacer.commit();
+    await this.#parts.commitScheduler.commit();
     return this.committed();
   }
 
@@ -73,15 +73,15 @@ export class StateReader {
       index: readAppliedIndex(view),
       term: readAppliedTerm(view),
       confState: readConfState(view),
-      tree: (afterPause) => paced(storedSnapshotPieces(view, { stats: v2.stats }), { clock, afterPause, onWorked }),
+      tree: (afterPause) => throttled(storedSnapshotPieces(view, { stats: v2.stats }), { clock, afterPause, onWorked }),
       close: () => view.close(),
     };
   }
 
   /** Commits the store and opens a view of everything in it, to be sent as a snapshot; the caller closes it once. */
   async view(): Promise<BackendView> {
-    const { backend, pacer, clock, snapshotSeconds } = this.#parts;
-    await pacer.commit();
+    const { backend, commitScheduler, clock, snapshotSeconds } = this.#parts;
+    await commitScheduler.commit();
     const view = backend.view();
     const openedMs = clock.nowMs();
     const close = () => {
@@ -102,27 +102,27 @@ export class StateReader {
   }
 
   async *#keys(): AsyncGenerator<Uint8Array> {
-    const { backend, pacer, v2, clock } = this.#parts;
-    await pacer.commit();
+    const { backend, commitScheduler, v2, clock } = this.#parts;
+    await commitScheduler.commit();
     const view = backend.view();
     try {
-      yield* paced(storedKeysPieces(view, v2.stats), { clock, afterPause() {}, onWorked() {} });
+      yield* throttled(storedKeysPieces(view, v2.stats), { clock, afterPause() {}, onWorked() {} });
     } finally {
       view.close();
     }
   }
 }
 
-interface Pace {
+interface Throttle {
   readonly clock: StateReaderParts["clock"];
   afterPause(): void;
   onWorked(ms: number): void;
 }
 
 /** Draws the pieces in slices; empty ones are left out. Returns what the generator does. */
-export async function* paced<Result>(
+export async function* throttled<Result>(
   pieces: Generator<Uint8Array | undefined, Result>,
-  { clock, afterPause, onWorked }: Pace,
+  { clock, afterPause, onWorked }: Throttle,
 ): AsyncGenerator<Uint8Array, Result> {
   let workedMs = 0;
   for (;;) {

@@ -5,8 +5,8 @@
 import { encodeFile } from "@etcd-ts/bbolt";
 import { etcdserverpb } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
+import { isV2Change } from "../../apply/index.ts";
 import { ended } from "../../lib/ended.ts";
-import { isV2Change } from "../../machine/index.ts";
 import type { Disk, Random } from "../../ports/index.ts";
 import { SnapshotFiles, Wal } from "../../wal/index.ts";
 import { memberPaths } from "../member-options.ts";

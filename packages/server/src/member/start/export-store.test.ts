@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
-import { entriesForRelease } from "../../machine/index.ts";
+import { entriesForRelease } from "../../apply/index.ts";
 import { isFailure } from "../../mvcc/index.ts";
 import { MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
 import { Wal } from "../../wal/index.ts";
@@ -141,9 +141,9 @@ test("a directory that was restored can be exported before its first start", asy
   const host = new FakeHost();
   const { clock, disk, log, openBackend } = host;
   const { name, initialCluster, initialClusterToken, advertisePeerUrls } = baseOptions;
-  const founding = { ...options, name, initialCluster, initialClusterToken, advertisePeerUrls, revisionBump: 7 };
+  const bootstrap = { ...options, name, initialCluster, initialClusterToken, advertisePeerUrls, revisionBump: 7 };
   const ports = { clock, disk, log, openBackend, metrics: new RecordedMetrics() };
-  const { memberId } = await restoreMember(ports, founding, (async function* () {})());
+  const { memberId } = await restoreMember(ports, bootstrap, (async function* () {})());
   await exported(host);
   host.store = new MemoryDisk();
   const member = await host.start();

@@ -9,10 +9,10 @@
  * nothing at any step, and may be started again instead.
  */
 import { type Entry, EntryType } from "@etcd-ts/raft";
+import { entriesForRelease, isV2Change } from "../../apply/index.ts";
 import { storageVersionOf, writeDatabase } from "../../bolt/index.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { ended } from "../../lib/ended.ts";
-import { entriesForRelease, isV2Change } from "../../machine/index.ts";
 import { Membership } from "../../membership/index.ts";
 import { readAppliedIndex, readAppliedTerm } from "../../mvcc/index.ts";
 import type { Backend, BackendView } from "../../ports/index.ts";

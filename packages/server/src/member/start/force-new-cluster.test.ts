@@ -145,14 +145,14 @@ function changesIn({ raftLog }: { raftLog: MemoryStorage }, from: number): strin
   return entries.map(({ data }) => Buffer.from(data).toString("hex"));
 }
 
-const founding = [1n, 2n, 3n].map((id) => change(ConfChangeType.addNode, id));
+const bootstrap = [1n, 2n, 3n].map((id) => change(ConfChangeType.addNode, id));
 const removal = (id: bigint) =>
   Buffer.from(encodeConfChange({ id: 0n, type: ConfChangeType.removeNode, nodeId: id, context: noBytes })).toString(
     "hex",
   );
 
 test("the log is continued behind the last entry known to be committed, in one synced append", async () => {
-  const log = found([...founding, write, write, write], { commit: 4 });
+  const log = found([...bootstrap, write, write, write], { commit: 4 });
   await forceNewCluster(log.start);
   assert.deepEqual(changesIn(log, 5), [removal(2n), removal(3n)]);
   assert.deepEqual(
@@ -162,7 +162,7 @@ test("the log is continued behind the last entry known to be committed, in one s
 });
 
 test("what the store holds was committed, whatever the log knows of it", async () => {
-  const log = found([...founding, write, write, write], { commit: 3, appliedIndex: 5 });
+  const log = found([...bootstrap, write, write, write], { commit: 3, appliedIndex: 5 });
   await forceNewCluster(log.start);
   assert.deepEqual(changesIn(log, 6), [removal(2n), removal(3n)]);
 });
@@ -199,7 +199,7 @@ test("a member that the log never heard of, as in a backup, is added before the 
 });
 
 test("a member that was removed is refused and nothing is written", async () => {
-  const log = found([...founding, change(ConfChangeType.removeNode, 1n)], { commit: 4 });
+  const log = found([...bootstrap, change(ConfChangeType.removeNode, 1n)], { commit: 4 });
   await assert.rejects(forceNewCluster(log.start), {
     message: "--force-new-cluster: member 1 does not belong to the cluster in its data directory",
   });

@@ -19,8 +19,8 @@ import {
   type HardState,
   noBytes,
 } from "@etcd-ts/raft";
+import { decodeCommittedChange } from "../../apply/index.ts";
 import { ended } from "../../lib/ended.ts";
-import { decodeCommittedChange } from "../../machine/index.ts";
 import {
   compareIds,
   encodeConfigChangeContext,

@@ -9,10 +9,10 @@
  */
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
 import { type Entry, emptyConfState, type MemoryStorage } from "@etcd-ts/raft";
+import { ClusterReplay } from "../../apply/index.ts";
 import { readDatabase, UnsupportedDatabaseError } from "../../bolt/index.ts";
 import { successor } from "../../lib/bytes.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
-import { ClusterReplay } from "../../machine/index.ts";
 import { Membership, type ReadonlyMember } from "../../membership/index.ts";
 import { appliedPairs, readAppliedIndex } from "../../mvcc/index.ts";
 import {

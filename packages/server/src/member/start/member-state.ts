@@ -5,9 +5,9 @@
 
 import { KeyValue } from "@etcd-ts/proto";
 import { Alarms } from "../../alarm/index.ts";
+import { StateMachine } from "../../apply/index.ts";
 import { type Auth, openAuth, reloadAuth } from "../../auth/index.ts";
 import { Lessor, minLeaseTtl } from "../../lease/index.ts";
-import { StateMachine } from "../../machine/index.ts";
 import { Membership } from "../../membership/index.ts";
 import { MvccStore } from "../../mvcc/index.ts";
 import { WatchHub } from "../../mvcc/watch/index.ts";

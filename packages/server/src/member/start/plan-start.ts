@@ -5,6 +5,7 @@
  */
 import { compareMinor } from "../../lib/compare-minor.ts";
 import {
+  bootstrapCluster,
   checkBootstrap,
   checkJoin,
   checkMeeting,
@@ -13,7 +14,6 @@ import {
   decodeMembers,
   formatId,
   formatInitialCluster,
-  foundCluster,
   type InitialCluster,
   type LocalMember,
   type Parsed,
@@ -31,7 +31,7 @@ import type { Identity } from "./open-storage.ts";
 export interface StartPlan {
   readonly identity: Identity;
   /** The founders of a new cluster; empty when joining. */
-  readonly founders: readonly ReadonlyMember[];
+  readonly bootstrapMembers: readonly ReadonlyMember[];
   /** Everybody known to belong to the cluster, this member included. */
   readonly members: readonly ReadonlyMember[];
 }
@@ -53,7 +53,7 @@ export async function planStart(
   const cluster = accepted(parseInitialCluster(await initialClusterOf(ports, options)));
   return options.initialClusterState === "existing"
     ? planJoin(ports, { options, cluster })
-    : planFounding(ports, { options, cluster });
+    : planBootstrap(ports, { options, cluster });
 }
 
 async function initialClusterOf({ discovery }: StartPorts, { initialCluster }: MemberOptions): Promise<string> {
@@ -70,13 +70,13 @@ interface Planning {
   readonly cluster: InitialCluster;
 }
 
-async function planFounding(ports: StartPorts, { options, cluster }: Planning): Promise<StartPlan> {
+async function planBootstrap(ports: StartPorts, { options, cluster }: Planning): Promise<StartPlan> {
   const problem = checkBootstrap(cluster, await comparedAddresses(ports, { options, cluster }));
   if (problem !== undefined) throw new Error(problem);
-  const { clusterId, members } = accepted(foundCluster(cluster, options.initialClusterToken));
+  const { clusterId, members } = accepted(bootstrapCluster(cluster, options.initialClusterToken));
   const self = members.find((member) => member.name === options.name)!;
   await checkNotBootstrapped(ports, { others: othersOf(cluster, options.name), memberId: self.id });
-  return { identity: { memberId: self.id, clusterId }, founders: members, members };
+  return { identity: { memberId: self.id, clusterId }, bootstrapMembers: members, members };
 }
 
 /** A member that has served before and lost its disk must not found again: it would forget what it has promised. */
@@ -94,11 +94,11 @@ async function checkNotBootstrapped(
 }
 
 /** As long as etcd gives each of them. */
-const founderPatienceMs = 1_000;
+const bootstrapTimeoutMs = 1_000;
 
 function inTime(clock: Clock, answer: Promise<PeerAnswer>): Promise<PeerAnswer> {
   return new Promise((resolve, reject) => {
-    const timer = clock.setTimer(founderPatienceMs, () => reject(new Error("request timed out")));
+    const timer = clock.setTimer(bootstrapTimeoutMs, () => reject(new Error("request timed out")));
     answer.then(resolve, reject).finally(() => timer.cancel());
   });
 }
@@ -125,7 +125,7 @@ async function planMeeting(ports: StartPorts, options: MemberOptions, meeting: M
   const { discovery, resuming } = meeting;
   const { name, advertisePeerUrls } = options;
   const alone = accepted(parseInitialCluster(advertisePeerUrls.map((url) => `${name}=${url}`).join(",")));
-  const { members } = accepted(foundCluster(alone, discovery.token));
+  const { members } = accepted(bootstrapCluster(alone, discovery.token));
   const memberId = members[0]!.id;
   const met = await discovery
     .join({ memberId, entry: formatInitialCluster(alone), resuming })
@@ -135,8 +135,8 @@ async function planMeeting(ports: StartPorts, options: MemberOptions, meeting: M
   if (problem !== undefined) throw new Error(problem);
   ports.log.info("discovered the initial cluster members", { "initial-cluster": formatInitialCluster(cluster) });
   await checkNotBootstrapped(ports, { others: othersOf(cluster, name), memberId });
-  const { clusterId, members: founders } = accepted(foundCluster(cluster, discovery.token));
-  return { identity: { memberId, clusterId }, founders, members: founders };
+  const { clusterId, members: bootstrapMembers } = accepted(bootstrapCluster(cluster, discovery.token));
+  return { identity: { memberId, clusterId }, bootstrapMembers, members: bootstrapMembers };
 }
 
 async function planJoin(ports: StartPorts, { options, cluster }: Planning): Promise<StartPlan> {
@@ -152,7 +152,11 @@ async function planJoin(ports: StartPorts, { options, cluster }: Planning): Prom
   const resolved = await resolvedAddresses(ports, { answers, cluster });
   const { self, running } = accepted(findPlace(answers, { name: options.name, cluster, resolved }));
   await checkVersions(ports.peerClient, { urls: others, version: options.version });
-  return { identity: { memberId: self.id, clusterId: running.clusterId }, founders: [], members: running.members };
+  return {
+    identity: { memberId: self.id, clusterId: running.clusterId },
+    bootstrapMembers: [],
+    members: running.members,
+  };
 }
 
 /** Look-ups may take long and fail: only where what others answered is not what stands in `--initial-cluster`. */

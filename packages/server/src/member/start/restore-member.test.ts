@@ -62,15 +62,15 @@ test("a restored member serves the keys at their revisions and goes on behind th
 
 test("a member that joins a restored cluster gets what was restored, not only what came after", async () => {
   const cluster = new FakeCluster();
-  const founders = ["m1", "m2", "m3"].map((name) => cluster.add(name));
-  const initialCluster = founders.map(({ name, url }) => `${name}=${url}`).join(",");
-  for (const { name, url, disk, store } of founders) {
+  const bootstrapMembers = ["m1", "m2", "m3"].map((name) => cluster.add(name));
+  const initialCluster = bootstrapMembers.map(({ name, url }) => `${name}=${url}`).join(",");
+  for (const { name, url, disk, store } of bootstrapMembers) {
     const openBackend = () => new MemoryBackend({ disk: store });
     const ports = { clock: cluster.clock, disk, openBackend, log: silentLogger, metrics: new RecordedMetrics() };
-    const founding = { ...options, name, dataDir: `${name}.etcd`, initialCluster, advertisePeerUrls: [url] };
-    await cluster.finish(restoreMember(ports, founding, snapshot([2, 5])));
+    const bootstrap = { ...options, name, dataDir: `${name}.etcd`, initialCluster, advertisePeerUrls: [url] };
+    await cluster.finish(restoreMember(ports, bootstrap, snapshot([2, 5])));
   }
-  await Promise.all(founders.map((host) => cluster.run(host)));
+  await Promise.all(bootstrapMembers.map((host) => cluster.run(host)));
   await cluster.until(() => cluster.leader !== undefined);
   await cluster.pass(6_000);
   const host = cluster.add("m4");

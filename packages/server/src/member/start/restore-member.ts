@@ -15,11 +15,11 @@ import {
   noNode,
   type Snapshot,
 } from "@etcd-ts/raft";
+import { ClusterReplay } from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
-import { ClusterReplay } from "../../machine/index.ts";
 import {
+  bootstrapCluster,
   checkBootstrap,
-  foundCluster,
   Membership,
   parseInitialCluster,
   type ReadonlyMember,
@@ -31,7 +31,7 @@ import { SnapshotFiles, Wal } from "../../wal/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { recordSnapshot } from "../snapshot/snapshot-inbox.ts";
-import { founderPeers } from "./founder-peers.ts";
+import { bootstrapPeers } from "./bootstrap-peers.ts";
 import { buildDirectory } from "./new-directory.ts";
 import type { Identity, StoragePorts } from "./open-storage.ts";
 
@@ -66,9 +66,9 @@ export async function restoreMember(
   if (!cluster.ok) throw new Error(cluster.error);
   const problem = checkBootstrap(cluster.value, options);
   if (problem !== undefined) throw new Error(problem);
-  const founding = foundCluster(cluster.value, options.initialClusterToken);
-  if (!founding.ok) throw new Error(founding.error);
-  const { clusterId, members } = founding.value;
+  const bootstrap = bootstrapCluster(cluster.value, options.initialClusterToken);
+  if (!bootstrap.ok) throw new Error(bootstrap.error);
+  const { clusterId, members } = bootstrap.value;
   const identity = { memberId: members.find(({ name }) => name === options.name)!.id, clusterId };
 
   const { revisionBump, verify } = options;
@@ -115,19 +115,19 @@ async function fillStore(backend: Backend, { content, members, revisionBump }: S
 }
 
 /** Stages the founding of the cluster as if its entries were applied; returns the snapshot of the log that stands for them. */
-function found(backend: Backend, founders: readonly ReadonlyMember[]): Snapshot {
+function found(backend: Backend, bootstrapMembers: readonly ReadonlyMember[]): Snapshot {
   const term = 1;
   const v2 = V2Store.open({ backend });
   const membership = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
   const replay = new ClusterReplay({ v2, membership });
-  for (const [at, { id, context }] of founderPeers(founders, {}).entries()) {
+  for (const [at, { id, context }] of bootstrapPeers(bootstrapMembers, {}).entries()) {
     const data = encodeConfChange({ id: 0n, type: ConfChangeType.addNode, nodeId: id, context });
     const entry: Entry = { term, index: at + 1, type: EntryType.confChange, data };
     assert(replay.apply(entry), "the founders of a cluster do not contradict each other");
   }
   v2.stage();
-  const confState = { ...emptyConfState(), voters: founders.map(({ id }) => id) };
-  const metadata = { index: founders.length, term, confState };
+  const confState = { ...emptyConfState(), voters: bootstrapMembers.map(({ id }) => id) };
+  const metadata = { index: bootstrapMembers.length, term, confState };
   writeConfState(backend, confState);
   writeApplied(backend, metadata);
   return { metadata, data: v2.encodeSnapshot() };

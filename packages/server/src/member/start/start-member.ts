@@ -49,7 +49,7 @@ export async function startMember(ports: MemberPorts, options: MemberOptions, ev
     const { version, advertisePeerUrls } = options;
     network = ports.openNetwork({ ...storage.identity, version, advertisePeerUrls });
     const member = await openMember({ ports, options, events, storage, network });
-    member.run(plan?.founders ?? [], plan?.members ?? member.membership.members);
+    member.run(plan?.bootstrapMembers ?? [], plan?.members ?? member.membership.members);
     return member;
   } catch (error) {
     await network?.close();

@@ -34,7 +34,7 @@ export interface CompactorParts {
 }
 
 /** Settings for sharing the machine with requests. */
-export interface CompactionPace {
+export interface CompactionThrottle {
   /** Pause between two batches, for requests. */
   readonly pauseMs: number;
   /** Keys looked at and changes dropped per batch. */
@@ -65,7 +65,7 @@ interface Job {
 /** Carries out the compactions of one store, one after the other. */
 export class Compactor {
   readonly #parts: CompactorParts;
-  readonly #pace: CompactionPace;
+  readonly #throttle: CompactionThrottle;
   /** Compactions to be done; the first is under way. */
   readonly #jobs: Job[] = [];
   /** Work that is left of the batch under way. */
@@ -76,9 +76,9 @@ export class Compactor {
   #compactRevision: number;
   #isStopped = false;
 
-  constructor(parts: CompactorParts, pace: CompactionPace) {
+  constructor(parts: CompactorParts, throttle: CompactionThrottle) {
     this.#parts = parts;
-    this.#pace = pace;
+    this.#throttle = throttle;
     this.#compactRevision = Math.max(parts.meta.scheduledCompaction, parts.meta.finishedCompaction);
   }
 
@@ -152,8 +152,8 @@ export class Compactor {
   }
 
   /** Lets requests go first, then does as much as the pace allows between two pauses. */
-  #beginBatch(pauseMs = Math.min(this.#pace.pauseMs, waitMsMax)): void {
-    this.#batchLeft = this.#pace.batchMax;
+  #beginBatch(pauseMs = Math.min(this.#throttle.pauseMs, waitMsMax)): void {
+    this.#batchLeft = this.#throttle.batchMax;
     this.#timer = this.#parts.clock.setTimer(pauseMs, () => this.#slice());
   }
 
@@ -179,7 +179,7 @@ export class Compactor {
     metrics.compactionPauseMs.observe(tookMs);
     job.from = next;
     if (this.#batchLeft > 0) this.#timer = clock.setTimer(0, () => this.#slice());
-    else this.#beginBatch(this.#pace.pauseMs);
+    else this.#beginBatch(this.#throttle.pauseMs);
   }
 
   #finish(job: Job): void {

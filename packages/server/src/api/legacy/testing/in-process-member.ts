@@ -60,7 +60,7 @@ export class InProcessMember implements V2Member {
     this.#clock = clock;
     this.#startTimeMs = clock.wallMs();
     this.#members = [{ id: ownId, name, peerUrls: [peerUrl], clientUrls: [clientUrl] }];
-    for (const request of foundingRequests({ dialect, name, peerUrl, clientUrl })) this.store.apply(request);
+    for (const request of bootstrapRequests({ dialect, name, peerUrl, clientUrl })) this.store.apply(request);
   }
 
   /** Removes the keys whose time has come. */
@@ -168,7 +168,7 @@ export class InProcessMember implements V2Member {
 }
 
 /** Returns the requests that a member of each generation writes before its first client: they decide the index of the first key. */
-function foundingRequests(options: Omit<InProcessMemberOptions, "clock">): Request[] {
+function bootstrapRequests(options: Omit<InProcessMemberOptions, "clock">): Request[] {
   const { dialect, name, peerUrl, clientUrl } = options;
   if (dialect === "2.3" || dialect === "3.4")
     return [

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
-import { CommitPacer } from "./commit-pacer.ts";
+import { CommitScheduler } from "./commit-scheduler.ts";
 
 function fixture() {
   const clock = new FakeClock();
@@ -14,30 +14,30 @@ function fixture() {
   const durationSeconds = new RecordedMetrics().histogram({ name: "seconds", help: "" });
   const onFatal = (error: Error) => void seen.push(error.message);
   const onCommitted = () => void seen.push("committed");
-  const pacer = new CommitPacer(
+  const commitScheduler = new CommitScheduler(
     { backend, clock, durationSeconds, onCommitted, onFatal },
     { intervalMs: 100, worthwhileBytes: 100, delayMaxMs: 300, stagedBytesMax: 1000 },
   );
-  return { clock, backend, commits, pacer, seen };
+  return { clock, backend, commits, commitScheduler, seen };
 }
 
 const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 test("a commit starts an interval after the first staged write when it is worth one, and one is enough for all", () => {
-  const { clock, backend, commits, pacer } = fixture();
+  const { clock, backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 100;
-  pacer.staged();
+  commitScheduler.staged();
   clock.advance(60);
-  pacer.staged();
+  commitScheduler.staged();
   assert.equal(commits.length, 0);
   clock.advance(40);
   assert.equal(commits.length, 1);
 });
 
 test("a little waits for company, but not longer than the bound", () => {
-  const { clock, backend, commits, pacer } = fixture();
+  const { clock, backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 99;
-  pacer.staged();
+  commitScheduler.staged();
   clock.advance(299);
   assert.equal(commits.length, 0);
   clock.advance(1);
@@ -45,33 +45,33 @@ test("a little waits for company, but not longer than the bound", () => {
 });
 
 test("company that arrives later is noticed at the next look", () => {
-  const { clock, backend, commits, pacer } = fixture();
+  const { clock, backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 10;
-  pacer.staged();
+  commitScheduler.staged();
   clock.advance(100);
   backend.stagedBytes = 150;
-  pacer.staged();
+  commitScheduler.staged();
   assert.equal(commits.length, 0);
   clock.advance(100);
   assert.equal(commits.length, 1);
 });
 
 test("a commit starts at once when much is staged, and twice as much holds proposals back", () => {
-  const { backend, commits, pacer } = fixture();
+  const { backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 1000;
-  assert.equal(pacer.overloaded, false);
-  pacer.staged();
+  assert.equal(commitScheduler.overloaded, false);
+  commitScheduler.staged();
   assert.equal(commits.length, 1);
   backend.stagedBytes = 2000;
-  assert.equal(pacer.overloaded, true);
+  assert.equal(commitScheduler.overloaded, true);
 });
 
 test("commit() waits for the one under way and then covers what was staged since", async () => {
-  const { backend, commits, pacer, seen } = fixture();
+  const { backend, commits, commitScheduler, seen } = fixture();
   backend.stagedBytes = 1;
-  const first = pacer.commit();
+  const first = commitScheduler.commit();
   let isDone = false;
-  const second = pacer.commit().then(() => {
+  const second = commitScheduler.commit().then(() => {
     isDone = true;
   });
   commits[0]!.resolve();
@@ -86,21 +86,21 @@ test("commit() waits for the one under way and then covers what was staged since
 });
 
 test("a failed commit is fatal, and whoever asked for it hears so", async () => {
-  const { commits, pacer, seen } = fixture();
-  const commit = pacer.commit();
+  const { commits, commitScheduler, seen } = fixture();
+  const commit = commitScheduler.commit();
   commits[0]!.reject(new Error("disk failed"));
   await assert.rejects(commit, /disk failed/);
   assert.deepEqual(seen, ["disk failed"]);
 });
 
 test("after stop() nothing is committed by itself", () => {
-  const { clock, backend, commits, pacer } = fixture();
+  const { clock, backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 10;
-  pacer.staged();
+  commitScheduler.staged();
   clock.advance(100);
-  pacer.stop();
+  commitScheduler.stop();
   clock.advance(1000);
-  pacer.staged();
+  commitScheduler.staged();
   clock.advance(1000);
   assert.equal(commits.length, 0);
 });

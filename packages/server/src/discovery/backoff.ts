@@ -13,7 +13,7 @@ export class ServiceAwayError extends Error {
   override readonly name = "ServiceAwayError";
 }
 
-export class Patience {
+export class Backoff {
   readonly #ports: { readonly clock: Clock; readonly log: Logger };
   #retries = 0;
 

@@ -7,7 +7,7 @@ import type { MvccStore } from "../../mvcc/index.ts";
 import type { PeerHashes } from "./peer-hashes.ts";
 
 /** The member's own data, and the way to those of the others. */
-export interface FoundingCheckParts {
+export interface BootstrapCheckParts {
   readonly store: Pick<MvccStore, "currentRevision">;
   readonly peers: Pick<PeerHashes, "at">;
   /** Resolves when everything is applied that was committed before the call. */
@@ -15,7 +15,7 @@ export interface FoundingCheckParts {
 }
 
 /** Throws when another member holds later revisions than the log leads to. */
-export async function checkFounding({ store, peers, catchUp }: FoundingCheckParts): Promise<void> {
+export async function checkBootstrapData({ store, peers, catchUp }: BootstrapCheckParts): Promise<void> {
   const others = await peers.at(0);
   await catchUp();
   const { currentRevision } = store;

@@ -7,7 +7,7 @@ import { formatId } from "../../membership/index.ts";
 import type { Clock, Counter, Logger } from "../../ports/index.ts";
 
 /** The clock that heartbeats are timed by, and where late ones are counted and logged. */
-export interface HeartbeatPaceParts {
+export interface HeartbeatMonitorParts {
   readonly clock: Pick<Clock, "nowMs">;
   readonly log: Logger;
   readonly heartbeatMs: number;
@@ -15,11 +15,11 @@ export interface HeartbeatPaceParts {
 }
 
 /** Counts and logs heartbeats that leave late. */
-export class HeartbeatPace {
-  readonly #parts: HeartbeatPaceParts;
+export class HeartbeatMonitor {
+  readonly #parts: HeartbeatMonitorParts;
   readonly #sentMs = new Map<bigint, number>();
 
-  constructor(parts: HeartbeatPaceParts) {
+  constructor(parts: HeartbeatMonitorParts) {
     this.#parts = parts;
   }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkFounding } from "./founding-check.ts";
+import { checkBootstrapData } from "./bootstrap-check.ts";
 
 /** A founder that has applied up to a revision, beside members that hold others; `undefined` does not answer. */
 function check(applied: number, theirs: readonly (number | undefined)[]): Promise<void> {
@@ -14,7 +14,7 @@ function check(applied: number, theirs: readonly (number | undefined)[]): Promis
   const catchUp = async () => {
     store.currentRevision = applied;
   };
-  return checkFounding({ store, peers: { at: async () => others }, catchUp });
+  return checkBootstrapData({ store, peers: { at: async () => others }, catchUp });
 }
 
 test("a founder whose log leads to what the others hold may serve", async () => {

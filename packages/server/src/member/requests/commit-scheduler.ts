@@ -10,7 +10,7 @@
 import type { Backend, Clock, Histogram, Timer } from "../../ports/index.ts";
 
 /** The store that is committed, and who hears of it. */
-export interface CommitPacerParts {
+export interface CommitSchedulerParts {
   readonly backend: Pick<Backend, "commit" | "stagedBytes">;
   readonly clock: Clock;
   readonly durationSeconds: Histogram;
@@ -20,7 +20,7 @@ export interface CommitPacerParts {
 }
 
 /** Times and sizes at which the store is committed. */
-export interface CommitPacerOptions {
+export interface CommitSchedulerOptions {
   /** How long staged writes that are worth a commit wait for company. */
   readonly intervalMs: number;
   /** Staged bytes that are worth a commit of their own. */
@@ -36,7 +36,7 @@ export interface CommitPacerOptions {
  * `--force-new-cluster` may drop after a power cut: the log's commit index is not synced by itself, so entries behind the store's last
  * commit may no longer be known as committed.
  */
-export const commitPacing: CommitPacerOptions = {
+export const commitSchedule: CommitSchedulerOptions = {
   intervalMs: 100,
   worthwhileBytes: 1024 * 1024,
   delayMaxMs: 1000,
@@ -44,16 +44,16 @@ export const commitPacing: CommitPacerOptions = {
 };
 
 /** Commits the live store when enough is staged, or has waited long enough. */
-export class CommitPacer {
-  readonly #parts: CommitPacerParts;
-  readonly #options: CommitPacerOptions;
+export class CommitScheduler {
+  readonly #parts: CommitSchedulerParts;
+  readonly #options: CommitSchedulerOptions;
   #timer: Timer | undefined;
   /** Whether the timer is that of a commit which is worth it. */
   #isWorthwhile = false;
   #stopped = false;
   #running: Promise<void> | undefined;
 
-  constructor(parts: CommitPacerParts, options: CommitPacerOptions) {
+  constructor(parts: CommitSchedulerParts, options: CommitSchedulerOptions) {
     this.#parts = parts;
     this.#options = options;
   }

@@ -15,7 +15,7 @@ const heldMsMax = 5;
 const joinedBytesMax = 64 * 1024;
 
 /** Collaborators: a clock, the consensus core, and whoever drives it. */
-export interface BatchPaceParts {
+export interface ProposalBatcherParts {
   readonly clock: Pick<Clock, "nowMs" | "setTimer" | "isBusy">;
   readonly node: Pick<RawNode, "step" | "basicStatus">;
   /** Proposals have waited long enough: `release` is to be called. */
@@ -23,8 +23,8 @@ export interface BatchPaceParts {
 }
 
 /** Keeps proposals, this member's and those that others forward, until their batch may begin. */
-export class BatchPace {
-  readonly #parts: BatchPaceParts;
+export class ProposalBatcher {
+  readonly #parts: ProposalBatcherParts;
   readonly #writers = new ReturningWriters();
   #waiting: (() => void)[] = [];
   /** The last of the waiting messages, which later ones join. */
@@ -34,7 +34,7 @@ export class BatchPace {
   #awaitedIndex = 0;
   #timer: Timer | undefined;
 
-  constructor(parts: BatchPaceParts) {
+  constructor(parts: ProposalBatcherParts) {
     this.#parts = parts;
   }
 
