@@ -62,7 +62,7 @@ test("calls end with a code for a deadline, an abort, a closed client and member
   abort.abort("enough");
   await assert.rejects(aborted, { code: "canceled", cause: "enough" });
   members.remove("one");
-  // Under way when the connection breaks: nobody knows whether it happened, so it is not made again.
+  // In flight when the connection breaks: the outcome is unknown, so the put is not retried.
   await assert.rejects(client.call(KV.Put, { key }), { code: "unavailable" });
   await assert.rejects(client.call(KV.Put, { key }), (error: EtcdError) => {
     assert.equal(error.code, "unavailable");

@@ -113,9 +113,9 @@ test("a server changes nothing of its process, and leaves nothing behind", async
     listeners: process.eventNames().map((name) => [name, process.listenerCount(name)]),
     resources: process.getActiveResourcesInfo(),
   });
-  // What is loaded stays loaded.
+  // Warm up, so that one-time module loading is not counted as a leak.
   await (await EtcdServer.start({ listen: true })).stop();
-  // Handles are gone one round of the event loop after they were closed.
+  // Closed handles disappear one event loop iteration later.
   await nextRound();
   const before = traces();
   const servers = await Promise.all([EtcdServer.start({ listen: true }), EtcdServer.startCluster(3)]);

@@ -1,6 +1,6 @@
 /**
- * The tests of a small service, as its authors would write them: one server is prepared once, and every test has a clone of it to itself, so
- * that all of them run at the same time.
+ * Example tests of a small service: one server is prepared once, and each test gets its own clone, so that all of them
+ * run concurrently.
  */
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -28,7 +28,7 @@ class JobBoard {
     return this.#client.count({ prefix: "jobs/" });
   }
 
-  /** Takes a job unless somebody has it. */
+  /** Claims a job unless another worker holds it. */
   async take(job: string, lease: Lease): Promise<boolean> {
     const key = `taken/${job}`;
     const taking = this.#client.if({ key, version: 0 }).do(op.put(key, "", { lease }));

@@ -14,7 +14,7 @@ test("a lease that was granted after a long outage lives", async () => {
   members.add("one", (server) => {
     server.unary(LeaseGrant.path, (call) => {
       if (++attemptCount === 3) return call.reply(grant);
-      // Longer than the lease is to last.
+      // Longer than the TTL of the lease.
       passedMs += 1_500;
       call.fail({ code: 14, message: "etcdserver: no leader" });
     });

@@ -38,7 +38,7 @@ test("whoever waits for a lock with a deadline waits through an outage, until th
       call.reply(TxnResponse.encode(TxnResponse.create({ header, succeeded: true, responses })));
     });
   });
-  // Without a deadline a call gives up at once.
+  // Without a deadline, a call is not retried.
   using client = new EtcdClient({ endpoints: "one", ports: members.ports, retryTimeoutMs: 0 });
   failures = 3;
   const lock = await client.lock("a", { timeoutMs: 60_000 });

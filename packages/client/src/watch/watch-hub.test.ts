@@ -20,7 +20,7 @@ const header = (revision: number) => ({ clusterId: 1n, memberId: 1n, revision, r
 const put = (key: string, modRevision: number) =>
   Event.create({ type: EventType.PUT, kv: KeyValue.create({ key: text.encode(key), modRevision, version: 1 }) });
 
-/** A member whose watches a test answers by hand. */
+/** A fake member whose watch responses the test sends explicitly. */
 class WatchMember {
   readonly members = new FakeMembers();
   readonly created: WatchCreateRequest[] = [];
@@ -66,7 +66,7 @@ test("a watch goes on behind the last revision it told, whatever the answer was 
   member.send({ created: true, watchId: 5, header: header(10) });
   assert.equal(await watcher.started(), 10);
   member.send({ watchId: 5, header: header(11), events: [put("a", 11)] });
-  // The second half never comes: the first must not be told twice, nor half a revision alone.
+  // The last fragment never arrives: no event may be delivered twice, and no partial revision at all.
   member.send({ watchId: 5, header: header(12), fragment: true, events: [put("b", 12)] });
   assert.equal((await watcher.next()).value?.key, "a");
   member.members.cut("one");
@@ -118,7 +118,7 @@ test("a quiet watch remembers up to where nothing happened, and goes on from the
   const member = new WatchMember();
   const { ports } = member.members;
   const { clock } = ports;
-  // A minute passes at once.
+  // Shorten the one-minute interval of progress requests.
   const hasty = {
     nowMs: () => clock.nowMs(),
     endOfTurn: (run: () => void) => clock.endOfTurn(run),
@@ -130,11 +130,11 @@ test("a quiet watch remembers up to where nothing happened, and goes on from the
   await member.until(() => member.created.length === 1);
   member.send({ created: true, watchId: 0, header: header(10) });
   await watcher.started();
-  // A request that was sent before the watch was in place may still be under way, and does not speak for it.
+  // A progress request sent before the watch was established may still be in flight, and does not apply to it.
   const earlier = member.progressCount + 1;
   await member.until(() => member.progressCount > earlier);
   member.send({ watchId: -1, header: header(500) });
-  // What is answered behind the bookmark tells that it has arrived.
+  // Responses are ordered, so a later one shows that the bookmark has arrived.
   const later = client.watch("b");
   await member.until(() => member.created.length === 2);
   member.send({ created: true, watchId: 1, header: header(500) });

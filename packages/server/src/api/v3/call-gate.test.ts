@@ -38,7 +38,7 @@ function fixture() {
     unary.get(path)!({ path, metadata, message, fail } as unknown as UnaryCall);
     return seen.join();
   };
-  /** An opened stream: what was seen of it, and how its caller cancels it. */
+  /** Opens a stream, and returns its recorded events and functions that cancel or end it. */
   const open = (path: string, metadata = Metadata.empty) => {
     const seen: string[] = [];
     const opened = { seen, cancel: () => {}, end: () => {} };

@@ -21,7 +21,7 @@ import { registerV3 } from "./register-v3.ts";
 
 const { Lock, Election, Lease, KV } = services;
 
-/** A lone member on fakes, and its API without a network. */
+/** A single member on fakes, with an in-process client for its API. */
 async function fixture() {
   const host = new FakeHost();
   const member = await host.start();
@@ -31,7 +31,7 @@ async function fixture() {
     peer: { address: "test", tls: undefined },
     signal,
   });
-  /** Makes a call and lets time pass until it is over. */
+  /** Makes a call and advances the fake clock until it completes. */
   const ask = async <Request, Response>(method: MethodInfo<Request, Response>, request: Request) =>
     settle(calls.call(method, request, caller()));
   const settle = async <T>(pending: Promise<T>): Promise<T> => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type LongRead, LongReads } from "./long-reads.ts";
 
-/** Long reads whose turns pass when told, and a list of what they did. */
+/** A scheduler whose event loop iterations the test runs explicitly, and a log of what its reads did. */
 function fixture() {
   const turns: (() => void)[] = [];
   const reads = new LongReads((run) => void turns.push(run));

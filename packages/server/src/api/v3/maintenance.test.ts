@@ -17,7 +17,7 @@ import { registerV3 } from "./register-v3.ts";
 
 const { Maintenance, KV } = services;
 
-/** A lone member on fakes that says it is of some release, and its API without a network. */
+/** A single member on fakes that reports the given version, with an in-process client for its API. */
 async function fixture(version: string) {
   const host = new FakeHost();
   const member = await host.start({ version });
@@ -76,7 +76,7 @@ test("the compacted revision itself is hashed, but by a member of 3.4", async ()
     if (version === "3.4.23") await assert.rejects(hash(2), { code: "compacted" });
     else assert.equal((await hash(2)).hashRevision, 2);
     await assert.rejects(hash(1), { code: "compacted" });
-    // The field came after 3.4.
+    // The field was added after 3.4.
     assert.equal((await hash(0)).hashRevision, version === "3.4.23" ? 0 : 3);
   }
 });

@@ -30,7 +30,7 @@ function encoded(sizeBytes: number, encode: EncodeMessage): Uint8Array {
   return message.subarray(3);
 }
 
-/** A store, and both methods on it; what is asked of them runs to its end. */
+/** A store with the Range and RangeStream handlers; `run` drives a call to completion. */
 function fixture(values: readonly Uint8Array[]) {
   const backend = new MemoryBackend({ disk: new MemoryDisk() });
   const store = MvccStore.open({ backend, clock: new FakeClock(), log: silentLogger, metrics: new RecordedMetrics() });
@@ -57,7 +57,7 @@ function fixture(values: readonly Uint8Array[]) {
   return { store, run };
 }
 
-/** Range's answer, whole or in pieces. */
+/** Returns the Range response, whether it was sent whole or in pieces. */
 function ranged(run: ReturnType<typeof fixture>["run"], request: RangeRequest): RangeResponse {
   const parts: Uint8Array[] = [];
   const pieces = {
@@ -73,7 +73,7 @@ function ranged(run: ReturnType<typeof fixture>["run"], request: RangeRequest): 
   return RangeResponse.decode(Buffer.concat(parts));
 }
 
-/** Joins the messages of RangeStream to one answer. */
+/** Merges the messages of RangeStream into one response. */
 function streamed(run: ReturnType<typeof fixture>["run"], request: RangeRequest): RangeResponse {
   const parts: Uint8Array[] = [];
   let hasEnded = false;

@@ -12,7 +12,7 @@ const everything = RequestOp.create({
   requestRange: RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), serializable: true }),
 });
 
-/** A member with so many keys, and calls of Txn that remember how they ended. */
+/** A member with the given number of keys, and Txn calls that record their outcome. */
 function fixture(keys: number) {
   const backend = new MemoryBackend({ disk: new MemoryDisk() });
   const store = MvccStore.open({
