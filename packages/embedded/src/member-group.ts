@@ -1,17 +1,15 @@
-/**
- * Members that make up one cluster in this process, with the clients that talk to them here. Whoever stops the group ends all of it.
- */
+/** The members of one in-process cluster, together with their in-memory clients. Stopping the group stops all of them. */
 import { type ClientPorts, EtcdClient, type Target } from "@etcd-ts/client";
 import type { EmbeddedMember, EmbeddedOptions, EmbeddedWorld } from "@etcd-ts/server";
 import type { LocalClientOptions } from "./server-options.ts";
 
-/** One member with the settings that it, and every copy of it, is started with. */
+/** A running member and the options that it, and any clone of it, is started with. */
 interface Started {
   readonly options: EmbeddedOptions;
   readonly running: EmbeddedMember;
 }
 
-/** See the top of this file. */
+/** Starts, clones and stops the members of an embedded cluster, and creates their clients. */
 export class MemberGroup {
   readonly #world: EmbeddedWorld;
   readonly #members: readonly Started[];
@@ -22,9 +20,9 @@ export class MemberGroup {
     this.#members = members;
   }
 
-  /** Starts all members together; rejects, with none left running, when one cannot start. */
+  /** Starts all members concurrently. If one fails to start, stops the others and rejects. */
   static async start(all: readonly EmbeddedOptions[]): Promise<MemberGroup> {
-    // Only now, so that programs which merely connect to a cluster do not load a server.
+    // Imported lazily, so that programs which only use the client do not load the server.
     const { EmbeddedWorld, startEmbedded } = await import("@etcd-ts/server");
     const world = new EmbeddedWorld();
     const outcomes = await Promise.allSettled(all.map((options) => startEmbedded(world, options)));
@@ -41,12 +39,12 @@ export class MemberGroup {
     );
   }
 
-  /** URLs that other processes connect to, member by member. */
+  /** The client URLs that the members listen on, in member order. */
   get urls(): string[] {
     return this.#members.flatMap(({ running }) => running.urls);
   }
 
-  /** Returns a client that needs no socket; it is closed with the group at the latest. */
+  /** Returns a client that connects in memory. Stopping the group closes it. */
   client(options: LocalClientOptions = {}): EtcdClient {
     const endpoints = this.#members.flatMap(({ running }) => running.member.options.advertiseClientUrls.slice(0, 1));
     const transport: ClientPorts["transport"] = { connect: async (target) => this.#memberAt(target).connect() };
@@ -55,7 +53,7 @@ export class MemberGroup {
     return client;
   }
 
-  /** Starts an independent group with the data of this moment, on free ports where this one listens. */
+  /** Starts an independent group with a copy of the current data. Members that listen get free ports. */
   async clone(): Promise<MemberGroup> {
     const copies = this.#members.map(({ options, running }) => ({ ...options, data: running.copyData() }));
     if (copies.some(({ data }) => data === undefined))
@@ -65,7 +63,7 @@ export class MemberGroup {
     );
   }
 
-  /** Lets this much time pass at once for the members. */
+  /** Advances the members' clock by `byMs` without waiting. */
   advance(byMs: number): Promise<void> {
     return this.#world.leap(
       byMs,
@@ -73,7 +71,7 @@ export class MemberGroup {
     );
   }
 
-  /** Ends the members and all clients; nothing of them waits for a time any more. */
+  /** Closes all clients, stops the members, and cancels their timers. */
   async stop(): Promise<void> {
     for (const client of this.#clients) client.close();
     this.#clients.clear();
@@ -81,7 +79,7 @@ export class MemberGroup {
     this.#world.clock.end();
   }
 
-  /** Finds a member by any URL that it is known by. */
+  /** Finds a member by any of its listen or advertised client URLs. */
   #memberAt({ url }: Target): EmbeddedMember {
     const found = this.#members.find(
       ({ running }) => running.urls.includes(url) || running.member.options.advertiseClientUrls.includes(url),

@@ -9,7 +9,7 @@ import { ApiMember, type ApiMemberOptions, type Identity, plainPasswords } from 
 const { Auth, Cluster, KV, Lease, Watch } = services;
 const { READWRITE } = authpb.PermissionType;
 
-/** A member with users `root` and `u`, who may read and write `a`, and the checks on. */
+/** A member with authentication enabled and the users `root` and `u`; `u` may read and write `a`. */
 async function fixture(options: ApiMemberOptions = {}) {
   const api = await ApiMember.start(options);
   for (const name of ["root", "u"]) await api.ask(Auth.UserAdd, { name, password: `password of ${name}` });
@@ -24,7 +24,7 @@ async function fixture(options: ApiMemberOptions = {}) {
   const root = await logIn("root");
   const asRoot = <Request, Response>(method: MethodInfo<Request, Response>, request?: Partial<Request>) =>
     api.ask(method, request, { token: root });
-  /** Reads `a`: undefined when it is let in, else the code of the error. */
+  /** Reads `a`, and resolves to the error code, or to undefined if the read was authorized. */
   const refusal = (identity: Identity): Promise<string | undefined> =>
     api.ask(KV.Range, { key: text("a") }, identity).then(
       () => undefined,
@@ -174,7 +174,7 @@ test("the common name of a verified certificate names a user, where that is want
   assert.equal(await refusal({ tls: certified("root", false) }), "userEmpty");
   const forwarded = Metadata.of([["grpcgateway-accept", "*/*"]]);
   assert.equal(await refusal({ tls: certified("root"), metadata: forwarded }), "userEmpty");
-  // A token goes before the certificate.
+  // A token takes precedence over the certificate.
   assert.equal(await refusal({ tls: certified("root"), token: "unknown" }), "invalidAuthToken");
   const distrusting = await fixture();
   assert.equal(await distrusting.refusal({ tls: certified("root") }), "userEmpty");

@@ -1,6 +1,7 @@
 /**
- * The Auth service. Whatever changes or shows users and roles goes through the log in its caller's name and is judged there, as in
- * etcd. Passwords are hashed before: none is ever in the log.
+ * The Auth service. As in etcd, requests that read or change users and roles are proposed to the Raft log with the
+ * caller's identity and authorized when they are applied. Passwords are hashed first, so the log never contains one in
+ * plain text.
  */
 import {
   AuthUserAddRequest,
@@ -19,12 +20,12 @@ import { caughtUp, logIn } from "./log-in.ts";
 import { completed, serveUnary, type V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** The bytes of a password that count; Go's library refuses to hash more. */
+/** Maximum password length for bcrypt; Go's library rejects longer passwords. */
 const passwordBytesMax = 72;
-/** Passwords shorter than this are set, with a warning. */
+/** Shorter passwords are accepted, but log a warning. */
 const passwordCharsSafe = 8;
 
-/** The parts that the service works with. */
+/** The dependencies of the Auth service. */
 export interface AuthServiceParts {
   readonly member: V3Member;
   readonly passwords: Passwords;
@@ -70,7 +71,7 @@ export function registerAuth(router: V3Router, parts: AuthServiceParts): void {
   );
 }
 
-/** Hashes new passwords, and puts requests into the log in their callers' names. */
+/** Hashes new passwords, and proposes requests with the caller's identity. */
 class AuthService {
   readonly #router: V3Router;
   readonly #member: V3Member;
@@ -97,7 +98,7 @@ class AuthService {
     });
   }
 
-  /** Serves a method whose request goes into the log as it came. */
+  /** Serves a method whose request is proposed unchanged. */
   passOn<Field extends keyof AuthResponses, Request>(
     method: MethodInfo<Request, AppliedResponses[Field]>,
     field: Field,
@@ -116,7 +117,7 @@ class AuthService {
     });
   }
 
-  /** The hash of a new password, in base64. It is costly, so whoever may not set one is refused before. */
+  /** Returns the base64 hash of a new password. Hashing is expensive, so the caller is authorized first. */
   async hash(call: UnaryCall, { name, password }: { name: string; password: string }): Promise<string> {
     await caughtUp(this.#member);
     this.#router.callers.mustBeRoot(call);

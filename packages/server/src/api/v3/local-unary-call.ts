@@ -1,4 +1,4 @@
-/** A unary call without a network: what the handler answers is put together in memory and handed over whole. */
+/** An in-process unary call. The handler's response is assembled in memory and delivered in one piece. */
 import type { EncodeMessage, GrpcStatus, Metadata, PeerInfo, ReplyPieces, UnaryCall } from "@etcd-ts/wire";
 import { assert } from "../../lib/assert.ts";
 import type { Caller } from "./caller.ts";
@@ -6,7 +6,7 @@ import type { Caller } from "./caller.ts";
 /** Called once, with the encoded response or the status of the failure. */
 export type LocalOutcome = (outcome: Uint8Array | GrpcStatus) => void;
 
-/** One request on its way to a handler of this process. */
+/** The `UnaryCall` that a handler receives for an in-process request. */
 export class LocalUnaryCall implements UnaryCall {
   readonly path: string;
   readonly message: Uint8Array;

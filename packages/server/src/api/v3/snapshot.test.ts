@@ -14,7 +14,7 @@ import type { V3Router } from "./unary.ts";
 const bytes = (text: string) => new TextEncoder().encode(text);
 const request = new Uint8Array(0);
 
-/** A client that takes a message whenever it is told to, and the connection's room for two. */
+/** A client that reads one message per `take`, on a connection that buffers two. */
 class SlowClient {
   readonly taken: SnapshotResponse[] = [];
   readonly waiting: Uint8Array[] = [];
@@ -82,7 +82,7 @@ function fixture(clusterVersion: string, log: Logger = silentLogger) {
   return { backend, begin, settle, views };
 }
 
-/** Lets a client take everything, one message after another. */
+/** Makes a client read all messages, one at a time. */
 async function takeAll(client: SlowClient, settle: () => Promise<void>): Promise<void> {
   for (await settle(); client.status === undefined || client.waiting.length > 0; await settle()) client.take();
 }
@@ -155,7 +155,7 @@ test("a client that stalls loses its snapshot, and the log says how much of it w
   for (let i = 0; i < 3000; i++) backend.put(buckets.key, bytes(`short${i}`), new Uint8Array(1000));
   const client = begin();
   await settle();
-  // The connection cancels the call of whoever takes nothing for too long.
+  // The connection cancels the call of a client that has stalled for too long.
   client.onCancel();
   await settle();
   assert.equal(views.closed, 1);

@@ -1,10 +1,12 @@
 /**
- * Maintenance.Snapshot: etcd's database file as of one moment, in pieces, and its SHA-256 behind it. Each piece tells how much
- * is to come, and the file's first pages tell where its tree begins: so the store is read twice, first for the sizes. A temporary
- * file would save the second reading, and want as much room again on a disk that may be the reason for the backup.
+ * Maintenance.Snapshot: streams a point-in-time copy of the store as an etcd database file, followed by its SHA-256.
+ * Each chunk carries the remaining size, and the file's first pages locate its root, so the store is read twice: first
+ * to compute the layout. A temporary file would avoid the second pass, but needs as much space again on a disk that may
+ * be the reason for the backup.
  *
- * The member goes on meanwhile: reading takes a slice of a millisecond of a turn, and none while the client is behind. Held are a
- * view of the store and a few hundred KiB, more only while a value as large is under way.
+ * The member keeps serving: reading takes about a millisecond per event loop iteration and pauses on backpressure. A
+ * snapshot holds a read view of the store and a few hundred KiB of memory, more only while a larger value is being
+ * sent.
  */
 import { SnapshotResponse, services } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
@@ -16,18 +18,18 @@ import { serveStream } from "./stream.ts";
 import type { V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** The parts that snapshots are made with. */
+/** The dependencies of the Snapshot call. */
 export interface SnapshotParts {
   readonly member: Pick<V3Member, "stateReader" | "membership">;
   readonly reads: LongReads;
   readonly openSha256: OpenDigest;
 }
 
-/** One snapshot on its way to a client. */
+/** The state of one snapshot transfer. */
 interface SentSnapshotParts extends SnapshotParts {
   readonly call: StreamCall;
   readonly log: Logger;
-  /** Tells how much is still to be sent; undefined before the size is known. */
+  /** Bytes that remain to be sent; undefined until the size is known. */
   readonly progress: { remainingBytes: number | undefined };
 }
 
@@ -41,11 +43,11 @@ export function registerSnapshot(router: V3Router, parts: SnapshotParts): void {
       call.end(statusOf(error));
     };
     return {
-      // There is one request; Go's server does not look at what follows it either.
+      // Only the first request counts; Go's gRPC server also ignores later ones.
       onRequest() {
         stop ??= parts.reads.run(sentSnapshot({ ...parts, call, log: router.log, progress }), fail);
       },
-      // Whoever took nothing for too long ends here as well, and may not know why.
+      // Also reached when a stalled client is disconnected. The client may not see the reason, so log it.
       onCancel() {
         const { remainingBytes } = progress;
         if (remainingBytes !== undefined && remainingBytes > 0)
@@ -56,9 +58,9 @@ export function registerSnapshot(router: V3Router, parts: SnapshotParts): void {
   });
 }
 
-/** Sends the snapshot, a slice of work a turn, as the client takes it. */
+/** Sends the snapshot in slices, and pauses on backpressure. */
 function* sentSnapshot({ member, reads, openSha256, call, log, progress }: SentSnapshotParts): LongRead {
-  // It keeps space of the store from being used again: who takes nothing for long loses it.
+  // The read view prevents the reuse of store pages, so disconnect a client that stops reading.
   call.limitStalls();
   yield reads.snapshots;
   const opening = member.stateReader.view();
@@ -104,7 +106,7 @@ function* resolved<Value>(promise: Promise<Value>): Generator<Writable, Value> {
   return settled.value;
 }
 
-/** The messages of a call. A value of many of them is written at once, whatever room there is: the rest is held until there is. */
+/** Buffers a call's messages under backpressure: a large value produces many messages in a single step. */
 class Output {
   readonly #call: StreamCall;
   readonly #held: Uint8Array[] = [];
@@ -114,7 +116,7 @@ class Output {
     this.#call = call;
   }
 
-  /** Sends or holds a message, whose bytes may change afterwards. */
+  /** Sends or buffers a message. The caller may reuse its bytes afterwards. */
   send(response: SnapshotResponse): void {
     if (!this.#hasRoom) this.#held.push(SnapshotResponse.encode(response));
     else {
@@ -124,7 +126,7 @@ class Output {
     }
   }
 
-  /** Ends the slice of work; goes on when nothing is held and there is room for more. */
+  /** Ends the current slice, and resumes when the buffer is drained and the call is writable. */
   *room(): Generator<Writable | undefined, void> {
     if (this.#hasRoom) yield undefined;
     while (!this.#hasRoom) {
