@@ -1,15 +1,16 @@
-// @etcd-ts/proto: every message and service of etcd's API, and the one table of its errors. Imports nothing.
+// @etcd-ts/proto: all messages and services of etcd's API, and its error table. Has no dependencies.
 //
-// Each protobuf package is a namespace (`raftpb.Entry`, `walpb.Record`); the two that everybody needs, etcdserverpb and mvccpb,
-// are exported flat as well (`PutRequest`, `KeyValue`). A name is the interface and its codec at once.
-/** @deprecated Use `emptyBytes`. */
-// For whoever puts a message together from encoded parts. They write from the back to the front: each ends before `end` and
-// returns where it starts.
+// Each protobuf package is a namespace (`raftpb.Entry`, `walpb.Record`). The two most used, etcdserverpb and mvccpb,
+// are also exported at the top level (`PutRequest`, `KeyValue`). Each message name is both an interface and its codec.
+//
+// The `write` and `sizeOf` functions assemble messages from encoded parts. They write backward: each value ends at
+// `end`, and its start offset is returned.
 export {
   allocateBytes,
   DecodeError,
   type DecodeLimits,
   depthMax,
+  /** @deprecated Use `emptyBytes`. */
   emptyBytes as EMPTY_BYTES,
   emptyBytes,
   type FieldInfo,

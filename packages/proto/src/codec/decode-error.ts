@@ -1,31 +1,32 @@
-// The error that malformed protobuf bytes end in, and the texts etcd answers with.
+// The error thrown for malformed protobuf input, with etcd's error messages.
 //
-// A gRPC server answers it with code 13, behind `grpc: error unmarshalling request: ` for unary calls and behind
-// `grpc: failed to unmarshal the received message ` on streams, so clients can see it. The texts are those of the generated Go
-// codecs of etcd up to 3.6, as recorded from 3.4.23. Three texts are ours, for limits Go does not have: the nesting of messages,
-// their number in one decode, and raft integers beyond 2^53-1. Invalid UTF-8 has the text of 3.7, the first to refuse it.
+// Clients can see these messages: a gRPC server returns them with INTERNAL (13), prefixed with `grpc: error
+// unmarshalling request: ` for unary calls and `grpc: failed to unmarshal the received message ` on streams. They match
+// the generated Go codecs of etcd up to 3.6, as recorded from 3.4.23. Three messages are our own, for limits that Go
+// does not have: nesting depth, the number of messages in one decode, and Raft integers above 2^53-1. Invalid UTF-8
+// uses the message of 3.7, the first release to reject it.
 
-/** Bytes that are not the message they should be. The message text is what etcd's own codec says. */
+/** Thrown when input is not a valid encoding of the message. The error message matches that of etcd's Go codec. */
 export class DecodeError extends Error {
   override readonly name = "DecodeError";
 }
 
-/** Input ends inside a field. */
+/** Returns the error for input that ends inside a field. */
 export function unexpectedEof(): DecodeError {
   return new DecodeError("unexpected EOF");
 }
 
-/** A varint of more than ten bytes. */
+/** Returns the error for a varint of more than ten bytes. */
 export function integerOverflow(): DecodeError {
   return new DecodeError("proto: integer overflow");
 }
 
-/** A length whose 64-bit value is below zero. */
+/** Returns the error for a length that is negative as a 64-bit integer. */
 export function negativeLength(): DecodeError {
   return new DecodeError("proto: negative length found during unmarshaling");
 }
 
-/** One of the two wire types that do not exist. */
+/** Returns the error for an undefined wire type (6 or 7). */
 export function illegalWireType(wireType: number): DecodeError {
   return new DecodeError(`proto: illegal wireType ${wireType}`);
 }

@@ -1,5 +1,5 @@
-// The codec's run time: everything that is not generated. The functions below the types are for generated code and for those
-// who put messages together from encoded parts; of them the package exports the writing of varints and bytes.
+// The codec runtime: everything that is not generated. The functions are for generated code and for code that assembles
+// messages from encoded parts. Of these, the package exports only the writers of varints and bytes.
 export { DecodeError } from "./decode-error.ts";
 export {
   type DecodeLimits,

@@ -1,13 +1,13 @@
-// What every generated message offers: a codec, and a description that gateways and test tools are driven by.
+// The interface of every generated message: a codec, and reflection data for gateways and test tools.
 import { Reader } from "./reader.ts";
 import { allocateBytes } from "./writer.ts";
 
-/** Types of the wire, as a .proto file would say them. */
+/** Protobuf field types, as named in a .proto file. */
 export type FieldType = "bool" | "string" | "bytes" | "int32" | "uint32" | "int64" | "uint64" | "enum" | "message";
 
 /**
- * Which 64-bit integers a field holds in memory: `saturating` and `strict` are numbers (the one decodes to ±(2^53-1) what lies
- * beyond, the other refuses it), `bigint` is exact.
+ * In-memory representation of a 64-bit integer field. `saturating` is a number that is clamped to ±(2^53-1) when
+ * decoded, `strict` is a number for which a larger value is a decode error, and `bigint` is exact.
  */
 export type Integer64 = "saturating" | "strict" | "bigint";
 
@@ -17,53 +17,58 @@ export type Presence = "implicit" | "optional" | "always";
 /** Describes one field of a message. */
 export interface FieldInfo {
   readonly number: number;
-  /** As the .proto file spells it: `range_end`, `ID`. */
+  /** Field name in the .proto file: `range_end`, `ID`. */
   readonly protoName: string;
-  /** As our interfaces spell it: `rangeEnd`, `id`. */
+  /** Property name in the TypeScript interface: `rangeEnd`, `id`. */
   readonly localName: string;
-  /** As Go's error texts spell it: `RangeEnd`, `ID`. */
+  /** Field name in Go's error messages: `RangeEnd`, `ID`. */
   readonly goName: string;
   readonly type: FieldType;
   readonly repeated: boolean;
-  /** Repeated scalars are written packed (proto3) or one by one (proto2); both are read. */
+  /** Whether repeated scalars are encoded packed (proto3) or unpacked (proto2). Decoding accepts both. */
   readonly packed: boolean;
   readonly presence: Presence;
-  /** Only for int64 and uint64. */
+  /** In-memory representation; set only for int64 and uint64 fields. */
   readonly integer64?: Integer64;
   /** Name of the oneof this field is a member of. */
   readonly oneof?: string;
-  /** Only for type message; a function, because messages may hold themselves. */
+  /** Returns the type of a message field. It is a function because message types can be recursive. */
   readonly message?: () => MessageType<unknown>;
-  /** Only for type enum: its name, as Go's error texts spell it: `etcdserverpb.RangeRequest_SortOrder`. */
+  /** Type name of an enum field, as in Go's error messages: `etcdserverpb.RangeRequest_SortOrder`. */
   readonly enumName?: string;
-  /** Only for type enum: names and numbers. */
+  /** The values of an enum field, by name. */
   readonly enumValues?: Readonly<Record<string, number>>;
 }
 
 /** Limits for decoding one message. */
 export interface DecodeLimits {
-  /** Nested messages (and elements of repeated bytes) the input may hold; default 65,536 and one more for every four bytes. */
+  /**
+   * Maximum number of nested messages and repeated bytes elements. Default: 65,536 plus one per four bytes of input.
+   */
   readonly messagesMax?: number;
 }
 
 /** The codec and description of one message. */
 export interface MessageType<T> {
-  /** Name of the message with its package: `etcdserverpb.PutRequest`. */
+  /** Fully qualified message name, such as `etcdserverpb.PutRequest`. */
   readonly typeName: string;
-  /** In order of their numbers. */
+  /** The fields, sorted by field number. */
   readonly fields: readonly FieldInfo[];
-  /** Makes a message of defaults, overridden by `init` (kept by reference). */
+  /** Creates a message with default values, overridden by those in `init` (which are not copied). */
   create(init?: Partial<T>): T;
   /**
-   * Encodes into bytes of their own, whose memory may lie in a slab of 16 KiB: copy what is kept for long among much that is
-   * not. Integers must be integers within the range of their field.
+   * Encodes a message into a new array. The array may be a view of a shared 16 KiB slab, so copy it before retaining it
+   * for long among short-lived ones. Integer fields must hold integers within their range.
    */
   encode(message: T): Uint8Array;
-  /** Bytes that `encode` and `encodeInto` write. */
+  /** Returns the encoded size of a message, in bytes. */
   sizeOf(message: T): number;
-  /** Encodes at `offset`, where there must be room for `sizeOf(message)`, and returns the offset behind it. */
+  /**
+   * Encodes a message at `offset` and returns the offset after it. Throws `RangeError` unless `sizeOf(message)` bytes
+   * fit.
+   */
   encodeInto(message: T, buffer: Uint8Array, offset: number): number;
-  /** Decodes all of `bytes`; byte fields are views into it. Throws DecodeError; linear in time and space. */
+  /** Decodes all of `bytes` in linear time and space. Bytes fields are views into the input. Throws `DecodeError`. */
   decode(bytes: Uint8Array, limits?: DecodeLimits): T;
 }
 
@@ -71,12 +76,12 @@ export interface MessageType<T> {
 export interface MessageCode<T> {
   create(init?: Partial<T>): T;
   size(message: T): number;
-  /** Writes so that the message ends before `end`; returns where it starts. */
+  /** Writes the message backward from `end`; returns its start offset. */
   write(message: T, bytes: Uint8Array, end: number): number;
   read(reader: Reader, end: number): T;
 }
 
-/** Makes a message type of generated functions. */
+/** Builds a message type from its generated functions. */
 export function defineMessage<T>(typeName: string, fields: readonly FieldInfo[], code: MessageCode<T>): MessageType<T> {
   const { create, size, write, read } = code;
   return {
@@ -104,11 +109,11 @@ export function defineMessage<T>(typeName: string, fields: readonly FieldInfo[],
 
 /** Describes a method of a gRPC service. */
 export interface MethodInfo<Request, Response> {
-  /** Path of its HTTP/2 requests: `/etcdserverpb.KV/Range`. */
+  /** HTTP/2 request path of the method: `/etcdserverpb.KV/Range`. */
   readonly path: string;
   readonly request: MessageType<Request>;
   readonly response: MessageType<Response>;
   readonly kind: "unary" | "serverStream" | "clientStream" | "bidi";
-  /** Paths of the JSON gateway, the main one first; empty where it has none. */
+  /** Paths at the JSON gateway, the primary one first; empty if the gateway does not expose the method. */
   readonly gatewayPaths: readonly string[];
 }

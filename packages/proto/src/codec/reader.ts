@@ -1,19 +1,20 @@
-// Reads protobuf wire format. Generated code calls these functions with the end of the message it is in.
+// Reads the protobuf wire format. Generated code passes these functions the end offset of the current message.
 //
-// Invariants: `pos <= end <= buf.length` always; every function either moves `pos` forward within `end` or throws DecodeError, so
-// a decode takes time linear in its input. Nesting is bounded by `depthMax`, the number of nested messages by `messagesMax`:
-// a sub-message of two bytes becomes an object of a hundred, and the second bound keeps that factor from a hostile sender.
-// Source: the protobuf encoding specification; order of checks and texts as etcd's codecs have them.
+// Invariants: `pos <= end <= buf.length`, and every function either advances `pos` within `end` or throws DecodeError,
+// so decoding takes linear time. `depthMax` bounds nesting and `messagesMax` the number of nested messages: a 2-byte
+// submessage decodes to an object of about 100 bytes, and the second bound stops a hostile sender from exploiting that
+// amplification. Source: the protobuf encoding specification. The order of checks and the error messages follow etcd's
+// codecs.
 import { DecodeError, illegalWireType, integerOverflow, negativeLength, unexpectedEof } from "./decode-error.ts";
 import { decodeUtf8, decodeUtf8Lossy } from "./utf8.ts";
 
-/** The value of every absent bytes field; shared, and has no content that could be changed. */
+/** The shared empty array that is the value of every absent bytes field. */
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
-/** Levels of nested messages that decode; etcd's own limit on nested transactions is about half of it. */
+/** Maximum nesting depth of a decoded message. etcd's own limit on nested transactions is about half of this. */
 export const depthMax = 512;
 
-/** Nested messages any input may hold, and the bytes of input that allow one more. */
+/** Base allowance of nested messages per input; each `bytesPerMessage` bytes of input add one. */
 const messagesMin = 65_536;
 const bytesPerMessage = 4;
 
@@ -24,14 +25,14 @@ const littleEndian = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1;
 const lowHalf = littleEndian ? 0 : 1;
 const highHalf = littleEndian ? 1 : 0;
 
-/** Position in one input. Fields are plain, not private: the functions below are the hottest code of the server. */
+/** A cursor in one input. Its fields are public because the functions below are the server's hottest code. */
 export class Reader {
   readonly buf: Uint8Array;
   pos = 0;
-  /** Halves of the varint read last. */
+  /** Low and high 32 bits of the last varint read. */
   lo = 0;
   hi = 0;
-  /** Levels and messages that may still be entered. */
+  /** Remaining allowance of nesting depth and of nested messages. */
   depth = depthMax;
   messages: number;
 
@@ -67,14 +68,17 @@ function readVarint(r: Reader, end: number): void {
 }
 
 /**
- * Returns the varint read last as a signed number. A small one is not computed: V8 would make a float of it, and from then on box
- * every field that it reaches, such as positions here and the indexes of all entries.
+ * Returns the last varint read as a signed number. Small values skip the multiplication: V8 would produce a double, and
+ * from then on box every field that the value reaches, such as reader positions and the indexes of all entries.
  */
 function joinHalves(r: Reader): number {
   return r.hi === 0 ? r.lo >>> 0 : r.hi * 0x1_0000_0000 + (r.lo >>> 0);
 }
 
-/** Reads a tag: field number × 8 + wire type. A number that is zero or negative comes back as zero, its tag left in `lo`, `hi`. */
+/**
+ * Reads a tag: field number × 8 + wire type. A zero or negative field number is returned as zero, with the raw tag left
+ * in `lo` and `hi`.
+ */
 export function readTag(r: Reader, end: number): number {
   const byte = r.buf[r.pos]!;
   if (byte < 0x80) {
@@ -104,7 +108,7 @@ export function readInt64(r: Reader, end: number): number {
   return Math.max(joinHalves(r), Number.MIN_SAFE_INTEGER);
 }
 
-/** Reads a raft index, term or the like: beyond 2^53-1 it cannot be represented, and guessing would be corruption. */
+/** Reads a Raft index, term or similar. Throws above 2^53-1, because an approximate value would corrupt the log. */
 export function readLog64(r: Reader, end: number): number {
   if (r.pos < end && r.buf[r.pos]! < 0x80) return r.buf[r.pos++]!;
   readVarint(r, end);
@@ -151,7 +155,7 @@ export function readBool(r: Reader, end: number): boolean {
   return (r.lo | r.hi) !== 0;
 }
 
-/** Reads a length and returns where that many bytes end. */
+/** Reads a length prefix and returns the end offset of the value. */
 export function readEnd(r: Reader, end: number): number {
   let stop: number;
   if (r.pos < end && r.buf[r.pos]! < 0x80) {
@@ -174,7 +178,10 @@ export function readBytes(r: Reader, end: number): Uint8Array {
   return new Uint8Array(r.buf.buffer, r.buf.byteOffset + start, stop - start);
 }
 
-/** Reads an element of a repeated bytes field; it counts as a message, because a view is as large as one. */
+/**
+ * Reads an element of a repeated bytes field. It counts toward the message limit, because a view takes as much memory
+ * as a message.
+ */
 export function readBytesElement(r: Reader, end: number): Uint8Array {
   if (--r.messages < 0) throw new DecodeError("proto: too many messages");
   return readBytes(r, end);
@@ -188,7 +195,7 @@ export function readString(r: Reader, end: number): string {
   return decodeUtf8(r.buf, start, stop);
 }
 
-/** Reads a string of a proto2 message, where nobody ever checked the encoding: bad sequences become U+FFFD. */
+/** Reads a proto2 string, whose encoding is not validated: invalid sequences become U+FFFD. */
 export function readStringLossy(r: Reader, end: number): string {
   const stop = readEnd(r, end);
   const start = r.pos;
@@ -209,13 +216,15 @@ export function leave(r: Reader): void {
   r.depth++;
 }
 
-/** The parts of a message type that an unknown field is judged by. */
+/** The parts of a message type needed to validate an unknown field. */
 export interface KnownFields {
   readonly typeName: string;
   readonly fields: readonly { readonly number: number; readonly goName: string }[];
 }
 
-/** Skips the value behind a tag that generated code does not know; a known field with another wire type is an error. */
+/**
+ * Skips the value of a tag that the generated code does not handle. A known field with the wrong wire type is an error.
+ */
 export function skipField(r: Reader, tag: number, at: { end: number; type: KnownFields }): void {
   const wireType = tag & 7;
   const number = (tag - wireType) / 8;
@@ -233,7 +242,7 @@ function illegalTag(r: Reader, name: string): DecodeError {
   return new DecodeError(`proto: ${name}: illegal tag ${number} (wire type ${wire})`);
 }
 
-/** Skips the value behind a tag; groups (wire type 3) up to their end, without recursion. */
+/** Skips the value after a tag. Groups (wire type 3) are skipped to their end, without recursion. */
 export function skipValue(r: Reader, firstWireType: number, end: number): void {
   if (firstWireType === 4) throw new DecodeError("proto: unexpected end of group");
   let groups = 0;
@@ -265,7 +274,10 @@ export function noteUnknown(r: Reader, start: number, ranges: number[] | undefin
   return ranges;
 }
 
-/** Joins what `noteUnknown` noted, behind what an earlier part of the same message left. The result is a copy. */
+/**
+ * Returns a copy of the ranges recorded by `noteUnknown`, appended to the unknown fields from an earlier part of the
+ * same message.
+ */
 export function joinUnknown(r: Reader, ranges: number[], before: Uint8Array | undefined): Uint8Array {
   let size = before?.length ?? 0;
   for (let i = 0; i < ranges.length; i += 2) size += ranges[i + 1]! - ranges[i]!;

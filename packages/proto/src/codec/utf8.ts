@@ -1,7 +1,7 @@
 // UTF-8 for the short strings of protobuf messages: names, URLs, versions.
 //
-// Short ASCII, nearly all there is, takes a loop; the rest goes to the platform's encoder and decoder. A lone surrogate is
-// written as U+FFFD, as TextEncoder does.
+// Short ASCII strings, by far the most common, use a loop; others use the platform's encoder and decoder. A lone
+// surrogate is written as U+FFFD, as TextEncoder does.
 import { DecodeError } from "./decode-error.ts";
 
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -10,8 +10,8 @@ const encoder = new TextEncoder();
 const asciiSizeMax = 32;
 
 /**
- * The text encoded last, beyond the short ones: whoever measures a text writes it next, and one call into native code for both
- * costs less than two loops over it.
+ * Caches the encoding of the last long string. A string is written right after it is measured, and one native call for
+ * both costs less than two loops over it.
  */
 const scratch = new Uint8Array(16_384);
 let scratchText = "";
@@ -75,7 +75,7 @@ export function writeUtf8(text: string, bytes: Uint8Array, end: number): number 
   return start;
 }
 
-/** A unit of UTF-16 takes three bytes at most. */
+/** Whether a string is long, yet fits the scratch buffer at the maximum of three bytes per UTF-16 code unit. */
 function isForScratch(text: string): boolean {
   return text.length > asciiSizeMax && 3 * text.length <= scratch.length;
 }

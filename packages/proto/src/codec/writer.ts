@@ -1,8 +1,8 @@
-// Writes protobuf wire format from the back to the front.
+// Writes the protobuf wire format backward, from the end of the buffer.
 //
-// Every function writes its value so that it ends before `p` and returns where it starts. A nested message is written before its
-// length, so that the length is known when it is due and nothing is measured twice. The caller has made room: the size functions
-// of the generated code count exactly what is written here.
+// Every function writes its value so that it ends at `end`, and returns its start offset. A nested message is written
+// before its length prefix, so nothing is measured twice. The caller allocates the space: the generated size functions
+// count exactly what is written here.
 
 const scratch = new BigInt64Array(1);
 const halves = new Int32Array(scratch.buffer);
@@ -13,16 +13,16 @@ const highHalf = littleEndian ? 1 : 0;
 /** Bytes up to this size are copied by a loop, which then beats `set`. */
 const loopSizeMax = 24;
 
-/** Memory is taken from slabs of this size, because the allocation of every single buffer costs more than filling it. */
+/** Size of the slabs that small buffers share, because allocating a buffer costs more than filling it. */
 const slabSizeBytes = 16_384;
-/** Up to here the engine keeps the content of an array on its own heap, which is cheaper still. */
+/** Up to this size V8 stores a typed array's content on its own heap, which is cheaper than a slab. */
 const heapSizeMax = 64;
 let slab = new ArrayBuffer(0);
 let slabUsed = slabSizeBytes;
 
 /**
- * Makes zeroed bytes to write to. Up to a quarter of a slab they share its memory with others (no byte is ever handed out
- * twice): so the slab lives as long as any of them.
+ * Allocates a zeroed array. An array of up to 4 KiB may be a view of a shared 16 KiB slab, which it keeps alive. Slab
+ * memory is never reused.
  */
 export function allocateBytes(size: number): Uint8Array {
   if (size <= heapSizeMax || size > slabSizeBytes / 4) return new Uint8Array(size);
@@ -37,7 +37,7 @@ export function allocateBytes(size: number): Uint8Array {
 
 /** Returns the size of an unsigned 32-bit varint. */
 export function sizeOfVarint32(value: number): number {
-  // No branch for each size: code that V8 has optimised is thrown away when a growing index first takes one.
+  // Branch-free, because V8 would deoptimize the first time that a growing index took a new branch.
   return ((38 - Math.clz32(value | 1)) / 7) | 0;
 }
 
@@ -62,7 +62,7 @@ function sizeOfHalves(lo: number, hi: number): number {
   return Math.ceil(bits / 7);
 }
 
-/** Writes an unsigned 32-bit varint. */
+/** Writes an unsigned 32-bit varint so that it ends at `end`; returns its start offset. */
 export function writeVarint32(bytes: Uint8Array, end: number, value: number): number {
   if (value < 0x80) {
     bytes[end - 1] = value;
@@ -78,7 +78,7 @@ export function writeVarint32(bytes: Uint8Array, end: number, value: number): nu
   return start;
 }
 
-/** Writes a 64-bit varint given as a safe integer. */
+/** Writes a safe integer as a 64-bit varint so that it ends at `end`; returns its start offset. */
 export function writeVarint(bytes: Uint8Array, end: number, value: number): number {
   if (value >= 0 && value <= 0x7fff_ffff) return writeVarint32(bytes, end, value);
   const lo = value >>> 0;
@@ -106,7 +106,7 @@ function writeHalves(bytes: Uint8Array, end: number, low: number, high: number):
   return start;
 }
 
-/** Writes bytes with their length before them. */
+/** Writes length-prefixed bytes so that they end at `end`; returns their start offset. */
 export function writeBytes(bytes: Uint8Array, end: number, value: Uint8Array): number {
   return writeVarint32(bytes, writeRaw(bytes, end, value), value.length);
 }

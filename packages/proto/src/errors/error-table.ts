@@ -1,12 +1,12 @@
-// The one table of error texts. Clients of every language compare these texts, so each is exact to the byte, and a golden file
-// guards them. The gRPC code is the one a client sees on the wire.
+// The table of all error messages. Clients in every language match on these messages, so each is byte-exact and checked
+// against a golden file. The gRPC code is the one that a client sees on the wire.
 //
-// Two rows differ from the codes etcd declares for them: its server loses the status on the way and sends Unknown for
-// `memberNotEnoughStarted` (recorded) and `requestTooManyRequests`. Lock and Election lose the status of every error: there,
-// send `etcdError(code, { grpc: grpcCodes.unknown })`.
+// Two rows differ from the codes that etcd declares: its server drops the status and sends Unknown for
+// `memberNotEnoughStarted` (recorded) and `requestTooManyRequests`. The Lock and Election services drop the status of
+// every error: there, send `etcdError(code, { grpc: grpcCodes.unknown })`.
 import { type GrpcCode, gatewayStatusOf, grpcCodes } from "./grpc-codes.ts";
 
-/** One error: the code and text of its gRPC status, and its HTTP status at the JSON gateway of 3.7. */
+/** An error's gRPC code and message, and its HTTP status at the JSON gateway of etcd 3.7. */
 export interface WireError {
   readonly grpc: GrpcCode;
   readonly http: number;
@@ -17,7 +17,7 @@ function row(grpc: GrpcCode, text: string): WireError {
   return { grpc, http: gatewayStatusOf(grpc), text };
 }
 
-/** Every error by its key. */
+/** All etcd errors, indexed by `EtcdErrorCode`. */
 export const wireErrors = {
   // Statuses of the v3 API.
   emptyKey: row(grpcCodes.invalidArgument, "etcdserver: key is not provided"),
@@ -109,13 +109,13 @@ export const wireErrors = {
 
   canceled: row(grpcCodes.canceled, "etcdserver: request canceled"),
   deadlineExceeded: row(grpcCodes.deadlineExceeded, "etcdserver: context deadline exceeded"),
-  // What gRPC itself answers when the caller gives up.
+  // Returned by gRPC itself on cancellation or an expired deadline.
   contextCanceled: row(grpcCodes.canceled, "context canceled"),
   contextDeadlineExceeded: row(grpcCodes.deadlineExceeded, "context deadline exceeded"),
-  // Of gRPC too; it also tells both sizes.
+  // Also from gRPC, which appends the actual and maximum sizes.
   answerTooLarge: row(grpcCodes.resourceExhausted, "grpc: trying to send message larger than max"),
 
-  // Range streams refuse what they cannot do page by page.
+  // RangeStream rejects options that cannot be applied page by page.
   rangeStreamSort: row(grpcCodes.unimplemented, "RangeStream does not support custom sort orders"),
   rangeStreamFilter: row(grpcCodes.unimplemented, "RangeStream does not support revision filters"),
 
@@ -130,12 +130,13 @@ export const wireErrors = {
   mutexLockReleased: row(grpcCodes.unknown, "mutex: lock has already been released"),
   lostWatcher: row(grpcCodes.unknown, "lost watcher waiting for delete"),
 
-  // Reasons in which a watch is canceled; they travel in `cancel_reason`, not in a status.
+  // Reasons for canceling a watch. They are sent in `cancel_reason`, not in a status.
   watcherEmptyRange: row(grpcCodes.unknown, "mvcc: watcher range is empty"),
   watcherDuplicateId: row(grpcCodes.unknown, "mvcc: duplicate watch ID provided on the WatchStream"),
   watcherNotExist: row(grpcCodes.unknown, "mvcc: watcher does not exist"),
 
-  // The auth store's own words. Clients see the first, and before 3.6 the others from maintenance calls; logs see all.
+  // Errors of the auth store. Clients see the first, and before 3.6 the others from maintenance calls. All appear in
+  // logs.
   noPasswordUser: row(grpcCodes.unknown, "auth: authentication failed, password was given for no password user"),
   passwordTooLong: row(grpcCodes.unknown, "bcrypt: password length exceeds 72 bytes"),
   authStoreUserEmpty: row(grpcCodes.unknown, "auth: user name is empty"),
@@ -148,7 +149,7 @@ export const wireErrors = {
   authKeyMismatch: row(grpcCodes.unknown, "auth: public and private keys don't match"),
   authVerifyOnly: row(grpcCodes.unknown, "auth: token signing attempted with verify-only key"),
 
-  // Membership's own words, seen at the member-to-member HTTP paths.
+  // Membership errors, returned by the peer HTTP endpoints.
   membershipIdRemoved: row(grpcCodes.unknown, "membership: ID removed"),
   membershipIdExists: row(grpcCodes.unknown, "membership: ID exists"),
   membershipIdNotFound: row(grpcCodes.unknown, "membership: ID not found"),
@@ -156,14 +157,14 @@ export const wireErrors = {
   membershipNotLearner: row(grpcCodes.unknown, "membership: can only promote a learner member"),
   membershipTooManyLearners: row(grpcCodes.unknown, "membership: too many learner members in cluster"),
 
-  // Leases between members.
+  // Errors of lease requests forwarded between members.
   leaseStoreNotFound: row(grpcCodes.unknown, "lease not found"),
   leaseStoreNotPrimary: row(grpcCodes.unknown, "not a primary lessor"),
   leaseHttpTimeout: row(grpcCodes.unknown, "waiting for node to catch up its applied index has timed out"),
 
-  // Answers of the transport, which take no part of the table's text from the server's state.
+  // Transport-level errors, whose messages do not depend on server state.
   healthUnknownService: row(grpcCodes.notFound, "unknown service"),
 } as const satisfies Record<string, WireError>;
 
-/** The key of an error in the table. */
+/** The name of an error in `wireErrors`. */
 export type EtcdErrorCode = keyof typeof wireErrors;

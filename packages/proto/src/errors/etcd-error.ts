@@ -1,16 +1,16 @@
-// The one class of operating errors, and the way back from a text to its key.
+// The class of all operational errors, and the lookup from an error message to its code.
 import { type EtcdErrorCode, wireErrors } from "./error-table.ts";
 import { type GrpcCode, gatewayStatusOf, grpcCodeNames } from "./grpc-codes.ts";
 
 /** Details that may be added to an error where it is raised. */
 export interface EtcdErrorOptions {
-  /** Another gRPC code than the table's: Lock and Election send every error as Unknown. */
+  /** Overrides the gRPC code from the table. Lock and Election send every error as Unknown. */
   readonly grpc?: GrpcCode;
-  /** The error that led to it, which is never sent. */
+  /** The underlying error, which is never sent to clients. */
   readonly cause?: unknown;
 }
 
-/** An operating error of etcd: its key, and what each protocol says about it. `message` is the exact text. */
+/** An operational etcd error, with its code, gRPC code and HTTP status. `message` is etcd's exact error message. */
 export class EtcdError extends Error {
   override readonly name = "EtcdError";
   readonly code: EtcdErrorCode;
@@ -28,7 +28,7 @@ export class EtcdError extends Error {
   }
 }
 
-/** Makes the error of a key. */
+/** Creates the `EtcdError` for an error code. */
 export function etcdError(code: EtcdErrorCode, options?: EtcdErrorOptions): EtcdError {
   return new EtcdError(code, options);
 }
@@ -37,12 +37,15 @@ const codesByText: ReadonlyMap<string, EtcdErrorCode> = new Map(
   (Object.keys(wireErrors) as EtcdErrorCode[]).map((code) => [wireErrors[code].text, code]),
 );
 
-/** The key of an exact text; undefined for any other. Codes alone are ambiguous, so clients go by the text. */
+/**
+ * Returns the error code for an exact message, or undefined. Clients match on messages because gRPC codes are
+ * ambiguous.
+ */
 export function errorCodeOfText(text: string): EtcdErrorCode | undefined {
   return codesByText.get(text);
 }
 
-/** The form in which Go prints a status, as it appears in a watch's `cancel_reason`. */
+/** Formats a gRPC status as Go does, which is how it appears in a watch's `cancel_reason`. */
 export function formatStatus(status: { readonly grpc: GrpcCode; readonly text: string }): string {
   return `rpc error: code = ${grpcCodeNames[status.grpc]} desc = ${status.text}`;
 }

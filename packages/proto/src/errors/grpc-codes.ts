@@ -1,5 +1,5 @@
-// The status codes of gRPC, and the HTTP status the JSON gateway answers each of them with.
-// Source: the gRPC specification; the gateway library of etcd 3.5 to 3.7 and, for 3.4, the recorded transcripts.
+// The gRPC status codes, and the HTTP status that the JSON gateway returns for each. Sources: the gRPC specification,
+// the gateway library of etcd 3.5 to 3.7 and, for 3.4, the recorded transcripts.
 
 /** The status codes of gRPC by name. */
 export const grpcCodes = {
@@ -25,7 +25,7 @@ export const grpcCodes = {
 /** A status code of gRPC. */
 export type GrpcCode = (typeof grpcCodes)[keyof typeof grpcCodes];
 
-/** The names Go prints: `rpc error: code = NotFound desc = …`; index is the code. */
+/** Go's names of the gRPC codes, indexed by code, as in `rpc error: code = NotFound desc = …`. */
 export const grpcCodeNames = [
   "OK",
   "Canceled",
@@ -48,12 +48,12 @@ export const grpcCodeNames = [
 
 const httpStatuses = [200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401] as const;
 
-/** Returns the HTTP status of a gRPC code at the gateway of 3.7; 500 for a number that is no code. */
+/** Returns the HTTP status for a gRPC code at the JSON gateway of etcd 3.7; 500 for an unknown code. */
 export function gatewayStatusOf(grpc: number): number {
   return httpStatuses[grpc] ?? 500;
 }
 
-/** Returns the HTTP status at the gateway of 3.4, which differs in two codes. */
+/** Like `gatewayStatusOf`, for etcd 3.4, which returns 408 for Canceled and 412 for FailedPrecondition. */
 export function gatewayStatusOf34(grpc: number): number {
   if (grpc === grpcCodes.canceled) return 408;
   return grpc === grpcCodes.failedPrecondition ? 412 : gatewayStatusOf(grpc);

@@ -1,4 +1,4 @@
-// The error table and what is made of it.
+// The error table and the helpers built on it.
 export { type EtcdErrorCode, type WireError, wireErrors } from "./error-table.ts";
 export { EtcdError, type EtcdErrorOptions, errorCodeOfText, etcdError, formatStatus } from "./etcd-error.ts";
 export { type GrpcCode, gatewayStatusOf, gatewayStatusOf34, grpcCodeNames, grpcCodes } from "./grpc-codes.ts";

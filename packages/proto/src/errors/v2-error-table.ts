@@ -1,11 +1,11 @@
-// The numbered errors of the v2 API: number, text and HTTP status, as of 0.4 to 3.4; the texts in which 0.2 differed.
-// A number's status holds on every path of `/v2`; causes and indexes belong to whoever answers.
+// The numbered errors of the v2 API: message and HTTP status as in etcd 0.4 to 3.4, and the message of 0.2 where it
+// differs. A number has the same status on every `/v2` path. The handler supplies the cause and index.
 
 /** Text and HTTP status of one numbered error. */
 export interface V2Error {
   readonly message: string;
   readonly http: number;
-  /** Where 0.2 worded it otherwise. 0.2 answered 400, or 500 for the three hundreds. */
+  /** The message in etcd 0.2, if different. That release returned HTTP 400, or 500 for errors 300 to 399. */
   readonly message02?: string;
 }
 

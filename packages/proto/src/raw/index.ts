@@ -1,4 +1,4 @@
-// Messages around bytes that are encoded already.
+// Helpers that work on already encoded messages without decoding them.
 export {
   type InternalRequestField,
   type InternalRequestParts,

@@ -1,8 +1,8 @@
-// A log entry's InternalRaftRequest around a request that is already encoded.
+// Wraps an already encoded request in a log entry's InternalRaftRequest, and unwraps it.
 //
-// A client's request arrives as bytes and goes into the log as the same bytes: nothing is decoded or encoded again between the
-// two. The bytes written equal those of Go's encoder: fields ascend, so that the header (100) stands behind the key-value
-// requests (3 to 11) and before those of auth and membership (1000 and up).
+// A client's request goes into the log as the bytes it arrived in, without re-encoding. The output matches Go's
+// encoder: fields are in ascending order, so the header (100) follows key-value requests (3 to 11) and precedes auth
+// and membership requests (1000 and up).
 //
 //   | tag of the field, length, raw request |   and   | tag 100, length, RequestHeader |   in the order of their numbers
 
@@ -25,11 +25,11 @@ import { etcdserverpb, InternalRaftRequest, RequestHeader } from "../generated/i
 /** Which request an entry holds: the name of a field of InternalRaftRequest. */
 export type InternalRequestField = Exclude<keyof InternalRaftRequest, "id" | "header" | "unknownFields">;
 
-/** A request on its way into the log. */
+/** The input of `wrapInternalRequest`: an encoded request and its header fields. */
 export interface InternalRequestParts {
-  /** Number that the proposer recognises its own entry by; goes into the header. */
+  /** Request ID, stored in the header, by which the proposer recognizes its own entry. */
   readonly headerId: bigint;
-  /** The authenticated user; left out while auth is off. */
+  /** The authenticated user; omitted when authentication is disabled. */
   readonly username?: string;
   readonly authRevision?: number;
   readonly field: InternalRequestField;
@@ -39,11 +39,11 @@ export interface InternalRequestParts {
 
 /** A request as found in the log. */
 export interface InternalRequestView {
-  /** The header's id, or that of the entry itself where it has one (entries of v2 requests and of old releases). */
+  /** The entry's own ID if it has one (v2 requests and old releases), and otherwise the header's ID. */
   readonly id: bigint;
   readonly username: string;
   readonly authRevision: number;
-  /** Undefined when the entry holds no request this release knows: a newer release wrote it. */
+  /** The request type; undefined if it is unknown to this release, because a newer release wrote the entry. */
   readonly field: InternalRequestField | undefined;
   /** The encoded request: a view into the entry. */
   readonly raw: Uint8Array;
@@ -85,9 +85,9 @@ function writeHeader(bytes: Uint8Array, end: number, header: RequestHeader): num
 }
 
 /**
- * Finds the request of an entry without decoding it: `raw` goes to the codec that `field` names. Throws DecodeError for bytes
- * that are no InternalRaftRequest, and so for every v2 `Request` of earlier releases: they stand in the log without a wrapper and
- * their fifth field never has the wire type of ours. Unknown fields are skipped.
+ * Locates the request in an entry without decoding it; decode `raw` with the codec that `field` names. Skips unknown
+ * fields. Throws `DecodeError` if the data is not an InternalRaftRequest. That includes every v2 `Request` of earlier
+ * releases, which is logged without a wrapper and has a different wire type in field 5.
  */
 export function peekInternalRequest(data: Uint8Array): InternalRequestView {
   const r = new Reader(data);

@@ -1,12 +1,12 @@
-// Cuts an encoded KeyValue without decoding it into an object.
+// Removes a field from an encoded KeyValue without decoding it.
 import { Reader, readEnd, readTag, skipValue } from "../codec/index.ts";
 import { KeyValue } from "../generated/index.ts";
 
 const valueTag = KeyValue.fields.find((field) => field.protoName === "value")!.number * 8 + 2;
 
 /**
- * Returns a KeyValue without its value, as `keys_only` asks for it: a copy, or `raw` itself when it has no value. Throws
- * DecodeError for bytes that are no message.
+ * Returns an encoded KeyValue without its value, for `keys_only`: a copy, or `raw` itself if it has no value. Throws
+ * `DecodeError` for malformed input.
  */
 export function withoutValue(raw: Uint8Array): Uint8Array {
   const r = new Reader(raw);

@@ -7,8 +7,8 @@ const methodTag = 0x12;
 const [letterA, letterZ] = [0x41, 0x5a];
 
 /**
- * The id of an entry that begins as requests of v2 do: with an id, then a method in capital letters. Undefined for all others. In a
- * request of v3 field 2 is a message, and none of ours or Go's begins with such a byte.
+ * Returns the ID of an entry that starts like a v2 request (an ID, then an uppercase method name), and otherwise
+ * undefined. In a v3 request field 2 is a message, which never starts with such a byte in our encoding or Go's.
  */
 export function peekV2RequestId(data: Uint8Array): bigint | undefined {
   if (data[0] !== idTag) return undefined;

@@ -1,24 +1,24 @@
 /**
- * Time as a member sees it. Everything outside `adapters/` waits and measures through this port, so that a
- * whole cluster can run on a scripted clock. Monotonic time never goes back and has no calendar meaning;
- * wall time may jump and is used only for what people read (logs, `Date` headers).
+ * The member's clock. All code outside `adapters/` waits and measures time through this port, so that a whole cluster
+ * can run on simulated time. Monotonic time never decreases and is unrelated to the calendar. Wall-clock time may jump
+ * and is used only for display (logs, `Date` headers).
  */
 export interface Clock {
   /** Monotonic milliseconds with a fraction; the origin is arbitrary. */
   nowMs(): number;
-  /** Milliseconds since 1970 by the machine's calendar. */
+  /** Wall-clock time in milliseconds since the Unix epoch. */
   wallMs(): number;
-  /** Milliseconds that the event loop has waited for input so far; absent where time is simulated. */
+  /** Total idle time of the event loop, in milliseconds; absent if time is simulated. */
   idleMs?(): number;
-  /** Whether the event loop has lately been short of time, so that saving work is worth a short wait. */
+  /** Whether event loop utilization has recently been high enough that a short batching delay pays off. */
   isBusy(): boolean;
   /** Calls `run` once after at least `delayMs`; the returned handle cancels it. */
   setTimer(delayMs: number, run: () => void): Timer;
-  /** Calls `run` once when the current event-loop turn has handled all its input: the moment to flush a batch. */
+  /** Calls `run` once after the current event loop turn has processed all its input. Use it to flush a batch. */
   endOfTurn(run: () => void): void;
   /**
-   * Calls `run` once when the end of the current turn is through, with all that it set off and before new input is read: the moment
-   * to send the responses that it gave.
+   * Calls `run` once after the current turn's `endOfTurn` callbacks and the work they triggered, before new input is
+   * read. Use it to send the responses that they produced.
    */
   afterTurn(run: () => void): void;
 }

@@ -1,27 +1,27 @@
 /**
- * How a member that starts for the first time learns who founds the cluster, when no `--initial-cluster` says so. Both ways
- * end with the text of an initial cluster (`a=http://…,b=http://…`) or reject with one line.
+ * Discovers the initial members when a cluster is bootstrapped without `--initial-cluster`. Both kinds resolve to an
+ * initial cluster string (`a=http://…,b=http://…`) or reject with a one-line error.
  */
 export type ClusterDiscovery =
   | {
-      /** The founders are written down somewhere. */
+      /** The initial members are read from a static source, such as DNS. */
       readonly kind: "look-up";
       lookUp(): Promise<string>;
     }
   | {
-      /** The founders meet somewhere and wait for each other. */
+      /** The initial members register with a discovery service and wait for each other. */
       readonly kind: "join";
-      /** The token that keeps this cluster apart from others in the computation of ids. */
+      /** The cluster token, which makes the computed IDs unique to this cluster. */
       readonly token: string;
-      /** Registers this member and waits until all are there. */
+      /** Registers this member and waits until all initial members have registered. */
       join(self: DiscoveringMember): Promise<string>;
     };
 
 /** The member that takes part in a discovery. */
 export interface DiscoveringMember {
   readonly memberId: bigint;
-  /** Its entry of the initial cluster. */
+  /** The member's entry in the initial cluster string. */
   readonly entry: string;
-  /** Whether it may have registered before, and was interrupted then. */
+  /** Whether an earlier, interrupted start may already have registered the member. */
   readonly resuming: boolean;
 }

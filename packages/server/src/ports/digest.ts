@@ -1,11 +1,11 @@
-/** Digests of bytes that come piece by piece, faster than they could be computed here. */
+/** Incremental SHA-256, provided by the platform because that is faster than computing it in JavaScript. */
 
 /** A SHA-256 that is being computed. */
 export interface Digest {
   update(bytes: Uint8Array): void;
-  /** Returns the 32 bytes; to be called once, at the end. */
+  /** Returns the 32-byte digest. Call it once, after the last `update`. */
   finish(): Uint8Array;
 }
 
-/** Begins a digest of no bytes yet. */
+/** Starts a new SHA-256 computation. */
 export type OpenDigest = () => Digest;

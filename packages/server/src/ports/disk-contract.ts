@@ -1,6 +1,6 @@
 /**
- * The duties of every disk, as a list of named cases: a test file runs them against its implementation with
- * `for (const c of diskContract) test(c.name, () => c.run(await open(), assert))`.
+ * Contract tests that every disk must pass. A test file runs them against its implementation with `for (const c of
+ * diskContract) test(c.name, () => c.run(await open(), assert))`.
  */
 import type { ContractAssert } from "./backend-contract.ts";
 import { type Disk, DiskError, type DiskErrorCode, type DiskFile, diskErrorCodes } from "./disk.ts";
@@ -11,7 +11,7 @@ export interface DiskUnderTest {
   readonly dir: string;
 }
 
-/** One thing a disk must do, and how to see that it does. */
+/** One named test case of the disk contract. */
 export interface DiskCase {
   readonly name: string;
   run(under: DiskUnderTest, assert: ContractAssert): Promise<void>;

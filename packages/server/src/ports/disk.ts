@@ -1,18 +1,18 @@
 /**
- * Files as a member sees them: every byte that must survive goes through this port, so that a simulation can cut the
- * power between any two operations. Rare operations are promises; the append path (`write`, `datasync` and their
- * blocking twins) is callbacks and direct calls, because a promise per batch would cost more than the batch.
+ * The member's file system. All durable data goes through this port, so that a simulation can inject a power failure
+ * between any two operations. Infrequent operations return promises. The append path (`write`, `datasync` and their
+ * synchronous variants) uses callbacks and direct calls, because a promise per batch would cost more than the batch.
  *
- * What is durable: file contents and length after `datasync` or `sync` of that file; names (create, rename, remove,
- * mkdir) after `syncDirectory` of the directory that holds them. Nothing else may be relied on after a power cut.
- * Paths are absolute or relative to the process, parts joined by `/`.
+ * Durability: a file's contents and length are durable after its `datasync` or `sync`. Directory entries (create,
+ * rename, remove, mkdir) are durable after `syncDirectory` of their parent. Nothing else is guaranteed to survive a
+ * power failure. Paths use `/` and are absolute or relative to the working directory.
  */
 
 /** The closed set of reasons a disk operation fails for; everything unexpected is `io`. */
 export const diskErrorCodes = {
   /** No such file or directory. */
   notFound: "ENOENT",
-  /** The name is taken already. */
+  /** The file or directory already exists. */
   exists: "EEXIST",
   /** No space left, or a quota is used up. */
   noSpace: "ENOSPC",
@@ -29,7 +29,7 @@ export const diskErrorCodes = {
 } as const;
 export type DiskErrorCode = (typeof diskErrorCodes)[keyof typeof diskErrorCodes];
 
-/** A failed disk operation: which one, on what, and why. The system's own error is the cause. */
+/** A failed disk operation, with its name, path and error code. The underlying system error is the `cause`. */
 export class DiskError extends Error {
   override readonly name = "DiskError";
   readonly code: DiskErrorCode;
@@ -48,17 +48,17 @@ export class DiskError extends Error {
 export interface DiskStat {
   readonly kind: "file" | "directory";
   readonly sizeBytes: number;
-  /** The permissions, like `drwxr-xr-x`, of what others than its owner may use; else absent. */
+  /** The permissions, such as `drwxr-xr-x`, if users other than the owner have access; otherwise absent. */
   readonly openMode?: string;
 }
 
 /**
- * How `Disk.open` treats a missing or present file: `read` and `write` (reads too) need it to be there, `create`
- * makes an empty one, cutting a present one to nothing.
+ * Mode of `Disk.open`. `read` and `write` (read-write) require an existing file. `create` creates the file, or
+ * truncates an existing one.
  */
 export type OpenMode = "read" | "write" | "create";
 
-/** Called once when an operation ended; may be called before the function that started it returns. */
+/** Completion callback of a disk operation. Called once, possibly synchronously. */
 export type DiskDone = (error?: DiskError) => void;
 
 /** One open file. Positions and sizes are bytes from the start. Every method throws or reports a `DiskError`. */
@@ -66,28 +66,33 @@ export interface DiskFile {
   /** The path it was opened by; a rename does not change it. */
   readonly path: string;
   /**
-   * Takes the exclusive lock of this file: false when another open file holds it, in this process or any other.
-   * The system frees it when this file is closed or its process dies, however it dies.
+   * Tries to lock the file exclusively; returns false if another open file, in any process, holds the lock. The OS
+   * releases the lock when the file is closed or the process exits, even by a crash.
    */
   tryLock(): boolean;
   sizeBytes(): Promise<number>;
-  /** Fills `into` from `position` on; fewer bytes than asked only at the end of the file. */
+  /** Reads into `into` from `position` and returns the byte count. A short read happens only at the end of the file. */
   read(into: Uint8Array, position: number): Promise<number>;
-  /** Writes all chunks one after another in the background; they must not change until `done`. */
+  /** Writes all chunks consecutively and asynchronously. Do not modify them until `done` is called. */
   write(chunks: readonly Uint8Array[], position: number, done: DiskDone): void;
-  /** Writes all chunks one after another before it returns; for small writes, which only reach the system's cache. */
+  /** Writes all chunks consecutively and synchronously. For small writes, which only reach the page cache. */
   writeNow(chunks: readonly Uint8Array[], position: number): void;
   /** Cuts or extends (with zeros) to exactly `sizeBytes`. */
   truncate(sizeBytes: number): Promise<void>;
-  /** Extends to at least `sizeBytes` with zeros that have their space, so that later writes there cannot lack it. */
+  /**
+   * Extends the file with allocated zeros to at least `sizeBytes`, so that later writes in that range cannot run out of
+   * space.
+   */
   preallocate(sizeBytes: number): Promise<void>;
-  /** Makes contents and length durable, in the background. After a failure the unsynced contents are unknown. */
+  /**
+   * Makes contents and length durable, asynchronously (fdatasync). After a failure the unsynced contents are undefined.
+   */
   datasync(done: DiskDone): void;
-  /** The same before it returns: faster where a sync takes microseconds, and it blocks everything else meanwhile. */
+  /** Synchronous `datasync`. Faster where a sync takes microseconds, but blocks the event loop. */
   datasyncNow(): void;
   /** Makes contents, length and the file's other attributes durable. */
   sync(): Promise<void>;
-  /** Gives the file and its lock back. Closing twice does nothing. */
+  /** Closes the file and releases its lock. Closing again is a no-op. */
   close(): Promise<void>;
 }
 
@@ -98,24 +103,26 @@ export interface DirectoryLock {
 
 /** The disk of one machine. */
 export interface Disk {
-  /** Creates the directory and missing parents; present ones are fine. */
+  /** Creates a directory and any missing parents, like `mkdir -p`. */
   mkdir(path: string): Promise<void>;
   /** Names in a directory, sorted by code unit. */
   readdir(path: string): Promise<string[]>;
-  /** Undefined when nothing has that name. */
+  /** Returns the kind and size of a path, or undefined if it does not exist. */
   stat(path: string): Promise<DiskStat | undefined>;
   /** Renames a file or directory atomically, replacing a file of the new name. */
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file, or a directory with all that is in it; a missing one is fine. */
+  /** Removes a file, or a directory recursively. A missing path is not an error. */
   remove(path: string): Promise<void>;
-  /** Makes the names in a directory durable. */
+  /** Makes the entries of a directory durable (fsync of the directory). */
   syncDirectory(path: string): Promise<void>;
   /**
-   * Claims a directory for this process by locking the file `LOCK` in it (created when missing, never removed).
-   * Rejects with `ELOCKED` when anyone else has it; ends with `release` or with the process, however it dies.
+   * Locks a directory through its `LOCK` file, which is created if missing and never removed. Rejects with `ELOCKED` if
+   * the lock is already held. The lock lasts until `release` or until the process exits, even by a crash.
    */
   lockDirectory(path: string): Promise<DirectoryLock>;
-  /** Bytes an ordinary process may still write on the file system that holds `path`; infinite when it has no limit. */
+  /**
+   * Returns the bytes available to an unprivileged process on the file system of `path`; infinite if there is no limit.
+   */
   freeBytes(path: string): Promise<number>;
   open(path: string, mode: OpenMode): Promise<DiskFile>;
 }

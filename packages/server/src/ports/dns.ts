@@ -1,28 +1,28 @@
-/** Names of machines and services as the world's DNS knows them. */
+/** Ports for DNS lookups of hosts and services. */
 
-/** Where one instance of a service is. */
+/** A DNS SRV record: the address of one service instance. */
 export interface ServiceRecord {
-  /** Host, with or without a dot at the end. */
+  /** Target host, with or without a trailing dot. */
   readonly host: string;
   readonly port: number;
-  /** Lower ones are to be asked first; 0 when left out. */
+  /** SRV priority; lower values are tried first. Default: 0. */
   readonly priority?: number;
-  /** Share of the clients among equal priorities; 0 when left out. */
+  /** SRV weight among records of equal priority. Default: 0. */
   readonly weight?: number;
 }
 
-/** Looks names up; both methods reject with one line when there is no answer. */
+/** Resolves DNS names. Both methods reject with a one-line error if the lookup fails. */
 export interface DnsResolver {
   /** The SRV records of a name such as `_etcd-server._tcp.example.com`, in no particular order. */
   services(name: string): Promise<readonly ServiceRecord[]>;
-  /** An IP address of a host; an address is its own. */
+  /** Resolves a host to one IP address. An IP address resolves to itself. */
   address(host: string): Promise<string>;
 }
 
-/** Finds the addresses of hosts and the hosts at addresses; rejects as `DnsResolver` does. */
+/** Forward and reverse host lookups, which reject like those of `DnsResolver`. */
 export interface HostLookup {
-  /** Every IP address of a host; an address is its own. */
+  /** Resolves a host to all its IP addresses. An IP address resolves to itself. */
   addresses(host: string): Promise<readonly string[]>;
-  /** The names of the host at an IP address, with or without a dot at the end. */
+  /** Returns the host names of an IP address (reverse lookup), with or without a trailing dot. */
   names(address: string): Promise<readonly string[]>;
 }

@@ -1,6 +1,6 @@
 /**
- * HTTP as handlers see it: a whole request in, an answer out, whoever carries it (HTTP/1.1, HTTP/2, a test).
- * Limits and deadlines are the carrier's; a handler never meets a body larger than the carrier allows.
+ * The handler's view of HTTP, independent of the transport (HTTP/1.1, HTTP/2 or a test): a complete request in, a
+ * response out. The transport enforces limits and deadlines, so a handler never sees an oversized body.
  */
 
 /** A request whose body has arrived. */
@@ -8,7 +8,7 @@ export interface HttpRequest {
   readonly method: string;
   /** The path as it was sent, still percent-encoded, without the query; always starts with `/`. */
   readonly path: string;
-  /** The part behind `?`, still encoded; empty when there is none. */
+  /** The query string after `?`, still percent-encoded; empty if there is none. */
   readonly query: string;
   /** Names in lower case; repeated headers joined with `, `. */
   readonly headers: Readonly<Record<string, string | undefined>>;
@@ -18,15 +18,18 @@ export interface HttpRequest {
   /** `address:port` of the other end. */
   readonly remoteAddress: string;
   /**
-   * Aborted when the client has gone or the server closes before the answer is complete. Over HTTP/1.1 a client that has
-   * half-closed looks the same as one that has gone: the signal is aborted, and the response is still sent.
+   * Aborted if the client disconnects or the server closes before the response is complete. Over HTTP/1.1 a half-close
+   * is indistinguishable from a disconnect: the signal is aborted, but the response is still sent.
    */
   readonly signal: ClientSignal;
-  /** Like `signal`, but not aborted by a half-close: for work that ends by itself. Absent where `signal` says the same. */
+  /**
+   * Like `signal`, but not aborted by a half-close; for work that terminates by itself. Absent if it would equal
+   * `signal`.
+   */
   readonly connectionSignal?: ClientSignal | undefined;
 }
 
-/** The part of an `AbortSignal` that handlers use: a whole one costs more than all else that a request needs. */
+/** The subset of `AbortSignal` that handlers use. Creating a real one costs more than the rest of a request. */
 export interface ClientSignal {
   readonly aborted: boolean;
   addEventListener(type: "abort", run: () => void, options?: { readonly once: true }): void;
@@ -39,20 +42,23 @@ export interface HttpTls {
   readonly clientCommonName: string;
 }
 
-/** An answer; `Content-Length` and `Date` are added by the carrier. */
+/** An HTTP response. The transport adds `Content-Length` and `Date`. */
 export interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** Sent behind the others. One object for many answers: carriers put it into bytes once. */
+  /** Headers sent after `headers`. Share one object between responses: transports cache its encoding. */
   readonly commonHeaders?: Readonly<Record<string, string>> | undefined;
-  /** A stream is sent as it comes, its headers at once; it is ended early when the client goes. */
+  /**
+   * The response body. An iterable is streamed, with the headers sent immediately, and is ended early if the client
+   * disconnects.
+   */
   readonly body: string | Uint8Array | AsyncIterable<Uint8Array>;
-  /** Whether a text is known to be ASCII, so that carriers need not measure it. */
+  /** Whether a string body is known to be ASCII, so that the transport can skip computing its byte length. */
   readonly isAscii?: boolean;
 }
 
-/** Answers every request; a thrown error becomes a 500 and is logged. */
+/** Handles any request. A thrown error is logged and results in HTTP 500. */
 export type HttpHandler = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>;
 
-/** Answers the requests that are its own and returns `undefined` for others. */
+/** Handles the requests that match its route, and returns `undefined` for others. */
 export type HttpRoute = (request: HttpRequest) => HttpResponse | Promise<HttpResponse> | undefined;

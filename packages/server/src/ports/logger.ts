@@ -1,25 +1,25 @@
 /**
- * Structured logging in etcd's vocabulary: a message, then fields by etcd's kebab-case names
- * (`member-id`, `took`, `remote-peer-id`). Secrets and key values never go in.
+ * Structured log fields, under etcd's kebab-case names (`member-id`, `took`, `remote-peer-id`). Never log secrets or
+ * the values of keys.
  */
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /** Severity names as `--log-level` takes them. */
 export type LogLevel = "debug" | "info" | "warn" | "error" | "panic" | "fatal";
 
-/** When a log file is put aside for a new one, and which old ones are kept. */
+/** Log rotation settings: when to rotate a file, and which rotated files to keep. */
 export interface LogRotation {
   readonly sizeBytesMax: number;
-  /** Old files are removed after so many days; 0: never. */
+  /** Days after which rotated files are removed; 0 disables removal by age. */
   readonly ageDaysMax: number;
-  /** So many old files are kept; 0: all. */
+  /** Maximum number of rotated files; 0 keeps all. */
   readonly backupsMax: number;
-  /** Whether the time in their names is that of this machine's zone. */
+  /** Whether the timestamps in rotated file names use local time instead of UTC. */
   readonly usesLocalTime: boolean;
   readonly compresses: boolean;
 }
 
-/** Where messages go; a level that is switched off costs one call. */
+/** A structured logger. Logging at a disabled level costs one function call. */
 export interface Logger {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;

@@ -1,6 +1,6 @@
 /**
- * Counters, gauges and histograms, as code uses them. Names are etcd's own Prometheus names, declared once where they are used;
- * a histogram takes seconds. Implementations must be cheap enough for hot paths: no allocation per call.
+ * The instrumentation interface: counters, gauges and histograms. Metrics use etcd's Prometheus names and are declared
+ * once, where they are used; durations are in seconds. Implementations run on hot paths and must not allocate per call.
  */
 import type { DurationCounts } from "../lib/duration-counts.ts";
 
@@ -30,20 +30,20 @@ export interface MetricOptions {
   readonly labels?: Readonly<Record<string, string>>;
 }
 
-/** Creates time series; asking twice for the same name and labels gives the same one. */
+/** Creates time series. Repeating a name and labels returns the same series. */
 export interface Metrics {
   counter(options: MetricOptions): Counter;
   gauge(options: MetricOptions): Gauge;
-  /** A gauge read at scrape time, for figures that exist anyway. */
+  /** Declares a gauge that is read at scrape time, for values that are tracked anyway. */
   gaugeOf(options: MetricOptions, read: () => number): void;
-  /** A counter read at scrape time; `read` never goes down. */
+  /** Declares a counter that is read at scrape time. The result of `read` must never decrease. */
   counterOf(options: MetricOptions, read: () => number): void;
   histogram(options: HistogramOptions): Histogram;
-  /** Runs `declare` before anybody reads the series, if that happens: for series that only readers miss while nothing is counted. */
+  /** Defers `declare` until the metrics are first read. For series that only need to exist, unused, in a scrape. */
   declareLater(declare: () => void): void;
 }
 
-/** The buckets of a histogram, and whether somebody in this process wants to know it better. */
+/** Options of a histogram: its buckets, and whether to keep finer counts for in-process readers. */
 export interface HistogramOptions extends MetricOptions {
   readonly buckets: readonly number[];
   /** Also count in the fine steps of `DurationCounts`, for `MetricsReader`. */
@@ -53,13 +53,13 @@ export interface HistogramOptions extends MetricOptions {
 /** One time series, as it is read within the process. */
 export interface ReadableSeries {
   readonly labels: Readonly<Record<string, string>>;
-  /** Returns the value as of now; of a histogram the number of observations. */
+  /** Returns the current value, or for a histogram the number of observations. */
   value(): number;
   /** Observations in fine steps, for histograms that count them. */
   readonly durations: DurationCounts | undefined;
 }
 
-/** Reads what was counted, without the text of a scrape. */
+/** Reads metrics in-process, without rendering the Prometheus text format. */
 export interface MetricsReader {
   /** Returns the series of this name, in the order in which they were declared: later ones are added at the end. */
   seriesOf(name: string): readonly ReadableSeries[];

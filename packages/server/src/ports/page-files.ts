@@ -1,4 +1,4 @@
-/** Files of a web page that was built before, with the forms in which they may be sent. */
+/** The prebuilt static files of a web page, with their content encodings. */
 
 /** One file, ready to be sent. */
 export interface PageFile {
@@ -6,12 +6,12 @@ export interface PageFile {
   readonly type: string;
   /** Value of `ETag`, which changes with the content. */
   readonly tag: string;
-  /** The content by `Content-Encoding`; `identity` is always there. */
+  /** The content for each `Content-Encoding`; always includes `identity`. */
   readonly forms: Readonly<Record<string, Uint8Array>>;
 }
 
 /** Finds the files of one page. */
 export interface PageFiles {
-  /** Returns a file by its path below the page, such as `index.html`; undefined when the page has none of that name. */
+  /** Returns a file by its relative path, such as `index.html`, or undefined if there is none. */
   find(path: string): PageFile | undefined;
 }

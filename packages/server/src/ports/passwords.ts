@@ -1,14 +1,14 @@
-/** Makes and checks hashes of passwords: bcrypt, as etcd's own members store them. The work is done beside the event loop. */
+/** Hashes and verifies passwords with bcrypt, as etcd stores them. The work runs off the event loop. */
 export interface Passwords {
   hash(password: string): Promise<string>;
   /**
-   * Whether the hash is this password's; what is no hash at all matches nothing. `isWanted` is asked when the check could begin:
-   * a caller may have gone by then.
+   * Returns whether the password matches the hash; a malformed hash matches nothing. `isWanted` is called just before
+   * the check starts, so that it can be skipped if the client has disconnected.
    */
   matches(password: string, hash: string, isWanted?: () => boolean): Promise<boolean>;
 }
 
-/** So many passwords wait for their hashes already that no more are taken. */
+/** Thrown when the password hashing queue is full. */
 export class PasswordsBusyError extends Error {
   override readonly name = "PasswordsBusyError";
 }

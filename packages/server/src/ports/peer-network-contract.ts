@@ -1,6 +1,6 @@
 /**
- * The duties of every network between members while nothing goes wrong, as a list of named cases: a test file runs them against
- * its implementation with `for (const c of peerNetworkContract) test(c.name, () => c.run(await open(), assert))`.
+ * Contract tests that every peer network must pass in the absence of faults. A test file runs them against its
+ * implementation with `for (const c of peerNetworkContract) test(c.name, () => c.run(await open(), assert))`.
  */
 import { type Message, MessageType, newMessage, noBytes } from "@etcd-ts/raft";
 import type { ContractAssert } from "./backend-contract.ts";
@@ -14,22 +14,25 @@ export interface RecordedPeer {
   readonly sent: { readonly to: bigint; readonly ok: boolean }[];
 }
 
-/** Two members, ids 1n and 2n, that know each other and can talk. */
+/** Two connected members with the IDs 1n and 2n. */
 export interface NetworkUnderTest {
   readonly one: RecordedPeer;
   readonly two: RecordedPeer;
-  /** Lets time pass until the condition holds; throws when it takes too long. */
+  /** Waits until the condition holds; throws on timeout. */
   until(condition: () => boolean): Promise<void>;
   close(): Promise<void>;
 }
 
-/** One thing a network must do, and how to see that it does. */
+/** One named test case of the peer network contract. */
 export interface PeerNetworkCase {
   readonly name: string;
   run(under: NetworkUnderTest, assert: ContractAssert): Promise<void>;
 }
 
-/** Makes a receiver that writes down all it receives: snapshots with content "bad" are refused, requests echo their body. */
+/**
+ * Creates a receiver that records everything it receives. It rejects snapshots with the content "bad" and echoes
+ * request bodies.
+ */
 export function recordingReceiver(record: Omit<RecordedPeer, "network">): PeerReceiver {
   return {
     onMessages: (messages) => void record.messages.push(...messages),
@@ -71,7 +74,7 @@ async function* pieces(...texts: readonly string[]): AsyncGenerator<Uint8Array> 
 
 const question = (path: string): PeerRequest => ({ method: "POST", path, body: new TextEncoder().encode("hello") });
 
-/** The cases; see the top of this file. */
+/** Every peer network passes all of these cases. */
 export const peerNetworkContract: readonly PeerNetworkCase[] = [
   {
     name: "delivers messages whole, in order and to their addressee only",

@@ -1,4 +1,4 @@
-/** Traffic between this member and the others: counted by the transport, shown under `/v2/stats`. */
+/** Peer traffic statistics, collected by the transport and served under `/v2/stats`. */
 
 /** Number of appends since the start. */
 export interface AppendCounts {
@@ -6,7 +6,7 @@ export interface AppendCounts {
   readonly recvAppendRequestCount: number;
 }
 
-/** Messages and bytes a second, of late. */
+/** Recent rates of messages and bytes per second. */
 export interface AppendRates {
   readonly sendPackageRate: number;
   readonly sendBandwidthRate: number;

@@ -1,16 +1,16 @@
-/** Looks into the running process: where its time goes, and its memory. */
+/** CPU and memory profiling of the running process. */
 import type { ClientSignal } from "./http.ts";
 
-/** The processor's time; memory in use at the end; or all memory that was asked for, whether still in use or not. */
+/** The kind of profile: CPU time, memory still live at the end (`heap`), or all allocations including freed ones. */
 export type ProfileKind = "cpu" | "heap" | "allocations";
 
-/** Takes profiles of this process, one at a time; it goes on working meanwhile. */
+/** Profiles this process while it keeps running, one profile at a time. */
 export interface Profiler {
-  /** The words that the process was started with. */
+  /** The command line of the process, as an argument list. */
   readonly commandLine: readonly string[];
   /**
-   * Watches for so many seconds, or until `signal` says that nobody wants the profile any more; resolves to it as JSON, to `undefined`
-   * while another one is being taken.
+   * Profiles for `seconds`, or until `signal` is aborted. Resolves to the profile as JSON, or to `undefined` if another
+   * profile is in progress.
    */
   take(
     kind: ProfileKind,

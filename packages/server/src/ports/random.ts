@@ -1,4 +1,4 @@
-/** Randomness as a member sees it; seeded in simulations, so the same seed gives the same bytes. */
+/** The member's source of randomness. Simulations seed it, so the same seed gives the same values. */
 export interface Random {
   /** Returns a uniform integer from 0 to `bound - 1`; `bound` is from 1 to 2^32. */
   below(bound: number): number;

@@ -1,13 +1,18 @@
-/** Many pairs of a store on their way: a slice costs whoever takes it one turn of the queue of promises, where each pair would cost some. */
+/**
+ * Batched iteration over a store's key-value pairs, so that a consumer awaits once per slice instead of once per pair.
+ */
 import type { BackendEntry, BackendPair, Bucket } from "./backend.ts";
 
-/** Some entries of one bucket that follow each other. */
+/** A batch of consecutive entries of one bucket. */
 export interface PairSlice {
   readonly bucket: Bucket;
   readonly entries: readonly BackendEntry[];
 }
 
-/** Pairs one by one for those who ask as usual, and by the slice for those who know of `slices`. Either way once only. */
+/**
+ * An async iterable of pairs that can also be consumed in batches, through `slices`. Either way it can be consumed only
+ * once.
+ */
 export class SlicedPairs implements AsyncIterable<BackendPair> {
   readonly slices: AsyncIterable<PairSlice>;
 
@@ -22,7 +27,7 @@ export class SlicedPairs implements AsyncIterable<BackendPair> {
   }
 }
 
-/** Returns the slices of any content; one pair each if it has none of its own. */
+/** Returns the content in slices. Content that is not a `SlicedPairs` yields one slice per pair. */
 export function slicesOf(content: AsyncIterable<BackendPair>): AsyncIterable<PairSlice> {
   return content instanceof SlicedPairs ? content.slices : single(content);
 }
@@ -31,7 +36,7 @@ async function* single(content: AsyncIterable<BackendPair>): AsyncGenerator<Pair
   for await (const pair of content) yield { bucket: pair.bucket, entries: [pair] };
 }
 
-/** Gathers neighbours of one bucket into slices. */
+/** Groups consecutive pairs of the same bucket into slices. */
 export function* sliced(pairs: Iterable<BackendPair>): Generator<PairSlice> {
   let slice: BackendPair[] = [];
   for (const pair of pairs) {

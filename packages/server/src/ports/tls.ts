@@ -1,13 +1,13 @@
-/** The TLS settings of one side, as the flags give them to whoever speaks TLS. */
+/** The TLS settings for client or peer connections, as parsed from the flags. */
 
 /** TLS versions by OpenSSL's names. */
 export type TlsVersion = "TLSv1.2" | "TLSv1.3";
 
-/** TLS of one side (clients or peers); without `certFile` and `autoTls` nothing is served over TLS. */
+/** TLS settings for clients or for peers. Without `certFile` or `autoTls`, nothing is served over TLS. */
 export interface TlsConfig {
   readonly certFile: string;
   readonly keyFile: string;
-  /** Certificate to show where the member connects itself; empty: the same. */
+  /** Client certificate for outgoing connections; if empty, `certFile` is used. */
   readonly clientCertFile: string;
   readonly clientKeyFile: string;
   readonly trustedCaFile: string;
@@ -15,13 +15,13 @@ export interface TlsConfig {
   readonly clientCertAuth: boolean;
   readonly allowedHostnames: readonly string[];
   readonly allowedCommonNames: readonly string[];
-  /** Make a certificate when none is given. */
+  /** Whether to generate a self-signed certificate if none is configured. */
   readonly autoTls: boolean;
   readonly selfSignedValidityYears: number;
-  /** OpenSSL's names; empty for the default choice. */
+  /** Cipher suites by their OpenSSL names; empty for the defaults. */
   readonly cipherSuites: readonly string[];
   readonly minVersion: TlsVersion;
   readonly maxVersion: TlsVersion;
-  /** Where self-made certificates are kept. */
+  /** Directory for generated self-signed certificates. */
   readonly fixturesDir: string;
 }

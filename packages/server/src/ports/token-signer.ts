@@ -1,23 +1,26 @@
-/** Makes and reads tokens that name their holder themselves, signed with a key that all members have: JSON Web Tokens. */
+/** Signs and verifies JSON Web Tokens (JWT), with a key that all members share. */
 export interface TokenSigner {
-  /** Looks whether the keys have changed, now and then, and returns whether they have: what was verified before counts no more. */
+  /**
+   * Checks, at a limited rate, whether the keys have changed, and returns true if so. Earlier verification results are
+   * then invalid.
+   */
   refresh(): boolean;
   /** Signs a token for a user; rejects when there is only a key to verify with. */
   sign(user: SignedUser): Promise<string>;
-  /** Returns what a token says, if it was signed with the key and has not expired; undefined for any other. */
+  /** Returns the claims of a token if its signature is valid and it has not expired, and otherwise undefined. */
   verify(token: string): Promise<VerifiedToken | undefined>;
 }
 
 /** The content of a signed token. */
 export interface SignedUser {
   readonly username: string;
-  /** The auth revision at which the user was known; a token of an older one is refused. */
+  /** The auth revision at which the token was issued. Tokens of an older revision are rejected. */
   readonly revision: number;
 }
 
-/** A token that was found good. */
+/** The claims of a successfully verified token. */
 export interface VerifiedToken extends SignedUser {
-  /** In milliseconds since 1970; undefined: never. */
+  /** Expiry time in milliseconds since the Unix epoch; undefined if the token never expires. */
   readonly expiresMs: number | undefined;
 }
 
@@ -25,9 +28,9 @@ export interface VerifiedToken extends SignedUser {
 export interface SigningConfig {
   /** The algorithm by its name in RFC 7518, like RS256. */
   readonly method: string;
-  /** An empty name stands for no such key. */
+  /** Path of the public key; empty if there is none. */
   readonly publicKeyFile: string;
   readonly privateKeyFile: string;
-  /** The time from signing a token to its end. */
+  /** Lifetime of a token from the time it is signed. */
   readonly ttlMs: number;
 }

@@ -1,15 +1,15 @@
-/** Asking a web server that is none of the members, by URL. */
+/** An HTTP request to an external server, which is not a cluster member. */
 
 export interface WebRequest {
   readonly method: "GET" | "PUT";
   readonly url: string;
-  /** Sent as a form; absent: no body. */
+  /** Fields sent as a form-encoded body. If absent, there is no body. */
   readonly form?: Readonly<Record<string, string>>;
-  /** Absent: the answer may take forever, as that of a watch does. */
+  /** Timeout for the response. If absent there is none, as a watch requires. */
   readonly timeoutMs?: number;
 }
 
-/** The answer of a web server. */
+/** The response of an external HTTP server. */
 export interface WebAnswer {
   readonly status: number;
   /** Headers by their names in lower case. */
@@ -18,6 +18,9 @@ export interface WebAnswer {
 }
 
 export interface WebClient {
-  /** Follows redirects. Rejects with one line when there is no answer; any other status is an answer. */
+  /**
+   * Sends a request and follows redirects. Resolves for any other status; rejects with a one-line error if there is no
+   * response.
+   */
   ask(request: WebRequest): Promise<WebAnswer>;
 }
