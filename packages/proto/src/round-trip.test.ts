@@ -1,4 +1,4 @@
-// Every message type: what is encoded decodes to the same, its size is as announced, and hostile bytes do no harm.
+// For every message type: encoding round-trips, `sizeOf` is exact, and malformed input is handled safely.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

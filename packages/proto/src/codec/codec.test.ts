@@ -28,7 +28,7 @@ function assertRefused<T>(type: MessageType<T>, bytes: Uint8Array, message: stri
   assert.throws(() => type.decode(bytes), new DecodeError(message));
 }
 
-// What etcd 3.4.23 answered to these bodies, behind `grpc: error unmarshalling request: `.
+// The errors that etcd 3.4.23 returned for these bodies, after the prefix `grpc: error unmarshalling request: `.
 const refusedRanges: readonly [string, string][] = [
   ["0a0561", "unexpected EOF"],
   ["ffffff", "unexpected EOF"],

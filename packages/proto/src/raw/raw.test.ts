@@ -1,4 +1,4 @@
-// What is put together from encoded parts equals what the full codec writes.
+// Messages assembled from encoded parts must equal the output of the full codec.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

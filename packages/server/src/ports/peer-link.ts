@@ -1,42 +1,42 @@
 /**
- * Connections between members as the peer protocol needs them: HTTP/1.1 requests whose bodies or answers may be long-lived
- * streams. The protocol (`peer/`) decides what is said; whoever implements this carries it over sockets.
+ * The transport of the peer protocol: HTTP/1.1 requests whose request or response bodies may be long-lived streams. The
+ * protocol (`peer/`) defines the content; implementations of this port carry it over sockets.
  */
 
 /** Header names in lower case. */
 export type LinkHeaders = Readonly<Record<string, string | undefined>>;
 
-/** The answer to a finished request. */
+/** The complete response to a request. */
 export interface LinkAnswer {
   readonly status: number;
   readonly headers: LinkHeaders;
   readonly body: Uint8Array;
 }
 
-/** A request made of another member. */
+/** An HTTP request to another member. */
 export interface LinkRequest {
   readonly method: "GET" | "POST";
   readonly path: string;
   readonly headers: LinkHeaders;
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
-  /** From the last byte sent to the answer. */
+  /** Timeout from the last byte sent until the response. */
   readonly timeoutMs: number;
 }
 
-/** The reason why a stream ended; none of these when the other side ended it. */
+/** Why a stream ended. No field is set if the peer closed it normally. */
 export interface StreamEnd {
   readonly refusal?: LinkAnswer;
   readonly error?: Error;
-  /** The machine answered that nobody listens at this address. */
+  /** Whether the connection was refused: nothing listens at the address. */
   readonly nobodyListens?: boolean;
 }
 
-/** Called when something happens on a stream that was asked for; `onEnd` exactly once, and last. */
+/** Receives the events of an outgoing stream request. `onEnd` is called exactly once, last. */
 export interface StreamEvents {
-  /** The other side agreed; the headers of its answer tell what it is. */
+  /** Called with the response headers when the peer accepts the stream. */
   onOpen(headers: LinkHeaders): void;
   onData(chunk: Uint8Array): void;
-  /** `refusal` is the answer of a side that did not agree, `error` says what broke; neither: the other side ended it. */
+  /** Called with `refusal` if the peer rejected the stream, `error` if it failed, or neither if the peer closed it. */
   onEnd(end: StreamEnd): void;
 }
 
@@ -50,28 +50,28 @@ export interface OpenedStream {
 
 /** Makes connections to other members. */
 export interface PeerConnector {
-  /** Asks for a stream by GET; silence for longer than `silenceMs` breaks it. */
+  /** Opens a stream with a GET request. It fails if no data arrives for `silenceMs`. */
   openStream(
     url: string,
     request: { readonly path: string; readonly headers: LinkHeaders; readonly silenceMs: number },
     events: StreamEvents,
   ): OpenedStream;
-  /** Makes one request; rejects when there is no whole answer in time. */
+  /** Sends one request; rejects if no complete response arrives within the timeout. */
   request(url: string, request: LinkRequest): Promise<LinkAnswer>;
-  /** Drops idle connections and breaks the others. */
+  /** Closes idle connections and aborts active ones. */
   close(): void;
 }
 
-/** A stream that another member asked for, to be written to. */
+/** The writable end of a stream that another member opened. */
 export interface StreamSink {
-  /** Queues a copy of these pieces, one behind the other; together they are not empty. */
+  /** Queues a copy of the concatenated pieces, whose total length must not be zero. */
   write(pieces: readonly Uint8Array[]): void;
-  /** Bytes queued and not yet taken by the system. */
+  /** Bytes queued and not yet accepted by the kernel. */
   readonly queuedBytes: number;
   close(): void;
 }
 
-/** A request that arrived, without its body. */
+/** An incoming request, without its body. */
 export interface ArrivedRequest {
   readonly method: string;
   /** Path of the request, without the query. */
@@ -80,14 +80,17 @@ export interface ArrivedRequest {
   readonly remoteAddress: string;
 }
 
-/** Answers the requests that other members make. */
+/** Handles the requests of other members. */
 export interface PeerEndpoint {
-  /** Decides about a stream; when it agrees it gets the sink at once and is told when the stream is gone. */
+  /**
+   * Accepts or rejects a stream. If accepted, `attach` is called immediately with the sink, and the function it returns
+   * is called when the stream closes.
+   */
   onStream(
     request: ArrivedRequest,
   ): { readonly refusal: LinkAnswer } | { readonly headers: LinkHeaders; attach(sink: StreamSink): () => void };
-  /** Answers a request whose body has arrived. */
+  /** Handles a request whose body is fully buffered. */
   onRequest(request: ArrivedRequest, body: Uint8Array): Promise<LinkAnswer>;
-  /** Answers a request whose body is read while it arrives. */
+  /** Handles a request whose body is streamed. */
   onUpload(request: ArrivedRequest, body: AsyncIterable<Uint8Array>): Promise<LinkAnswer>;
 }

@@ -1,7 +1,7 @@
 /**
- * CRC-32C (Castagnoli, reflected polynomial 0x82f63b78), continued from an earlier value. A call into native code costs
- * about 200 ns before the first byte, so short inputs take a table-driven way, eight bytes a step ("slicing by 8",
- * Kounavis and Berry 2005). Measured on x64: equal at about 260 bytes, native four times as fast at 4 KiB.
+ * CRC-32C (Castagnoli, reflected polynomial 0x82f63b78), computed incrementally. A native call has about 200 ns of
+ * overhead, so short inputs use a table-driven implementation, eight bytes per step ("slicing by 8", Kounavis and Berry
+ * 2005). Measured on x64: break-even at about 260 bytes, native four times as fast at 4 KiB.
  */
 import { crc32c } from "@node-rs/crc32";
 
@@ -11,7 +11,7 @@ const polynomial = 0x82f63b78;
 /** Eight tables of 256: table k advances a byte over k zero bytes. */
 const tables = buildTables();
 
-/** The checksum of `bytes[start, end)` following data whose checksum is `crc` (0 for none). */
+/** Returns the checksum `crc` (0 to start) extended by `bytes[start, end)`. */
 export function updateCrc32c(crc: number, bytes: Uint8Array, start: number, end: number): number {
   if (end - start >= nativeFromBytes) return crc32c(bytes.subarray(start, end), crc);
   return sliceBy8(crc, bytes, start, end);

@@ -1,21 +1,21 @@
 /**
- * The frame around every record: eight bytes, little endian, then the record, then padding to a multiple of eight, so
- * that no frame header ever lies across two sectors and can be torn.
+ * The framing of WAL records: an 8-byte little-endian header, the record, then padding to a multiple of eight, so that
+ * a header never spans two sectors and cannot be torn.
  *
  *     bits 0-55            bits 56-58        bits 59-62   bit 63
  *     record size, bytes   padding, bytes    zero         set when there is padding
  *
- * A header of zero ends the segment: preallocated space follows. Logs of etcd before 2.3 have no padding at all.
+ * A zero header marks the end of the segment; preallocated space follows. WALs of etcd before 2.3 have no padding.
  */
 export const frameHeaderBytes = 8;
 
-/** The types of records, by the numbers in their first field. */
+/** WAL record types, by the value of the record's first field. */
 export const recordTypes = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const;
 export type RecordType = (typeof recordTypes)[keyof typeof recordTypes];
 
 /**
- * No record is larger, whatever a frame claims: a bound for memory. etcd 3.4 reads up to 10 MiB, later ones what the
- * file holds; entries are bounded by `--max-request-bytes`, far below either.
+ * Maximum record size, which bounds the memory that a corrupt frame header can claim. etcd 3.4 reads up to 10 MiB,
+ * later releases up to the file size. Entries are bounded by `--max-request-bytes`, far below either.
  */
 export const recordBytesMax = 256 * 1024 * 1024;
 
@@ -25,7 +25,7 @@ export interface Frame {
   readonly paddingBytes: number;
 }
 
-/** Returns the padding behind a record of so many bytes. */
+/** Returns the number of padding bytes after a record of this size. */
 export function paddingOf(recordBytes: number): number {
   return -recordBytes & 7;
 }
@@ -43,7 +43,10 @@ export function writeFrameHeader(buffer: Uint8Array, offset: number, recordBytes
   buffer[offset + 7] = padding === 0 ? 0 : 0x80 | padding;
 }
 
-/** Reads a header; undefined for zero, the end of the segment. Sizes may be anything up to 2^56: check before use. */
+/**
+ * Reads a frame header; returns undefined for a zero header, which ends the segment. The size is not validated and may
+ * be up to 2^56.
+ */
 export function readFrameHeader(bytes: Uint8Array, offset: number): Frame | undefined {
   let recordBytes = 0;
   for (let i = 6; i >= 0; i--) recordBytes = recordBytes * 256 + bytes[offset + i]!;

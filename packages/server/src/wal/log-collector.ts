@@ -1,8 +1,8 @@
 /**
- * Turns the records of a log into the state that raft starts from: metadata, the last hard state, and the entries behind a
- * snapshot. A later record with the index of an earlier entry replaces it and drops all entries behind: a leader of a
- * later term overwrote them (Raft, figure 7). That holds for entries the snapshot covers, too: etcd skips those before
- * it looks at what they overwrite, and can so start with entries behind the snapshot that raft had given up.
+ * Replays WAL records into Raft's initial state: metadata, the last hard state, and the entries after a snapshot. A
+ * record with the index of an earlier entry replaces that entry and discards all later ones, because a leader of a
+ * later term overwrote them (Raft paper, figure 7). This also applies to entries that the snapshot covers. etcd skips
+ * those without applying their overwrite, and so can start with entries after the snapshot that Raft had discarded.
  */
 import { DecodeError, raftpb, walpb } from "@etcd-ts/proto";
 import { equalBytes } from "../lib/bytes.ts";
@@ -17,21 +17,23 @@ export interface SnapshotPoint {
 }
 
 /**
- * Collects the records of a log that is read for writing on. The checksum does not cover a record's type, and a hard
- * state decodes as an entry and the other way round: what raft never writes (an unknown kind of entry, a term that
- * goes back) gives such a mix-up away.
+ * Collects the records of a WAL that is being opened for appending. The checksum does not cover the record type, and a
+ * hard state and an entry each decode as the other. A corrupt type is therefore detected by values that Raft never
+ * writes: an unknown entry type or a decreasing term.
  */
 export class LogCollector {
   readonly #start: SnapshotPoint;
-  /** Term that the log has at the index of the starting snapshot, by an entry or by the snapshot; undefined before. */
+  /**
+   * The log's term at the starting snapshot's index, from an entry or the snapshot record; undefined until one is read.
+   */
   #termAtStart: number | undefined;
   /** A snapshot after the starting one that was recorded since the last hard state. */
   #later: SnapshotPoint | undefined;
   metadata: Uint8Array | undefined;
   hardState: raftpb.HardState = { term: 0, vote: 0n, commit: 0 };
-  /** Consecutive, the first one at `start.index + 1`. Their data are views into what was read. */
+  /** Consecutive entries from `start.index + 1`. Their data are views into the read buffers. */
   readonly entries: raftpb.Entry[] = [];
-  /** Index that the next segment's name counts from: of the last entry or snapshot written. */
+  /** Index of the last entry or snapshot written, from which the next segment's name is derived. */
   lastIndex = 0;
   /** Whether the record of the starting snapshot was seen. */
   foundStart = false;
@@ -40,7 +42,7 @@ export class LogCollector {
     this.#start = start;
   }
 
-  /** Takes one record; throws `WalCorruptionError` when it contradicts what came before. */
+  /** Processes one record; throws `WalCorruptionError` if it contradicts earlier records. */
   visit(type: number, data: Uint8Array, at: RecordPlace): void {
     switch (type) {
       case recordTypes.entry:
@@ -72,7 +74,7 @@ export class LogCollector {
     }
   }
 
-  /** Throws unless the log holds what it must: its start, and every entry that was committed. */
+  /** Throws unless the WAL contains the starting snapshot's record, the metadata and every committed entry. */
   assertComplete(dir: string): void {
     const { index, term } = this.#start;
     if (!this.foundStart) {
@@ -95,7 +97,7 @@ export class LogCollector {
     this.lastIndex = entry.index;
     const position = entry.index - this.#start.index - 1;
     if (position < 0) {
-      // Covered by the snapshot; but entries behind it that were read before it are overwritten none the less.
+      // The snapshot covers this entry, but it still overwrites any later entries read so far.
       this.entries.length = 0;
       if (position === -1) this.#termAtStart = entry.term;
       return;
@@ -116,13 +118,16 @@ export class LogCollector {
       const expected = `term ${this.#start.term} of the snapshot at index ${snapshot.index}`;
       throw new WalCorruptionError({ ...at, expected, found: `term ${snapshot.term}` });
     }
-    // A snapshot that came from the leader replaced this log: entries behind it are those of a lost term.
+    // A snapshot from the leader replaced this log, so the entries after its index are from a superseded term.
     if (snapshot.index > 0 && !this.#goesOnFrom(snapshot)) this.entries.length = 0;
     this.#termAtStart = snapshot.term;
     this.foundStart = true;
   }
 
-  /** Refuses to read across a leader's snapshot, as a start without its file would: the entries before it are of a lost term. */
+  /**
+   * Throws if replay crosses a snapshot from the leader, as it would if that snapshot's file is lost. The entries
+   * before it are from a superseded term.
+   */
   #checkNotReplaced(at: RecordPlace): void {
     const later = this.#later;
     this.#later = undefined;
@@ -133,7 +138,10 @@ export class LogCollector {
     throw new WalCorruptionError({ ...at, expected, found: `term ${term}` });
   }
 
-  /** Backups of etcdctl begin behind their snapshot, and name it only after the entries; a lost term is an earlier one. */
+  /**
+   * Returns whether the entries read so far continue from the snapshot. An etcdctl backup starts after its snapshot and
+   * records it only after the entries; there, superseded entries are recognized by a lower term.
+   */
   #goesOnFrom({ term }: walpb.Snapshot): boolean {
     if (this.#termAtStart !== undefined) return this.#termAtStart === term;
     return this.entries[0] !== undefined && this.entries[0].term >= term;
@@ -145,7 +153,7 @@ export class SnapshotCollector {
   readonly #snapshots: walpb.Snapshot[] = [];
   #commit = 0;
 
-  /** Takes one record, whatever its type. */
+  /** Processes one record of any type. */
   visit(type: number, data: Uint8Array, at: RecordPlace): void {
     if (type === recordTypes.snapshot) this.#snapshots.push(decoded(walpb.Snapshot, data, at));
     if (type === recordTypes.state) this.#commit = decoded(raftpb.HardState, data, at).commit;

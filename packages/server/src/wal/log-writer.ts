@@ -1,14 +1,13 @@
 /**
- * Group commit: everything handed over while a sync is under way goes out together behind it, one write and one sync
- * for all. Order is kept: what is acknowledged is behind all that was acknowledged before.
+ * Group commit: all batches appended during an fsync are written together after it, with one write and one fsync.
+ * Batches are acknowledged in the order in which they were appended.
  *
  *     append ─▶ queue ─▶ encoder ─▶ write ─▶ sync ─▶ acknowledge ─▶ (segment full: cut) ─▶ next group
  *
- * A batch that asks for no sync is acknowledged once encoded and reaches the disk with the next one that does, unless it asks
- * to be written at least.
- * After a failed write or sync nothing is known about the disk, and a second sync that succeeds proves nothing (Linux
- * reports an error once and drops the pages): the writer fails for good. A new segment that cannot be made is no such
- * failure: the current one grows on, and the cut is tried again later.
+ * A batch without `mustSync` is acknowledged once encoded, and reaches the disk with the next synced batch, or is
+ * written earlier if it sets `mustWrite`. A failed write or fsync is permanent: the disk contents are unknown, and a
+ * successful retry proves nothing, because Linux reports the error once and drops the dirty pages. Failing to create a
+ * new segment is not fatal: the current one keeps growing, and the cut is retried later.
  */
 import type { raftpb, walpb } from "@etcd-ts/proto";
 import { assert } from "../lib/assert.ts";
@@ -23,35 +22,35 @@ import { WalFailedError } from "./wal-errors.ts";
 import type { WalMetrics } from "./wal-metrics.ts";
 import { writeAt } from "./write-at.ts";
 
-/** A group is closed at this size; the batch that passes it still belongs to it. */
+/** Size at which a group is closed. The batch that exceeds it is still included. */
 const groupBytes = 4 * 1024 * 1024;
-/** Records that need no sync wait in memory up to this size. */
+/** Records that need no fsync are buffered in memory up to this size. */
 const unwrittenBytesMax = 64 * 1024;
 /** Larger writes are handed to the thread pool. */
 const directWriteBytesMax = 512 * 1024;
-/** More waiting batches than this is a caller that ignores acknowledgements. */
+/** Maximum number of queued batches. Exceeding it means that the caller ignores acknowledgements. */
 const queueMax = 65_536;
-/** A sync as slow as this is worth a line in the log, as in etcd. */
+/** An fsync slower than this logs a warning, as in etcd. */
 const slowSyncMs = 1000;
 
 /** Entries and hard state that raft makes durable together. */
 export interface WalBatch {
   readonly hardState?: raftpb.HardState | undefined;
-  /** Consecutive; may begin anywhere up to one behind the last index. */
+  /** Consecutive entries. The first index may be at most the last index plus one; a lower one overwrites. */
   readonly entries: readonly raftpb.Entry[];
-  /** Acknowledge only when durable; false for a mere change of the commit index. */
+  /** Whether to acknowledge only after fsync. False if only the commit index changed. */
   readonly mustSync: boolean;
-  /** Hand it to the system now, synced or not: then it survives the end of the process. */
+  /** Whether to write to the page cache now even without fsync, so that the batch survives a process crash. */
   readonly mustWrite?: boolean | undefined;
 }
 
-/** A batch in the writer's queue, or the record of a snapshot, with whom to tell. */
+/** A queued batch or snapshot record, with its completion callback. */
 interface QueuedBatch extends WalBatch {
   readonly snapshot?: walpb.Snapshot | undefined;
   readonly done: (error?: Error) => void;
 }
 
-/** Collaborators of the writer: the disk, and ways to measure and report. */
+/** Dependencies of the writer: disk, clock, logger and metrics. */
 export interface LogWriterDeps {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -59,7 +58,7 @@ export interface LogWriterDeps {
   readonly metrics: WalMetrics;
 }
 
-/** Where the log stands when writing begins, and how it is written. */
+/** The state of the WAL when writing begins, and its settings. */
 export interface LogWriterState {
   readonly dir: string;
   readonly metadata: Uint8Array;
@@ -67,9 +66,9 @@ export interface LogWriterState {
   readonly syncMode: SyncMode;
   /** Oldest first; the last one is written to. The writer owns them. */
   readonly segments: Segment[];
-  /** Where the last segment's records end. */
+  /** End offset of the records in the last segment. */
   readonly offset: number;
-  /** The size at which the last segment is full; less than `segmentSizeBytes` in a log that was just made. */
+  /** Size at which the last segment is cut; less than `segmentSizeBytes` in a new WAL. */
   readonly fullAtBytes: number;
   readonly crc: number;
   readonly hardState: raftpb.HardState;
@@ -83,7 +82,7 @@ interface Group {
   bytes: number;
 }
 
-/** Writes to the end of a log; `Wal` makes and opens those, and removes what nobody needs of them. */
+/** Appends to a WAL. The subclass `Wal` creates and opens WALs, and removes obsolete segments. */
 export class LogWriter {
   readonly #deps: LogWriterDeps;
   readonly #state: LogWriterState;
@@ -91,21 +90,21 @@ export class LogWriter {
   readonly #policy: SyncPolicy;
   readonly #supply: SegmentSupply;
   readonly #mark: SyncMark;
-  /** All segments, the one written to last. */
+  /** The open segments, oldest first. The last one is being written. */
   protected readonly segments: Segment[];
-  /** Nothing more may be appended. */
+  /** Whether the WAL is closed to further appends. */
   protected isClosed = false;
   #tail: Segment;
-  /** Where the next group goes in the tail; everything before is written, not always synced. */
+  /** Offset of the next group in the tail segment. Everything before it is written, but not necessarily synced. */
   #offset: number;
-  /** Bytes of the tail were written and not synced. */
+  /** Whether the tail segment has written but unsynced bytes. */
   #unsynced = false;
-  /** The tail is full at this size; grows when a cut had to be postponed. */
+  /** Size at which the tail segment is cut. Raised when a cut has to be postponed. */
   #cutAtBytes: number;
   #hardState: raftpb.HardState;
   #lastIndex: number;
   readonly #queue: QueuedBatch[] = [];
-  /** A group or a cut is under way: whoever ends it looks at the queue again. */
+  /** Whether a group commit or a cut is in progress. Its completion drains the queue. */
   #busy = false;
   #cutting = false;
   #failure: WalFailedError | undefined;
@@ -127,20 +126,19 @@ export class LogWriter {
   }
 
   /**
-   * Appends a batch behind all that was appended before. `done` is called once, perhaps before this returns: without
-   * an error when the batch is durable, or without `mustSync` when it has its place before all later ones. The batch must
-   * not change until then.
+   * Appends a batch after all earlier ones. `done` is called once, possibly synchronously. Success means that the batch
+   * is durable or, without `mustSync`, that it is ordered before all later batches. Do not modify the batch until then.
    */
   append(batch: WalBatch, done: (error?: Error) => void): void {
     assert(!this.isClosed, "append to a closed log");
     const { hardState, entries, mustSync, mustWrite } = batch;
-    // One shape for all, whatever the caller left out: reading them is quick then.
+    // Normalize to one object shape, so that property reads stay monomorphic.
     this.#enqueue({ hardState, entries, snapshot: undefined, mustSync, mustWrite, done });
   }
 
   /**
-   * Lets what is appended from now on wait, as if the disk were busy, until the returned function is called, once. Returns undefined
-   * where it waits anyway.
+   * Queues further appends, as if an fsync were in progress, until the returned function is called (exactly once).
+   * Returns undefined if the writer is already busy.
    */
   hold(): (() => void) | undefined {
     if (this.#busy) return undefined;
@@ -155,7 +153,7 @@ export class LogWriter {
     return this.#synced(snapshot);
   }
 
-  /** Resolves when all that was appended is durable, and this snapshot's record with it. */
+  /** Resolves when all appended batches, and the snapshot record if given, are durable. */
   #synced(snapshot?: walpb.Snapshot): Promise<void> {
     return ended((done) =>
       this.#enqueue({ hardState: undefined, entries: [], snapshot, mustSync: true, mustWrite: undefined, done }),
@@ -172,10 +170,10 @@ export class LogWriter {
     if (!this.#busy) this.#drain();
   }
 
-  /** Writes what is queued and encoded, and gives the spare segment back. The segments stay open. */
+  /** Flushes queued and buffered records and removes the preallocated spare segment. Leaves the segments open. */
   async close(): Promise<void> {
     if (this.#busy) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
-    // Nobody was promised that these records are durable. A failure is logged, and must not keep the caller from closing the rest.
+    // These records were never acknowledged as durable. A failure is logged and must not prevent the rest of the close.
     if (this.#failure === undefined && (this.#encoder.length > 0 || this.#unsynced))
       await this.#synced().catch(() => {});
     await this.#mark.close();
@@ -194,7 +192,7 @@ export class LogWriter {
     for (const resolve of waiters) resolve();
   }
 
-  /** Encodes batches from the queue until they are a group, and takes them out of it. */
+  /** Dequeues and encodes batches, up to `groupBytes`, as one group. */
   #takeGroup(): Group {
     const encoder = this.#encoder;
     let count = 0;
@@ -219,7 +217,10 @@ export class LogWriter {
     return { batches: this.#queue.splice(0, count), mustSync, mustWrite, bytes: encoder.length };
   }
 
-  /** Brings a group to the disk; false when that goes on in the background, which then drains on. */
+  /**
+   * Writes and syncs a group as required. Returns false if that continues asynchronously; its completion then resumes
+   * draining.
+   */
   #commit(group: Group, run: number): boolean {
     if (!group.mustSync && !group.mustWrite && group.bytes < unwrittenBytesMax) {
       acknowledge(group);
@@ -275,7 +276,7 @@ export class LogWriter {
         done(syncError);
       });
     };
-    // A write into the system's cache is quicker than a trip to the thread pool, unless it is long.
+    // Except for large writes, writing to the page cache is faster than a round trip to the thread pool.
     const bytes = this.#encoder.bytes();
     if (bytes.byteLength > directWriteBytesMax) return file.write([bytes], this.#offset, onWritten);
     let failed: Error | undefined;
@@ -300,7 +301,8 @@ export class LogWriter {
     acknowledge(group);
     // `close` would not wait for a cut that its own last write begins, and the new segment would stay open and locked.
     if (this.isClosed) return;
-    // A segment that began small grows until the next one is there: nobody waits for that.
+    // A segment that started small keeps growing until the next one is ready, so that no append waits for
+    // preallocation.
     const mayGrow = this.#offset < this.#state.segmentSizeBytes && !this.#supply.isReady;
     if (this.#offset >= this.#cutAtBytes && !mayGrow) this.#startCut();
     else if (this.#offset >= this.#cutAtBytes / 2) this.#supply.prepare();
@@ -326,7 +328,7 @@ export class LogWriter {
     });
   }
 
-  /** Goes on in a new segment; rejects only when the log cannot be written to any more. */
+  /** Switches to a new segment. Rejects only if the WAL can no longer be written. */
   async #cut(): Promise<void> {
     const full = this.#tail;
     if (this.#unsynced) await this.#sync(full.file);
@@ -345,13 +347,16 @@ export class LogWriter {
     this.#encoder.clear();
     this.#cutAtBytes = this.#state.segmentSizeBytes;
     log.info("created a new WAL segment", { path: `${this.#state.dir}/${this.#tail.name.name}` });
-    // What is left of the preallocated space; whether it is given back makes no difference to any reader.
+    // Release the unused preallocated space. Readers are unaffected if this fails.
     await full.file.truncate(fullBytes).catch((error: DiskError) => {
       log.warn("failed to truncate a full WAL segment", { path: full.name.name, error: error.message });
     });
   }
 
-  /** The next segment with its first records durable, which stay in the encoder; undefined when it cannot be made. */
+  /**
+   * Returns the next segment with its initial records durable, or undefined if it cannot be created. The records stay
+   * in the encoder.
+   */
   async #prepareSegment(): Promise<SpareSegment | undefined> {
     const crc = this.#encoder.crc;
     let spare: SpareSegment | undefined;

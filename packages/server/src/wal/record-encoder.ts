@@ -1,11 +1,11 @@
 /**
- * Encodes records, framed and check-summed, one behind the other into one buffer that is used again and again: an
- * entry becomes bytes on their way to the disk with a single copy of its data and no object of its own.
+ * Encodes framed, checksummed records consecutively into one reused buffer. An entry's data is copied once, and no
+ * object is allocated for it.
  *
  *     frame header | 0x08 type | 0x10 crc | 0x1a size data | padding
  *
- * `crc` covers the data of every record so far, this one included: a chain that runs on through all segments.
- * Source: etcd's walpb.Record and raftpb messages.
+ * `crc` is a rolling checksum over the data of all records up to and including this one, across segments. Source:
+ * etcd's walpb.Record and raftpb messages.
  */
 import { raftpb, sizeOfVarint32, walpb, writeVarint32 } from "@etcd-ts/proto";
 import { assert } from "../lib/assert.ts";
@@ -20,15 +20,15 @@ import {
 } from "./frame.ts";
 
 const bufferBytes = 64 * 1024;
-/** A buffer that had to grow beyond this is let go once it is empty. */
+/** A buffer that grew beyond this size is released once it is empty. */
 const bufferBytesKept = 8 * 1024 * 1024;
-/** Tag and varint of the checksum at its longest, which most are: so much is left free before the data. */
+/** Maximum, and most common, size of the checksum field (tag and varint). This much is reserved before the data. */
 const crcFieldBytes = 6;
 const typeFieldBytes = 2;
-/** Frame header, the fields before the data, and padding, at their longest. */
+/** Maximum total size of the frame header, the fields before the data, and the padding. */
 const overheadBytesMax = frameHeaderBytes + typeFieldBytes + crcFieldBytes + 6 + 7;
 
-/** Records waiting to be written, and the checksum they end with. */
+/** A buffer of encoded records, and the rolling checksum after the last one. */
 export class RecordEncoder {
   #buffer = new Uint8Array(bufferBytes);
   #length = 0;
@@ -49,7 +49,7 @@ export class RecordEncoder {
     return this.#buffer.subarray(0, this.#length);
   }
 
-  /** Forgets the bytes, not the checksum. */
+  /** Empties the buffer but keeps the rolling checksum. */
   clear(): void {
     this.#length = 0;
     if (this.#buffer.length > bufferBytesKept) this.#buffer = new Uint8Array(bufferBytes);
@@ -82,12 +82,12 @@ export class RecordEncoder {
     this.#end(recordTypes.metadata, at, metadata.length);
   }
 
-  /** The record that opens a segment: the checksum so far, and no data. */
+  /** Encodes the first record of a segment, which has the rolling checksum and no data. */
   chainedCrc(): void {
     this.#end(recordTypes.crc, this.#begin(0), 0);
   }
 
-  /** Makes room for a record and returns where its data goes when the checksum takes its full length. */
+  /** Reserves space for a record and returns the offset of its data, assuming a full-length checksum. */
   #begin(dataBytes: number): number {
     assert(dataBytes <= recordBytesMax, "a record is larger than any reader accepts");
     const start = this.#length;
@@ -96,7 +96,7 @@ export class RecordEncoder {
     return start + frameHeaderBytes + typeFieldBytes + crcFieldBytes + sizeField;
   }
 
-  /** Writes everything around the data that stands at `dataAt`, from there back to the frame header. */
+  /** Completes the record whose data is at `dataAt`: writes its fields backward, then the frame header and padding. */
   #end(type: RecordType, dataAt: number, dataBytes: number): void {
     const buffer = this.#buffer;
     const dataEnd = dataAt + dataBytes;

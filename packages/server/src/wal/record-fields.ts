@@ -1,10 +1,10 @@
 /**
- * Takes a walpb.Record apart where it lies: what every etcd writes (type, checksum, data, in this order, nothing else)
- * without a copy and without an object; anything else protobuf allows goes through the generated codec.
+ * Parses a walpb.Record in place. The layout that every etcd writes (type, checksum, data, in that order) needs no copy
+ * or allocation; any other valid protobuf falls back to the generated codec.
  */
 import { DecodeError, walpb } from "@etcd-ts/proto";
 
-/** A record's fields, and where in the buffer its data are. Filled again and again. */
+/** A record's fields, with the position of its data in the buffer. Reused between records. */
 export interface RecordFields {
   type: number;
   crc: number;
@@ -12,7 +12,7 @@ export interface RecordFields {
   dataEnd: number;
 }
 
-/** Reads the record in `buffer[start, end)`; false when it is not one. Positional for speed. */
+/** Parses the record in `buffer[start, end)`; returns false if it is malformed. Parameters are positional for speed. */
 export function readRecordFields(buffer: Uint8Array, start: number, end: number, into: RecordFields): boolean {
   return readPlainFields(buffer, start, end, into) || readAnyFields(buffer, start, end, into);
 }
@@ -51,7 +51,9 @@ function readAnyFields(buffer: Uint8Array, start: number, end: number, into: Rec
 /** The value of the varint that was read last. */
 let varintValue = 0;
 
-/** Reads a varint of at most 32 bits and gives its end, or -1 when it is longer or cut off. */
+/**
+ * Reads a varint of at most 32 bits into `varintValue`. Returns its end offset, or -1 if it is too long or truncated.
+ */
 function readVarint32(buffer: Uint8Array, start: number, end: number): number {
   let value = 0;
   for (let at = start, shift = 0; at < end && shift < 35; shift += 7) {

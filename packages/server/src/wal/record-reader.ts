@@ -1,13 +1,13 @@
 /**
- * Reads the records of segments in order and checks them: frame, checksum chain, bounds. Works through windows of a
- * segment, so that a log of any size is read with little memory of its own; data handed out are views into a window.
+ * Reads the records of segments in order, and validates their framing, rolling checksum and bounds. A segment is read
+ * in windows, so memory use does not depend on the WAL size; record data are views into a window.
  *
- * The end of a segment is a zero header or the end of the file; the rest of that sector must be zero as well, or the
- * header was damaged. In the last segment a record may be torn: the power
- * went while it was written. It is told from damage as etcd does it: disks write sectors whole, and the space was zero
- * before, so a torn record shows at least one sector's worth of zeros, or reaches beyond the end of the file. Beyond
- * etcd's rule the sizes before the data must agree with the frame, so that a damaged size is not taken for a torn end.
- * The head of a segment is durable before the segment has its name, so it can be damaged or missing, but not torn.
+ * A segment ends at a zero header or at the end of the file. The rest of a zero header's sector must be zero too, or
+ * the header is corrupt. The last segment may end in a record torn by a power failure. As in etcd, a torn write is
+ * distinguished from corruption by zeros: disks write sectors atomically and the space was zeroed, so a torn record
+ * contains an all-zero sector or extends beyond the end of the file. Unlike in etcd, the sizes before the data must
+ * also match the frame, so that a corrupt size is not mistaken for a torn write. A segment's initial records are
+ * durable before it gets its final name, so they can be corrupt or missing, but not torn.
  */
 import type { DiskFile } from "../ports/index.ts";
 import { updateCrc32c } from "./crc32c.ts";
@@ -18,10 +18,13 @@ import { WalCorruptionError } from "./wal-errors.ts";
 
 const windowBytes = 1024 * 1024;
 
-/** Called for every record but the checksum ones; throws to stop. `data` is a view, valid for as long as it is kept. */
+/**
+ * Called for every record except checksum records; throw to stop reading. `data` is a view that stays valid while
+ * referenced.
+ */
 export type RecordVisitor = (type: number, data: Uint8Array, at: RecordPlace) => void;
 
-/** Where a record is. The same object for all records of a segment: copy what must last. */
+/** The location of a record. One object is reused for all records of a segment, so copy it to retain it. */
 export interface RecordPlace {
   readonly file: string;
   offset: number;
@@ -33,10 +36,10 @@ export interface SegmentEnd {
   readonly torn: boolean;
 }
 
-/** Reads segment after segment; holds the checksum chain between them. */
+/** Reads consecutive segments, carrying the rolling checksum from one to the next. */
 export class RecordReader {
   #crc = 0;
-  /** False until the first record: the chain may begin anywhere. */
+  /** False until the first record is read, whose checksum may have any starting value. */
   #chained = false;
   readonly #visit: RecordVisitor;
   readonly #fields: RecordFields = { type: 0, crc: 0, dataStart: 0, dataEnd: 0 };
@@ -50,7 +53,10 @@ export class RecordReader {
     return this.#crc;
   }
 
-  /** Reads one segment to its end. Only the last one may end torn; everything else wrong is `WalCorruptionError`. */
+  /**
+   * Reads one segment to its end. Only the last segment may end in a torn record; any other fault throws
+   * `WalCorruptionError`.
+   */
   async readSegment(file: DiskFile, options: { isLast: boolean }): Promise<SegmentEnd> {
     const sizeBytes = await file.sizeBytes();
     const place = { file: file.path, offset: 0 };
@@ -66,7 +72,10 @@ export class RecordReader {
     }
   }
 
-  /** Decodes the records that are whole in the window; returns the end of the segment, or how much the next record needs. */
+  /**
+   * Decodes the complete records in the window. Returns the end of the segment, or the number of bytes that the next
+   * record needs.
+   */
   #readWindow(window: Uint8Array, segment: OpenSegment): WindowStep {
     const { place, sizeBytes } = segment;
     for (let at = 0; ; ) {
@@ -103,7 +112,7 @@ export class RecordReader {
     }
   }
 
-  /** Checks and visits the record in `window[start, end)`; returns the fault of its bytes, if they have one. */
+  /** Validates and visits the record in `window[start, end)`; returns a description of the fault if it is invalid. */
   #readRecord(window: Uint8Array, start: number, end: number, place: RecordPlace): string | undefined {
     const fields = this.#fields;
     if (!readRecordFields(window, start, end, fields)) return "not a record";
@@ -123,7 +132,7 @@ export class RecordReader {
     return undefined;
   }
 
-  /** Returns the end of a segment with a torn record, and throws when the record was damaged. */
+  /** Classifies an invalid record: returns the end of the segment if it is torn, and throws if it is corrupt. */
   #judge(failure: string, record: { framed: Uint8Array; recordBytes: number; segment: OpenSegment }): WindowStep {
     const { place, isLast, sizeBytes } = record.segment;
     const dataOffset = place.offset + frameHeaderBytes;
@@ -149,7 +158,7 @@ function ended(offset: number, torn = false): WindowStep {
   return { end: { offset, torn } };
 }
 
-/** Returns a fresh window: the rest of the last one, then the next bytes of the file. */
+/** Returns a new window with the unread rest of the previous one, followed by the next bytes of the file. */
 async function readMore(
   file: DiskFile,
   options: { kept: Uint8Array; place: RecordPlace; neededBytes: number; wantedBytes: number },

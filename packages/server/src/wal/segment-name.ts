@@ -1,6 +1,6 @@
 /**
- * Names of segments: `%016x-%016x.wal`, a sequence number that grows by one from segment to segment, and the index of
- * the first entry that may be in it. Other files in the directory (`.tmp`, `.broken`) are not segments.
+ * Segment file names: `%016x-%016x.wal`, with a consecutive sequence number and the index of the first entry that the
+ * segment may contain. Other files in the directory (`.tmp`, `.broken`) are not segments.
  */
 import type { Disk } from "../ports/index.ts";
 import { WalCorruptionError } from "./wal-errors.ts";
@@ -19,7 +19,7 @@ export function formatSegmentName(sequence: number, firstIndex: number): string 
   return `${hex(sequence)}-${hex(firstIndex)}.wal`;
 }
 
-/** Returns the parts of a name, undefined when it is not a segment's. */
+/** Parses a segment name; returns undefined for any other file name. */
 export function parseSegmentName(name: string): SegmentName | undefined {
   const found = pattern.exec(name);
   if (found === null) return undefined;
@@ -38,8 +38,8 @@ export async function listSegments(disk: Disk, dir: string): Promise<SegmentName
 }
 
 /**
- * Returns the segments that hold everything behind `index`: from the last one that may begin with it or before it.
- * Throws `WalCorruptionError` when there is none, or when one in between is missing.
+ * Returns the segments that contain all entries after `index`, starting with the last one whose first index is at most
+ * `index`. Throws `WalCorruptionError` if there is none, or if the sequence has a gap.
  */
 export function segmentsFrom(names: readonly SegmentName[], dir: string, index: number): SegmentName[] {
   const first = names.findLastIndex((name) => name.firstIndex <= index);

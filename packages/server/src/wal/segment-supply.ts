@@ -1,26 +1,26 @@
 /**
- * Makes the next segment's file while the current one fills: created, locked, preallocated and synced under a
- * temporary name, `0.tmp` and `1.tmp` by turns as etcd has it. A leftover of an earlier process is overwritten.
- * Whoever takes a file renames it before taking the next but one. At most one file waits.
+ * Prepares the next segment while the current one fills. The file is created, locked, preallocated and synced under a
+ * temporary name, alternating between `0.tmp` and `1.tmp` as in etcd; a leftover from an earlier process is
+ * overwritten. The caller must rename a file before its temporary name comes up again. At most one spare file exists.
  *
- * A file that is taken before it is whole stays as short as it is, and grows with its records: the log stands still until it has the file,
- * and the zeros of a whole segment can take longer than an election timeout.
+ * If the file is taken before it is fully preallocated, preallocation stops and the file grows with its records.
+ * Appends are blocked until the file is ready, and zeroing a whole segment can take longer than an election timeout.
  */
 import { waitMs } from "../lib/wait.ts";
 import { type Clock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../ports/index.ts";
 import type { Segment } from "./segment.ts";
 import { formatSegmentName } from "./segment-name.ts";
 
-/** Room that is made at a time, and so the most that anybody waits for. */
+/** Bytes preallocated per step, which bounds how long `take` waits. */
 const stepBytes = 4 * 1024 * 1024;
 
-/** Free space that a spare file leaves to the store; it stays shorter instead. */
+/** Free disk space reserved for the backend. Preallocation stops instead of using it. */
 const reserveBytes = 32 * 1024 * 1024;
-/** How often, and at what intervals, a directory sync is tried while no file descriptor is free. */
+/** Maximum attempts, and the delay between them, for a directory fsync that fails for lack of file descriptors. */
 const syncTriesMax = 200;
 const syncPauseMs = 50;
 
-/** A prepared file and the name it has for now. */
+/** A preallocated segment file and its temporary path. */
 export interface SpareSegment {
   readonly file: DiskFile;
   readonly path: string;
@@ -33,10 +33,10 @@ export class SegmentSupply {
   readonly #dir: string;
   readonly #sizeBytes: number;
   #count = 0;
-  /** The file that is being made was taken. */
+  /** Whether `take` is waiting for the file being prepared. */
   #isAwaited = false;
   #next: Promise<SpareSegment> | undefined;
-  /** The preparation that ended last, well or not. */
+  /** The last preparation that settled, successfully or not. */
   #ended: Promise<SpareSegment> | undefined;
 
   constructor({ disk, clock }: { disk: Disk; clock: Clock }, options: { dir: string; sizeBytes: number }) {
@@ -46,7 +46,7 @@ export class SegmentSupply {
     this.#sizeBytes = options.sizeBytes;
   }
 
-  /** Begins to prepare a file unless one waits; a failure shows when it is taken. */
+  /** Starts preparing a file unless one is ready or in progress. A failure is reported by `take`. */
   prepare(): void {
     if (this.#next !== undefined) return;
     this.#isAwaited = false;
@@ -58,12 +58,12 @@ export class SegmentSupply {
     next.then(end, end);
   }
 
-  /** Whether `take` can be answered at once, with a file or a failure. */
+  /** Whether `take` would settle without waiting, with a file or an error. */
   get isReady(): boolean {
     return this.#next !== undefined && this.#next === this.#ended;
   }
 
-  /** The prepared file, now the caller's. Rejects with `DiskError`; the next call then tries anew. */
+  /** Transfers the prepared file to the caller. Rejects with `DiskError`, after which the next call retries. */
   async take(): Promise<SpareSegment> {
     this.prepare();
     this.#isAwaited = true;
@@ -72,7 +72,7 @@ export class SegmentSupply {
     return (await next)!;
   }
 
-  /** Gives a prepared file its place in the log, durably. */
+  /** Durably renames a prepared file to its segment name. */
   async publish(spare: SpareSegment, next: { sequence: number; firstIndex: number }): Promise<Segment> {
     const name = formatSegmentName(next.sequence, next.firstIndex);
     await this.#disk.rename(spare.path, `${this.#dir}/${name}`);
@@ -81,7 +81,7 @@ export class SegmentSupply {
         await this.#disk.syncDirectory(this.#dir);
         return { file: spare.file, name: { name, ...next } };
       } catch (error) {
-        // The directory could not even be opened. A sync that failed must not be repeated.
+        // Retry only if the directory could not be opened. A failed fsync must not be retried.
         const isOutOfDescriptors = error instanceof DiskError && error.code === diskErrorCodes.noDescriptors;
         if (!isOutOfDescriptors || tries === syncTriesMax) throw error;
         await waitMs(this.#clock, syncPauseMs);
@@ -89,7 +89,7 @@ export class SegmentSupply {
     }
   }
 
-  /** Removes the file that waits. */
+  /** Closes and removes the spare file, if there is one. */
   async close(): Promise<void> {
     const spare = await this.#next?.catch(() => undefined);
     this.#next = undefined;
@@ -112,14 +112,14 @@ export class SegmentSupply {
       return { file, path };
     } catch (error) {
       await file?.close().catch(() => {});
-      // On a full disk what was made of it takes the space that the log and the store still need.
+      // On a full disk the partial file would take space that the WAL and the backend need.
       await this.#disk.remove(path).catch(() => {});
       throw error;
     }
   }
 }
 
-/** Returns a new, locked file of zeros; nothing of it is durable yet. */
+/** Creates a locked, zero-filled file. Nothing is synced yet. */
 export async function createSegmentFile(disk: Disk, path: string, sizeBytes: number): Promise<DiskFile> {
   const file = await disk.open(path, "create");
   try {
@@ -132,7 +132,7 @@ export async function createSegmentFile(disk: Disk, path: string, sizeBytes: num
   }
 }
 
-/** Takes the lock of a segment or throws `ELOCKED`: another process writes this log. */
+/** Locks a segment, or throws `ELOCKED` if another process is writing this WAL. */
 export function lockSegment(file: DiskFile): void {
   if (!file.tryLock()) throw new DiskError(diskErrorCodes.locked, { operation: "lock", path: file.path });
 }

@@ -1,4 +1,4 @@
-/** A segment while it is open, and the records that it begins with. */
+/** An open WAL segment, and the records that every segment begins with. */
 import type { raftpb } from "@etcd-ts/proto";
 import type { DiskFile } from "../ports/index.ts";
 import type { RecordEncoder } from "./record-encoder.ts";
@@ -10,7 +10,7 @@ export interface Segment {
   readonly name: SegmentName;
 }
 
-/** Encodes the records that every segment begins with, behind the checksum so far. */
+/** Encodes a segment's initial records: the rolling checksum, the metadata and, unless it is empty, the hard state. */
 export function encodeSegmentHead(
   encoder: RecordEncoder,
   head: { metadata: Uint8Array; hardState: raftpb.HardState },

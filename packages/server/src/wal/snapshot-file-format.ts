@@ -1,33 +1,33 @@
 /**
- * The bytes of a `.snap` file: a snappb.Snapshot, whose data is a raftpb.Snapshot and whose checksum is of those bytes.
+ * The format of a `.snap` file: a snappb.Snapshot that holds an encoded raftpb.Snapshot and its checksum.
  *
  *   08 checksum | 12 length | 0a length data… | 12 length metadata
  *
- * Both ways without the data in memory, which in etcd is the whole v2 tree. Lengths and the checksum stand before what they are
- * of, so a file is written with room for them first: varints of five bytes, filled up with leading zeros, which every reader
- * of protobuf takes.
+ * Reading and writing both stream the data, which in etcd is the whole v2 tree. The lengths and the checksum precede
+ * the content they describe, so the writer reserves space and fills it in afterwards, as varints zero-padded to five
+ * bytes. Every protobuf reader accepts those.
  */
 import { DecodeError, raftpb } from "@etcd-ts/proto";
 import type { DiskFile } from "../ports/index.ts";
 import { updateCrc32c } from "./crc32c.ts";
 import { writeAt } from "./write-at.ts";
 
-/** The content of a snapshot file but for its data. */
+/** The metadata of a snapshot file and the location of its data. */
 export interface SnapshotFileContent {
   readonly metadata: raftpb.SnapshotMetadata;
-  /** Offsets in the file between which the data stands. */
+  /** Start and end offsets of the data in the file. */
   readonly dataStart: number;
   readonly dataEnd: number;
 }
 
 const varintBytes = 5;
-/** Both fields of the outer message up to the inner one. */
+/** Size of the outer message's checksum field and length prefix, which precede the inner message. */
 const outerHead = 2 * (1 + varintBytes);
 const innerHead = 1 + varintBytes;
 const chunkBytes = 1024 * 1024;
 const tags = { crc: 0x08, snapshot: 0x12, data: 0x0a, metadata: 0x12 } as const;
 
-/** Writes a whole file, which is empty; nothing is synced. What the data throws is passed on. */
+/** Writes a snapshot into an empty file, without syncing. Errors thrown by `data` propagate. */
 export async function writeSnapshotFile(
   file: DiskFile,
   metadata: raftpb.SnapshotMetadata,
@@ -49,7 +49,7 @@ export async function writeSnapshotFile(
   await writeAt(file, 0, [Uint8Array.from(head)]);
 }
 
-/** Checks a whole file and returns its content but for the data, or the fault that it has. */
+/** Validates a snapshot file. Returns its metadata and data location, or a description of the fault. */
 export async function checkSnapshotFile(file: DiskFile): Promise<SnapshotFileContent | string> {
   const endBytes = await file.sizeBytes();
   const scan = new FieldScan(file);
@@ -68,7 +68,7 @@ export async function checkSnapshotFile(file: DiskFile): Promise<SnapshotFileCon
   }
 }
 
-/** Reads bytes of a file, all of which are there. */
+/** Reads the range `[start, end)` of a file; throws `RangeError` on a short read. */
 export async function readPart(file: DiskFile, start: number, end: number): Promise<Uint8Array> {
   const bytes = new Uint8Array(end - start);
   const size = await file.read(bytes, start);
@@ -88,7 +88,7 @@ async function readSnapshot(scan: FieldScan, endBytes: number): Promise<Snapshot
   return metadata === undefined ? "no metadata" : { metadata, dataStart, dataEnd };
 }
 
-/** Reads the few fields one after another, skipping what they hold. */
+/** Scans protobuf fields in a file sequentially, without reading length-delimited values. */
 class FieldScan {
   readonly file: DiskFile;
   position = 0;
@@ -97,14 +97,14 @@ class FieldScan {
     this.file = file;
   }
 
-  /** A number, which must have this tag. */
+  /** Reads a varint field, which must have this tag. */
   async varint(tag: number): Promise<number> {
     const found = await this.#varint();
     if (found !== tag) throw new RangeError(`tag ${found}, expected ${tag}`);
     return this.#varint();
   }
 
-  /** A field with a length, which is skipped. */
+  /** Skips a length-delimited field and returns its tag and location. */
   async bytes(endBytes: number): Promise<{ tag: number; start: number; end: number }> {
     const tag = await this.#varint();
     const length = await this.#varint();

@@ -1,7 +1,8 @@
 /**
- * Raft snapshots as etcd keeps them beside the log: files `%016x-%016x.snap` (term, index), each a snappb.Snapshot
- * with the CRC-32C of the raftpb.Snapshot inside, whose data is the v2 tree and is never held in memory whole. A file is whole or absent: written under a temporary name, synced,
- * renamed, the directory synced. The log decides which of them count: one the log does not know was never finished.
+ * Raft snapshot files in etcd's format: `%016x-%016x.snap` (term, index), each a snappb.Snapshot with the CRC-32C of
+ * the raftpb.Snapshot inside. The data is the v2 tree, which is streamed. Files are created atomically: write under a
+ * temporary name, fsync, rename, fsync the directory. A file is valid only if the WAL records its snapshot; otherwise
+ * the snapshot was never completed.
  */
 import { raftpb, snappb, type walpb } from "@etcd-ts/proto";
 import { assert } from "../lib/assert.ts";
@@ -16,10 +17,10 @@ import { writeAt } from "./write-at.ts";
 const pattern = /^[0-9a-f]{16}-[0-9a-f]{16}\.snap$/;
 const leftoverPattern = /^[0-9a-f]{16}-[0-9a-f]{16}\.snap\.tmp$/;
 const noData: Uint8Array = new Uint8Array(0);
-/** Larger data is not read: no text of JavaScript is longer. */
+/** Maximum data size for `readData`, about the maximum length of a JavaScript string. */
 const dataBytesMax = 512 * 1024 * 1024;
 
-/** Collaborators of the snapshot files: the disk, and ways to measure and report. */
+/** Dependencies of `SnapshotFiles`: disk, clock, metrics and logger. */
 export interface SnapshotFilesDeps {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -27,7 +28,7 @@ export interface SnapshotFilesDeps {
   readonly log: Logger;
 }
 
-/** The snapshot files in one directory, which the caller has made. */
+/** The snapshot files in one directory, which must already exist. */
 export class SnapshotFiles {
   readonly #deps: SnapshotFilesDeps;
   readonly #dir: string;
@@ -39,7 +40,7 @@ export class SnapshotFiles {
     this.#metrics = declareSnapshotMetrics(deps.metrics);
   }
 
-  /** Writes a snapshot, durably. On `DiskError` nothing of it is left under its name. */
+  /** Writes a snapshot durably. A `DiskError` never leaves a partial file under the final name. */
   async save(snapshot: raftpb.Snapshot): Promise<void> {
     const { clock } = this.#deps;
     await this.#saveAs(snapshot.metadata, (file) => {
@@ -51,7 +52,7 @@ export class SnapshotFiles {
     }).catch(throwWithRepair);
   }
 
-  /** Writes a snapshot whose data comes in pieces. What the data throws is passed on, and nothing is left then either. */
+  /** Like `save`, with streamed data. An error thrown by `data` propagates and leaves no file behind. */
   async saveStream(metadata: raftpb.SnapshotMetadata, data: AsyncIterable<Uint8Array>): Promise<void> {
     await this.#saveAs(metadata, (file) => writeSnapshotFile(file, metadata, data)).catch(throwWithRepair);
   }
@@ -78,8 +79,8 @@ export class SnapshotFiles {
   }
 
   /**
-   * Returns the newest snapshot that is readable and, if `known` is given, known to the log; undefined when there is none. Files that
-   * cannot be read are renamed to `.broken`, leftovers of an interrupted `save` removed. The data is left out; see `readData`.
+   * Returns the newest valid snapshot that is listed in `known` (if given), or undefined. Renames corrupt files to
+   * `.broken`, and removes leftovers of an interrupted `save`. The data is omitted; see `readData`.
    */
   async loadNewest(known?: readonly walpb.Snapshot[]): Promise<raftpb.Snapshot | undefined> {
     const { disk, log } = this.#deps;
@@ -113,7 +114,7 @@ export class SnapshotFiles {
     return new WalCorruptionError({ file: this.#pathOf(newest), offset: 0, expected: "a snapshot file", found });
   }
 
-  /** Returns the data of a snapshot that `loadNewest` gave; rejects when it is too long. */
+  /** Reads the data of a snapshot returned by `loadNewest`; rejects if it exceeds 512 MiB. */
   async readData({ metadata }: raftpb.Snapshot): Promise<Uint8Array> {
     const path = this.#pathOf(metadata);
     return reading(this.#deps.disk, path, async (file) => {

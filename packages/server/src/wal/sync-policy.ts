@@ -1,50 +1,51 @@
 /**
- * Decides how the next sync is done: directly, which blocks the event loop and is over sooner, or in the thread pool.
- * Where a sync takes tens of microseconds, handing it to another thread and hearing back costs more than the sync.
- * Where it takes longer, the loop has better things to do meanwhile.
+ * Chooses how to run the next fsync: directly, which has lower latency but blocks the event loop, or in the thread
+ * pool. If an fsync takes tens of microseconds, the round trip to another thread costs more than the fsync. If it takes
+ * longer, the event loop should do other work meanwhile.
  *
- * Direct while their moving average stays below a bound. A stall ends it for a pause ten times as long as the stall,
- * so that stalls block the loop for a tenth of the time at most. In the pool, durations include the wait for the
- * loop and prove nothing against the disk: after the pause, and when the pool was quick once, direct is tried again.
+ * Direct mode is used while the moving average of fsync latency stays below a threshold. A stall disables it for ten
+ * times the stall's duration, so stalls block the loop for at most a tenth of the time. Latencies measured in the pool
+ * include waiting for the loop and so do not prove that the disk is slow: after the backoff, one fast pool fsync
+ * re-enables direct mode.
  *
- * A loop that does little but wait for the disk may as well wait for it in the sync: the bounds are wider then.
+ * The thresholds are higher for a mostly idle loop, which loses little by blocking in fsync.
  */
 
-/** How syncs are done: by measurement, or always the same way, as simulations need. */
+/** The fsync modes: chosen by measured latency, or fixed, as simulations require. */
 export const syncModes = ["adaptive", "direct", "pool"] as const;
 export type SyncMode = (typeof syncModes)[number];
 
 /**
- * Above this average the loop does other work meanwhile. Measured where syncs take 0.2 to 0.3 ms, or twice that while processors are scarce:
- * directly, puts are 5 to 10 % quicker and cost as much less.
+ * Average fsync latency above which the thread pool is used. Measured with fsyncs of 0.2 to 0.3 ms (twice that under
+ * CPU contention): direct mode makes puts 5 to 10 % faster and as much cheaper.
  */
 const directAverageMsMax = 1;
-/** The average for a loop that is quiet: it does other things than syncs for less than this share of the time. */
+/** The threshold for a quiet loop: one that spends less than `quietShareMax` of its time on work other than fsync. */
 const quietAverageMsMax = 2;
 const quietShareMax = 0.4;
-/** How long the loop is watched before it is called quiet or busy. */
+/** Length of the window over which the loop is classified as quiet or busy. */
 const watchMs = 100;
-/** A direct sync beyond this is a stall. */
+/** A direct fsync slower than this counts as a stall. */
 const stallMs = 5;
 const pauseMsMin = 50;
 const pausePerStall = 10;
-/** A sync through the pool as quick as this gives reason to try a direct one. */
+/** A pool fsync at least this fast re-enables direct mode. */
 const poolMsPromising = 1;
 const quietPoolMsPromising = 3;
-/** Larger writes take long to reach the disk whatever the average says. */
+/** Larger writes always use the pool: they are slow to sync regardless of the average. */
 const directBytesMax = 512 * 1024;
-/** Direct syncs in a row without a return to the event loop. */
+/** Maximum number of consecutive direct fsyncs without yielding to the event loop. */
 const directRunMax = 4;
 const weight = 1 / 16;
 
-/** Chooses and learns; one per log. */
+/** Chooses the fsync mode of one WAL from measured latencies. */
 export class SyncPolicy {
   readonly #mode: SyncMode;
   #averageMs = 0;
   #direct = true;
   #pausedUntilMs = 0;
   #isQuiet = false;
-  /** Where the present watch began, and direct syncs since. */
+  /** Start time and idle counter of the current window, and the time spent in direct fsyncs since. */
   #watch = { startMs: 0, idleMs: 0, syncMs: 0 };
 
   constructor(mode: SyncMode) {
@@ -56,13 +57,18 @@ export class SyncPolicy {
     return this.#averageMs;
   }
 
-  /** Returns whether to sync directly after writing `bytes`, `run` direct syncs having gone before in this turn. */
+  /**
+   * Returns whether to sync directly after writing `bytes`. `run` is the number of direct fsyncs so far in this turn.
+   */
   choosesDirect(bytes: number, run: number): boolean {
     if (this.#mode !== "adaptive") return this.#mode === "direct";
     return this.#direct && bytes <= directBytesMax && run < directRunMax;
   }
 
-  /** Learns now and then how long the loop has waited for input until `nowMs`, in all: `idleOf` returns that, and takes a while. */
+  /**
+   * Reclassifies the loop as quiet or busy, at most once per window. `idleOf` returns the loop's total idle time and is
+   * expensive.
+   */
   watchIdle(idleOf: () => number, nowMs: number): void {
     const { startMs, syncMs, idleMs: before } = this.#watch;
     const watchedMs = nowMs - startMs;
@@ -72,7 +78,7 @@ export class SyncPolicy {
     this.#watch = { startMs: nowMs, idleMs, syncMs: 0 };
   }
 
-  /** Learns from a direct sync that ended at `nowMs`. */
+  /** Records a direct fsync that ended at `nowMs`. */
   tookDirect(durationMs: number, nowMs: number): void {
     this.#averageMs += (durationMs - this.#averageMs) * weight;
     this.#watch.syncMs += durationMs;
@@ -82,11 +88,11 @@ export class SyncPolicy {
     this.#pausedUntilMs = nowMs + Math.max(pauseMsMin, stalled ? pausePerStall * durationMs : 0);
   }
 
-  /** Learns from a sync in the pool that ended at `nowMs`. */
+  /** Records a thread pool fsync that ended at `nowMs`. */
   tookPool(durationMs: number, nowMs: number): void {
     const promisingMs = this.#isQuiet ? quietPoolMsPromising : poolMsPromising;
     if (this.#direct || nowMs < this.#pausedUntilMs || durationMs > promisingMs) return;
-    // The old average must not forbid what the trial is to find out.
+    // Lower the stale average, which would otherwise end the trial immediately.
     this.#averageMs = Math.min(this.#averageMs, directAverageMsMax / 2);
     this.#direct = true;
   }

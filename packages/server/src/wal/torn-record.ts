@@ -1,20 +1,23 @@
 /**
- * Distinguishes a record whose writing was interrupted from one that was damaged later. A disk writes sectors whole and the
- * log's space was zero before, so an interrupted record lacks whole sectors: in the file they are zeros.
+ * Distinguishes a torn (partially written) record from a corrupt one. Disks write sectors atomically and WAL space is
+ * zeroed in advance, so the unwritten sectors of a torn record read as zeros.
  */
 
-/** Least number of bytes that a disk writes all or none of. */
+/** The smallest unit that a disk writes atomically. */
 const sectorBytes = 512;
-/** The fields before the data (type, checksum, size) end within so many bytes. */
+/** Maximum size of the fields before the data (type, checksum, size). */
 const fieldsBytesMax = 16;
 
 /**
- * `zeros`: a sector of the record is missing. `contradiction`: what precedes the data is there and does not fit the
- * frame, so the frame itself is damaged. `none`: neither.
+ * `zeros`: a sector of the record was never written. `contradiction`: the fields before the data are present but do not
+ * match the frame, so the frame is corrupt. `none`: neither applies.
  */
 export type TornEvidence = "zeros" | "contradiction" | "none";
 
-/** Looks at the bytes behind a frame header, as far as the file goes; `fileOffset` is where they begin. */
+/**
+ * Inspects the bytes after a frame header, up to the end of the file, for signs of a torn write. `fileOffset` is their
+ * position.
+ */
 export function tornEvidence(framed: Uint8Array, options: { fileOffset: number; recordBytes: number }): TornEvidence {
   const missing = firstZeroSector(framed, options.fileOffset);
   const fieldsVisible = framed.byteLength >= Math.min(fieldsBytesMax, options.recordBytes);
@@ -28,7 +31,7 @@ export function bytesToSectorEnd(offset: number): number {
   return sectorBytes - (offset % sectorBytes);
 }
 
-/** Returns where in `bytes` the first part that fills a sector (or what is left of one) with zeros begins. */
+/** Returns the offset in `bytes` of the first all-zero sector, counting partial sectors at either end. */
 function firstZeroSector(bytes: Uint8Array, fileOffset: number): number | undefined {
   for (let at = 0; at < bytes.byteLength; ) {
     const end = Math.min(bytes.byteLength, at + bytesToSectorEnd(fileOffset + at));
@@ -38,7 +41,10 @@ function firstZeroSector(bytes: Uint8Array, fileOffset: number): number | undefi
   return undefined;
 }
 
-/** Returns the size of a record by its own fields, in the order every etcd writes them; undefined when they make no sense. */
+/**
+ * Returns the record size implied by its fields, in the order that every etcd writes them; undefined if they are
+ * malformed.
+ */
 function claimedBytes(bytes: Uint8Array): number | undefined {
   const reader = { bytes, at: 0 };
   if (bytes[reader.at++] !== 0x08 || varint(reader) === undefined) return undefined;

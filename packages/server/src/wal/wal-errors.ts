@@ -9,11 +9,11 @@ const corruptionRepair =
   "The member's write-ahead log is corrupt. To repair it, run `etcdctl member remove` and `etcdctl member add`, and start the member " +
   "with an empty data directory. For a cluster of one, run `etcdutl snapshot restore`";
 
-/** Bytes on disk contradict the format, each other, or what raft must have written. Nothing was changed on disk. */
+/** The data on disk violates the format, is inconsistent, or breaks a Raft invariant. Nothing was modified on disk. */
 export class WalCorruptionError extends Error {
   override readonly name = "WalCorruptionError";
   readonly file: string;
-  /** Where in the file the record in question begins. */
+  /** File offset of the offending record. */
   readonly offset: number;
   readonly expected: string;
   readonly found: string;
@@ -29,7 +29,7 @@ export class WalCorruptionError extends Error {
   }
 }
 
-/** A write or sync failed (the cause); this and every later append is refused, and none of them was acknowledged. */
+/** A write or fsync failed (see `cause`). This append and all later ones fail, and none of them was acknowledged. */
 export class WalFailedError extends Error {
   override readonly name = "WalFailedError";
 

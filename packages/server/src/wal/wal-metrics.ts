@@ -1,4 +1,4 @@
-/** The log's time series, under etcd's names. */
+/** The metrics of the WAL and snapshot files, under etcd's names. */
 import type { Counter, Histogram, Metrics } from "../ports/index.ts";
 
 /** 1 ms, doubled thirteen times: etcd's bounds for disk durations. */

@@ -1,7 +1,7 @@
 /**
- * Makes the last segment ready to be written on: what follows its last whole record is cut away and the space is zero
- * again, because a reader takes the first zero header for the end. A torn record is kept in a copy named `.broken`.
- * Only what was never synced may be cut: a log that ends before its sync mark is refused.
+ * Prepares the last segment for appending: everything after its last complete record is truncated and zeroed, because
+ * readers take the first zero header as the end. A segment with a torn record is first copied to a `.broken` file. Only
+ * unsynced data may be truncated: a WAL that ends before its sync mark is rejected.
  */
 import { type Disk, DiskError, type DiskFile, type Logger } from "../ports/index.ts";
 import type { SegmentEnd } from "./record-reader.ts";
@@ -12,7 +12,8 @@ import { writeAt } from "./write-at.ts";
 
 const copyBytes = 1024 * 1024;
 /**
- * Room that a log has before it is written to: whoever starts waits for its zeros. The next segment is made whole while this one fills.
+ * Space preallocated before the first append; small, because startup waits for it. The next segment is fully
+ * preallocated while this one fills.
  */
 export const firstRoomBytes: number = 1024 * 1024;
 
@@ -28,9 +29,9 @@ export interface ReadLog {
 }
 
 /**
- * Cuts the segment after its last record and preallocates it anew; one that is as it should be already, which after an orderly
- * stop and after most crashes it is, keeps its space. Durable when it resolves, records before the end included. Resolves with the
- * size at which the segment is full. Rejects with `WalCorruptionError`, and changes nothing, if synced records are missing.
+ * Truncates the segment after its last record and preallocates it again. If the space is already zeroed, as after a
+ * clean shutdown and most crashes, it is kept. Resolves, once the segment and its records are durable, with the size at
+ * which it is full. Rejects with `WalCorruptionError`, and changes nothing, if synced records are missing.
  */
 export async function makeWritable(deps: { disk: Disk; log: Logger }, read: ReadLog): Promise<number> {
   const { disk, log } = deps;
@@ -73,7 +74,7 @@ function lossBefore({ segment, offset }: SyncedEnd, { dir, tail, end }: ReadLog)
   return { file, offset: end.offset, expected: `synced records up to offset ${offset}`, found };
 }
 
-/** Returns whether the space behind the last record holds nothing: reading it is quicker than writing it. */
+/** Returns whether a range of the file is all zeros. Reading it is faster than rewriting it. */
 async function isZeroBetween(file: DiskFile, from: number, to: number): Promise<boolean> {
   const piece = new Uint8Array(copyBytes);
   for (let at = from; at < to; ) {
@@ -88,7 +89,7 @@ function isZero(bytes: Uint8Array, count: number): boolean {
   const words = new Int32Array(bytes.buffer, 0, count >>> 2);
   const whole = words.length & ~3;
   let found = 0;
-  // Four at a time: a start looks at up to 64 MB.
+  // Unrolled by four, because startup scans up to 64 MB.
   for (let i = 0; i < whole; i += 4) found |= words[i]! | words[i + 1]! | words[i + 2]! | words[i + 3]!;
   for (let i = whole * 4; i < count; i++) found |= bytes[i]!;
   return found === 0;

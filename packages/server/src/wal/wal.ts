@@ -1,10 +1,10 @@
 /**
- * The write-ahead log: what raft must not forget (entries, hard state, where snapshots are) in etcd's own format, in
- * segments of 64 MB. README.md beside this file draws it. One `Wal` owns its directory: it holds the lock of every
- * segment, and etcd's own server refuses to start on a log that is in use here, and the other way round.
+ * The write-ahead log (WAL): Raft's durable state (entries, hard state, snapshot records) in etcd's format, in segments
+ * of 64 MB. README.md in this directory shows the layout. A `Wal` owns its directory and locks every segment, so it and
+ * upstream etcd each refuse to open a WAL that the other is using.
  *
- * Acknowledged means durable (for batches that ask for it). After any failed write or sync every append fails with
- * `WalFailedError`; the member must stop, and finds out at its next start what the disk holds.
+ * An acknowledged `mustSync` batch is durable. After any failed write or fsync every append fails with
+ * `WalFailedError`. The member must then stop, and recovers from whatever is on disk at its next start.
  */
 import type { raftpb, walpb } from "@etcd-ts/proto";
 import { assert } from "../lib/assert.ts";
@@ -23,14 +23,14 @@ import { declareWalMetrics } from "./wal-metrics.ts";
 import { firstRoomBytes, makeWritable } from "./wal-repair.ts";
 import { writeAt } from "./write-at.ts";
 
-/** etcd's size of a segment; it may be passed by the batch that fills it. */
+/** etcd's segment size. The batch that fills a segment may exceed it. */
 const defaultSegmentSizeBytes = 64_000_000;
 /** Segments that are kept, etcd's default of `--max-wals`. */
 const defaultSegmentsKept = 5;
 
 const emptyState: raftpb.HardState = { term: 0, vote: 0n, commit: 0 };
 
-/** Collaborators of a log: the disk, and ways to measure and report. */
+/** Dependencies of a WAL: disk, clock, metrics and logger. */
 export interface WalDeps {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -38,13 +38,13 @@ export interface WalDeps {
   readonly log: Logger;
 }
 
-/** How a log is written; the same log may be opened with other values each time. */
+/** Settings of a WAL, which may differ each time it is opened. */
 export interface WalTuning {
-  /** Default 64 MB (of 1000s, as in etcd). */
+  /** Segment size. Default: 64,000,000 bytes, as in etcd. */
   readonly segmentSizeBytes?: number;
-  /** Default `adaptive`; simulations take `pool`, so that a slow sync takes simulated time. */
+  /** The fsync mode. Default: `adaptive`. Simulations use `pool`, so that a slow fsync takes simulated time. */
   readonly syncMode?: SyncMode;
-  /** `release` leaves this many segments, needed or not (`--max-wals`, default 5). */
+  /** Minimum number of segments that `release` keeps (`--max-wals`, default 5). */
   readonly segmentsKept?: number;
   /** Opens a log that ends before its sync mark, with a warning, instead of refusing it (`--force-new-cluster`). */
   readonly acceptsLostEnd?: boolean | undefined;
@@ -53,21 +53,21 @@ export interface WalTuning {
 type CreateOptions = { readonly dir: string; readonly metadata: Uint8Array } & WalTuning;
 type OpenOptions = { readonly dir: string; readonly snapshot?: SnapshotPoint } & WalTuning;
 
-/** A log opened for writing on, and what was in it. */
+/** A WAL opened for appending, and its recovered content. */
 export interface OpenedWal {
   readonly wal: Wal;
   readonly metadata: Uint8Array;
   readonly hardState: raftpb.HardState;
-  /** Behind the snapshot that was asked for. Their data are views into pieces of 1 MiB of the files. */
+  /** The entries after the requested snapshot. Their data are views into 1 MiB read buffers. */
   readonly entries: raftpb.Entry[];
 }
 
-/** An open log, to be appended to: see `LogWriter`. */
+/** An open WAL; see `LogWriter` for appending. */
 export class Wal extends LogWriter {
   readonly #deps: LogWriterDeps;
   readonly #dir: string;
   readonly #segmentsKept: number;
-  /** Ends when the last release did. */
+  /** Settles when the last `release` has finished. */
   #released: Promise<void> = Promise.resolve();
   #closed: Promise<void> | undefined;
 
@@ -84,8 +84,9 @@ export class Wal extends LogWriter {
   }
 
   /**
-   * Makes a new log, all or nothing: its first segment is built under a temporary name and renamed. `dir` may exist, for example as a
-   * mount point. `metadata` (an etcdserverpb.Metadata) opens every segment. Rejects with `EEXIST` when there is a log already.
+   * Creates a WAL atomically: its first segment is built under a temporary name and renamed. `dir` may exist, for
+   * example as a mount point. `metadata` (an etcdserverpb.Metadata) is written at the start of every segment. Rejects
+   * with `EEXIST` if there is a WAL already.
    */
   static create(deps: WalDeps, options: CreateOptions): Promise<Wal> {
     return Wal.#create(deps, options).catch(throwWithRepair);
@@ -119,8 +120,8 @@ export class Wal extends LogWriter {
   }
 
   /**
-   * Reads the log from a snapshot on (default: from the beginning), repairs a torn end, and goes on writing behind it.
-   * Rejects with `WalCorruptionError` when it cannot be trusted, `ELOCKED` when another process writes it.
+   * Reads the WAL from a snapshot (default: from the beginning), repairs a torn last record, and opens it for
+   * appending. Rejects with `WalCorruptionError` if it is corrupt, or `ELOCKED` if another process is writing it.
    */
   static open(deps: WalDeps, options: OpenOptions): Promise<OpenedWal> {
     return Wal.#open(deps, options).catch(throwWithRepair);
@@ -181,8 +182,8 @@ export class Wal extends LogWriter {
   }
 
   /**
-   * Says that nothing before the snapshot at `index` will be read again: removes segments that hold only what lies
-   * before it, oldest first, and keeps `segmentsKept` in any case.
+   * Removes the segments that hold only entries before the snapshot at `index`, oldest first, but keeps at least
+   * `segmentsKept`.
    */
   release(index: number): Promise<void> {
     assert(!this.isClosed, "release in a closed log");
@@ -192,7 +193,7 @@ export class Wal extends LogWriter {
     return next.catch(throwWithRepair);
   }
 
-  /** Waits for what was appended, writes the rest, and gives the files back. Closing twice is closing once. */
+  /** Flushes pending appends and closes the files. Closing again returns the same promise. */
   override close(): Promise<void> {
     this.isClosed = true;
     this.#closed ??= this.#close();
@@ -212,7 +213,7 @@ export class Wal extends LogWriter {
     const { segments } = this;
     const { disk, log } = this.#deps;
     const firstNeeded = segments.findLastIndex(({ name }) => name.firstIndex <= index);
-    // Segments before those this process opened are on disk too, and count.
+    // Also count the older segments on disk that this process did not open.
     const listed = await listSegments(disk, this.#dir);
     const present = listed.filter(({ sequence }) => sequence <= segments.at(-1)!.name.sequence);
     const neededSequence = segments[Math.max(firstNeeded, 0)]!.name.sequence;
@@ -250,7 +251,7 @@ async function readSegments(reader: RecordReader, segments: readonly Segment[]):
   return end;
 }
 
-/** Returns the segments behind the last gap in the sequence: older ones were being removed. */
+/** Returns the segments after the last gap in the sequence. Older ones are left over from an interrupted removal. */
 function unbroken(names: readonly SegmentName[]): readonly SegmentName[] {
   const gap = names.findLastIndex((name, i) => i > 0 && name.sequence !== names[i - 1]!.sequence + 1);
   return gap < 0 ? names : names.slice(gap);

@@ -1,8 +1,8 @@
-/** Writing as a promise, for the few writes that are no appends to the log. */
+/** A promise-based write, for the few writes outside the WAL's append path. */
 import { ended } from "../lib/ended.ts";
 import type { DiskFile } from "../ports/index.ts";
 
-/** Resolves when all chunks are written one after another from a position on; nothing is synced. */
+/** Writes all chunks consecutively from `position`, without syncing. */
 export function writeAt(file: DiskFile, position: number, chunks: readonly Uint8Array[]): Promise<void> {
   return ended((done) => file.write(chunks, position, done));
 }

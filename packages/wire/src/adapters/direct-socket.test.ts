@@ -7,7 +7,7 @@ import { connect as connectTls, createServer as createTlsServer } from "node:tls
 import { DirectWriter, readDirectly } from "./direct-socket.ts";
 
 const file = (name: string) => readFileSync(new URL(`../../src/adapters/testdata/${name}`, import.meta.url));
-/** More than the kernel keeps for a connection. */
+/** More bytes than the kernel buffers for a connection. */
 const much = Buffer.alloc(32 * 1024 * 1024, "a text of a length that divides nothing..");
 
 /** Both ends of a new connection; `ours` was accepted. */
@@ -25,7 +25,7 @@ async function connected(t: TestContext, kind: string): Promise<{ ours: Socket; 
   return { ours, theirs };
 }
 
-/** Reads directly into `chunks`; `next` resolves behind the next one. */
+/** Reads directly into `chunks`; `next` resolves after the next chunk. */
 function reading(socket: Socket) {
   const chunks: Uint8Array[] = [];
   readDirectly(socket, (chunk) => {
@@ -65,7 +65,7 @@ for (const kind of ["TCP", "TLS"]) {
     theirs.write("b");
     await next();
     await new Promise((written) => theirs.write("c", written));
-    // The loop looks at both ends for this.
+    // A round trip makes the event loop poll both sockets.
     ours.write("?");
     await once(theirs, "data");
     assert.equal(String(Buffer.concat(chunks)), "ab");

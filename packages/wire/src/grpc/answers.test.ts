@@ -10,7 +10,7 @@ const changed = (changes: Record<string, string>) => {
 };
 const prefix = (flag: number, size: number) => new Uint8Array([flag, 0, 0, 0, size]);
 
-/** Requests that are no good call, and grpc-go's answers: HTTP status, code and text. */
+/** Invalid gRPC requests, and grpc-go's responses: HTTP status, code and message. */
 const answers: [string, Record<string, string>, Uint8Array, [string, string, string]][] = [
   [
     "no gRPC",

@@ -7,12 +7,12 @@ import type { CallEnd, ReplyPieces, UnaryCall, UnaryResult } from "./index.ts";
 const highWaterSize = 64 * 1024;
 const pieceSize = 40_000;
 
-/** Bytes that tell where they belong. */
+/** Bytes whose values depend on their position. */
 function pattern(sizeBytes: number, at = 0): Uint8Array {
   return Uint8Array.from({ length: sizeBytes }, (_, index) => ((at + index) * 31 + ((at + index) >> 8)) & 255);
 }
 
-/** A producer that hands over as much as is taken, uses the memory again, and stops where it is told to. */
+/** A producer that writes until backpressure, reuses its buffer, and stops at a given position. */
 class Producer {
   readonly call: UnaryCall;
   readonly pieces: ReplyPieces;
@@ -200,7 +200,7 @@ describe("a reply in pieces", () => {
 describe("the reader of a reply in pieces", () => {
   const limits = { sendStallMs: 10_000, sendRateMin: 10_000, writeStallMs: Number.POSITIVE_INFINITY };
 
-  /** Lets nothing be taken for a time, then what the transport holds, again and again; answers how often. */
+  /** Alternates between stalling the reader and draining the transport; returns the number of rounds. */
   function readNowAndThen({ link, producer, result }: Serving, pauseMs: number): number {
     link.clientEnd.isPaused = true;
     producer.go();

@@ -26,7 +26,7 @@ function told({ result }: { result: UnaryResult | undefined }): string {
   return result.ok ? `ok ${new TextDecoder().decode(result.message)}` : `${result.code} ${result.message}`;
 }
 
-/** A server whose one call waits for the test to answer. */
+/** A server that leaves the response to its one call to the test. */
 function waiting(options: ConstructorParameters<typeof Link>[0] = {}): { link: Link; calls: UnaryCall[] } {
   const calls: UnaryCall[] = [];
   const link = new Link(options, (server) => server.unary("/t.T/Wait", (call) => calls.push(call)));

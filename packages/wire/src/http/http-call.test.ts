@@ -14,7 +14,7 @@ const page = [
 const post = [[":method", "POST"], ...page.slice(1)] as const;
 const type = { field: new HeaderField("content-type", "text/plain"), repeats: false };
 
-/** A client that writes frames by hand, and the requests it made, which wait to be answered. */
+/** A raw-frame client, and its requests that await a response. */
 function start(limits: Partial<WireLimits> = {}, settings: readonly (readonly [number, number])[] = []) {
   const asked: HttpExchange[] = [];
   const link = RawLink.greeted(limits, settings, { bodySizeMax: 100, serve: (exchange) => asked.push(exchange) });

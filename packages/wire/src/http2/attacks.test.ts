@@ -6,7 +6,7 @@ import { ErrorCode, FrameType, type WireLimits } from "./index.ts";
 const none = new Uint8Array(0);
 const to = (path: string) => requestFields.map(([name, value]) => [name, name === ":path" ? path : value] as const);
 
-/** Repeats an attack until the server ends the connection; answers how often it took. */
+/** Repeats an attack until the server closes the connection; returns the number of repetitions. */
 function until(link: RawLink, countMax: number, attack: (count: number) => void): number {
   for (let count = 1; count <= countMax; count++) {
     attack(count);
@@ -271,7 +271,7 @@ describe("memory stays bounded against", () => {
     for (let count = 0; count < 200; count++) {
       link.peer.headers(2 * count + 1);
       link.peer.message(2 * count + 1, message);
-      // Only what the peer writes travels.
+      // Deliver only the peer's writes.
       link.peerEnd.deliver();
     }
     assert.equal(link.serverEnd.isPaused, true);
@@ -417,7 +417,7 @@ describe("time is bounded for", () => {
     link.peer.headers(1);
     link.peer.message(1, new Uint8Array(10_000));
     link.peerEnd.end();
-    // Only what the peer writes travels.
+    // Deliver only the peer's writes.
     link.peerEnd.deliver();
     assert.deepEqual([link.server.connectionCount, link.serverEnd.isDestroyed], [0, false]);
     link.clock.advance(4_900);

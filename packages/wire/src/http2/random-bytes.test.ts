@@ -55,7 +55,7 @@ describe("a server that gets random bytes", () => {
         play(link, steps);
         link.settle();
         if (link.server.connectionCount > 0) {
-          // Whatever was left unfinished runs into a deadline, or was nothing wrong.
+          // Let the deadline of any incomplete frame or request expire.
           link.advance(200_000);
         }
         if (link.server.connectionCount === 0) {

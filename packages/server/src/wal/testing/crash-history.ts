@@ -1,7 +1,7 @@
 /**
- * One random life of a log on a disk that loses its power again and again: appends in bursts, overwritten terms,
- * snapshots, releases, a power cut at a random operation (also while opening), then a new start on what is left.
- * After every start what was recovered must be explained by the model; everything follows from the seed.
+ * A randomized crash test of the WAL: bursts of appends, overwritten terms, snapshots and releases, a power failure at
+ * a random operation (including during open), then a restart. After every restart the recovered state must match the
+ * model. A run is determined by its seed.
  */
 import type { raftpb, walpb } from "@etcd-ts/proto";
 import { type Clock, type Random, silentLogger } from "../../ports/index.ts";
@@ -25,17 +25,17 @@ const metadata = Uint8Array.of(8, 1, 16, 2);
 /** Settings of one history of crashes. */
 export interface HistoryOptions {
   readonly seed: number;
-  /** So many times the power is cut. */
+  /** Number of power failures to inject. */
   readonly cuts: number;
   readonly fault?: (operation: DiskOperation) => DiskFault | undefined;
 }
 
-/** The log did what it must never do. */
+/** Thrown when the WAL violates the model. */
 export class HistoryViolation extends Error {
   override readonly name = "HistoryViolation";
 }
 
-/** Lives one history; throws `HistoryViolation` with the seed, or what the log threw. */
+/** Runs one history. Throws `HistoryViolation` with the seed, or the error that the WAL threw. */
 export async function liveHistory(options: HistoryOptions): Promise<void> {
   const history = new History(options);
   await history.begin();
@@ -83,14 +83,14 @@ class History {
     this.#disk = this.#disk.cutPower();
   }
 
-  /** Starts, which checks what is there, and stops again. */
+  /** Opens the WAL, which checks it against the model, and closes it. */
   async restart(): Promise<void> {
     const wal = await this.#open();
     if (wal === undefined) throw this.#violation("the log does not open");
     await this.#settled(wal.close());
   }
 
-  /** Opens and checks the log; undefined when the power goes off meanwhile. */
+  /** Opens and checks the WAL; returns undefined if the power fails meanwhile. */
   async #open(): Promise<Wal | undefined> {
     const deps = this.#deps();
     const snapshots = await this.#settled(Wal.validSnapshots(deps, { dir }));
@@ -143,7 +143,7 @@ class History {
       : entries.length;
     const count = this.#random.below(4);
     const made = Array.from({ length: count }, (_, i) => this.#entry(kept + 1 + i, term));
-    // Entries of a lost term stay until others take their place, so only the kept ones may be committed now.
+    // Entries of a superseded term remain until overwritten, so only the kept ones may be committed now.
     const reach = count > 0 || !newTerm ? kept : Math.min(kept, entries.length);
     const commit = hardState.commit + this.#random.below(reach - hardState.commit + 1);
     const state = { term, vote: BigInt(term), commit };
@@ -158,7 +158,7 @@ class History {
     return { type: 0, term, index, data: new Uint8Array(size).fill(fill) };
   }
 
-  /** A snapshot of our own. */
+  /** Records a local snapshot and releases the segments before it. */
   async #snapshot(wal: Wal): Promise<void> {
     const { commit } = this.#model.contents.hardState;
     const entry = this.#model.contents.entries[commit - 1];
@@ -167,7 +167,7 @@ class History {
     await this.#settled(wal.release(commit));
   }
 
-  /** A snapshot that comes from a leader of a new term: it replaces the log. */
+  /** Installs a snapshot from the leader of a new term, which replaces the log. */
   async #install(wal: Wal, again: walpb.Snapshot | undefined): Promise<void> {
     const { term, commit } = this.#model.contents.hardState;
     const snapshot = again ?? { index: commit + 1 + this.#random.below(5), term: term + 1, confState };
@@ -176,7 +176,7 @@ class History {
     await this.#settled(this.#append(wal, { entries: [], hardState, mustSync: true }));
   }
 
-  /** True when recorded; false when the power goes off first. */
+  /** Records a snapshot; returns false if the power fails first. */
   async #record(wal: Wal, snapshot: walpb.Snapshot): Promise<boolean> {
     this.#model.add({ kind: "snapshot", snapshot });
     const count = this.#model.records.length;
@@ -187,7 +187,7 @@ class History {
     return (await this.#settled(saved)) ?? false;
   }
 
-  /** Waits while simulated time passes; undefined when the power goes off first. */
+  /** Awaits a promise while advancing simulated time; returns undefined if the power fails first. */
   async #settled<T>(promise: Promise<T>): Promise<T | undefined> {
     const disk = this.#disk;
     let outcome: { value: T } | { error: unknown } | undefined;

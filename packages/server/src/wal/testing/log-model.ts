@@ -1,10 +1,10 @@
 /**
- * A naive write-ahead log: the list of all records handed over, and how many of them must survive. What a real log
- * recovers must be what some beginning of that list says, one that holds at least every acknowledged record.
+ * A reference model of the WAL: the list of all appended records, and how many of them are durable. The state that a
+ * real WAL recovers must equal that of some prefix of the list which includes every acknowledged record.
  */
 import type { raftpb, walpb } from "@etcd-ts/proto";
 
-/** One record as it was handed over. */
+/** One record appended to the model. */
 export type ModelRecord =
   | { readonly kind: "entry"; readonly entry: raftpb.Entry }
   | { readonly kind: "state"; readonly state: raftpb.HardState }
@@ -18,27 +18,27 @@ export interface LogContents {
   pending?: walpb.Snapshot | undefined;
 }
 
-/** The content recovered from disk, entries beginning behind `start`. */
+/** The content recovered from disk; its entries begin after index `start`. */
 export interface Recovered extends LogContents {
   readonly start: number;
 }
 
-/** The list, and the contents it adds up to. */
+/** The list of records, and the log contents that result from them. */
 export class LogModel {
   readonly records: ModelRecord[] = [];
-  /** So many records from the beginning were acknowledged as durable. */
+  /** Length of the prefix of records that was acknowledged as durable. */
   durableCount = 0;
   readonly contents: LogContents = { hardState: { term: 0, vote: 0n, commit: 0 }, entries: [] };
 
-  /** Hands a record over to the log. */
+  /** Appends a record to the model. */
   add(record: ModelRecord): void {
     this.records.push(record);
     apply(record, this.contents);
   }
 
   /**
-   * The shortest beginning of the list, at least the durable one, that says what was recovered; undefined if none.
-   * A leader's snapshot right behind it may be on disk or not: it stays pending, for the leader will send it again.
+   * Returns the shortest prefix that includes all durable records and matches the recovered state, or undefined. A
+   * leader's snapshot directly after it may or may not be on disk; it stays pending, because the leader will resend it.
    */
   explain(recovered: Recovered): LogModel | undefined {
     const reached = new LogModel();
@@ -85,7 +85,7 @@ function apply(record: ModelRecord, contents: LogContents): void {
   if (record.kind === "entry") contents.entries.splice(record.entry.index - 1, contents.entries.length, record.entry);
 }
 
-/** Stands for an entry that only the snapshot knows. */
+/** Returns a placeholder for an entry that a snapshot covers. */
 function covered(index: number, term: number): raftpb.Entry {
   return { type: 0, term, index, data: new Uint8Array(0) };
 }

@@ -1,4 +1,4 @@
-/** A log on a fake disk, and short ways to fill and read it, for tests. */
+/** Test helpers that create, fill and read a WAL on a fake disk. */
 import type { raftpb } from "@etcd-ts/proto";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock, FakeDisk, type FakeDiskOptions, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
@@ -7,7 +7,7 @@ import { type OpenedWal, Wal, type WalDeps, type WalTuning } from "../wal.ts";
 
 /** The directory of the log. */
 export const walDir = "member/wal";
-/** Metadata of any kind, which tests compare. */
+/** Arbitrary WAL metadata for tests to compare. */
 export const walMetadata: Uint8Array = Uint8Array.of(8, 1, 16, 2);
 
 /** The fakes a log runs on. */
@@ -17,7 +17,7 @@ export interface WalFakes extends WalDeps {
   readonly metrics: RecordedMetrics;
 }
 
-/** A disk with an empty `member`, durable; its hooks may see the clock. */
+/** Creates fakes whose disk has a durable `member` directory. `options` receives the clock, for use in disk hooks. */
 export function walFakes(options: (clock: FakeClock) => Partial<FakeDiskOptions> = () => ({})): WalFakes {
   const clock = new FakeClock();
   const disk = new FakeDisk({ random: new SeededRandom(1), ...options(clock) });
@@ -57,7 +57,7 @@ export function appended(wal: Wal, batch: Partial<WalBatch>): Promise<void> {
   });
 }
 
-/** The names of the segments there are. */
+/** Returns the names of the existing segments. */
 export async function segmentNames(disk: FakeDisk): Promise<string[]> {
   return (await disk.readdir(walDir)).filter((name) => name.endsWith(".wal"));
 }
