@@ -15,50 +15,54 @@ interface Values {
   readonly list: readonly string[];
 }
 
-/** Every flag with its kind and its default. */
+/** Every flag with its kind, default and help text. */
 const table = {
-  "listen-addr": ["text", "127.0.0.1:23790"],
-  endpoints: ["list", "127.0.0.1:2379"],
-  "advertise-client-url": ["text", "127.0.0.1:23790"],
-  "resolver-prefix": ["text", ""],
-  "resolver-ttl": ["signed", "0"],
-  namespace: ["text", ""],
-  "metrics-addr": ["text", ""],
-  cert: ["text", ""],
-  key: ["text", ""],
-  cacert: ["text", ""],
-  "insecure-skip-tls-verify": ["switch", "false"],
-  "cert-file": ["text", ""],
-  "key-file": ["text", ""],
-  "trusted-ca-file": ["text", ""],
-  "client-crl-file": ["text", ""],
-  "tls-min-version": ["text", "TLS1.2"],
-  "tls-max-version": ["text", ""],
-  "max-send-bytes": ["signed", "1572864"],
-  "max-recv-bytes": ["signed", "2147483647"],
-  "max-concurrent-streams": ["uint32", "4294967295"],
-  "grpc-keepalive-min-time": ["duration", "5s"],
-  "grpc-keepalive-interval": ["duration", "2h0m0s"],
-  "grpc-keepalive-timeout": ["duration", "20s"],
-  "endpoints-auto-sync-interval": ["duration", "0s"],
-  "dial-keepalive-time": ["duration", "0s"],
-  "dial-keepalive-timeout": ["duration", "20s"],
-  debug: ["switch", "false"],
-  "permit-without-stream": ["switch", "false"],
-  "data-dir": ["text", "default.proxy"],
-  "experimental-serializable-ordering": ["switch", "false"],
-  "experimental-enable-grpc-logging": ["switch", "false"],
-  "enable-pprof": ["switch", "false"],
-  "insecure-discovery": ["switch", "false"],
-  "discovery-srv": ["text", ""],
-  "discovery-srv-name": ["text", ""],
-  "listen-cipher-suites": ["list", ""],
-  "auto-tls": ["switch", "false"],
-  "self-signed-cert-validity": ["unsigned", "1"],
-  "experimental-leasing-prefix": ["text", ""],
-} as const satisfies Record<string, readonly [FlagKind & keyof Values, string]>;
+  "listen-addr": ["text", "127.0.0.1:23790", "Address to listen on for clients."],
+  endpoints: ["list", "127.0.0.1:2379", "Comma-separated endpoints of the cluster's members."],
+  "advertise-client-url": ["text", "127.0.0.1:23790", "Address of this proxy to advertise to clients."],
+  "resolver-prefix": ["text", "", "Key prefix under which proxies register, so that clients can list all of them."],
+  "resolver-ttl": ["signed", "0", "Time to live (TTL) of this proxy's registration, in seconds."],
+  namespace: ["text", "", "Prefix to add to all keys."],
+  "metrics-addr": ["text", "", "Additional URL to listen on for metrics."],
+  cert: ["text", "", "Client certificate file for TLS to the members."],
+  key: ["text", "", "Private key file for --cert."],
+  cacert: ["text", "", "Certificate authority (CA) file for verifying the members' certificates."],
+  "insecure-skip-tls-verify": ["switch", "false", "Skip verification of the members' certificates (insecure)."],
+  "cert-file": ["text", "", "TLS certificate file for serving clients."],
+  "key-file": ["text", "", "Private key file for --cert-file."],
+  "trusted-ca-file": ["text", "", "CA file for verifying client certificates (mutual TLS, mTLS)."],
+  "client-crl-file": ["text", "", "Certificate revocation list (CRL) file for client certificates."],
+  "tls-min-version": ["text", "TLS1.2", "Minimum TLS version: TLS1.2 or TLS1.3."],
+  "tls-max-version": ["text", "", "Maximum TLS version: TLS1.2 or TLS1.3."],
+  "max-send-bytes": ["signed", "1572864", "Maximum size of a sent message, in bytes."],
+  "max-recv-bytes": ["signed", "2147483647", "Maximum size of a received message, in bytes."],
+  "max-concurrent-streams": ["uint32", "4294967295", "Maximum number of concurrent streams per client connection."],
+  "grpc-keepalive-min-time": ["duration", "5s", "Minimum interval between a client's keepalive pings."],
+  "grpc-keepalive-interval": ["duration", "2h0m0s", "Idle time before a keepalive ping to a client (0: disabled)."],
+  "grpc-keepalive-timeout": ["duration", "20s", "Timeout for a client's response to a keepalive ping."],
+  "endpoints-auto-sync-interval": [
+    "duration",
+    "0s",
+    "Interval for updating endpoints from the member list (0: disabled).",
+  ],
+  "dial-keepalive-time": ["duration", "0s", "Idle time before a keepalive ping to a member (0: disabled)."],
+  "dial-keepalive-timeout": ["duration", "20s", "Timeout for a member's response to a keepalive ping."],
+  debug: ["switch", "false", "Enable debug logging."],
+  "permit-without-stream": ["switch", "false", "Send keepalive pings to members when no stream is open."],
+  "data-dir": ["text", "default.proxy", "Directory for the certificate that --auto-tls generates."],
+  "experimental-serializable-ordering": ["switch", "false", "Keep the revisions of serializable reads monotonic."],
+  "experimental-enable-grpc-logging": ["switch", "false", "Log all gRPC requests and responses."],
+  "enable-pprof": ["switch", "false", "Serve profiles at /debug/pprof/."],
+  "insecure-discovery": ["switch", "false", "Accept discovered endpoints without TLS verification."],
+  "discovery-srv": ["text", "", "DNS domain whose SRV records list the endpoints."],
+  "discovery-srv-name": ["text", "", "Suffix of the service name in DNS SRV discovery."],
+  "listen-cipher-suites": ["list", "", "Allowed TLS 1.2 cipher suites for clients, named as in Go."],
+  "auto-tls": ["switch", "false", "Use a generated, self-signed certificate for client TLS."],
+  "self-signed-cert-validity": ["unsigned", "1", "Validity of the --auto-tls certificate, in years."],
+  "experimental-leasing-prefix": ["text", "", "Not supported by this proxy."],
+} as const satisfies Record<string, readonly [FlagKind & keyof Values, string, string]>;
 
-/** Flags that are taken and change nothing here. */
+/** Flags that are accepted but have no effect in this proxy. */
 const effectless = [
   "max-send-bytes",
   "permit-without-stream",
@@ -72,7 +76,7 @@ type FlagName = keyof typeof table;
 /** Settings of a proxy: the parsed value of every flag. */
 export type ProxyFlags = { readonly [Name in FlagName]: Values[(typeof table)[Name][0]] };
 
-/** A command line that was understood, a call for help, or what is wrong. */
+/** The result of parsing a command line: flags, a help text, or an error. */
 export type ParsedFlags = { readonly flags: ProxyFlags } | { readonly help: string } | { readonly error: string };
 
 /** Parses a value with the server's parser, and so by Go's rules: `True` is true, `0x10` is sixteen, `1.5h` is a duration. */
@@ -94,11 +98,13 @@ export function effectlessFlags(flags: ProxyFlags): readonly string[] {
   return effectless.filter((name) => flags[name] !== defaults[name]);
 }
 
-/** Returns the flags with their defaults, as `--help` prints them. */
+/** Returns the flags with their defaults and descriptions, as `--help` prints them. */
 export function proxyUsage(): string {
-  const lines = Object.entries(table).map(
-    ([name, [kind, text]]) => `  --${name}${kind === "switch" ? "" : ` (default ${JSON.stringify(text)})`}`,
-  );
+  const lines = Object.entries(table).map(([name, [kind, text, help]]) => {
+    const preset = kind === "switch" ? "" : ` (default ${JSON.stringify(text)})`;
+    const mark = effectless.some((one) => one === name) ? " [no effect in this proxy]" : "";
+    return `  --${name}${preset}\n    ${help}${mark}`;
+  });
   return `Usage:\n  etcd grpc-proxy start [flags]\n\nFlags:\n${lines.join("\n")}\n`;
 }
 
@@ -151,7 +157,7 @@ function tlsProblemOf(flags: ProxyFlags): string | undefined {
     return "cipher suites cannot be configured when only TLS1.3 is enabled";
   const years = flags["self-signed-cert-validity"];
   if (flags["auto-tls"] && years === 0) return "selfSignedCertValidity is invalid,it should be greater than 0";
-  // Who names authorities wants to know who comes; plain connections would tell nobody.
+  // A CA file asks for client certificate authentication, which is impossible without TLS.
   const isWanted = cert !== "" || key !== "" || flags["trusted-ca-file"] !== "";
   if (isWanted && (cert === "" || key === ""))
     return `KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`;

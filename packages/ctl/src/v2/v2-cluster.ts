@@ -141,7 +141,7 @@ const backupCommand: V2Command = {
   async run(session) {
     const { shell, flags } = session;
     if (flags.isOn("with-v3"))
-      session.refuse("--with-v3 is not supported: use `etcdctl snapshot save` for the keys of API 3");
+      session.refuse("--with-v3 is not supported: use `etcdctl snapshot save` to back up v3 keys");
     const names = ["data-dir", "wal-dir", "backup-dir", "backup-wal-dir"].filter((name) => flags.text(name) !== "");
     const words = names.map((name) => `--${name}=${flags.text(name)}`);
     const { code = 1 } = await shell.run([shell.besides("etcdutl"), "backup", ...words], {});

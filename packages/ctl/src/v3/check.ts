@@ -179,7 +179,7 @@ async function residentBytes(session: Session, when: string): Promise<number> {
 const datascaleCommand: Command<Session> = {
   use: "datascale [options]",
   short: "Check the memory usage of holding data for different workloads on a given server endpoint.",
-  long: "Writes many keys and tells how much memory the first of the endpoints needs for them.",
+  long: "Writes a workload of keys and reports the memory that the first endpoint uses for them.",
   flags: loadFlags("datascale", "/etcdctl-check-datascale/"),
   async run(session) {
     const { shell } = session;

@@ -37,14 +37,14 @@ export const optionsCommand: Command<Session> = {
 export const completionCommand: Command<Session> = {
   use: "completion [bash|zsh|fish|powershell]",
   short: "Generate completion script",
-  long: `Prints a script that lets a shell complete etcdctl's command lines. To load it now:
+  long: `Prints a shell completion script for etcdctl. To load it in the current shell:
 
   source <(etcdctl completion bash)
   source <(etcdctl completion zsh)
   etcdctl completion fish | source
   etcdctl completion powershell | Out-String | Invoke-Expression
 
-For every session, save it where the shell looks:
+To load it in every session, save it in the shell's completion directory:
 
   etcdctl completion bash > /etc/bash_completion.d/etcdctl
   etcdctl completion zsh > "\${fpath[1]}/_etcdctl"
@@ -58,7 +58,7 @@ For every session, save it where the shell looks:
 export const helpCommand: Command<Session> = {
   use: "help [command]",
   short: "Help about any command",
-  long: "Shows what a command does, and its flags.",
+  long: "Prints the description and flags of a command.",
   group: helpTitles.utility,
   run: ({ program, args }) => showHelp(program, args),
 };

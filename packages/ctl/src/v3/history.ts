@@ -1,5 +1,5 @@
 /**
- * `etcdctl history`: every change of a key that the cluster still remembers, the oldest first. It is more than etcd's own etcdctl can.
+ * `etcdctl history`: the changes to a key since the last compaction, oldest first. Upstream etcdctl has no such command.
  */
 import { services } from "@etcd-ts/client";
 import { type KeyValue, mvccpb, WatchCreateRequest, WatchProgressRequest } from "@etcd-ts/proto";
@@ -14,12 +14,12 @@ import type { Session } from "./session.ts";
 /** Describes `etcdctl history` and runs it. */
 export const historyCommand: Command<Session> = {
   use: "history [options] <key>",
-  short: "Shows every change of a key that is not compacted",
-  long: `Shows the changes of a key, the oldest first: revision, kind of change, version, value.
-What a compaction took is gone; of the last version before it the value is still known.`,
+  short: "Shows the revision history of a key since the last compaction",
+  long: `Shows the changes to a key, oldest first: revision, event type, version, value.
+Compacted revisions are not shown, except for the value that the key had at the compaction.`,
   isWhole: true,
   group: helpTitles.keys,
-  flags: [numberFlag("limit", "Show only the last changes, so many")],
+  flags: [numberFlag("limit", "Maximum number of changes to show, counted from the newest")],
   async run(session) {
     const [name] = session.args;
     if (name === undefined || session.args.length !== 1) {
@@ -34,7 +34,11 @@ What a compaction took is gone; of the last version before it the value is still
       const compacted = changes;
       const before = await session.call(services.KV.Range, { key, revision: compacted });
       changes = await changesFrom(session, { key, from: compacted, ...end });
-      if (typeof changes === "number") throw new ExitError(exitCodes.error, "the history was compacted meanwhile");
+      if (typeof changes === "number")
+        throw new ExitError(
+          exitCodes.error,
+          "the history was compacted while it was being read; run the command again",
+        );
       const oldest = before.kvs[0];
       if (oldest !== undefined && oldest.modRevision < compacted) changes.unshift(putOf(oldest));
     }

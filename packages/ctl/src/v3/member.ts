@@ -77,7 +77,7 @@ const updateCommand: Command<Session> = {
 const listCommand: Command<Session> = {
   use: "list",
   short: "Lists all members in the cluster",
-  long: `Lists the members. In the simple form a line has: ID, status, name, peer addresses, client addresses, whether it is a learner.`,
+  long: `Lists the members. With --write-out=simple, each line lists: ID, status, name, peer URLs, client URLs, is learner.`,
   flags: [consistencyFlag],
   async run(session) {
     const request = { linearizable: !isSerializable(session.flags) };

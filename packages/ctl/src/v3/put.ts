@@ -45,9 +45,9 @@ export async function putRequest(
 export const putCommand: Command<Session> = {
   use: "put [options] <key> <value> (<value> can also be given from stdin)",
   short: "Puts the given key into the store",
-  long: `Writes a value under a key.
+  long: `Sets the value of a key.
 
-A value that begins with '-' looks like a flag; put '--' before it:
+A value that begins with '-' is parsed as a flag unless you put '--' before it:
 
   etcdctl put <key> -- <value>
   etcdctl put -- <key> <value>

@@ -17,7 +17,7 @@ test("a watch says once that no member can be reached, and goes on trying", asyn
   assert.equal(triesLeft, -1);
   assert.match(
     complaints.join(""),
-    /^Warning: the watch goes on once a member can be reached: .*ENOTDIR.*\n[^\n]*enough/,
+    /^Warning: the watch will resume when a member is reachable: .*ENOTDIR.*\n[^\n]*enough/,
   );
 });
 

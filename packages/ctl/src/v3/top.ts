@@ -1,5 +1,5 @@
 /**
- * `etcdctl top`: where in the key space the keys are and what is written, and what the members are asked, shown anew every few seconds.
+ * `etcdctl top`: request rates per member, and keys, watchers and writes per key prefix, refreshed every few seconds.
  * It is more than etcd's own etcdctl can.
  */
 import { services } from "@etcd-ts/client";
@@ -36,20 +36,20 @@ interface Part {
 export const topCommand: Command<Session> = {
   use: "top [options] [prefix]",
   short: "Shows live requests, keys and writes by prefix",
-  long: `Shows what the members are asked, and for each part of the key space how many keys it has, how many watch them and how much is written
-there. Requests come from the members' metrics; a member that serves none at its endpoint is left out.`,
+  long: `Shows the members' request rates and, for each key prefix, the number of keys, the number of watchers and the write rate.
+Request rates come from /metrics; a member that does not serve metrics at its endpoint is omitted.`,
   isWhole: true,
   group: helpTitles.utility,
   flags: [
-    { name: "depth", kind: "int", preset: "1", usage: "How many parts of a key, cut at '/', make a prefix" },
-    { name: "interval", kind: "duration", preset: "2s", usage: "Time between two looks" },
+    { name: "depth", kind: "int", preset: "1", usage: "Number of '/'-separated key segments in a prefix" },
+    { name: "interval", kind: "duration", preset: "2s", usage: "Refresh interval" },
     {
       name: "rows",
       kind: "int",
       preset: "0",
-      usage: "Most prefixes to show (if 0, as many as the terminal has room for)",
+      usage: "Maximum number of prefixes to show (if 0, as many as fit in the terminal)",
     },
-    { name: "once", kind: "bool", preset: "false", usage: "Look once and end" },
+    { name: "once", kind: "bool", preset: "false", usage: "Print one sample and exit" },
   ],
   async run(session) {
     const { flags, shell, args } = session;

@@ -21,12 +21,12 @@ const invalid = (message: string): ExitError => new ExitError(exitCodes.invalidI
 export const txnCommand: Command<Session> = {
   use: "txn [options]",
   short: "Txn processes all the requests in one transaction",
-  long: `Reads a transaction from standard input and commits it at once.
+  long: `Reads a transaction from standard input and applies it atomically.
 
 It has three parts, each ended by an empty line:
-  1. conditions, one a line: value("key") = "text", and version, create, mod or lease of a key; = != < >
-  2. requests (get, put, del) for when all conditions hold
-  3. requests for when one does not
+  1. comparisons, one per line, of a key's value, version, create, mod or lease with =, !=, < or >
+  2. requests (get, put, del) to run if all comparisons succeed
+  3. requests to run if any comparison fails
 
 For example:
 

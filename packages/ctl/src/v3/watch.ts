@@ -92,7 +92,7 @@ async function followWatch(session: Session, { request, program, onOpen }: Follo
   const { shell } = session;
   let isCut = false;
   const onCut = ({ message }: Error): void => {
-    if (!isCut) shell.err(`Warning: the watch goes on once a member can be reached: ${message}\n`);
+    if (!isCut) shell.err(`Warning: the watch will resume when a member is reachable: ${message}\n`);
     isCut = true;
   };
   const client = await session.client();

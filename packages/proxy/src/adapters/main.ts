@@ -184,7 +184,8 @@ function syncEndpoints(
     // Without an answer the endpoints stay as they are.
     await client.syncEndpoints({ timeoutMs: Math.max(intervalMs, 1_000) }).catch(() => {});
     const { endpoints } = client;
-    if (endpoints.sort().join() !== before) log.info("the members have changed", { endpoints });
+    if (endpoints.sort().join() !== before)
+      log.info("cluster membership changed; updated the endpoints", { endpoints });
     wait();
   };
   const wait = (): void => {
