@@ -35,7 +35,7 @@ test("--enable-log-rotation takes lumberjack's settings, and its defaults for th
   assert.equal(accepted(file).log.rotation?.sizeBytesMax, 100 * 1024 * 1024);
   const refusalOf = (json: string) => errorOf([...file, "--log-rotation-config-json", json]);
   assert.match(refusalOf("{"), /^improperly formatted log rotation config: /);
-  assert.equal(refusalOf('{"maxsize": "5"}'), "invalid log rotation config: maxsize has to be a number");
+  assert.equal(refusalOf('{"maxsize": "5"}'), "invalid log rotation config: maxsize must be a number");
   const noFile = "--log-outputs requires a single file path when LogRotateConfigJSON is defined";
   assert.equal(errorOf(["--enable-log-rotation"]), noFile);
   assert.equal(errorOf(["--enable-log-rotation", "--log-outputs", "a.log,b.log"]), noFile);

@@ -29,14 +29,14 @@ export function readLogRotation(settings: Settings, outputs: readonly string[]):
     return refuse(`improperly formatted log rotation config: ${(error as Error).message}`);
   }
   if (typeof given !== "object" || given === null || Array.isArray(given))
-    return refuse("invalid log rotation config: it has to be an object");
+    return refuse("invalid log rotation config: it must be a JSON object");
   const values: Partial<Record<keyof typeof fields, unknown>> = {};
   for (const [name, value] of Object.entries(given)) {
     // Go finds a field whatever its case, and leaves out those it does not know.
     const field = name.toLowerCase() as keyof typeof fields;
     if (!Object.hasOwn(fields, field)) continue;
     const isRight = typeof value === fields[field] && (typeof value !== "number" || Number.isInteger(value));
-    if (!isRight) return refuse(`invalid log rotation config: ${name} has to be a ${fields[field]}`);
+    if (!isRight) return refuse(`invalid log rotation config: ${name} must be a ${fields[field]}`);
     values[field] = value;
   }
   const { maxsize = 0, maxage = 0, maxbackups = 0, localtime = false, compress = false } = values;

@@ -140,7 +140,7 @@ export class PeerServer {
         if (answer === undefined) return endpoint.onRequest(request, body);
         const page = await answer;
         const bytes = typeof page.body === "string" ? new TextEncoder().encode(page.body) : page.body;
-        if (!(bytes instanceof Uint8Array)) throw new Error("a page of the peer port is no stream");
+        if (!(bytes instanceof Uint8Array)) throw new Error("streaming responses are not supported on the peer port");
         return { status: page.status, headers: page.headers, body: bytes };
       },
     };

@@ -164,14 +164,14 @@ export class Snapshotter {
   async #saveFile(reading: StateReading, metadata: Metadata): Promise<void> {
     const { files, log } = this.#parts;
     const checkWanted = () => {
-      if (this.#isGivenUp) throw new GivenUpError("the snapshot is not wanted any more");
+      if (this.#isGivenUp) throw new GivenUpError("the snapshot was canceled");
     };
     try {
       await files.saveStream(metadata, bounded(reading.tree(checkWanted)));
     } catch (error) {
       if (!(error instanceof TooLargeError)) throw error;
       const found = { "snapshot-index": metadata.index, "max-size-bytes": treeBytesMax };
-      log.warn("left the v2 tree out of a snapshot file: it is too large", found);
+      log.warn("omitted the v2 store from a snapshot file because it is too large", found);
       await files.saveStream(metadata, nothing());
     } finally {
       this.#paidMs = Math.max(this.#paidMs, this.#parts.clock.nowMs()) + reading.workedMs * treeRest;
