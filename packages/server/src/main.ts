@@ -83,7 +83,7 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
     void stop({ graceMs: stopGraceMs, exitCode: 0 });
   });
   const onFatal = (error: Error) => {
-    log.error("stopping: the member cannot go on", { error: reasonOf(error) });
+    log.error("fatal error; shutting down", { error: reasonOf(error) });
     // A disk that hangs must not keep a member alive that serves nobody.
     clock.setTimer(2 * failGraceMs, () => process.exit(1));
     void stop({ graceMs: failGraceMs, exitCode: 1 });
@@ -107,12 +107,12 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
   });
 }
 
-/** Opens the log's outputs; where that fails, stderr is told why and the process ends with 1. */
+/** Opens the log's outputs; on failure, prints the reason to stderr and exits with status 1. */
 function openLog(options: ServerConfig["log"]): PinoLogger | undefined {
   try {
     return new PinoLogger(options);
   } catch (error) {
-    process.stderr.write(`--log-outputs cannot be written: ${reasonOf(error)}\n`);
+    process.stderr.write(`cannot open --log-outputs: ${reasonOf(error)}\n`);
     process.exitCode = 1;
     return undefined;
   }

@@ -25,7 +25,7 @@ const refusals: readonly [flags: string, line: RegExp][] = [
   ["--heartbeat-interval 500 --election-timeout 1000", /--election-timeout\[1000ms\] should be at least as 5 times/],
   ["--listen-client-urls http://127.0.0.1:0", /^--advertise-client-urls is required/],
   ["--cert-file x", /^KeyFile and CertFile must both be present/],
-  ["--log-outputs /no/such/folder/log", /^--log-outputs cannot be written: ENOENT: .*\/no\/such\/folder\/log/],
+  ["--log-outputs /no/such/folder/log", /^cannot open --log-outputs: ENOENT: .*\/no\/such\/folder\/log/],
   ["--auth-token jwt,pub-key=x", /^auth: invalid auth options: unknown sign-method/],
 ];
 
