@@ -1,6 +1,6 @@
 /**
- * A clock that goes with the real one until it is told to leap: then everything that waits for a moment leapt over runs at once, in order.
- * For members in other people's tests, where the lease of an hour has to end now.
+ * A clock that follows real time but can jump forward, which fires all skipped timers in order. Used by embedded
+ * members in users' tests, for example to expire a one-hour lease immediately.
  */
 import type { Clock, Timer } from "../../ports/index.ts";
 
@@ -10,7 +10,7 @@ interface Waiting {
   timer: Timer;
 }
 
-/** See the top of this file. */
+/** A `Clock` that follows a real clock and can be advanced with `leap`. */
 export class LeapingClock implements Clock {
   readonly #real: Clock;
   #leaptMs = 0;
@@ -55,7 +55,7 @@ export class LeapingClock implements Clock {
     this.#real.afterTurn(run);
   }
 
-  /** Moves both times on; timers that are due then run soon after this call, the earliest first. */
+  /** Advances monotonic and wall time. Timers that become due fire soon after this call, earliest first. */
   leap(byMs: number): void {
     this.#leaptMs += byMs;
     const nowMs = this.nowMs();
@@ -65,7 +65,7 @@ export class LeapingClock implements Clock {
     }
   }
 
-  /** Forgets everything that waits: those whose clock this was have ended. */
+  /** Cancels all timers. Call it after the users of this clock have stopped. */
   end(): void {
     for (const { timer } of this.#waiting) timer.cancel();
     this.#waiting.clear();

@@ -1,7 +1,4 @@
-/**
- * A live store that never leaves this process's memory, for members that are embedded in another program. A commit is a copy of all maps,
- * which share their content until one of them changes it.
- */
+/** An in-memory backend for embedded members. A commit is a copy-on-write copy of all bucket maps. */
 import { CommitQueue, stageLast } from "../../backend/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { successor } from "../../lib/bytes.ts";
@@ -19,12 +16,12 @@ import {
 
 const firstKey = new Uint8Array(0);
 
-/** Buckets with their entries; a copy costs next to nothing, whatever they hold. */
+/** Buckets and their entries. Copying is cheap regardless of their size. */
 export class RamContent {
   readonly #buckets = new Map<Bucket, SortedBytesMap<Uint8Array>>();
   sizeBytes = 0;
 
-  /** Returns the same content, to be changed independently. */
+  /** Returns a copy that can be modified independently. */
   copy(): RamContent {
     const copy = new RamContent();
     for (const [name, entries] of this.#buckets) copy.#buckets.set(name, entries.copy());
@@ -63,7 +60,7 @@ export class RamContent {
   }
 }
 
-/** The `Backend` of a member in memory; `durable` is what another one would find after this one is lost. */
+/** An in-memory `Backend`. `durable` is the content that a restart after a crash would find. */
 export class RamBackend implements Backend {
   #live: RamContent;
   #durable: RamContent;
@@ -72,13 +69,13 @@ export class RamBackend implements Backend {
   readonly #lastStagers: (() => boolean)[] = [];
   readonly #commits = new CommitQueue(() => this.#flush());
 
-  /** Begins with this content, which stays as it is. */
+  /** Starts from a copy of `content`, which is not modified. */
   constructor(content: RamContent = new RamContent()) {
     this.#live = content.copy();
     this.#durable = content.copy();
   }
 
-  /** The content of the last commit; to be copied, not to be changed. */
+  /** The content as of the last commit. Copy it before modifying it. */
   get durable(): RamContent {
     return this.#durable;
   }

@@ -1,6 +1,6 @@
 /**
- * A disk that never leaves this process's memory, for members that are embedded in another program. What is written is there at once and
- * stays as long as the disk is referred to; a copy is what the next process would find after this one was killed.
+ * An in-memory disk for embedded members. Writes are immediately durable for the lifetime of the object. A copy holds
+ * what a restarted process would find after this one was killed.
  */
 import { SparseBytes } from "../../lib/sparse-bytes.ts";
 import {
@@ -22,9 +22,9 @@ interface RamFile {
 
 const freeBytesAlways = 2 ** 40;
 
-/** The `Disk` of a member in memory. */
+/** An in-memory implementation of `Disk`. */
 export class RamDisk implements Disk {
-  /** Files by path; a directory is `undefined`. The root is always there. */
+  /** Files by path; `undefined` marks a directory. The root always exists. */
   readonly #nodes = new Map<string, RamFile | undefined>([["", undefined]]);
 
   /** Returns a disk with the same files, none of them open or locked. */
@@ -107,7 +107,7 @@ export class RamDisk implements Disk {
     this.#nodes.set(path, undefined);
   }
 
-  /** Paths of a node and of everything below it. */
+  /** Returns the paths of a node and all its descendants. */
   #tree(path: string): string[] {
     return [...this.#nodes.keys()].filter((one) => one === path || one.startsWith(`${path}/`));
   }
@@ -169,7 +169,7 @@ class OpenRamFile implements DiskFile {
   }
 }
 
-/** Returns a path by which a node is known: its parts with one slash between. */
+/** Normalizes a path by removing empty and `.` segments. */
 function normal(path: string): string {
   return path
     .split("/")

@@ -1,12 +1,12 @@
-/** Certificate authorities for tests: what they issue and revoke, quickly and without other programs. */
+/** Certificate authorities (CAs) for tests. They issue and revoke certificates in process, without external tools. */
 import "reflect-metadata";
 import { KeyObject, webcrypto } from "node:crypto";
 import * as x509 from "@peculiar/x509";
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
-/** The beginning of every certificate, unless a test says otherwise. */
+/** The default `notBefore` date of test certificates. */
 export const longAgo = new Date("2020-01-01");
-/** The end of every certificate, unless a test says otherwise. */
+/** The default `notAfter` date of test certificates. */
 export const farAhead = new Date("2099-01-01");
 
 /** A certificate with its key, in PEM. */
@@ -15,23 +15,23 @@ export interface Issued {
   readonly key: string;
 }
 
-/** The contents of a certificate beside its name. */
+/** Certificate fields other than the subject name. */
 export interface IssueOptions {
   /** The serial number in hexadecimal; random unless given. */
   readonly serial?: string;
   readonly notAfter?: Date;
-  /** Host names and addresses; without any there are no alternative names. */
+  /** Host names and IP addresses for the subject alternative names (SANs). If empty, the extension is omitted. */
   readonly hosts?: readonly string[];
   readonly extensions?: readonly x509.Extension[];
 }
 
-/** Settings of an authority; its certificate has no alternative names. */
+/** Options of a CA, whose own certificate has no SANs. */
 export interface AuthorityOptions extends Omit<IssueOptions, "hosts"> {
-  /** Whether what it issues names its key, which tells authorities of one name apart. */
+  /** Whether issued certificates carry an authority key identifier, which distinguishes CAs with the same name. */
   readonly namesKey?: boolean;
 }
 
-/** An authority of its own, or below another one. */
+/** A root or intermediate CA for tests. */
 export class Authority {
   readonly #keys: webcrypto.CryptoKeyPair;
   readonly #certificate: x509.X509Certificate;
@@ -43,7 +43,7 @@ export class Authority {
     this.#namesKey = namesKey;
   }
 
-  /** Makes one that signs itself. */
+  /** Creates a self-signed root CA. */
   static async create(name: string, options: AuthorityOptions = {}): Promise<Authority> {
     const keys = await makeKeys();
     const certificate = await x509.X509CertificateGenerator.createSelfSigned({
@@ -55,12 +55,12 @@ export class Authority {
     return new Authority(keys, certificate, options.namesKey ?? false);
   }
 
-  /** The authority's own certificate, in PEM. */
+  /** The CA's own certificate, in PEM. */
   get cert(): string {
     return `${this.#certificate.toString("pem")}\n`;
   }
 
-  /** Makes an authority below this one. */
+  /** Creates an intermediate CA signed by this one. */
   async delegate(name: string, options: AuthorityOptions = {}): Promise<Authority> {
     const keys = await makeKeys();
     const certificate = await this.#sign(name, {
@@ -71,7 +71,7 @@ export class Authority {
     return new Authority(keys, certificate, options.namesKey ?? false);
   }
 
-  /** Makes a certificate for a client, a server or both. */
+  /** Issues a certificate for a client, a server or both. */
   async issue(name: string, options: IssueOptions = {}): Promise<Issued> {
     const keys = await makeKeys();
     const names = (options.hosts ?? []).map(
@@ -84,7 +84,7 @@ export class Authority {
     return { cert: `${certificate.toString("pem")}\n`, key: key.toString() };
   }
 
-  /** A revocation list in DER; one that is long outdated when `nextUpdate` says so. */
+  /** Returns a certificate revocation list (CRL) in DER. Pass a past `nextUpdate` to get an expired list. */
   async revoke(serials: readonly string[], nextUpdate = farAhead): Promise<Uint8Array> {
     const list = await x509.X509CrlGenerator.create({
       issuer: this.#certificate.subject,

@@ -1,4 +1,4 @@
-/** The addresses that face clients, as the configuration has them, over TLS where the address says so. */
+/** Opens the configured client listeners, with TLS where the URL scheme requires it. */
 import {
   ClientListener,
   type ClientListenerOptions,
@@ -10,21 +10,21 @@ import type { ServerConfig } from "../../config/index.ts";
 import { isSecure, isUnix, type MemberUrl } from "../../membership/index.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 
-/** Takes over the connections of an address, by the protocol they speak. */
+/** Handlers for the connections of an address, one per protocol. */
 export type ClientTargets = ClientListenerOptions["targets"];
 
-/** The flags about TLS, and the parts of the process that listeners need. */
+/** Configuration and dependencies of the client listeners. */
 export interface ClientListenersParts {
   readonly config: Pick<ServerConfig, "clientTls" | "listenMetricsUrls">;
-  /** Counts the connections of all listeners but those for metrics; absent: one is made for them. */
+  /** Connection limit for all listeners except those for metrics. If omitted, a new one is created. */
   readonly limit?: ConnectionLimit;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
 /**
- * Opens all addresses and returns their listeners in the same order; rejects, with none left open, when one cannot be had. An
- * address that is given with TLS and without it has one listener for both.
+ * Opens all addresses and returns their listeners in the same order. If one cannot be bound, closes the others and
+ * rejects. An address that is configured both with and without TLS gets one listener for both.
  */
 export async function openClientListeners(
   { config, clock, log, limit = new ConnectionLimit({ descriptors: descriptorLimit() }) }: ClientListenersParts,
@@ -61,7 +61,7 @@ export async function openClientListeners(
   return listeners;
 }
 
-/** Returns whether the two name one address, the one with TLS and the other without. */
+/** Returns true if both URLs have the same address and exactly one of them uses TLS. */
 function isTwin(left: MemberUrl, right: MemberUrl): boolean {
   return left.address === right.address && isSecure(left) !== isSecure(right);
 }

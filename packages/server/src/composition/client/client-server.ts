@@ -1,6 +1,6 @@
 /**
- * The side of a server that faces its clients: listeners, one gRPC server for all of them, and the pages of each release that is
- * spoken. Pages and gRPC share their addresses, unless `--listen-client-http-urls` gives the pages some of their own.
+ * The client-facing side of a server: the listeners, one gRPC server for all of them, and the HTTP routes of each
+ * emulated release. HTTP and gRPC share addresses unless `--listen-client-http-urls` is set.
  */
 import { type ByteStream, GrpcServer } from "@etcd-ts/wire";
 import { gzipCodec } from "@etcd-ts/wire/node";
@@ -28,20 +28,20 @@ import { HttpAccess } from "./http-access.ts";
 import { logSlowUnary } from "./slow-request-log.ts";
 import { grpcLimitsOf, http1LimitsOf } from "./wire-limits.ts";
 
-/** The member as each kind of API takes it, and what the services need of the process. */
+/** Configuration, dependencies, and the views of the member that each API uses. */
 export interface ClientServerParts {
   readonly config: ServerConfig;
   readonly ports: { readonly clock: Clock; readonly log: Logger; readonly metrics: Metrics & MetricsReader };
-  /** Asks other members, for the dashboard. */
+  /** Sends the dashboard's requests to other members. */
   readonly peers: PeerClient;
   readonly member: Member;
   readonly login: LoginParts;
   readonly v2: { readonly member: V2Member; readonly auth: V2Auth };
-  /** Returns what the pages for operators show under a release. */
+  /** Returns the options of the operational endpoints for a release. */
   readonly opsFor: (dialect: Dialect) => OpsOptions;
 }
 
-/** Serves clients from `open()` to `close()`; calls need no open address to be answered within the process. */
+/** Serves clients from `open()` to `close()`. In-process gRPC calls work without any listener. */
 export class ClientServer {
   readonly #parts: ClientServerParts;
   readonly #grpc: GrpcServer;
@@ -49,12 +49,12 @@ export class ClientServer {
   readonly #pages = new Map<Dialect, PageServer>();
   readonly #metricsPages: PageServer;
   readonly #limit = new ConnectionLimit({ descriptors: descriptorLimit() });
-  /** Absent where it is switched off, or nobody could ask for it. */
+  /** Undefined if the dashboard is disabled or there is no HTTP listener. */
   readonly dashboard: Dashboard | undefined;
   /** Authenticates the HTTP routes of all listeners, including those for peers. */
   readonly access: HttpAccess;
   #endStreams: () => void = () => {};
-  /** In the order of `--listen-client-urls`, followed by those for pages and for metrics alone. */
+  /** Listeners in the order of `--listen-client-urls`, followed by the HTTP-only and metrics listeners. */
   #listeners: readonly ClientListener[] = [];
 
   constructor(parts: ClientServerParts) {
@@ -77,7 +77,11 @@ export class ClientServer {
     const observer = this.#tracing?.around(counts) ?? counts;
     const grpc = new GrpcServer({ clock, limits: grpcLimitsOf(config), observer, codecs: [gzipCodec] });
     const calls = registerV3(grpc, {
-      ...{ member, log, login, tokens, openSha256 },
+      member,
+      log,
+      login,
+      tokens,
+      openSha256,
       onParting: (endStreams) => {
         this.#endStreams = endStreams;
       },
@@ -91,7 +95,7 @@ export class ClientServer {
       gateway !== undefined && config.clientTls.clientCertAuth && member.auth.store.isEnabled;
     const meter = new RequestMeter(ports);
     const offered = {
-      // The page is of today, whatever the member says it is.
+      // The dashboard always uses the current gateway, whichever release is emulated.
       v3: gatewayAs(gatewayOf37),
       v2: config.enableV2 ? protectedV2(createV2Routes({ ...v2, dialect: "3.4", meter }), access) : undefined,
     };
@@ -113,18 +117,18 @@ export class ClientServer {
     return new Dashboard({ ...ports, member, peers, isReadOnly, warnings, clientCount: () => this.#limit.count });
   }
 
-  /** Whether pages have addresses of their own, and those for clients take gRPC only. */
+  /** Whether HTTP has its own listeners, so that the client listeners serve only gRPC. */
   get #isSplit(): boolean {
     return this.#parts.config.listenClientHttpUrls.length > 0;
   }
 
-  /** Addresses clients connect to, in the order of `--listen-client-urls`; none before `open()`. */
+  /** Bound client addresses, in the order of `--listen-client-urls`. Empty before `open()`. */
   get addresses(): string[] {
     const { listenClientUrls } = this.#parts.config;
     return this.#listeners.slice(0, listenClientUrls.length).map(({ address }) => address);
   }
 
-  /** Opens every address for clients; rejects, with none left open, when one cannot be had. */
+  /** Opens all client listeners. If one cannot be bound, closes the others and rejects. */
   async open(): Promise<void> {
     const { config, ports } = this.#parts;
     const callsOnly: ClientTargets = {
@@ -141,17 +145,17 @@ export class ClientServer {
     this.access.start();
   }
 
-  /** Answers the gRPC calls that come over this stream, open addresses or not. */
+  /** Serves gRPC on this stream, whether or not the listeners are open. */
   accept(stream: ByteStream): void {
     this.#grpc.accept(stream);
   }
 
-  /** Stops listening, lets calls under way finish for at most `graceMs`, then ends them. */
+  /** Stops listening, waits up to `graceMs` for in-flight requests, then closes all connections. */
   async close(graceMs: number): Promise<void> {
     this.dashboard?.stop();
     this.access.stop();
     await Promise.all(this.#listeners.map((listener) => listener.close()));
-    // Whoever waits for a change would wait out the whole grace.
+    // Long-polling v2 watches would otherwise use up the whole grace period.
     this.#parts.member.v2.endWatches();
     const pages = [...this.#pages.values(), this.#metricsPages].map((server) => server.close({ graceMs }));
     const drained = this.#grpc.drain(graceMs);
@@ -162,7 +166,9 @@ export class ClientServer {
   }
 }
 
-/** Returns the route behind authentication, and without paths that hold `..` or empty names: v2 would take them for names. */
+/**
+ * Wraps a route with authentication, and rejects paths with `..` or empty segments, which v2 would treat as key names.
+ */
 function protectedV2(route: HttpRoute, access: HttpAccess): HttpHandler {
   const handler = access.protect(firstRoute([route]), { rules: clientRouteRules });
   return withDecodablePaths(withCleanPaths(handler, () => pageNotFound()));

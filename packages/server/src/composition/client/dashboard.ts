@@ -1,4 +1,6 @@
-/** The dashboard put together: what it notes while the server runs, its pages for browsers, and those for the other members' dashboards. */
+/**
+ * Assembles the dashboard: metric and event recording, routes for browsers, and routes for other members' dashboards.
+ */
 import { BuiltPage, processLoad } from "../../adapters/index.ts";
 import {
   answerPeer,
@@ -15,7 +17,7 @@ import {
 import type { Member } from "../../member/index.ts";
 import type { Clock, HttpRequest, HttpResponse, HttpRoute, MetricsReader, PeerClient } from "../../ports/index.ts";
 
-/** The member, what counts it, and the way to the others. */
+/** The member, its metrics, and the other dependencies of a `Dashboard`. */
 export interface DashboardParts {
   readonly member: Member;
   readonly clock: Clock;
@@ -24,21 +26,21 @@ export interface DashboardParts {
   readonly isReadOnly: boolean;
   /** Returns the warnings about APIs that are open without a login. */
   warnings(): readonly string[];
-  /** Connections of clients that are open now. */
+  /** Returns the number of open client connections. */
   clientCount(): number;
 }
 
-/** The APIs that the page uses besides its own. */
+/** The APIs that the dashboard uses in addition to its own. */
 export interface DashboardApis {
-  /** The JSON gateway, through which callers are judged. */
+  /** The JSON gateway, used to authorize dashboard requests. */
   readonly gateway: HttpRoute;
-  /** Those that the page may ask, by name: `v3`, `v2`. */
+  /** The APIs exposed to the dashboard page, by name: `v3`, `v2`. */
   readonly offered: Readonly<Record<string, HttpRoute | undefined>>;
 }
 
-/** Notes figures and events from `start` to `stop`. */
+/** Serves the dashboard, and records metrics and events from `start` to `stop`. */
 export class Dashboard {
-  /** Takes requests that were slow. */
+  /** Collects the slowest recent requests. */
   readonly slow: SlowRequests;
   readonly #parts: DashboardParts;
   readonly #reports: ReportCollector;
@@ -71,7 +73,7 @@ export class Dashboard {
     this.#changes.endAll();
   }
 
-  /** Returns the handler of everything below the dashboard's address. */
+  /** Returns the handler for all paths under the dashboard's mount point. */
   pages({ gateway, offered }: DashboardApis): DashboardPages {
     const { member } = this.#parts;
     const guard = new RequestGuard({ gateway, isAuthEnabled: () => member.auth.store.isEnabled });
@@ -86,7 +88,7 @@ export class Dashboard {
     return createDashboardPages({ files: new BuiltPage(), api, others: offered });
   }
 
-  /** Answers the dashboards of other members; undefined for everything else on the peer port. */
+  /** Handles a request from another member's dashboard. Returns undefined for any other peer request. */
   answerPeer(request: HttpRequest): HttpResponse | undefined {
     return answerPeer({ member: this.#parts.member, history: this.#history }, request);
   }

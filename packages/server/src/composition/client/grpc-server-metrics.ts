@@ -1,8 +1,10 @@
 /**
- * Counts what passes the gRPC server, under etcd's names, and logs calls that took too long. The series of each method are
- * declared with its first call or before the first scrape; requests also count by the client's API version. Called in the hot path: a look-up and an addition each.
+ * gRPC server metrics under etcd's names, and reporting of slow calls. A method's series are declared on its first call
+ * or before the first scrape. Requests are also counted by client API version. This is on the hot path: each event
+ * costs one lookup and one addition.
  *
- * Bounds: clients name their own version, so only versions are labels, and only `versionsMax` different ones.
+ * Bound: the version comes from the client, so only well-formed versions become labels, and at most `versionsMax` of
+ * them.
  */
 import { grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
 import type { HandledCall, Metadata, WireObserver } from "@etcd-ts/wire";
@@ -17,7 +19,7 @@ const grpcTypes = {
   bidi: "bidi_stream",
 } as const satisfies Record<string, GrpcType>;
 
-/** The kinds of all methods by their paths. */
+/** The streaming kind of every method, keyed by path. */
 const kinds: ReadonlyMap<string, keyof typeof grpcTypes> = new Map(
   Object.values(services)
     .flatMap((methods) => Object.values<MethodInfo<unknown, unknown>>(methods))
@@ -31,28 +33,28 @@ const unknownVersion = "unknown";
 
 interface Method extends GrpcMethodMetrics {
   readonly isUnary: boolean;
-  /** The name by which its calls are timed; handlers may give others. */
+  /** The request type under which latency is recorded, unless the handler overrides it. */
   readonly observedAs: string | undefined;
-  /** Metadata of the last call with the counter it went to: clients come in runs. */
+  /** Metadata of the last call, which caches the `requests` counter: consecutive calls often come from one client. */
   lastMetadata: Metadata | undefined;
   requests: Counter;
 }
 
-/** Counters of one client version. Clients name their own. */
+/** Request counters for one client API version. */
 interface Requests {
   readonly unary: Counter;
   readonly stream: Counter;
 }
 
-/** Settings of what is measured, and of what counts as slow. */
+/** Options for gRPC metrics and slow request reporting. */
 export interface GrpcServerMetricsOptions {
   readonly clock: Clock;
-  /** Time histograms of every method (`--metrics extensive`). */
+  /** Whether to record a latency histogram for every method (`--metrics extensive`). */
   readonly extensive: boolean;
   /** Unary calls that take longer are reported. */
   readonly slowUnaryMs: number;
   onSlowUnary(path: string, call: HandledCall, tookMs: number): void;
-  /** Takes unary calls that took longer than it says just now; absent: nobody wants them. */
+  /** Receives unary calls slower than its current `floorMs`. If omitted, they are not collected. */
   readonly slowest?: SlowestCalls | undefined;
 }
 
@@ -64,15 +66,15 @@ export interface SlowestCalls {
 
 const noCalls: SlowestCalls = { floorMs: Number.POSITIVE_INFINITY, addCall() {} };
 
-/** Observes a running gRPC server; see the top of this file. */
+/** A `WireObserver` that records gRPC metrics and reports slow unary calls. */
 export class GrpcServerMetrics implements WireObserver {
   readonly #metrics: Metrics;
   readonly #options: GrpcServerMetricsOptions;
   readonly #methods = new Map<string, Method>();
-  /** The requests of each client version, told apart by whether they are unary. */
+  /** Unary and stream request counters, keyed by client API version. */
   readonly #versions = new Map<string, Requests>();
   readonly #unversioned: Requests;
-  /** Of reads: all other requests are timed on their way through the log. */
+  /** Latency of reads. All other requests are timed as they pass through the Raft log. */
   readonly #answerTimes: RequestTimes;
   readonly #receivedBytes: Counter;
   readonly #sentBytes: Counter;
@@ -131,7 +133,10 @@ export class GrpcServerMetrics implements WireObserver {
     this.#sentBytes.inc(sentBytes);
   }
 
-  /** Returns the counters of the version that a client says it has; those of no version where it says none, or one too many. */
+  /**
+   * Returns the counters for the client's API version, or those for "unknown" if it is missing, malformed or over the
+   * limit.
+   */
   #requestsIn(metadata: Metadata): Requests {
     const version = metadata.get(versionHeader) ?? unknownVersion;
     const known = this.#versions.get(version);
@@ -140,7 +145,7 @@ export class GrpcServerMetrics implements WireObserver {
     return this.#declareVersion(version);
   }
 
-  /** Declares the series of a method; undefined where there is no such method. */
+  /** Declares the series of a method. Returns undefined for an unknown method. */
   #declareMethod(path: string): Method | undefined {
     const kind = kinds.get(path);
     if (kind === undefined) return undefined;

@@ -1,4 +1,6 @@
-/** Authentication of the HTTP APIs, put together for all listeners of a member: the gate, and warnings about what stays open. */
+/**
+ * Assembles authentication for the HTTP APIs on all listeners of a member, and warns about APIs that stay unprotected.
+ */
 import { PasswordChecks } from "../../adapters/index.ts";
 import { AccessGate, AuthBarrier, type GatedRoutes, type V2Auth } from "../../api/v2/index.ts";
 import { type LoginParts, RootLogin, type RootLoginParts } from "../../api/v3/index.ts";
@@ -6,22 +8,22 @@ import type { ServerConfig } from "../../config/index.ts";
 import type { Member } from "../../member/index.ts";
 import type { Clock, HttpHandler, Logger, Timer } from "../../ports/index.ts";
 
-/** The member with the users of v2 and v3. */
+/** The member, its v2 and v3 authentication state, and dependencies. */
 export interface HttpAccessParts {
   readonly config: Pick<ServerConfig, "unsafeAuthV3Only">;
   readonly member: Member;
   readonly v2Auth: V2Auth;
   readonly login: LoginParts;
-  /** The same that the v3 API uses. */
+  /** The token provider that the v3 API also uses. */
   readonly tokens: RootLoginParts["tokens"];
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-/** The part of `HttpAccess` that the pages of a listener need. */
+/** The subset of `HttpAccess` that the routes of a listener need. */
 export type RouteProtection = Pick<HttpAccess, "protect" | "onLoginRequired">;
 
-/** Anybody can send root's name with a wrong password: these checks queue on their own, so that v3 logins do not wait for them. */
+/** Anyone can send a wrong password for root, so Basic auth checks have their own queue and cannot delay v3 logins. */
 const basicAuthLine = { runningMax: 1, waitingMax: 64 };
 const warningIntervalMs = 1_000;
 
@@ -57,7 +59,7 @@ export class HttpAccess {
     if (!parts.config.unsafeAuthV3Only) member.auth.store.onEnabled(() => member.v2.endWatches());
   }
 
-  /** Returns the handler behind the rules of its routes. */
+  /** Wraps a handler with the access rules of its routes, unless `--unsafe-auth-v3-only` is set. */
   protect(handler: HttpHandler, routes: GatedRoutes): HttpHandler {
     return this.#parts.config.unsafeAuthV3Only ? handler : this.#gate.protect(handler, routes);
   }
@@ -70,7 +72,7 @@ export class HttpAccess {
     });
   }
 
-  /** Returns a text for each way in which the present settings leave an API open although authentication is wanted. */
+  /** Returns a warning for each way in which the current settings leave an API unprotected despite authentication. */
   warnings(): string[] {
     const { config, member, v2Auth } = this.#parts;
     const found: string[] = config.unsafeAuthV3Only ? [warningTexts.v3Only] : [];

@@ -1,25 +1,25 @@
 /**
- * The address of a proxy: its clients get the TLS of a member's, with files that are read anew when they change, the same checks of
- * certificates and the same lines in the log about who was refused.
+ * The client listener of a proxy. It has the same TLS behavior as a member's: certificate reloading, client certificate
+ * checks, and logging of rejected connections.
  */
 import { ClientListener, ConnectionLimit, descriptorLimit, openTlsMaterial } from "../../adapters/index.ts";
 import { openSslCipherName } from "../../config/index.ts";
 import type { Clock, Logger, TlsConfig } from "../../ports/index.ts";
 import type { ClientTargets } from "./client-listeners.ts";
 
-/** TLS as the flags of a proxy have it; without a certificate and `autoTls` connections are plain. */
+/** The TLS flags of a proxy. With neither a certificate nor `autoTls`, connections are plaintext. */
 export interface ProxyTls
   extends Pick<
     TlsConfig,
     "certFile" | "keyFile" | "trustedCaFile" | "crlFile" | "autoTls" | "selfSignedValidityYears" | "fixturesDir"
   > {
-  /** Go's names; empty: the default choice. */
+  /** Cipher suites by their Go names; empty for the defaults. */
   readonly cipherSuites: readonly string[];
   readonly minVersion: "TLS1.2" | "TLS1.3";
   readonly maxVersion: "TLS1.2" | "TLS1.3";
 }
 
-/** Where to listen, over which TLS, and whom connections are handed to. */
+/** Listen address, TLS configuration and connection handlers of a proxy. */
 export interface ProxyListenerOptions {
   readonly host: string;
   readonly port: number;
@@ -31,14 +31,18 @@ export interface ProxyListenerOptions {
 
 const versions = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const;
 
-/** Starts listening; rejects when the address cannot be had, a file cannot be used, or a suite is unknown. */
+/** Starts listening. Rejects if the address cannot be bound, a TLS file is unusable, or a cipher suite is unknown. */
 export async function openProxyListener(options: ProxyListenerOptions): Promise<ClientListener> {
   const { host, port, tls: flags, targets, clock, log } = options;
   const unknown = flags.cipherSuites.find((name) => openSslCipherName(name) === undefined);
   if (unknown !== undefined) throw new Error(`unexpected TLS cipher suite ${JSON.stringify(unknown)}`);
   const config: TlsConfig = {
     ...flags,
-    ...{ clientCertFile: "", clientKeyFile: "", clientCertAuth: false, allowedHostnames: [], allowedCommonNames: [] },
+    clientCertFile: "",
+    clientKeyFile: "",
+    clientCertAuth: false,
+    allowedHostnames: [],
+    allowedCommonNames: [],
     cipherSuites: flags.cipherSuites.flatMap((name) => openSslCipherName(name) || []),
     minVersion: versions[flags.minVersion],
     maxVersion: versions[flags.maxVersion],

@@ -1,6 +1,6 @@
 /**
- * Options of the pages for operators, for each release that is spoken: a listener shows the version and the forms of its own release,
- * whatever the process passes for elsewhere. Metrics are the process's, one for all.
+ * Options of the operational endpoints for each emulated release. A listener reports the version and formats of its own
+ * release, regardless of what other listeners emulate. Metrics are shared by the whole process.
  */
 import { processVars, V8Profiler } from "../../adapters/index.ts";
 import { createClusterVersionGauge, createOpsMember, type OpsOptions } from "../../api/ops/index.ts";
@@ -8,22 +8,22 @@ import { type Dialect, reportedVersions } from "../../config/index.ts";
 import type { Member } from "../../member/index.ts";
 import type { Logger, LogLevel, Metrics, MetricsReader } from "../../ports/index.ts";
 
-/** A log whose level operators may change while the server runs. */
+/** A logger whose level can be changed at run time. */
 export interface AdjustableLogger extends Logger {
   setLevel(level: LogLevel): void;
 }
 
-/** Metrics that operators can read in the text form of Prometheus, and this process as they are. */
+/** Metrics that can be read in process and exported in the Prometheus text format. */
 export interface ReadableMetrics extends Metrics, MetricsReader {
   readonly contentType: string;
   text(): Promise<string>;
 }
 
-/** Parts of the process that operators read and set. */
+/** Dependencies and settings of the operational endpoints. */
 export interface OpsParts {
   readonly metrics: ReadableMetrics;
   readonly log: AdjustableLogger;
-  /** Serve profiles of the process. */
+  /** Whether to serve profiles at `/debug/pprof`. */
   readonly enablePprof: boolean;
 }
 
@@ -38,7 +38,7 @@ export function createOpsOptions(
   const metricsText: OpsOptions["metricsText"] = {
     contentType: metrics.contentType,
     text: () => {
-      // It may change at any entry: whoever scrapes gets that of the moment, and none before there is one.
+      // Any log entry can change the cluster version, so read it on each scrape. It is omitted until it is set.
       if (membership.clusterVersion !== undefined) setVersion(membership.clusterVersion);
       return metrics.text();
     },
@@ -49,7 +49,7 @@ export function createOpsOptions(
     const serverVersion = reportedVersions[dialect];
     const clusterVersion = () => {
       const version = membership.clusterVersion;
-      // A cluster that passes for one of 2.3 has the version of that release, once it has any.
+      // When emulating 2.3, report that release as the cluster version, once a cluster version is set.
       return dialect === "2.3" && version !== undefined ? serverVersion.replace(/\.\d+$/, ".0") : version;
     };
     const compat = dialect === "3.7" ? "3.7" : "3.4";

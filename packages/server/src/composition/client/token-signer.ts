@@ -1,16 +1,19 @@
-/** The flag `--auth-token` as the part that signs and reads the tokens of logged-in users. */
+/** Creates the signer and verifier of authentication tokens from the `--auth-token` flag. */
 import { JwtSigner } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import type { Clock, Logger, TokenSigner } from "../../ports/index.ts";
 
-/** Signs nothing and knows no token, where only certificates name users. */
+/** Issues empty tokens and accepts none, for when users authenticate only by client certificate. */
 const noTokens: TokenSigner = {
   refresh: () => false,
   sign: () => Promise.resolve(""),
   verify: () => Promise.resolve(undefined),
 };
 
-/** Opens the signer with its keys; resolves with undefined where tokens are random and the members keep them. */
+/**
+ * Opens the token signer and loads its keys. Resolves to undefined for simple tokens, which are random and stored by
+ * the members.
+ */
 export async function openTokenSigner(
   { authToken }: Pick<ServerConfig, "authToken">,
   { clock, log }: { readonly clock: Clock; readonly log: Logger },

@@ -1,22 +1,24 @@
-/** The flags about requests, streams and keepalive as bounds of the two protocols, zero included. */
+/**
+ * Converts the request size, stream and keepalive flags into gRPC and HTTP/1.1 limits, including the meaning of zero.
+ */
 import type { WireLimits } from "@etcd-ts/wire";
 import type { Http1Limits } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 
-/** Framing of a request on top of its message, as etcd allows for. */
+/** Allowance for request overhead on top of `--max-request-bytes`, as in etcd. */
 const requestOverheadBytes = 512 * 1024;
-/** Defaults of Go's gRPC server, to which etcd leaves the choice where a flag is zero. */
+/** Defaults of Go's gRPC server, which etcd uses when a flag is zero. */
 const pingIntervalMsDefault = 5 * 60_000;
 const keepaliveIntervalMsDefault = 2 * 3_600_000;
 const keepaliveTimeoutMsDefault = 20_000;
-/** Shorter intervals of the server's own pings count as this. */
+/** Minimum interval of server keepalive pings. Shorter intervals are raised to it. */
 const keepaliveIntervalMsMin = 1000;
-/** As many as the protocol can announce. */
+/** The largest stream limit that HTTP/2 can advertise. */
 const streamCountUnlimited = 2 ** 32 - 1;
 
 type LimitFlags = Pick<ServerConfig, "maxRequestBytes" | "maxConcurrentStreams" | "keepAlive">;
 
-/** Bounds of a gRPC connection. Interval and timeout count together only, as in etcd. */
+/** Returns the gRPC connection limits. As in etcd, the keepalive interval and timeout apply only if both are set. */
 export function grpcLimitsOf({ maxRequestBytes, maxConcurrentStreams, keepAlive }: LimitFlags): Partial<WireLimits> {
   const { minTimeMs, intervalMs, timeoutMs } = keepAlive;
   const pings = intervalMs > 0 && timeoutMs > 0;
@@ -29,7 +31,7 @@ export function grpcLimitsOf({ maxRequestBytes, maxConcurrentStreams, keepAlive 
   };
 }
 
-/** Bounds of an HTTP/1.1 request: as large as a gRPC one, whose bytes stand in base64 in it. */
+/** Returns the HTTP/1.1 limits. The body limit fits the largest gRPC request encoded in base64. */
 export function http1LimitsOf({ maxRequestBytes }: LimitFlags): Partial<Http1Limits> {
   return { bodyBytesMax: Math.ceil(((maxRequestBytes + requestOverheadBytes) * 4) / 3) };
 }

@@ -1,6 +1,7 @@
 /**
- * A member inside another program: it takes nothing from that program's environment and changes nothing of its process. Members of one
- * `EmbeddedWorld` share a clock and a network in memory; their data is in memory too, unless it has a directory.
+ * Runs a member inside another program, without reading its environment variables or changing process-wide state.
+ * Members of one `EmbeddedWorld` share a clock and an in-memory network. Data is in memory too, unless a data directory
+ * is given.
  */
 import { type ByteStream, streamPair } from "@etcd-ts/wire";
 import {
@@ -25,12 +26,12 @@ import type { AdjustableLogger } from "../client/ops-options.ts";
 import type { PeerSide } from "../peer/peer-server.ts";
 import { type RunningServer, startServer } from "../process/start-server.ts";
 
-/** Leases that run out in a leap are revoked through the log; this is how often that is looked at. */
+/** Polling interval while waiting for leases that expired in a `leap` to be revoked through the Raft log. */
 const lookEveryMs = 1;
 
-/** Time and network of members that belong together. */
+/** The clock and network shared by a group of embedded members. */
 export class EmbeddedWorld {
-  /** Connections keep their deadlines when the members' time leaps. */
+  /** Real-time clock for connections, so that a `leap` does not trigger their timeouts. */
   readonly connectionClock = new NodeClock({ staysAwake: false });
   readonly clock = new LeapingClock(this.connectionClock);
   readonly random = new NodeRandom();
@@ -40,7 +41,10 @@ export class EmbeddedWorld {
     faults: { delayMsMin: 0, delayMsMax: 0 },
   });
 
-  /** Lets this much time pass at once for these members; resolves when the leases that ran out meanwhile are gone, with their keys. */
+  /**
+   * Advances the clock by `byMs`. Resolves when the leases that expired on these members are revoked and their keys
+   * deleted.
+   */
   async leap(byMs: number, members: readonly Member[]): Promise<void> {
     this.clock.leap(byMs);
     const hasExpired = ({ lessor }: Member) => lessor.leases().some((id) => lessor.timeToLive(id) === undefined);
@@ -49,46 +53,51 @@ export class EmbeddedWorld {
   }
 }
 
-/** Data of a member in memory, as another process would find it. */
+/** The data of an in-memory member, as a restart would find it. */
 export interface MemoryData {
   readonly disk: RamDisk;
   readonly store: RamContent;
 }
 
-/** The settings of an embedded member; none of them is needed. */
+/** Options of an embedded member, all of them optional. */
 export interface EmbeddedOptions {
   /** Flags of `etcd` by name, without dashes. */
   readonly flags?: Readonly<Record<string, string | number | boolean>> | undefined;
-  /** `host:port` to accept clients on, port 0 for a free one; absent: only this process reaches the member. */
+  /**
+   * `host:port` to listen on for clients; port 0 picks a free one. If omitted, only this process can reach the member.
+   */
   readonly listen?: string | undefined;
-  /** Where to keep the data; absent: in memory. */
+  /** The data directory. If omitted, data is kept in memory. */
   readonly dataDir?: string | undefined;
-  /** Data in memory to begin with, which is left as it is. */
+  /** Initial in-memory data. It is copied, not modified. */
   readonly data?: MemoryData | undefined;
   readonly log?: Logger | undefined;
-  /** The member cannot go on, and serves no more. */
+  /** Called on a fatal error, after which the member no longer serves requests. */
   readonly onFatal?: ((error: Error) => void) | undefined;
 }
 
 /** A running member inside this program. */
 export interface EmbeddedMember {
   readonly member: Member;
-  /** URLs that clients outside this program connect to; none unless it listens. */
+  /** URLs for clients outside this program. Empty if the member does not listen. */
   readonly urls: readonly string[];
-  /** Returns a connection for a client within this program, without a socket. */
+  /** Returns an in-process client connection, which uses no socket. */
   connect(): ByteStream;
-  /** Copies the data as of now; undefined where it is in a directory. */
+  /** Returns a copy of the current data; undefined if the member uses a data directory. */
   copyData(): MemoryData | undefined;
-  /** Lets calls under way finish for a moment, then ends the member; nothing of it is left in the process. */
+  /** Waits briefly for in-flight requests, then stops the member and releases all its resources. */
   stop(): Promise<void>;
 }
 
 const dirInMemory = "data";
 const stopGraceMs = 1_000;
-/** A log in memory gives its space back in small pieces, and a clone reads the whole of the last one. */
+/** Size of in-memory WAL segments. Small segments free memory sooner, and a clone reads the whole last segment. */
 const segmentSizeBytes = 250_000;
 
-/** Starts a member; resolves when it serves. Rejects for flags that `etcd` would refuse, and when an address or a directory cannot be had. */
+/**
+ * Starts a member and resolves when it is serving. Rejects on invalid flags, or if an address or data directory is
+ * unavailable.
+ */
 export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptions): Promise<EmbeddedMember> {
   const { dataDir, data, log = silentLogger } = options;
   const { clock, random } = world;
@@ -126,7 +135,7 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
     onRemoved: () => void server.stop(0),
   });
   const urls = server.clientAddresses.map((address, at) => `${config.listenClientUrls[at]!.scheme}://${address}`);
-  // Clients follow the list of members, and a port that the system chose is known only now.
+  // Clients use the URLs in the member list, and an ephemeral port is known only now.
   if (config.listenClientUrls.some(({ port }) => Number(port) === 0)) await server.member.published(urls);
   return {
     member: server.member,
@@ -141,7 +150,7 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
   };
 }
 
-/** Returns the URLs by which members of a world know each other; no name server is ever asked for them. */
+/** Returns the advertised URLs of an embedded member. Their host names are never resolved through DNS. */
 export function embeddedUrls(name: string): { readonly peer: string; readonly client: string } {
   return { peer: `http://${name}.embedded:2380`, client: `http://${name}.embedded:2379` };
 }
@@ -187,7 +196,7 @@ function peersIn({ network }: EmbeddedWorld): PeerSide {
   };
 }
 
-/** The log of the program around us, which decides itself how much it wants to read. */
+/** Adapts the host program's logger, which controls its own level; `setLevel` is a no-op. */
 class FixedLevelLog implements AdjustableLogger {
   readonly #log: Logger;
 

@@ -1,6 +1,4 @@
-/**
- * Data directories on this machine's disk: made of a snapshot, or tidied.
- */
+/** Offline operations on local data directories: snapshot restore, v2 backup and defragmentation. */
 import type { BoltFile } from "@etcd-ts/bbolt";
 import { LmdbBackend, NodeClock, NodeDisk, NodeRandom } from "../../adapters/index.ts";
 import { readDatabase } from "../../bolt/index.ts";
@@ -9,7 +7,7 @@ import { backUpV2, memberPaths, type RestoreOptions, refuseIncomplete, restoreMe
 import { DiskError, diskErrorCodes, type Logger, type Metrics, silentLogger } from "../../ports/index.ts";
 
 const unread = { inc() {}, dec() {}, set() {}, observe() {} };
-/** Takes the figures of a short tool, which nobody reads. */
+/** No-op metrics for short-lived command line tools. */
 export const unreadMetrics: Metrics = {
   counter: () => unread,
   gauge: () => unread,
@@ -19,10 +17,10 @@ export const unreadMetrics: Metrics = {
   histogram: () => unread,
 };
 
-/** Ids of a restored member and of its cluster. */
+/** The IDs of a restored member and its cluster. */
 export type RestoredMember = Awaited<ReturnType<typeof restoreMember>>;
 
-/** Makes the data directory of a member of a new cluster that begins with the content of a database file. */
+/** Creates the data directory for a member of a new cluster, from the content of a database file. */
 export function restoreDirectory(
   file: BoltFile,
   options: RestoreOptions,
@@ -33,15 +31,15 @@ export function restoreDirectory(
   return restoreMember({ ...ports, openBackend }, options, readDatabase(file));
 }
 
-/** A directory, and the place of its log when that is elsewhere. */
+/** A data directory, and the WAL directory if it is separate. */
 export interface DirectoryPaths {
   readonly dataDir: string;
   readonly walDir: string | undefined;
 }
 
 /**
- * Copies the part of a stopped member that API 2 has into a directory that `--force-new-cluster` starts from. Beside it lies a database
- * file that says how far the copy goes, which Go's etcd asks for.
+ * Copies the v2 data of a stopped member into a directory for `--force-new-cluster`. Also writes a database file that
+ * records the index of the copy, which the Go etcd requires.
  */
 export async function backUpDirectory(from: DirectoryPaths, to: DirectoryPaths): Promise<void> {
   const disk = new NodeDisk();
@@ -49,10 +47,13 @@ export async function backUpDirectory(from: DirectoryPaths, to: DirectoryPaths):
   await backUpV2(ports, { from, to });
 }
 
-/** How often a lock is tried that a running member has. */
+/** Retry interval for the lock of a data directory that is in use. */
 const lockPauseMs = 200;
 
-/** Lets `use` work on the directory of a member that does not run. Rejects when it still runs after `timeoutMs`; 0 waits for ever. */
+/**
+ * Runs `use` while holding the lock of a data directory. Rejects if it is still in use after `timeoutMs`; 0 waits
+ * forever.
+ */
 export async function whileStopped<T>(
   dataDir: string,
   timeoutMs: number,
@@ -79,7 +80,10 @@ export async function whileStopped<T>(
   }
 }
 
-/** Gives the free space of a member's store back to the disk. Rejects when the member still runs after `timeoutMs`; 0 waits for ever. */
+/**
+ * Defragments the backend of a stopped member. Rejects if the member is still running after `timeoutMs`; 0 waits
+ * forever.
+ */
 export async function defragmentDirectory(dataDir: string, timeoutMs: number): Promise<void> {
   await whileStopped(dataDir, timeoutMs, async () => {
     const backend = LmdbBackend.open(memberPaths({ dataDir, walDir: undefined }).store);

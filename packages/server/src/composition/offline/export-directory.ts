@@ -1,12 +1,12 @@
-/** The way back to Go's etcd, on this machine's disk. */
+/** Exports a local data directory for migration back to the Go etcd. */
 import { LmdbBackend, NodeClock } from "../../adapters/index.ts";
 import { type ExportedStore, type ExportOptions, exportStore, memberPaths } from "../../member/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { unreadMetrics, whileStopped } from "./data-directory.ts";
 
 /**
- * Makes Go's etcd start on the directory of a stopped member, in the release that the cluster's version names: see `exportStore`. Rejects
- * when the member still runs after `timeoutMs`; 0 waits for ever.
+ * Converts the data directory of a stopped member for the Go etcd release that matches the cluster version; see
+ * `exportStore`. Rejects if the member is still running after `timeoutMs`; 0 waits forever.
  */
 export function exportDirectory(options: ExportOptions, timeoutMs: number): Promise<ExportedStore> {
   return whileStopped(options.dataDir, timeoutMs, async (disk) => {

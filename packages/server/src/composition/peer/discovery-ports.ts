@@ -1,10 +1,10 @@
-/** The flags `--discovery…` as the port through which a member finds its cluster when it starts for the first time. */
+/** Builds the cluster discovery used at bootstrap from the `--discovery…` flags. */
 import { NodeDns, NodeWebClient, rpcEndpoint } from "../../adapters/index.ts";
 import type { ServerConfig, V3DiscoveryConfig } from "../../config/index.ts";
 import { clusterFromSrv, clusterFullText, GrpcKeys, joinByPeers, meetInV2, meetInV3 } from "../../discovery/index.ts";
 import type { Clock, ClusterDiscovery, DiscoveringMember, DnsResolver, Logger, PeerClient } from "../../ports/index.ts";
 
-/** Returns the ports to the world outside the cluster; without the flags there is nothing to discover. */
+/** Returns the DNS resolver and the cluster discovery, which is undefined if no discovery flag is set. */
 export function discoveryPorts(
   config: ServerConfig,
   ports: { readonly clock: Clock; readonly log: Logger; readonly client: PeerClient },
@@ -45,7 +45,10 @@ function discoveryOf(config: ServerConfig, ports: DiscoveryPorts): ClusterDiscov
 
 type V2Discovery = Extract<ServerConfig["discovery"], { kind: "v2" }>;
 
-/** etcd 3.4 turns into a v2 proxy when it finds the cluster full and its fallback is not `exit`. */
+/**
+ * Joins through v2 discovery. If the cluster is full, etcd 3.4 can fall back to being a v2 proxy; this server fails
+ * instead.
+ */
 async function meetThroughV2(
   { url, proxy, fallsBack }: V2Discovery,
   { ports, self }: { ports: DiscoveryPorts; self: DiscoveringMember },

@@ -1,6 +1,6 @@
 /**
- * The pages of a peer port: what a release shows there besides the traffic of members. Paths of that traffic are left to the
- * peer protocol, so members of one cluster may show different releases.
+ * HTTP routes that an emulated release serves on the peer port, apart from peer traffic. Peer traffic always goes to
+ * the peer protocol, so members of one cluster can emulate different releases.
  */
 
 import { firstRoute, peerRouteRules, type RouteRule, refuseMethod } from "../../api/http/index.ts";
@@ -17,7 +17,7 @@ const trafficPaths = /^\/(?:raft\/|leases(?:\/|$)|members\/(?:promote\/|hashkv$)
 
 type PeerPagesConfig = Pick<ServerConfig, "compat" | "legacyCluster" | "listenPeerUrls" | "peerTls">;
 
-/** The member as the pages see it, the release that it tells the others, and its dashboard for theirs. */
+/** Dependencies of the peer routes: the member, the release it reports to peers, and its dashboard. */
 export interface PeerPagesParts {
   readonly member: V2Member;
   readonly auth: V2Auth;
@@ -27,7 +27,7 @@ export interface PeerPagesParts {
   readonly dashboard: Pick<Dashboard, "answerPeer"> | undefined;
 }
 
-/** Returns a handler of pages, which leaves the traffic of members unanswered: `undefined` for that. */
+/** Returns the handler of the peer port's HTTP routes. It returns `undefined` for peer protocol traffic. */
 export function createPeerPages(
   config: PeerPagesConfig,
   { member, auth, access, ops, release, dashboard }: PeerPagesParts,
@@ -44,10 +44,10 @@ export function createPeerPages(
     const { path, method } = request;
     if (trafficPaths.test(path)) return undefined;
     if (path === "/raft") return refuseMethod(method, ["POST"]);
-    // Joining members ask for the list, whatever the release shown.
+    // Joining members request the member list, whichever release is emulated.
     if (path === "/members" && method === "GET") return undefined;
     if (path !== "/version") return dashboard?.answerPeer(request) ?? pages(request);
-    // The version of a cluster is decided by what its members are, not by the releases they pass for.
+    // The cluster version depends on the members' real releases, not on those they emulate.
     return Promise.resolve(pages(request)).then((answer) => ({
       ...answer,
       headers: { ...answer.headers, [releaseHeader]: release },
@@ -55,7 +55,7 @@ export function createPeerPages(
   };
 }
 
-/** Where every peer listener requires a certificate, that certificate is the login of a machine that joins. */
+/** Returns the route rules. If every peer listener requires mTLS, the client certificate authenticates `/join`. */
 function rulesOf({ listenPeerUrls, peerTls }: PeerPagesConfig): readonly RouteRule[] {
   const hasMutualTls = listenPeerUrls.every(isSecure) && (peerTls.clientCertAuth || peerTls.trustedCaFile !== "");
   return hasMutualTls ? [{ path: "/join", read: "public", write: "public" }, ...peerRouteRules] : peerRouteRules;

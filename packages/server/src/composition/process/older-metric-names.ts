@@ -1,4 +1,4 @@
-/** Metrics that 3.5 renamed, by the names of 3.4, which exports both. */
+/** Maps metrics that etcd 3.5 renamed to their old names. etcd 3.4 exports both. */
 import type { OlderNames } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 
@@ -10,7 +10,7 @@ const namesOf34: OlderNames = {
   etcd_mvcc_db_total_size_in_bytes: "etcd_debugging_mvcc_db_total_size_in_bytes",
 };
 
-/** Returns the older names that the release exports as which this server answers. */
+/** Returns the legacy metric names that the emulated release exports. */
 export function olderMetricNames({ compat }: Pick<ServerConfig, "compat">): OlderNames {
   return compat === "3.4" ? namesOf34 : {};
 }

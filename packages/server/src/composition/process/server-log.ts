@@ -1,17 +1,17 @@
-/** Log lines about the server as a whole, in etcd's words: what it was told, where it serves, that it ends. */
+/** Server-level log lines with etcd's messages: the configuration, and the addresses being served. */
 import type { ServerConfig } from "../../config/index.ts";
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import { isSecure, type MemberUrl } from "../../membership/index.ts";
 import type { LogFields, Logger } from "../../ports/index.ts";
 
-/** The program and the machine it runs on. */
+/** The runtime, operating system and architecture of this process. */
 export interface ProcessFacts {
   readonly runtime: string;
   readonly os: string;
   readonly arch: string;
 }
 
-/** Logs the configuration, which is the first thing to look at when a member behaves oddly. It holds no secrets. */
+/** Logs the configuration, the starting point for troubleshooting. The line contains no secrets. */
 export function logConfiguration(log: Logger, config: ServerConfig, { runtime, os, arch }: ProcessFacts): void {
   log.info("starting an etcd server", {
     "etcd-version": config.reportedVersion,
@@ -81,12 +81,12 @@ function limitFields(config: ServerConfig): LogFields {
     "feature-gates": features.map(({ name, isEnabled }) => `${name}=${isEnabled}`).join(","),
     "auto-compaction-mode": autoCompaction.mode === "off" ? "periodic" : autoCompaction.mode,
     "auto-compaction-retention": retention[autoCompaction.mode](),
-    // The phase that etcd 3.7 is in, whatever it is told.
+    // etcd 3.7 is always in this deprecation phase, regardless of the flag.
     "v2-deprecation": "write-only",
   };
 }
 
-/** Logs that clients are served at an address, and whether anybody can listen in. */
+/** Logs that clients are served at an address, and whether the traffic is encrypted. */
 export function logServing(log: Logger, url: MemberUrl, address: string): void {
   const fields = { traffic: "grpc+http", address };
   if (isSecure(url)) log.info("serving client traffic securely", fields);

@@ -1,4 +1,4 @@
-/** The addresses of a machine of 0.4 that stands by: clients are sent to the leader, other machines find nothing. */
+/** Listeners of a 0.4 machine in standby mode. Clients are redirected to the leader, and peers get 404. */
 import { type ClientListener, PageServer } from "../../adapters/index.ts";
 import { createStandbyHandler } from "../../api/legacy/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
@@ -13,7 +13,7 @@ interface StandbyServerParts {
   leaderUrl(): string | undefined;
 }
 
-/** Answers on every address of the configuration from `open()` to `close()`. */
+/** Serves the configured client and peer addresses from `open()` to `close()`. */
 export class StandbyServer {
   readonly #peers: PeerServer;
   readonly #pages: PageServer;
@@ -24,7 +24,7 @@ export class StandbyServer {
     this.#pages = pages;
   }
 
-  /** Opens all addresses of the configuration; rejects, with none left open, when one cannot be had. */
+  /** Opens the client and peer listeners. If one cannot be bound, closes the others and rejects. */
   static async open({ config, ports, leaderUrl }: StandbyServerParts): Promise<StandbyServer> {
     const peers = await PeerServer.open({ config, ...ports });
     peers.serveNothing();
@@ -47,7 +47,7 @@ export class StandbyServer {
     return this.#clients.map(({ address }) => address);
   }
 
-  /** A client for the machines of the cluster. */
+  /** A client for requests to the members of the cluster. */
   get peerClient(): PeerClient {
     return this.#peers.client;
   }

@@ -1,4 +1,7 @@
-/** Starts `etcd gateway`: finds the members' addresses, checks those that DNS told, and passes connections on to them. */
+/**
+ * Starts `etcd gateway`: determines the endpoints, verifies those discovered through DNS, and forwards connections to
+ * them.
+ */
 import { TcpGateway } from "../../adapters/index.ts";
 import type { GatewayConfig } from "../../config/index.ts";
 import { type ClientEndpoint, EndpointPool } from "../../discovery/index.ts";
@@ -6,14 +9,14 @@ import { joinHostPort } from "../../membership/index.ts";
 import type { Clock, Logger, Random } from "../../ports/index.ts";
 import { discoverClients } from "./discover-clients.ts";
 
-/** Collaborators of a gateway: clock, randomness and log. */
+/** Dependencies of a gateway: clock, random source and logger. */
 export interface GatewayPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
 }
 
-/** Starts a gateway; rejects when its address cannot be had, or no member is known. */
+/** Starts a gateway. Rejects if its address cannot be bound or no endpoint is found. */
 export async function startGateway(config: GatewayConfig, ports: GatewayPorts): Promise<TcpGateway> {
   const endpoints = config.discoverySrv === "" ? named(config) : await discoverClients(config, ports.log);
   const pool = new EndpointPool(endpoints, ports);

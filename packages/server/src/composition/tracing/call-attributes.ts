@@ -1,4 +1,4 @@
-/** The spans inside a call of the v3 API, with the names and attributes that etcd gives them; other calls have none. */
+/** Child spans of v3 API calls, with etcd's span names and attributes. Methods not listed here have none. */
 import {
   CompactionRequest,
   DeleteRangeRequest,
@@ -51,7 +51,7 @@ const describers: Readonly<Record<string, (message: Uint8Array) => InnerSpan | u
   [services.Watch.Watch.path]: describeWatch,
 };
 
-/** Describes the work that a request asks for; undefined for requests that have no span of their own, or do not decode. */
+/** Returns the child span for a request; undefined if it has none or cannot be decoded. */
 export function innerSpanOf(path: string, message: Uint8Array): InnerSpan | undefined {
   try {
     return describers[path]?.(message);

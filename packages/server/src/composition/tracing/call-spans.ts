@@ -1,8 +1,8 @@
 /**
- * Makes spans of the calls that a gRPC server handles: one for the call, and one inside it for the work, as etcd has them. A caller whose
- * request carries a trace (`traceparent`) decides whether its calls are traced; others are, so many in a million.
- *
- * Stands before another observer and does nothing until a call ends, except on streams whose requests have spans of their own.
+ * Creates spans for gRPC calls, as etcd does: one for the call, and a child span for the operation. A request with
+ * trace context (`traceparent`) follows the caller's sampling decision; others are sampled at the configured rate per
+ * million. This wraps another observer and does no work until a call ends, except on streams whose messages have their
+ * own spans.
  */
 import { grpcCodeNames, grpcCodes, services } from "@etcd-ts/proto";
 import type { HandledCall, Metadata, WireObserver } from "@etcd-ts/wire";
@@ -14,33 +14,33 @@ import type { SpanExporter } from "./span-exporter.ts";
 const rpcScope = "go.opentelemetry.io/contrib/instrumentation/google.golang.org/grpc/otelgrpc";
 const etcdScope = "go.etcd.io/etcd";
 const million = 1_000_000;
-/** Watches of one stream that are noted; further ones have no span. */
+/** Maximum watches traced per stream. Further watches get no span. */
 const watchesMax = 100;
 const noParent = new Uint8Array(0);
 
-/** Receives finished spans, and decides by chance. */
+/** The exporter, sampling rate and dependencies of `CallSpans`. */
 export interface CallSpansOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly exporter: Pick<SpanExporter, "add" | "hasRoom">;
-  /** How many traces are begun here, of a million calls. */
+  /** Sampling rate, per million, for calls that carry no trace context. */
   readonly samplesPerMillion: number;
 }
 
-/** The trace that a call belongs to, and its own span in it. */
+/** The trace ID and span IDs of a sampled call. */
 interface TracedCall {
   readonly traceId: Uint8Array;
   readonly spanId: Uint8Array;
   readonly parentId: Uint8Array;
-  /** Watches that were begun, which last as long as their stream. */
+  /** Watches created on this stream. Their spans end when the stream does. */
   readonly watches: (InnerSpan & { readonly startedMs: number })[];
 }
 
-/** Observes a server for the sake of traces, and passes everything on. */
+/** A `WireObserver` that creates spans and forwards every event to another observer. */
 export class CallSpans implements WireObserver {
   readonly #inner: WireObserver;
   readonly #options: CallSpansOptions;
-  /** Streams that are under way; null: not traced. */
+  /** Trace state of open streams; null if a stream is not sampled. */
   readonly #streams = new WeakMap<HandledCall, TracedCall | null>();
 
   constructor(inner: WireObserver, options: CallSpansOptions) {
@@ -64,7 +64,12 @@ export class CallSpans implements WireObserver {
     const { traceId, spanId, parentId } = traced;
     const name = path.slice(1);
     this.#options.exporter.add({
-      ...{ traceId, spanId, parentId, name, scope: rpcScope, kind: spanKinds.server },
+      traceId,
+      spanId,
+      parentId,
+      name,
+      scope: rpcScope,
+      kind: spanKinds.server,
       error: serverFaults.has(code) ? grpcCodeNames[code] : undefined,
       ...this.#calendar(call.startedMs, endedMs),
       attributes: {
@@ -99,11 +104,11 @@ export class CallSpans implements WireObserver {
     this.#inner.onTraffic(receivedBytes, sentBytes);
   }
 
-  /** Returns the place of a call in its trace, or null when it is not traced. */
+  /** Returns the trace context of a call, or null if it is not sampled or the export queue is full. */
   #trace(metadata: Metadata): TracedCall | null {
     const { random, exporter, samplesPerMillion } = this.#options;
     if (!exporter.hasRoom) return null;
-    // W3C Trace Context: version, trace, the caller's span, flags, of which the first says that the trace is recorded.
+    // W3C Trace Context: version, trace ID, parent span ID, flags. The lowest flag bit means sampled.
     const [, trace, parent, flags] =
       /^[0-9a-f]{2}-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})/.exec(metadata.get("traceparent") ?? "") ?? [];
     const isWanted = flags === undefined ? random.below(million) < samplesPerMillion : (Number(`0x${flags}`) & 1) === 1;
@@ -119,8 +124,15 @@ export class CallSpans implements WireObserver {
     { name, attributes, startedMs, endedMs }: InnerSpan & { readonly startedMs: number; readonly endedMs: number },
   ): void {
     this.#options.exporter.add({
-      ...{ traceId, spanId: this.#newId(), parentId, name, attributes, scope: etcdScope },
-      ...{ error: undefined, kind: spanKinds.internal, ...this.#calendar(startedMs, endedMs) },
+      traceId,
+      spanId: this.#newId(),
+      parentId,
+      name,
+      attributes,
+      scope: etcdScope,
+      error: undefined,
+      kind: spanKinds.internal,
+      ...this.#calendar(startedMs, endedMs),
     });
   }
 
@@ -137,7 +149,7 @@ export class CallSpans implements WireObserver {
   }
 }
 
-/** Codes for which the server is to blame, not the caller. */
+/** Status codes that indicate a server error rather than a client error. */
 const serverFaults: ReadonlySet<number> = new Set([
   grpcCodes.unknown,
   grpcCodes.deadlineExceeded,
@@ -147,7 +159,7 @@ const serverFaults: ReadonlySet<number> = new Set([
   grpcCodes.dataLoss,
 ]);
 
-/** Returns the name of a code as traces have it: `OUT_OF_RANGE`. */
+/** Returns the name of a status code as traces spell it, such as `OUT_OF_RANGE`. */
 function statusName(code: number): string {
   if (code === grpcCodes.canceled) return "CANCELLED";
   return (grpcCodeNames[code] ?? "Unknown").replace(/([a-z])([A-Z])/g, "$1_$2").toUpperCase();

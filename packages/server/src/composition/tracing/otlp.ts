@@ -1,38 +1,38 @@
 /**
- * Encodes spans as OpenTelemetry's collectors take them: the message `ExportTraceServiceRequest` of OTLP, of which only the fields
- * that are written here are known.
+ * Encodes spans as an OpenTelemetry (OTLP) `ExportTraceServiceRequest`. Only the fields that are needed are
+ * implemented:
  *
- *   request { 1 resource spans { 1 resource { 1 attributes }, 2 scope spans { 1 scope { 1 name }, 2 spans } } }
+ * request { 1 resource spans { 1 resource { 1 attributes }, 2 scope spans { 1 scope { 1 name }, 2 spans } } }
  */
 
 /** The gRPC method that takes the encoded request. */
 export const exportPath = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 
-/** A value that a span may carry. */
+/** The value of a span or resource attribute. */
 export type AttributeValue = string | boolean | number | bigint;
 /** Values by name, in the order in which they are sent. */
 export type Attributes = Readonly<Record<string, AttributeValue>>;
 
-/** The kinds of spans: a piece of work inside the server, or an answer to somebody outside. */
+/** OTLP span kinds: an internal operation, or the handling of a remote request. */
 export const spanKinds = { internal: 1, server: 2 } as const;
 
-/** A piece of work with its time, inside a trace that other programs may have begun. */
+/** A timed operation within a trace, which may have started in another service. */
 export interface Span {
-  /** Has 16 bytes, alike in all programs that take part. */
+  /** The 16-byte trace ID, shared by all spans of the trace. */
   readonly traceId: Uint8Array;
-  /** Has 8 bytes of its own. */
+  /** The 8-byte ID of this span. */
   readonly spanId: Uint8Array;
-  /** The span that this one is part of; empty at the root of a trace. */
+  /** The ID of the parent span; empty for a root span. */
   readonly parentId: Uint8Array;
   readonly name: string;
-  /** The library that measures; collectors group by it. */
+  /** The instrumentation scope, by which collectors group spans. */
   readonly scope: string;
   readonly kind: (typeof spanKinds)[keyof typeof spanKinds];
-  /** Milliseconds since 1970, with a fraction. */
+  /** Milliseconds since the Unix epoch, with a fractional part. */
   readonly startMs: number;
   readonly endMs: number;
   readonly attributes: Attributes;
-  /** Why it failed; undefined: it did not. */
+  /** The error description; undefined on success. */
   readonly error: string | undefined;
 }
 
@@ -89,7 +89,7 @@ function number(id: number, value: bigint): Uint8Array {
   return Uint8Array.from([...varint(BigInt(id * 8)), ...varint(BigInt.asUintN(64, value))]);
 }
 
-/** Nanoseconds since 1970 as 64 fixed bits. */
+/** Encodes a timestamp as a fixed64 field of nanoseconds since the Unix epoch. */
 function time(id: number, ms: number): Uint8Array {
   const encoded = new Uint8Array(9);
   encoded[0] = id * 8 + 1;

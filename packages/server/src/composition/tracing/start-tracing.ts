@@ -1,4 +1,7 @@
-/** Traces as the flags ask for them: nothing of it runs, and nobody is connected to, without `--enable-distributed-tracing`. */
+/**
+ * Sets up distributed tracing from the flags. Without `--enable-distributed-tracing`, nothing runs and no connection is
+ * made.
+ */
 import type { WireObserver } from "@etcd-ts/wire";
 import { rpcEndpoint } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
@@ -8,11 +11,11 @@ import { SpanExporter } from "./span-exporter.ts";
 
 const dialTimeoutMs = 5_000;
 
-/** Makes spans of what a server does, until it is closed. */
+/** Traces the requests of a server until it is closed. */
 export interface Tracing {
-  /** Returns an observer that passes everything on to this one. */
+  /** Returns a tracing observer that forwards every event to `observer`. */
   around(observer: WireObserver): WireObserver;
-  /** Sends what waits and disconnects from the collector. */
+  /** Sends the last batch of spans and disconnects from the collector. */
   close(): Promise<void>;
 }
 
