@@ -98,7 +98,7 @@ test("a request whose answer drips in without end is given up in its time", asyn
       ),
     new Promise<string>((resolve) => setTimeout(resolve, 60_000, "still waiting").unref()),
   ]);
-  assert.equal(outcome, "no answer within 1000 ms");
+  assert.equal(outcome, "no response within 1000 ms");
 });
 
 test("a server that changes the protocol unasked ends requests and streams, which else would never end", async () => {
@@ -115,12 +115,12 @@ test("a server that changes the protocol unasked ends requests and streams, whic
       () => "answered",
       (error: Error) => error.message,
     );
-  assert.equal(await requested, "the connection was closed without an answer");
+  assert.equal(await requested, "the connection was closed without a response");
   const streamed = new Promise<string | undefined>((resolve) => {
     const onEnd: StreamEvents["onEnd"] = ({ error }) => resolve(error?.message);
     open().openStream(url, { ...asked, silenceMs: 60_000 }, { onOpen() {}, onData() {}, onEnd });
   });
-  assert.equal(await streamed, "the connection was closed without an answer");
+  assert.equal(await streamed, "the connection was closed without a response");
 });
 
 test("an upload that waits for its reader again and again leaves no listener behind", async () => {

@@ -112,7 +112,7 @@ export class HttpPeerConnector implements PeerConnector {
     );
     let isAnswered = false;
     outgoing.on("close", () => {
-      if (!isAnswered) end({ error: new Error("the connection was closed without an answer") });
+      if (!isAnswered) end({ error: new Error("the connection was closed without a response") });
     });
     outgoing.on("response", (incoming) => {
       isAnswered = true;
@@ -143,7 +143,7 @@ export class HttpPeerConnector implements PeerConnector {
         reject(error);
         outgoing.destroy();
       };
-      const giveUp = () => fail(new Error(`no answer within ${timeoutMs} ms`));
+      const giveUp = () => fail(new Error(`no response within ${timeoutMs} ms`));
       // Silence breaks an upload; from its last byte on, an answer that drips in has no more time than one that does not come.
       outgoing.setTimeout(timeoutMs, giveUp);
       let timer: NodeJS.Timeout | undefined;
@@ -153,7 +153,7 @@ export class HttpPeerConnector implements PeerConnector {
       outgoing.on("error", fail);
       outgoing.on("close", () => {
         clearTimeout(timer);
-        if (!isAnswered) fail(new Error("the connection was closed without an answer"));
+        if (!isAnswered) fail(new Error("the connection was closed without a response"));
       });
       outgoing.on("response", (incoming) => {
         isAnswered = true;
@@ -256,7 +256,7 @@ function collect(incoming: IncomingMessage): Promise<LinkAnswer> {
     let size = 0;
     incoming.on("data", (chunk: Buffer) => {
       size += chunk.length;
-      if (size > answerBytesMax) incoming.destroy(new Error("the answer is too large"));
+      if (size > answerBytesMax) incoming.destroy(new Error("the response is too large"));
       else chunks.push(chunk);
     });
     incoming.on("end", () => {
@@ -264,6 +264,6 @@ function collect(incoming: IncomingMessage): Promise<LinkAnswer> {
       resolve({ status: incoming.statusCode ?? 0, headers, body: Buffer.concat(chunks) });
     });
     incoming.on("error", reject);
-    incoming.on("close", () => reject(new Error("the answer was cut off")));
+    incoming.on("close", () => reject(new Error("the response is truncated")));
   });
 }

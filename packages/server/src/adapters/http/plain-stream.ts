@@ -83,7 +83,7 @@ class PlainStream implements OpenedStream {
     );
     this.#socket.on("close", () => {
       const reason =
-        this.#head === undefined ? "the stream ended unexpectedly" : "the connection was closed without an answer";
+        this.#head === undefined ? "the stream ended unexpectedly" : "the connection was closed without a response";
       this.#end({ error: new Error(reason) });
     });
     this.#socket.write(question);

@@ -103,7 +103,7 @@ export class TcpGateway {
         socket.setTimeout(0);
         resolve(socket);
       });
-      socket.once("timeout", () => socket.destroy(new Error(`no answer within ${connectTimeoutMs} ms`)));
+      socket.once("timeout", () => socket.destroy(new Error(`no response within ${connectTimeoutMs} ms`)));
       socket.once("error", resolve);
       socket.once("close", () => resolve(new Error("closed")));
     });

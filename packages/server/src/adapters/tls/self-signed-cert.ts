@@ -58,7 +58,10 @@ function isUsable(files: CertificateFiles, { clock, log }: SelfSignedOptions): b
   try {
     const certificate = readKeyPair(files).chain[0]!;
     if (!isRunningOut(certificate, clock)) return true;
-    log.info("the self-signed certificate runs out", { path: files.certFile, "not-after": certificate.validTo });
+    log.info("the self-signed certificate is about to expire; generating a new one", {
+      path: files.certFile,
+      "not-after": certificate.validTo,
+    });
   } catch (error) {
     // A crash may have come between the two files.
     log.warn("the self-signed certificate cannot be used", { path: files.certFile, error });

@@ -214,7 +214,7 @@ test("files that are gone, cut off or of no use leave the old ones in force, and
   }
   const reasons = told.map(([message, { error }]) => `${message}: ${(error as Error).message}`);
   assert.equal(reasons.length, 3);
-  for (const reason of reasons) assert.match(reason, /^failed to reload certificates; going on with the old ones: /);
+  for (const reason of reasons) assert.match(reason, /^failed to reload certificates; keeping the previous ones: /);
 });
 
 test("files are looked at once a second, not once a connection", async () => {

@@ -118,7 +118,7 @@ export class TlsMaterial {
   #judge(socket: TLSSocket, { error, purpose, host }: Verdict): string | undefined {
     const { config, clock } = this.#options;
     const names = socket.getPeerCertificate();
-    if (!names || Object.keys(names).length === 0) return "tls: no certificate was shown";
+    if (!names || Object.keys(names).length === 0) return "tls: no certificate was presented";
     const revoked = this.#revoked.value;
     // Asked for last, and only where it matters: before Node 24 a client gets it once, and hears nothing of certificates after it.
     const certificate = error || revoked.size > 0 ? socket.getPeerX509Certificate() : undefined;
@@ -166,7 +166,7 @@ export class TlsMaterial {
         this.#context = this.#createContext();
         isReloaded = true;
       } catch (error) {
-        this.#warn("failed to reload certificates; going on with the old ones", error as Error);
+        this.#warn("failed to reload certificates; keeping the previous ones", error as Error);
       }
     }
     if (isReloaded) log.info("reloaded certificates", { "cert-file": config.certFile });
