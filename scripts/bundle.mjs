@@ -2,7 +2,17 @@
 // the pieces that they share, the dashboard's page, and the types. Loading four hundred modules one by one would take as long as everything
 // else at a start. Libraries stay outside those for programs, and are the same ones.
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { copyPage, madePage } from "./page.mjs";
@@ -10,6 +20,8 @@ import { copyPage, madePage } from "./page.mjs";
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const packages = join(root, "packages");
 const made = join(root, "dist");
+/** The .proto files of the public API, shipped as `dist/proto/`. */
+const protoFolder = join(packages, "proto/schema/api");
 
 /** Programs by the name of their file in `dist/`. */
 const commands = {
@@ -42,6 +54,7 @@ export function bundle() {
     bundleModules(libraries, fresh, ["--splitting", "--chunk-names=parts/[hash]"]);
     writeFileSync(join(fresh, "index.js"), whole);
     copyPage(join(fresh, "dashboard"));
+    cpSync(protoFolder, join(fresh, "proto"), { recursive: true });
     copyTypes(join(fresh, "types"));
     // Servers may be starting from the files of before.
     if (existsSync(made)) renameSync(made, `${fresh}.before`);
@@ -56,7 +69,8 @@ function isFresh() {
   const isOlder = (path) => (modifiedMs(path) ?? 0) < madeMs;
   const compiled = readdirSync(packages).map((name) => join(packages, name, "tsconfig.tsbuildinfo"));
   const ours = ["bundle.mjs", "bundle-commands.mjs"].map((name) => join(root, "scripts", name));
-  return madeMs !== undefined && [...compiled, ...ours, madePage].every(isOlder);
+  const protoFiles = readdirSync(protoFolder).map((name) => join(protoFolder, name));
+  return madeMs !== undefined && [...compiled, ...ours, ...protoFiles, madePage].every(isOlder);
 }
 
 function modifiedMs(path) {

@@ -1,6 +1,6 @@
-// `npm run generate -w packages/proto`: writes src/generated/*.ts from schema/*.schema. Straight-line code for every message:
-// a constructor, a size function, a writer that works from the back to the front, and a reader. The output is checked in;
-// a test generates again and compares.
+// `npm run generate -w packages/proto`: writes src/generated/*.ts from the .proto files in schema/. Straight-line code for every
+// message: a constructor, a size function, a writer that works from the back to the front, and a reader. The output is
+// checked in; a test generates again and compares.
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -77,8 +77,8 @@ export type ${name} = (typeof ${name})[keyof typeof ${name}];
 // ---------------------------------------------------------------- one message
 
 function messageCode(message) {
-  const { name, pkg, protoName, fields } = message;
-  return `/** Message ${pkg.protoName}.${protoName}. */
+  const { name, fullName, fields } = message;
+  return `/** Message ${fullName}. */
 export interface ${name} {
 ${fields.map((field) => `  ${field.localName}${field.isAdded ? "?" : ""}: ${declaredType(message, field)};\n`).join("")}${
   message.keep
@@ -102,8 +102,8 @@ ${fields
 ${sizeCode(message)}
 ${writeCode(message)}
 ${readCode(message)}
-/** Codec of ${pkg.protoName}.${protoName}. */
-export const ${name}: Codec<${name}> = defineMessage<${name}>("${pkg.protoName}.${protoName}", [
+/** Codec of ${fullName}. */
+export const ${name}: Codec<${name}> = defineMessage<${name}>("${fullName}", [
 ${fields.map((field) => `  ${fieldInfo(message, field)},\n`).join("")}], { create: create${name}, size: size${name}, write: write${name}, read: read${name} });
 `;
 }

@@ -1,168 +1,206 @@
-// Parses the schema files (see schema/README.md) into plain objects and checks what can be wrong with them.
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+// Parses the .proto files (see schema/README.md) with protobufjs and converts them to the generator's model: plain objects for
+// packages, enums, messages, fields and services. Rejects the protobuf features that the generator does not implement.
+import { existsSync, readdirSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import protobuf from "protobufjs";
 
-const scalars = {
-  bool: { type: "bool" },
-  string: { type: "string" },
-  bytes: { type: "bytes" },
-  int32: { type: "int32" },
-  uint32: { type: "uint32" },
-  int64: { type: "int64", integer64: "saturating" },
-  uint64: { type: "uint64", integer64: "saturating" },
-  log64: { type: "uint64", integer64: "strict" },
-  id64: { type: "int64", integer64: "bigint" },
-  uid64: { type: "uint64", integer64: "bigint" },
-};
+/** The TypeScript module of each protobuf package whose name differs from the package's. */
+const moduleNames = { "grpc.health.v1": "healthpb", etcdts: "inspectpb", "etcdts.raw": "raw" };
+/** Files that share a package, in the order in which their messages are generated. */
+const fileOrder = ["rpc.proto", "raft_internal.proto", "etcdserver.proto"];
+const optionsFile = "etcdts_options.proto";
+const scalarTypes = ["bool", "string", "bytes", "int32", "uint32", "int64", "uint64"];
+const protobufjsFolder = dirname(fileURLToPath(import.meta.resolve("protobufjs")));
 
-/** Reads every schema file of a folder; returns packages in the order of their file names, with all names resolved. */
+/** Reads the .proto files below a folder. Returns their packages, sorted by module name, with all type references resolved. */
 export function readSchemas(folder) {
-  const packages = readdirSync(folder)
-    .filter((name) => name.endsWith(".schema"))
+  const paths = readdirSync(folder, { recursive: true })
+    .filter((path) => path.endsWith(".proto") && basename(path) !== optionsFile)
     .sort()
-    .map((name) => parse(name, readFileSync(join(folder, name), "utf8")));
-  const byName = new Map(packages.map((pkg) => [pkg.name, pkg]));
-  for (const pkg of packages) for (const message of pkg.messages) resolve(message, pkg, byName);
-  markMerged(packages);
-  return packages;
-}
-
-function parse(file, text) {
-  const pkg = { name: "", protoName: "", imports: [], enums: [], messages: [], services: [] };
-  let current;
-  text.split("\n").forEach((line, index) => {
-    const words = line.trim().split(/\s+/);
-    const fail = (why) => {
-      throw new Error(`${file}:${index + 1}: ${why}: ${line}`);
-    };
-    if (line.trim() === "") return;
-    if (line.startsWith("  ")) {
-      if (current === undefined) fail("a field outside of a message");
-      current.add(words, fail);
-      return;
+    .sort((a, b) => fileOrder.indexOf(basename(a)) - fileOrder.indexOf(basename(b)))
+    .map((path) => join(folder, path));
+  const root = load(paths, [join(folder, "api"), join(folder, "internal"), protobufjsFolder]);
+  const packages = new Map();
+  const declared = [...declarationsIn(root)];
+  for (const path of paths) {
+    for (const node of declared.filter(({ filename }) => filename === path)) {
+      const protoName = node.parent.fullName.slice(1);
+      if (!packages.has(protoName)) packages.set(protoName, emptyPackage(protoName));
+      declare(packages.get(protoName), node, node.name);
     }
-    current = open(pkg, words, fail);
-  });
-  return pkg;
+  }
+  const sorted = [...packages.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  link(sorted);
+  return sorted;
 }
 
-function open(pkg, words, fail) {
-  const [kind, name, ...rest] = words;
-  const alias = rest.indexOf("=") >= 0 ? rest[rest.indexOf("=") + 1] : undefined;
-  if (kind === "package") {
-    Object.assign(pkg, {
-      name,
-      protoName: alias ?? name,
-      proto2: rest.includes("proto2"),
-      keep: rest.includes("keep"),
-    });
-  } else if (kind === "import") pkg.imports.push(name);
-  else if (kind === "enum") pkg.enums.push(parseEnum(pkg, name, rest));
-  else if (kind === "message") {
-    const message = {
-      pkg,
-      protoName: alias ?? name,
-      name: name.replaceAll(".", ""),
-      proto2: pkg.proto2 || rest.includes("proto2"),
-      keep: pkg.keep || rest.includes("keep"),
-      fields: [],
-    };
-    message.add = (field, failField) => message.fields.push(parseField(message, field, failField));
-    pkg.messages.push(message);
-    return message;
-  } else if (kind === "service") {
-    const service = { name, protoName: `${pkg.protoName}.${name}`, methods: [] };
-    service.add = (method) => service.methods.push(parseMethod(service, method));
-    pkg.services.push(service);
-    return service;
-  } else fail("unknown word");
-  return undefined;
+function load(paths, importFolders) {
+  const root = new protobuf.Root();
+  root.resolvePath = (_importer, name) => importFolders.map((folder) => join(folder, name)).find(existsSync) ?? name;
+  return root.loadSync(paths, { keepCase: true }).resolveAll();
 }
 
-function parseEnum(pkg, protoName, rest) {
-  const [outer, inner] = protoName.split(".");
-  const values = rest.map((pair) => pair.split("=")).map(([name, number]) => [name, Number(number)]);
-  return { pkg, protoName, name: inner === undefined ? outer : inner === "Type" ? `${outer}Type` : inner, values };
+/** Yields the top-level enums, messages and services of every package, in declaration order. */
+function* declarationsIn(namespace) {
+  for (const node of namespace.nestedArray) {
+    if (node.constructor === protobuf.Namespace) yield* declarationsIn(node);
+    else yield node;
+  }
 }
 
-function parseField(message, words, fail) {
-  const rest = [...words];
-  const oneof = rest[0] === "oneof" ? rest.splice(0, 2)[1].replace(":", "") : undefined;
-  const number = Number(rest.shift());
-  const modifier = ["repeated", "always", "optional", "added"].includes(rest[0]) ? rest.shift() : undefined;
-  const [typeName, protoName] = rest;
-  if (!(number > 0) || protoName === undefined || rest.length !== 2) fail("not a field");
-  if (message.fields.some((field) => field.number >= number)) fail("field numbers must ascend");
+function emptyPackage(protoName) {
+  return { name: moduleNames[protoName] ?? protoName, protoName, imports: [], enums: [], messages: [], services: [] };
+}
+
+/** Adds a declaration and those nested in it to a package. `protoName` is its name within the package. */
+function declare(pkg, node, protoName) {
+  if (node instanceof protobuf.Service) pkg.services.push(serviceOf(node));
+  else if (node instanceof protobuf.Enum) pkg.enums.push(enumOf(pkg, node, protoName));
+  else if (node instanceof protobuf.Type) {
+    pkg.messages.push(messageOf(pkg, node, protoName));
+    for (const field of node.fieldsArray.filter(({ map }) => map)) {
+      const entry = mapEntryOf(field);
+      declare(pkg, entry, `${protoName}.${entry.name}`);
+    }
+    for (const nested of node.nestedArray.filter((one) => !one.getOption("map_entry")))
+      declare(pkg, nested, `${protoName}.${nested.name}`);
+  } else fail(node, "extensions are not supported");
+}
+
+function enumOf(pkg, node, protoName) {
+  const name = node.name === "Type" ? protoName.replaceAll(".", "") : node.name;
+  return { pkg, node, protoName, name, values: Object.entries(node.values) };
+}
+
+function messageOf(pkg, node, protoName) {
+  const fields = node.fieldsArray.map(fieldOf).sort((a, b) => a.number - b.number);
   return {
-    number,
-    typeName,
-    protoName,
-    localName: localNameOf(protoName),
-    goName: goNameOf(protoName),
-    oneof,
-    repeated: modifier === "repeated",
-    isAdded: modifier === "added",
-    presence:
-      modifier === "always"
-        ? "always"
-        : modifier === "optional" || modifier === "added" || oneof
-          ? "optional"
-          : "implicit",
+    pkg,
+    node,
+    fullName: optionOf(node, "view_of") ?? `${pkg.protoName}.${protoName}`,
+    name: capitalize(protoName.replaceAll(".", "")),
+    keep: optionOf(node, "keep_unknown_fields") === true,
+    fields,
   };
 }
 
-function parseMethod(service, words) {
-  const paths = words.filter((word) => word.startsWith("/"));
-  const arrow = words.indexOf("->");
-  const [before, after] = [words.slice(1, arrow), words.slice(arrow + 1, words.length - paths.length)];
-  const streams = `${before.length === 2 ? "client" : ""}${after.length === 2 ? "server" : ""}`;
+/** A map is encoded as a repeated message with the fields `key` and `value`. Returns that message, creating it on first use. */
+function mapEntryOf(field) {
+  const name = `${goNameOf(field.name)}Entry`;
+  if (field.parent.get(name) === null) {
+    const entry = new protobuf.Type(name, { map_entry: true });
+    entry.add(new protobuf.Field("key", 1, field.keyType)).add(new protobuf.Field("value", 2, field.type));
+    field.parent.add(entry);
+    field.root.resolveAll();
+  }
+  return field.parent.get(name);
+}
+
+function fieldOf(node) {
+  const targetNode = node.map ? mapEntryOf(node) : node.resolvedType;
+  const type = targetNode === null ? node.type : targetNode instanceof protobuf.Enum ? "enum" : "message";
+  if (targetNode === null && !scalarTypes.includes(type)) fail(node, `the type ${type} is not supported`);
+  if (node.required || node.getOption("default") !== undefined) fail(node, "required and default are not supported");
+  const repeated = node.repeated || node.map;
+  const isProto2 = syntaxOf(node) === "proto2";
   return {
-    name: words[0],
-    path: `/${service.protoName}/${words[0]}`,
-    request: before.at(-1),
-    response: after.at(-1),
-    kind: { "": "unary", client: "clientStream", server: "serverStream", clientserver: "bidi" }[streams],
-    gatewayPaths: paths,
+    number: node.id,
+    protoName: node.name,
+    localName: localNameOf(node.name),
+    goName: goNameOf(node.name),
+    type,
+    targetNode,
+    integer64: integer64Of(node),
+    // protobufjs represents a proto3 `optional` field as a oneof with one member.
+    oneof: node.getOption("proto3_optional") ? undefined : node.partOf?.name,
+    repeated,
+    packed: repeated && node.packed && !["string", "bytes", "message"].includes(type),
+    isAdded: optionOf(node, "optional_property") === true,
+    presence: repeated ? "implicit" : presenceOf(node, type, isProto2),
+    lossy: isProto2,
   };
+}
+
+function presenceOf(node, type, isProto2) {
+  if (optionOf(node, "always_encode")) return "always";
+  if (node.partOf !== null || optionOf(node, "optional_property")) return "optional";
+  // Empty proto2 bytes are omitted, as in etcd. An absent message is undefined in either syntax.
+  return isProto2 && type !== "bytes" && type !== "message" ? "optional" : "implicit";
+}
+
+function integer64Of(node) {
+  const allowed = { int64: ["SATURATING", "BIGINT"], uint64: ["SATURATING", "STRICT", "BIGINT"] }[node.type];
+  const chosen = optionOf(node, "integer");
+  if (chosen !== undefined && !allowed?.includes(chosen))
+    fail(node, `(etcdts.integer) = ${chosen} is not valid for the type ${node.type}`);
+  return allowed === undefined ? undefined : (chosen ?? "SATURATING").toLowerCase();
+}
+
+/** Returns "proto2" or "proto3". protobufjs records the syntax on top-level declarations only, and has no public accessor. */
+function syntaxOf(node) {
+  return node._edition ?? syntaxOf(node.parent);
+}
+
+function serviceOf(node) {
+  const protoName = node.fullName.slice(1);
+  const methods = node.methodsArray.map((method) => ({
+    name: method.name,
+    path: `/${protoName}/${method.name}`,
+    request: method.requestType,
+    response: method.responseType,
+    kind: kindOf(method),
+    gatewayPaths: optionValuesOf(method, "gateway_path"),
+  }));
+  return { name: node.name, protoName, methods };
+}
+
+function kindOf({ requestStream, responseStream }) {
+  if (requestStream) return responseStream ? "bidi" : "clientStream";
+  return responseStream ? "serverStream" : "unary";
+}
+
+function optionOf(node, name) {
+  return optionValuesOf(node, name).at(-1);
+}
+
+/** Returns the values of a custom option. Rejects undeclared custom options on the node, which protobufjs would accept. */
+function optionValuesOf(node, name) {
+  const options = (node.parsedOptions ?? []).flatMap(Object.entries).filter(([key]) => key.startsWith("("));
+  for (const [key] of options)
+    if (node.root.lookup(key.slice(1, -1)) === null) fail(node, `the option ${key} is not declared in ${optionsFile}`);
+  return options.filter(([key]) => key === `(etcdts.${name})`).map(([, value]) => value);
+}
+
+/** Points each enum or message field at its type, and derives the imports of each package. */
+function link(packages) {
+  const types = new Map(packages.flatMap((pkg) => [...pkg.enums, ...pkg.messages]).map((type) => [type.node, type]));
+  for (const pkg of packages) {
+    for (const field of pkg.messages.flatMap(({ fields }) => fields).filter(({ targetNode }) => targetNode !== null)) {
+      field.target = types.get(field.targetNode) ?? fail(field.targetNode, "types of other projects are not supported");
+      // Occurrences of a singular message field are merged, so its type needs a reader that can continue from a base.
+      if (field.type === "message" && !field.repeated) field.target.merged = true;
+      const home = field.target.pkg;
+      if (home !== pkg && !pkg.imports.includes(home.name)) pkg.imports.push(home.name);
+    }
+  }
 }
 
 /** `range_end` → `rangeEnd`, `ID` → `id`, `peerURLs` → `peerUrls`, `RemainingTTL` → `remainingTtl`. */
-export function localNameOf(protoName) {
-  const calm = protoName.replaceAll("URLs", "Urls").replaceAll("TTL", "Ttl").replaceAll("ID", "Id");
-  const joined = calm.replace(/_+(.)/g, (_, letter) => letter.toUpperCase());
+function localNameOf(protoName) {
+  const words = protoName.replaceAll("URLs", "Urls").replaceAll("TTL", "Ttl").replaceAll("ID", "Id");
+  const joined = words.replace(/_+(.)/g, (_, letter) => letter.toUpperCase());
   return joined[0].toLowerCase() + joined.slice(1);
 }
 
 function goNameOf(protoName) {
-  const joined = protoName.replace(/_([a-z0-9])/g, (_, letter) => letter.toUpperCase());
-  return joined[0].toUpperCase() + joined.slice(1);
+  return capitalize(protoName.replace(/_([a-z0-9])/g, (_, letter) => letter.toUpperCase()));
 }
 
-function resolve(message, pkg, byName) {
-  for (const field of message.fields) {
-    const scalar = scalars[field.typeName];
-    if (scalar !== undefined) Object.assign(field, scalar);
-    else {
-      const dot = field.typeName.indexOf(".");
-      const home = byName.get(field.typeName.slice(0, dot));
-      const owner = dot > 0 && home !== undefined ? home : pkg;
-      const name = owner === pkg ? field.typeName : field.typeName.slice(dot + 1);
-      const target =
-        owner.enums.find((one) => one.protoName === name) ??
-        owner.messages.find((one) => one.name === name.replaceAll(".", ""));
-      if (target === undefined) throw new Error(`${pkg.name}.${message.name}: no type ${field.typeName}`);
-      Object.assign(field, { type: target.values ? "enum" : "message", target });
-    }
-    field.packed = field.repeated && !message.proto2 && !["string", "bytes", "message"].includes(field.type);
-    field.lossy = message.proto2;
-  }
+function capitalize(name) {
+  return name[0].toUpperCase() + name.slice(1);
 }
 
-/** A singular message field may come in several pieces that are merged; only such messages need a reader that can continue. */
-function markMerged(packages) {
-  for (const pkg of packages) {
-    for (const message of pkg.messages) {
-      for (const field of message.fields) if (field.type === "message" && !field.repeated) field.target.merged = true;
-    }
-  }
+function fail(node, reason) {
+  throw new Error(`${node.filename}: ${node.fullName.slice(1)}: ${reason}`);
 }
