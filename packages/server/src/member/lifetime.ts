@@ -1,11 +1,11 @@
-/** Whether a member still serves. It ends once: by a failure of its log or store, or because it is told to stop. */
+/** Tracks whether a member is still serving. It stops permanently after a WAL or store failure, or on shutdown. */
 export class Lifetime {
-  /** Why the member stopped serving by itself, if it did. */
+  /** The fatal error that stopped the member, if any. */
   failure: Error | undefined;
-  /** Whether the member was told to stop. */
+  /** Whether a shutdown of the member has started. */
   isStopping = false;
 
-  /** Whether requests are refused, because the member has failed or is stopping. */
+  /** Whether requests are rejected, because the member has failed or is shutting down. */
   get isOver(): boolean {
     return this.failure !== undefined || this.isStopping;
   }

@@ -1,7 +1,7 @@
-/** The `etcd_server_*` metrics that a member feeds itself; names and meanings are etcd's. */
+/** The `etcd_server_*` and related metrics that the member updates, with etcd's names and meanings. */
 import type { Metrics } from "../ports/index.ts";
 
-/** Figures of a member that are read when somebody asks for the metrics. */
+/** The member state that gauges read at scrape time. */
 export interface MeteredMember {
   readonly leaderId: bigint;
   readonly isLeader: boolean;
@@ -13,7 +13,7 @@ export interface MeteredMember {
   raftStatus(): { readonly commit: number };
 }
 
-/** Declares the metrics that are read from the member. */
+/** Declares the gauges that are read from the member at scrape time. */
 export function declareGauges(metrics: Metrics, member: MeteredMember): void {
   const flag = (read: () => boolean) => () => (read() ? 1 : 0);
   const gauge = (name: string, help: string, read: () => number) => metrics.gaugeOf({ name, help }, read);
@@ -43,7 +43,7 @@ export function declareGauges(metrics: Metrics, member: MeteredMember): void {
   gauge("etcd_debugging_auth_revision", "The current revision of auth store.", () => member.auth.store.revision);
 }
 
-/** Declares and returns the metrics that are counted as things happen. */
+/** Declares and returns the metrics that are updated when events occur. */
 export function createCounters(metrics: Metrics) {
   const counter = (name: string, help: string) => metrics.counter({ name, help });
   return {
@@ -69,7 +69,7 @@ export function createCounters(metrics: Metrics) {
       "etcd_server_learner_promote_successes",
       "The total number of successful learner promotions while this member is leader.",
     ),
-    /** For each reason a series of its own, which begins with the first failure. */
+    /** Returns the counter for a failure reason. Each series is created on its first failure. */
     learnerPromoteFailures: (reason: string) =>
       metrics.counter({
         name: "etcd_server_learner_promote_failures",
@@ -84,7 +84,7 @@ export function createCounters(metrics: Metrics) {
   } as const;
 }
 
-/** Declares and returns what is timed of the live store and of snapshots. */
+/** Declares and returns the metrics for backend commits, defragmentation and snapshots. */
 function createDiskTimes(metrics: Metrics) {
   const histogram = (name: string, help: string, from: { seconds: number; count: number }) => {
     const buckets = Array.from({ length: from.count }, (_, i) => from.seconds * 2 ** i);
@@ -127,5 +127,5 @@ function createDiskTimes(metrics: Metrics) {
   } as const;
 }
 
-/** Metrics of a member that are counted as things happen. */
+/** The member's metrics that are updated when events occur. */
 export type MemberCounters = ReturnType<typeof createCounters>;

@@ -1,18 +1,18 @@
-/** Holds who leads the cluster, the term, and whether it is this member, as the consensus core said it last. */
+/** Tracks the leader, the term and this member's role, as last reported by the Raft core. */
 import { Role, type SoftState } from "@etcd-ts/raft";
 import { formatId } from "../../membership/index.ts";
 import type { Clock, Counter, Logger } from "../../ports/index.ts";
 
-/** Collaborators of `CurrentLeader`, and whoever follows the leader. */
+/** Dependencies of `CurrentLeader`, and its change callbacks. */
 export interface CurrentLeaderParts {
   readonly memberId: bigint;
-  /** The term that the log ends in. */
+  /** The term of the persisted HardState at startup. */
   readonly term: number;
   readonly clock: Pick<Clock, "wallMs">;
   readonly log: Logger;
-  /** Counts the leaders that were seen. */
+  /** Counts the leader changes seen by this member. */
   readonly changes: Counter;
-  /** Called when a leader becomes known that did not lead before; the fields still hold what was. */
+  /** Called when a new leader becomes known, before `id` and `isSelf` are updated. */
   onElected(): void;
   /** Called when the leader or this member's role has changed. */
   onChanged(): void;
@@ -20,14 +20,14 @@ export interface CurrentLeaderParts {
   onTerm(): void;
 }
 
-/** Says what happened in the words of etcd's consensus core, which people look for in logs. */
+/** Describes a leader change in the wording of etcd's Raft library, which operators search logs for. */
 function changeOfLeader(before: bigint, now: bigint): string {
   if (now === 0n) return `lost leader ${formatId(before)}`;
   if (before === 0n) return `elected leader ${formatId(now)}`;
   return `changed leader from ${formatId(before)} to ${formatId(now)}`;
 }
 
-/** The present leader; its fields are 0n and false while there is none. */
+/** Tracks the current leader. Without one, `id` is 0n and `isSelf` is false. */
 export class CurrentLeader {
   readonly #parts: CurrentLeaderParts;
   #soft: SoftState = { leader: 0n, role: Role.follower };
@@ -39,7 +39,7 @@ export class CurrentLeader {
     this.#term = parts.term;
   }
 
-  /** The leader's member id, 0n while there is none. */
+  /** The leader's member ID, or 0n if there is no leader. */
   get id(): bigint {
     return this.#soft.leader;
   }
@@ -49,17 +49,17 @@ export class CurrentLeader {
     return this.#soft.role === Role.leader;
   }
 
-  /** The raft term that this member is in. */
+  /** The current Raft term of this member. */
   get term(): number {
     return this.#term;
   }
 
-  /** When this leader was first seen, in milliseconds since 1970; undefined while there is none. */
+  /** When the current leader was first seen, in Unix milliseconds; undefined if there is no leader. */
   get sinceMs(): number | undefined {
     return this.id === 0n ? undefined : this.#sinceMs;
   }
 
-  /** Takes what the consensus core says of leader and role. */
+  /** Updates the leader and role from the Raft core's SoftState. */
   update(soft: SoftState): void {
     const { memberId, clock, log, changes, onElected, onChanged } = this.#parts;
     if (soft.leader !== this.#soft.leader) {
@@ -75,7 +75,7 @@ export class CurrentLeader {
     onChanged();
   }
 
-  /** Takes the term of the consensus core. */
+  /** Updates the term, and calls `onTerm` if it changed. */
   updateTerm(term: number): void {
     if (term === this.#term) return;
     this.#term = term;

@@ -1,33 +1,36 @@
 /**
- * An election that nobody won is held again soon. Votes get split, and a first survivor's pre-vote is refused by those for whom the
- * old leader's time is not over yet; the consensus core alone then waits a whole election timeout before anybody stands again, and
- * nobody can write meanwhile. So a member that knows no leader stands anew after a short random time, a few times.
+ * Retries a failed election without waiting for a full election timeout. Votes can split, and the first pre-vote after a leader
+ * failure is rejected by members whose leader lease has not expired yet. The Raft core would then wait another election timeout,
+ * during which writes are unavailable. Instead, a member without a leader campaigns again after a short random delay.
  *
- * That is safe because it asks by pre-vote: members that hear a leader refuse, and no term is spent. Every change of term starts the
- * time anew, so that an election under way is not disturbed by those who have just voted in it.
- * Bound: `triesMax` without a leader; then the core's own timeouts go on.
+ * This is safe because it uses pre-vote: members that have a leader reject it, and the term does not increase. Every term change
+ * restarts the delay, so members that have just voted do not disrupt an election in progress.
+ * Bound: at most `triesMax` attempts without a leader; after that only the core's own timeouts apply.
  */
 import type { Clock, Random, Timer } from "../../ports/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 
-/** Parts of an election timeout: an election takes about a quarter of one on the slowest network that is right for it. */
+/**
+ * Retry delay and jitter, as fractions of the election timeout. An election takes about a quarter of it on the slowest network
+ * that suits it.
+ */
 const waitPerElectionMin = 0.2;
 const waitPerElectionSpread = 0.25;
 const triesMax = 8;
 
-/** Collaborators of `ElectionRetry`: a clock, randomness, and the consensus core that stands. */
+/** Dependencies of `ElectionRetry`: a clock, randomness, and operations on the Raft core. */
 export interface ElectionRetryParts {
   readonly clock: Pick<Clock, "setTimer">;
   readonly random: Pick<Random, "below">;
   readonly options: Pick<MemberOptions, "electionMs" | "preVote">;
-  /** 0n while there is none. */
+  /** Returns the leader's ID, or 0n if there is no leader. */
   leaderId(): bigint;
   /** Whether this member is a voter. */
   mayStand(): boolean;
   campaign(): void;
 }
 
-/** Lets this member stand for election again soon while there is no leader. */
+/** Campaigns again after a short delay while there is no leader. */
 export class ElectionRetry {
   readonly #parts: ElectionRetryParts;
   #timer: Timer | undefined;
@@ -37,7 +40,7 @@ export class ElectionRetry {
     this.#parts = parts;
   }
 
-  /** Starts the wait anew; to be called when the leader, the role or the term has changed. */
+  /** Restarts the retry delay. Call it when the leader, the role or the term changes. */
   changed(): void {
     this.stop();
     if (this.#parts.leaderId() !== 0n) this.#tries = 0;
@@ -59,7 +62,7 @@ export class ElectionRetry {
       if (leaderId() !== 0n) return;
       this.#tries++;
       if (mayStand()) campaign();
-      // Standing again as a pre-candidate changes neither role nor term.
+      // Campaigning again as a pre-candidate changes neither role nor term, so `changed` is not called.
       if (this.#timer === undefined && leaderId() === 0n) this.#standLater();
     });
   }

@@ -1,40 +1,40 @@
 /**
- * Remembers since when the present leader is known, or none is. From it follows why a request may have timed out (the reasons
- * and where each holds are etcd's: clients and operators read them), and when streams that need a leader have waited enough.
+ * Tracks when a leader was last elected or lost. This determines the cause reported for a timed-out request (with etcd's errors
+ * and conditions, which clients and operators rely on), and when to close streams that require a leader.
  */
 import { type EtcdError, etcdError, grpcCodes } from "@etcd-ts/proto";
 import type { Membership } from "../../membership/index.ts";
 import type { Clock, PeerNetwork } from "../../ports/index.ts";
 
-/** Election timeouts without a leader after which streams that need one are ended, as in etcd. */
+/** Number of election timeouts without a leader after which streams that require one are closed, as in etcd. */
 const missingElections = 3;
 
-/** Collaborators of `LeaderHistory`: the present leader, and since when peers are connected. */
+/** Dependencies of `LeaderHistory`: the current leader and peer connection times. */
 export interface LeaderHistoryParts {
   readonly memberId: bigint;
   readonly membership: Pick<Membership, "members">;
   readonly network: Pick<PeerNetwork, "activeSinceMs">;
   readonly clock: Pick<Clock, "nowMs">;
   readonly electionMs: number;
-  /** Whether a request that found no leader fails with the code that 3.4 gave it. */
+  /** Whether a request that times out without a leader fails with gRPC code Unknown, as in etcd 3.4. */
   readonly unknownDeadlines?: boolean | undefined;
-  /** 0n while there is none. */
+  /** Returns the leader's ID, or 0n if there is no leader. */
   leaderId(): bigint;
 }
 
-/** A request whose time is over. */
+/** Describes a request that timed out. */
 export interface TimedOutRequest {
   readonly startedMs: number;
-  /** Whether it was handed to the consensus core: while there is no leader it is not. */
+  /** Whether the request was submitted to the Raft core. Requests stay queued while there is no leader. */
   readonly wasProposed: boolean;
 }
 
-/** Remembers when leaders came and went, and derives from it the errors of requests that timed out. */
+/** Tracks leader changes and uses them to choose the error for a timed-out request. */
 export class LeaderHistory {
   readonly #parts: LeaderHistoryParts;
   readonly #missingListeners = new Set<() => void>();
   #electedMs = Number.NEGATIVE_INFINITY;
-  /** Since when there is no leader. */
+  /** When the leader was lost; undefined while there is one. */
   #lostMs: number | undefined;
   #isMissing = false;
 
@@ -42,7 +42,7 @@ export class LeaderHistory {
     this.#parts = parts;
   }
 
-  /** Notes the time; to be called when a leader becomes known that did not lead the moment before. */
+  /** Records the election time. Call it when a new leader becomes known. */
   elected(): void {
     this.#electedMs = this.#parts.clock.nowMs();
   }
@@ -52,13 +52,16 @@ export class LeaderHistory {
     return this.#isMissing;
   }
 
-  /** Calls back each time the cluster has had no leader for three election timeouts; returns what ends that. */
+  /**
+   * Registers a listener for each time the cluster has had no leader for three election timeouts. Returns a function that
+   * unregisters it.
+   */
   onMissing(run: () => void): () => void {
     this.#missingListeners.add(run);
     return () => this.#missingListeners.delete(run);
   }
 
-  /** Looks whether there is a leader; called with every tick. */
+  /** Checks for a missing leader and notifies the listeners. Call it on every tick. */
   tick(): void {
     const { clock, electionMs, leaderId } = this.#parts;
     if (leaderId() !== 0n) {
@@ -72,19 +75,19 @@ export class LeaderHistory {
     for (const run of [...this.#missingListeners]) run();
   }
 
-  /** The error for a request that was waited for in vain. */
+  /** Returns the error for a timed-out request, according to its most likely cause. */
   timeoutError({ startedMs, wasProposed }: TimedOutRequest): EtcdError {
     const { electionMs, leaderId, unknownDeadlines } = this.#parts;
     const leader = leaderId();
     if (!wasProposed && leader === 0n)
       return etcdError("contextDeadlineExceeded", unknownDeadlines === true ? { grpc: grpcCodes.unknown } : {});
-    // The one before was lost about two election timeouts before its successor was known.
+    // Assume that the previous leader failed about two election timeouts before its successor became known.
     if (startedMs > this.#electedMs - 2 * electionMs && startedMs < this.#electedMs)
       return etcdError("timeoutDueToLeaderFail");
     return etcdError(leader === 0n || this.#wasConnected(leader, startedMs) ? "timeout" : "timeoutDueToConnectionLost");
   }
 
-  /** Whether this member could have reached the leader all the time; as leader: a quorum. */
+  /** Returns whether this member has been connected to the leader (or, as leader, to a quorum) continuously since `sinceMs`. */
   #wasConnected(leader: bigint, sinceMs: number): boolean {
     const { memberId, membership, network } = this.#parts;
     const isConnected = (id: bigint) => (network.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) < sinceMs;

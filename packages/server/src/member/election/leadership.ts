@@ -1,6 +1,6 @@
 /**
- * Handing leadership over: because an operator asks for it, or because this member is about to stop or to be removed. The transfer is
- * the consensus core's; here it is waited for.
+ * Leadership transfer, on an operator's request or before this member stops or is removed. The Raft core performs the transfer;
+ * this module picks the target and waits for the result.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { Status } from "@etcd-ts/raft";
@@ -9,10 +9,10 @@ import { formatId, type Membership } from "../../membership/index.ts";
 import type { Clock, Logger, PeerNetwork } from "../../ports/index.ts";
 
 const lookEveryMs = 20;
-/** Successors that are tried when leadership is given away. */
+/** Maximum number of transfer attempts in one `giveAway` call. */
 const triesMax = 2;
 
-/** Collaborators of `Leadership`: the voters, their connections, and the transfer itself. */
+/** Dependencies of `Leadership`: the voters, their connection state, and the Raft core's transfer operation. */
 export interface LeadershipParts {
   readonly memberId: bigint;
   readonly membership: Pick<Membership, "member" | "voters">;
@@ -22,12 +22,12 @@ export interface LeadershipParts {
   readonly timeoutMs: number;
   readonly electionMs: number;
   leaderId(): bigint;
-  /** The consensus core's view: on the leader with the progress of everybody. */
+  /** Returns the Raft core's status, which on the leader includes each member's replication progress. */
   status(): Pick<Status, "commit" | "progress">;
   transfer(target: bigint): void;
 }
 
-/** Hands leadership to another member, and waits until that one leads. */
+/** Transfers leadership to another member and waits for the transfer to complete. */
 export class Leadership {
   readonly #parts: LeadershipParts;
   #giving: Promise<void> | undefined;
@@ -37,7 +37,7 @@ export class Leadership {
     this.#parts = parts;
   }
 
-  /** Moves leadership to a voter; the error says why it did not move. */
+  /** Transfers leadership to a voter. Resolves with an error if the transfer is rejected or times out. */
   async moveTo(target: bigint): Promise<Error | undefined> {
     const { memberId, membership, leaderId } = this.#parts;
     if (leaderId() !== memberId) return etcdError("notLeader");
@@ -47,8 +47,8 @@ export class Leadership {
   }
 
   /**
-   * Gives leadership away, before a stop or because this member cannot lead well: to a voter that holds everything committed
-   * and has been connected longest; when none holds everything, to the one that holds most.
+   * Transfers leadership to the best available voter, before a shutdown or after a stall. It prefers the voter with the most
+   * committed entries, then the one that has been connected longest. A failure is only logged.
    */
   giveAway(): Promise<void> {
     this.#giving ??= this.#giveAway().finally(() => {
@@ -58,8 +58,9 @@ export class Leadership {
   }
 
   /**
-   * Takes leadership from a member that is to be removed, if it leads: once the others know of the removal they do not listen to it any
-   * more, so that an election timeout would pass. Whoever is asked to remove another takes it over itself. Not moving is no error.
+   * Moves leadership away from a member that is about to be removed, if it is the leader. Otherwise its peers would ignore it
+   * after the removal and have no leader for an election timeout. A member that removes another one takes over leadership itself.
+   * A failed transfer is not an error.
    */
   async release(id: bigint): Promise<void> {
     const { memberId, membership, clock, electionMs, leaderId, transfer } = this.#parts;
@@ -75,7 +76,7 @@ export class Leadership {
     const { memberId, leaderId, membership, log, electionMs } = this.#parts;
     for (let tries = 0; tries < triesMax && leaderId() === memberId && membership.voters.length > 1; tries++) {
       const target = this.#successor();
-      // A transfer that takes longer than an election timeout is given up by the consensus core.
+      // The Raft core aborts a transfer that takes longer than an election timeout.
       const error = target === undefined ? etcdError("unhealthy") : await this.#move(target, electionMs);
       this.#lastFailed = error === undefined ? undefined : target;
       if (error !== undefined) log.warn("leadership transfer failed", { error: error.message });
@@ -110,7 +111,7 @@ export class Leadership {
         candidates.push({ id, sinceMs, heldIndex: Math.min(match, commit) });
     }
     candidates.sort(byFitness);
-    // After an attempt that failed it is another one's turn.
+    // After a failed attempt, prefer a different candidate.
     return (candidates.find(({ id }) => id !== this.#lastFailed) ?? candidates[0])?.id;
   }
 }
@@ -118,7 +119,7 @@ export class Leadership {
 interface Candidate {
   readonly id: bigint;
   readonly sinceMs: number;
-  /** How much of what is committed it holds. */
+  /** The highest committed index that the candidate has replicated. */
   readonly heldIndex: number;
 }
 

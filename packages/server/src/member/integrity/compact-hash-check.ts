@@ -72,7 +72,9 @@ export class CompactHashCheck {
       return true;
     }
     log.warn("skipped revision in compaction hash check; was not able to check all peers", {
-      ...{ ...checked, "number-of-peers": answers.length, ...revisions },
+      ...checked,
+      "number-of-peers": answers.length,
+      ...revisions,
     });
     return false;
   }
@@ -80,8 +82,10 @@ export class CompactHashCheck {
   #accuse(own: HashKv, { votes, memberCount }: { votes: readonly Vote[]; memberCount: number }): void {
     const { memberId, log, raise } = this.#parts;
     const leader = {
-      ...{ "leader-id": formatId(memberId), "leader-revision": own.hashRevision },
-      ...{ "leader-compact-revision": own.compactRevision, "leader-hash": own.hash },
+      "leader-id": formatId(memberId),
+      "leader-revision": own.hashRevision,
+      "leader-compact-revision": own.compactRevision,
+      "leader-hash": own.hash,
     };
     const outvoted = findOutvoted(votes, memberCount);
     if (outvoted === undefined) {

@@ -1,23 +1,24 @@
 /**
  * Automatic compaction (`--auto-compaction-mode`, `--auto-compaction-retention`), with etcd's timing.
  *
- * periodic: the revision is noted every tenth of the retention, or of an hour when that is shorter; after one whole retention the
- * oldest note is compacted, then again every retention or hour. revision: every five minutes all but the last N revisions.
- * Only the leader compacts, through the log; others keep their notes current, so that a new leader goes on where the old one was.
+ * In periodic mode, the interval is the retention period or one hour, whichever is shorter, and the revision is sampled ten times
+ * per interval. After one full retention period, and then once per interval, the store is compacted to the oldest sample. In
+ * revision mode, all but the last N revisions are compacted every five minutes. Only the leader proposes compactions. Followers
+ * sample too, so that a new leader can continue the schedule.
  *
- * Bounds: at most ten notes an hour of retention, and one; one compaction at a time.
+ * Bounds: ten samples per interval of the retention period, plus one; one compaction at a time.
  */
 import { EtcdError } from "@etcd-ts/proto";
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
 
-/** How much of the history is kept. */
+/** The retention policy for the revision history. */
 export type AutoCompactionPolicy =
   | { readonly mode: "off" }
   | { readonly mode: "periodic"; readonly retentionMs: number }
   | { readonly mode: "revision"; readonly retentionRevisions: number };
 
-/** Collaborators of `AutoCompactor`: a clock, the revision, and the proposal of a compaction. */
+/** Dependencies of `AutoCompactor`: a clock, the current revision, and a way to propose a compaction. */
 export interface AutoCompactorParts {
   readonly clock: Clock;
   readonly log: Logger;
@@ -31,18 +32,18 @@ const hourMs = 3_600_000;
 const notesPerInterval = 10;
 const revisionIntervalMs = 5 * 60_000;
 
-/** Compacts the history by a policy, while this member leads. */
+/** Compacts the revision history according to a policy while this member is the leader. */
 export class AutoCompactor {
   readonly #parts: AutoCompactorParts;
   readonly #policy: AutoCompactionPolicy;
   readonly #pauseMs: number;
-  /** Revisions noted, oldest first; only in periodic mode. */
+  /** Sampled revisions, oldest first; used only in periodic mode. */
   readonly #notes: number[] = [];
   #timer: Timer | undefined;
   #stopped = false;
   #lastSuccessMs = 0;
   #lastRevision = 0;
-  /** Until the first compaction a whole retention has to pass, from then on one interval. */
+  /** The first compaction waits for a full retention period; later ones wait for one interval. */
   #isFirst = true;
 
   constructor(parts: AutoCompactorParts, policy: AutoCompactionPolicy) {
@@ -52,14 +53,14 @@ export class AutoCompactor {
       policy.mode === "periodic" ? intervalMsOf(policy.retentionMs) / notesPerInterval : revisionIntervalMs;
   }
 
-  /** Begins to keep time; called once. */
+  /** Starts the compaction timer. Call it once. */
   start(): void {
     if (this.#policy.mode === "off") return;
     this.#lastSuccessMs = this.#parts.clock.nowMs();
     this.#wait();
   }
 
-  /** Ends it; a compaction under way goes on. */
+  /** Stops the timer. An in-flight compaction is not cancelled. */
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
@@ -78,13 +79,13 @@ export class AutoCompactor {
     });
   }
 
-  /** The revision to compact now, if it is time. */
+  /** Returns the revision to compact to, or undefined if no compaction is due. */
   #dueRevision(): number | undefined {
     if (this.#policy.mode === "revision") return this.#parts.currentRevision() - this.#policy.retentionRevisions;
     if (this.#policy.mode === "off") return undefined;
     const { retentionMs } = this.#policy;
     const neededMs = this.#isFirst ? retentionMs : intervalMsOf(retentionMs);
-    // Ten tenths of a retention may differ from it by the last bit.
+    // Allow for floating-point error: ten tenths of the period may add up to slightly less than the period.
     if (this.#parts.clock.nowMs() - this.#lastSuccessMs < neededMs - 0.001) return undefined;
     this.#isFirst = false;
     return this.#notes[0];

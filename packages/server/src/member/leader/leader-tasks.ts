@@ -1,6 +1,6 @@
 /**
- * Does what only a leader does: it expires leases and nodes of the v2 tree through the log, and looks after the
- * cluster. A leader that keeps no v2 tree, an etcd of 3.6 or later, leaves its nodes to everybody who has one.
+ * Runs the leader-only tasks: expiry of leases and v2 nodes through the Raft log, and cluster monitoring. If the leader has no v2
+ * store (etcd 3.6 or later), every follower that has one proposes v2 expiry instead.
  */
 import type { Request } from "@etcd-ts/proto";
 import type { Lessor } from "../../lease/index.ts";
@@ -12,7 +12,7 @@ import { keepsV2 } from "../requests/v2-refusal.ts";
 import { LeaseExpiry } from "./lease-expiry.ts";
 import { V2Expiry } from "./v2-expiry.ts";
 
-/** The part of a member that the leader's tasks use. */
+/** The subset of `Member` that the leader tasks use. */
 export interface LeadingMember {
   readonly options: Pick<MemberOptions, "electionMs">;
   readonly lessor: Lessor;
@@ -25,13 +25,13 @@ export interface LeadingMember {
   proposeV2(request: Request, done: () => void): void;
 }
 
-/** Parts that the tasks need besides the member. */
+/** Dependencies of `LeaderTasks` other than the member. */
 export interface LeaderTasksParts {
   readonly clock: Clock;
   readonly network: Pick<PeerNetwork, "releaseOf">;
 }
 
-/** Starts and ends the tasks of a leader as leadership comes and goes. */
+/** Starts and stops the leader-only tasks when leadership changes. */
 export class LeaderTasks {
   readonly #member: LeadingMember;
   readonly #leases: LeaseExpiry;
@@ -51,14 +51,17 @@ export class LeaderTasks {
     this.#v2 = new V2Expiry({ clock, v2: member.v2, propose: (request, done) => member.proposeV2(request, done) });
   }
 
-  /** Begins when the member becomes leader; called again while it leads it changes nothing. */
+  /** Starts the tasks. Call it when this member becomes the leader; running timers are not restarted. */
   lead(): void {
     this.#leases.lead(this.#member.options.electionMs);
     this.#v2.lead();
     this.#member.cluster.lead();
   }
 
-  /** Ends when leadership is lost; called whenever another leads. */
+  /**
+   * Stops the tasks, except v2 expiry under a leader without a v2 store. Call it on every leader change while this member is not
+   * the leader.
+   */
   follow(): void {
     this.#leases.follow();
     const leader = this.#network.releaseOf(this.#member.leaderId);
@@ -66,7 +69,7 @@ export class LeaderTasks {
     else this.#v2.lead();
   }
 
-  /** Ends everything for good, at stop. */
+  /** Stops all tasks when the member shuts down. */
   stop(): void {
     this.#leases.follow();
     this.#v2.follow();

@@ -1,8 +1,8 @@
 /**
- * Ends leases whose time is over: the leader looks for them twice a second and proposes their revocation, and checkpoints of what is
- * left of long ones. Both go through the log, so every member revokes at the same revision; none does so by its own clock.
+ * Expires leases. Twice a second, the leader proposes revocations of expired leases and checkpoints of the remaining TTL of long
+ * leases. Both go through the Raft log, so every member revokes a lease at the same revision, never based on its own clock.
  *
- * Bounds: at most `revokesPerRoundMax` revocations are proposed in a round, one round each `intervalMs`, as in etcd.
+ * Bounds: at most `revokesPerRoundMax` revocations per round, and one round per `intervalMs`, as in etcd.
  */
 import { LeaseCheckpointRequest, LeaseRevokeRequest } from "@etcd-ts/proto";
 import type { Lessor } from "../../lease/index.ts";
@@ -12,35 +12,35 @@ const intervalMs = 500;
 const revokesPerRoundMax = 500;
 const checkpointsPerRoundMax = 500;
 
-/** Collaborators of `LeaseExpiry`: the leases, and the proposals of their end. */
+/** Dependencies of `LeaseExpiry`: the lessor, and ways to propose revocations and checkpoints. */
 export interface LeaseExpiryParts {
   readonly clock: Clock;
   readonly lessor: Lessor;
-  /** Asks a quorum whether this member still leads. */
+  /** Confirms with a quorum that this member is still the leader. */
   confirmLeadership(done: (leads: boolean) => void): void;
   proposeRevoke(request: Uint8Array): void;
   proposeCheckpoint(request: Uint8Array): void;
 }
 
-/** Proposes revocations and checkpoints of leases while this member leads. */
+/** Proposes lease revocations and checkpoints while this member is the leader. */
 export class LeaseExpiry {
   readonly #parts: LeaseExpiryParts;
   #timer: Timer | undefined;
-  /** Counts the times this member began or ceased to lead. */
+  /** Incremented whenever this member gains or loses leadership. */
   #epoch = 0;
 
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts;
   }
 
-  /** Begins when this member becomes leader; `extendMs` keeps leases alive for the time an election took. */
+  /** Starts lease expiry when this member becomes the leader. Leases are extended by `extendMs` to make up for the election. */
   lead(extendMs: number): void {
     this.#epoch++;
     this.#parts.lessor.promote(extendMs);
     this.#timer ??= this.#parts.clock.setTimer(intervalMs, () => this.#round());
   }
 
-  /** Ends when leadership is lost, and at stop. */
+  /** Stops lease expiry, on loss of leadership or at shutdown. */
   follow(): void {
     this.#epoch++;
     this.#timer?.cancel();
@@ -60,9 +60,9 @@ export class LeaseExpiry {
   }
 
   /**
-   * A leader that was deposed without noticing it, after a pause of its process for example, would revoke leases that their
-   * holders have renewed at the new leader (etcd-io/etcd#15247): so the quorum is asked first. One that was deposed and elected
-   * again meanwhile has extended its leases. Ids that are not revoked are named again after a pause.
+   * Proposes revocations after a quorum has confirmed leadership. A stale leader, for example after a process pause, would
+   * otherwise revoke leases that were renewed on the new leader (etcd-io/etcd#15247). The epoch check covers a leader that was
+   * deposed and re-elected meanwhile, which extended its leases. The lessor reports unrevoked leases again after a delay.
    */
   #revoke(ids: readonly bigint[]): void {
     if (ids.length === 0) return;

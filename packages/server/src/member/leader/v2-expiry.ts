@@ -1,9 +1,9 @@
 /**
- * The leader's part of TTLs of v2: while anything waits to expire it proposes `SYNC` with its time, and every member expires the
- * same nodes at that entry. Time is looked at here only.
+ * Expires v2 nodes. While any node has a TTL, the leader proposes `SYNC` entries with its wall-clock time, and every member
+ * expires the same nodes when it applies them. Expiry never depends on the applying member's clock.
  *
- * Bound: one proposal each `intervalMs`, as in etcd, and none while the one before is still on its way. What was on its way when
- * leadership was lost may be lost with it, and nobody waits for that: who leads again proposes anew.
+ * Bound: one proposal per `intervalMs`, as in etcd, and at most one in flight. A proposal in flight when leadership is lost may
+ * be dropped, so a re-elected leader does not wait for it.
  */
 import { Request } from "@etcd-ts/proto";
 import type { Clock, Timer } from "../../ports/index.ts";
@@ -11,30 +11,30 @@ import { nanosOf, type V2Store, v2Methods } from "../../v2/index.ts";
 
 const intervalMs = 500;
 
-/** Collaborators of `V2Expiry`: a clock, the v2 tree, and the proposal of a time. */
+/** Dependencies of `V2Expiry`: a clock, the v2 store, and a way to propose `SYNC`. */
 export interface V2ExpiryParts {
   readonly clock: Clock;
   readonly v2: Pick<V2Store, "hasTtlKeys">;
   propose(request: Request, done: () => void): void;
 }
 
-/** Proposes the time at which nodes of the v2 tree expire, while this member is told to lead. */
+/** Periodically proposes `SYNC` to expire v2 nodes, between calls of `lead` and `follow`. */
 export class V2Expiry {
   readonly #parts: V2ExpiryParts;
   #timer: Timer | undefined;
-  /** The proposal on its way. */
+  /** The in-flight `SYNC` proposal, if any. */
   #proposed: Request | undefined;
 
   constructor(parts: V2ExpiryParts) {
     this.#parts = parts;
   }
 
-  /** Begins when this member leads; called again while it leads it changes nothing. */
+  /** Starts proposing `SYNC`. Has no effect if already started. */
   lead(): void {
     this.#timer ??= this.#parts.clock.setTimer(intervalMs, () => this.#round());
   }
 
-  /** Ends when leadership is lost, and at stop. */
+  /** Stops proposing, on loss of leadership or at shutdown. */
   follow(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

@@ -1,7 +1,7 @@
 /**
- * The leader's part of agreeing on the cluster version: the lowest minor release of all members, raised when the last old member was
- * replaced. During a downgrade it is lowered to the release before, so that members of that may join, and stays there until all members
- * run it or somebody cancels. Members tell their release at `/version`.
+ * Decides the cluster version on the leader. It is the lowest minor version of all members, and is raised once the last old
+ * member is upgraded. During a downgrade it is lowered by one minor version, so that older members can join, and stays there
+ * until all members run that version or the downgrade is cancelled. Members report their version at `/version`.
  */
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { formatId, type Membership } from "../../membership/index.ts";
@@ -9,12 +9,12 @@ import { type Clock, type Logger, type PeerNetwork, releaseHeader, type Timer } 
 import { versionsIn } from "../start/plan-start.ts";
 
 const intervalMs = 5_000;
-/** Pause until the first decision was made. */
+/** Check interval until the cluster version is first set. */
 const firstIntervalMs = 500;
-/** Version that a cluster starts with while not everybody has told a release. */
+/** The initial cluster version if some member has not reported its version. */
 const oldestClusterVersion = "3.0.0";
 
-/** Collaborators of `VersionMonitor`: the members, the way to ask them, and the proposal of a version. */
+/** Dependencies of `VersionMonitor`: the membership, peer requests, and ways to propose version changes. */
 export interface VersionMonitorParts {
   readonly memberId: bigint;
   readonly version: string;
@@ -23,11 +23,11 @@ export interface VersionMonitorParts {
   readonly clock: Clock;
   readonly log: Logger;
   isLeader(): boolean;
-  /** Puts a version into the log. */
+  /** Proposes a new cluster version through Raft. */
   propose(version: string): Promise<void>;
-  /** Puts the end of the downgrade into the log. */
+  /** Proposes the end of the downgrade through Raft. */
   endDowngrade(): Promise<void>;
-  /** Pause between two looks at a downgrade under way; absent: 5 s. */
+  /** Interval between checks of an in-progress downgrade. Default: 5 s. */
   readonly downgradeCheckMs?: number | undefined;
 }
 
@@ -43,7 +43,7 @@ export class VersionMonitor {
     this.#parts = parts;
   }
 
-  /** Looks now and then; a member that does not lead does nothing. Called again when this member becomes leader. */
+  /** Checks the versions now and then periodically; only the leader acts on them. Call it again when this member becomes the leader. */
   look(): void {
     this.#timer?.cancel();
     if (!this.#looking && !this.#stopped) void this.#round();
@@ -85,7 +85,7 @@ export class VersionMonitor {
     await propose(next);
   }
 
-  /** Returns the version that a downgrade wants, as soon as every member can live with it; undefined when nothing has to change. */
+  /** Returns the downgrade's target version once every member supports it, or undefined to leave the cluster version unchanged. */
   #lowered(current: string, versions: readonly string[] | undefined): string | undefined {
     const { membership, log } = this.#parts;
     const { targetVersion: target } = membership.downgrade;
@@ -97,7 +97,7 @@ export class VersionMonitor {
     return undefined;
   }
 
-  /** Tells the operator once what a downgrade means for a member whose files have to be exported first. */
+  /** Logs once, when the cluster is ready to downgrade, that this member's data must be exported first. */
   #explainDowngrade(): void {
     const { membership, log, version } = this.#parts;
     const { enabled, targetVersion } = membership.downgrade;
@@ -113,7 +113,7 @@ export class VersionMonitor {
     this.#explained = isReady;
   }
 
-  /** Returns the cluster versions that the members' releases stand for; undefined when one did not tell. */
+  /** Returns each member's version as a cluster version, or undefined if any member did not report one. */
   async #versionsOfAll(): Promise<readonly string[] | undefined> {
     const { membership, memberId, version } = this.#parts;
     const others = membership.members.filter(({ id }) => id !== memberId);
@@ -134,7 +134,7 @@ export class VersionMonitor {
   }
 }
 
-/** The cluster version of a release: its minor version, `3.7.0` for `3.7.1`. */
+/** Returns the cluster version for a release: `3.7.0` for `3.7.1`. */
 export function clusterVersionOf(release: string): string {
   const [major, minor] = release.split(".");
   return `${major}.${minor}.0`;
@@ -146,7 +146,7 @@ export function minorBefore(clusterVersion: string): string {
   return `${major}.${Number(minor) - 1}.0`;
 }
 
-/** Returns the version that a cluster can rise to; undefined when it stays as it is. */
+/** Returns the version to raise the cluster to, or undefined to leave it unchanged. */
 function raised(current: string | undefined, versions: readonly string[] | undefined): string | undefined {
   if (versions === undefined) return current === undefined ? oldestClusterVersion : undefined;
   const lowest = lowestOf(versions);

@@ -1,7 +1,7 @@
-/** The wait of a linearizable read as a promise, for those who then look at the state themselves. */
+/** A promise wrapper around the linearizable read barrier, for callers that then read the state directly. */
 import type { ReadDone } from "./read-queue.ts";
 
-/** Resolves when the state is at least as new as everything answered before this call, or with the error why that cannot be said. */
+/** Resolves once the state reflects every write acknowledged before this call. Resolves with the error if the read index fails. */
 export function catchUp(member: { linearizableRead(done: ReadDone): void }): Promise<Error | undefined> {
   return new Promise((resolve) => member.linearizableRead(resolve));
 }

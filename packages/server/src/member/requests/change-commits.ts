@@ -18,14 +18,17 @@ import {
 import { decodeCommittedChange } from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
 
-/** The consensus core of this member, and its log as it was opened. */
+/** The Raft core of this member, and its log as loaded at startup. */
 export interface ChangeCommitsParts {
   readonly node: Pick<RawNode, "limitCommit" | "status">;
   readonly memberId: bigint;
   readonly raftLog: MemoryStorage;
 }
 
-/** Tracks the membership changes in the log that no durable commit index covers yet, and holds the core back before the first. */
+/**
+ * Tracks the membership changes that no durable commit index covers yet, and limits the Raft core's commit index to just below
+ * the first.
+ */
 export class ChangeCommits {
   readonly #parts: ChangeCommitsParts;
   /** The changes that no durable commit index covers, in index order. */

@@ -1,43 +1,43 @@
 /**
- * Messages to other members, of which those wait a moment that tell nothing but the commit index: the next entries tell it as well. With a
- * client that writes as soon as it was answered, that spares each follower a message, a wake-up and a write for every put.
+ * Delays append messages that carry only a commit index, because the next append with entries carries it too. For a client that
+ * writes sequentially, this saves each follower one message, one wake-up and one write per put.
  *
- * They wait only while entries come in quick succession, and only for `heldMs`: by so much a follower's watchers may hear later. None waits for
- * a member whose proposals are under way, or that has asked for a read lately, because its own clients wait for the commit. A message that is
- * replaced is as good as lost on the way, which raft bears.
+ * Messages are delayed only while entries arrive in quick succession, and for at most `heldMs`, which can add to watch latency on
+ * a follower. They are never delayed for a member with in-flight proposals or a recent read index request, because its clients
+ * are waiting for the commit. Replacing a delayed message is equivalent to losing it, which Raft tolerates.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { Clock, PeerNetwork, Timer } from "../../ports/index.ts";
 
-/** How long the commit index waits for entries to travel with. */
+/** Maximum delay of a commit-only message while it waits to be superseded by an append with entries. */
 const heldMs = 3;
-/** How long after its last question for a read a member is told of commits at once. */
+/** For this long after its last read index request, a member is notified of commits without delay. */
 const askingMs = 100;
 
-/** Collaborators: a clock, and the way to other members. */
+/** Dependencies of `CommitNotices`: a clock and the peer network. */
 export interface CommitNoticesParts {
   readonly clock: Pick<Clock, "nowMs" | "setTimer">;
   readonly network: Pick<PeerNetwork, "send" | "flush">;
 }
 
-/** Sends messages, at once or a moment later. */
+/** Sends Raft messages to peers, briefly delaying those that carry only a commit index. */
 export class CommitNotices {
   readonly #parts: CommitNoticesParts;
-  /** Messages that wait, by their receiver. */
+  /** The delayed messages, by recipient ID. */
   readonly #held = new Map<bigint, Message>();
   readonly #askedMs = new Map<bigint, number>();
-  /** Members that have proposed since they were last told that all is committed. */
+  /** Members that have forwarded a proposal since they were last notified that all entries are committed. */
   readonly #proposers = new Set<bigint>();
   #timer: Timer | undefined;
   #committedMs = Number.NEGATIVE_INFINITY;
-  /** The last entries came soon after the commit before them. */
+  /** Whether the latest entries were sent within `heldMs` of the previous commit-only message. */
   #isQuick = false;
 
   constructor(parts: CommitNoticesParts) {
     this.#parts = parts;
   }
 
-  /** Notes a message from another member: one with a proposal or a question waits for what is committed next. */
+  /** Records an incoming message. The sender of a proposal or read index request needs the next commit index without delay. */
   heard({ type, from }: Message): void {
     if (type === MessageType.prop) this.#proposers.add(from);
     else if (type === MessageType.readIndex) this.#askedMs.set(from, this.#parts.clock.nowMs());
@@ -67,7 +67,7 @@ export class CommitNotices {
     this.#parts.network.send(message);
   }
 
-  /** Drops what is held back. */
+  /** Drops the delayed messages and cancels the timer. */
   stop(): void {
     this.#held.clear();
     this.#timer?.cancel();

@@ -1,13 +1,13 @@
 /**
- * The consensus membership in bucket "meta", as etcd keeps it: JSON, staged with the entry that changed it. A snapshot of the
- * store thus says by itself which membership belongs to it.
+ * Stores the Raft ConfState in the "meta" bucket as JSON, as etcd does. It is staged together with the entry that changed it, so
+ * every snapshot of the store contains the matching membership.
  */
 import type { ConfState } from "@etcd-ts/raft";
 import { type Backend, buckets } from "../../ports/index.ts";
 
 const key = (): Uint8Array => new TextEncoder().encode("confState");
 
-/** Stages the membership after the entry that is being applied. */
+/** Stages the ConfState that results from the entry being applied. */
 export function writeConfState(backend: Pick<Backend, "put">, confState: ConfState): void {
   const { voters, learners, votersOutgoing, learnersNext, autoLeave } = confState;
   const lists = [
@@ -21,11 +21,11 @@ export function writeConfState(backend: Pick<Backend, "put">, confState: ConfSta
   backend.put(buckets.meta, key(), new TextEncoder().encode(text));
 }
 
-/** Reads it; undefined when it was never written. Throws when it cannot be read. */
+/** Returns the stored ConfState, or undefined if none was written. Throws if it is malformed. */
 export function readConfState(backend: Pick<Backend, "get">): ConfState | undefined {
   const stored = backend.get(buckets.meta, key());
   if (stored === undefined) return undefined;
-  // Ids go up to 2^64-1, more than numbers hold: they are read as texts.
+  // IDs go up to 2^64-1, beyond the precision of a number, so parse them as strings.
   const text = new TextDecoder().decode(stored).replace(/\d+/g, '"$&"');
   const fields = JSON.parse(text) as Record<string, unknown>;
   const ids = (name: string): bigint[] => ((fields[name] ?? []) as string[]).map(BigInt);

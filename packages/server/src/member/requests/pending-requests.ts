@@ -1,18 +1,18 @@
 /**
- * Proposals of this member that have not been applied yet, and the ids by which it recognises their entries. Each waits for its
- * own entry to come back from the log and is answered exactly once: with what the entry did, or with an error when the wait is
- * given up. Giving up says nothing about the entry: it may still be committed later, as etcd documents for timeouts.
+ * Tracks this member's proposals until they are applied, and generates the request IDs that identify their entries. Each proposal
+ * completes exactly once: with the result of applying its entry, or with an error. A timeout does not mean that the proposal
+ * failed: the entry may still be committed later, as etcd documents.
  *
- * Bounds: at most `countMax` waiting proposals; none waits longer than `timeoutMs` (checked by `expire`).
+ * Bounds: at most `countMax` pending proposals, each for at most `timeoutMs` (enforced by `expire`).
  */
 import type { Request } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { type Queued, QueueMap } from "../../lib/queue-map.ts";
 
 /**
- * Makes the ids of log requests as etcd lays them out: 16 bits of the member id, 40 bits of wall-clock milliseconds at start, 8 bits
- * of counter that carry into the milliseconds. So ids of one member never repeat, across restarts too, at fewer than 256 per
- * millisecond on average.
+ * Generates request IDs in etcd's layout: 16 bits of the member ID, 40 bits of wall-clock milliseconds at startup, and an 8-bit
+ * counter that overflows into the milliseconds. A member's IDs are unique, even across restarts, as long as it averages fewer
+ * than 256 per millisecond.
  */
 export class RequestIds {
   #next: bigint;
@@ -22,17 +22,17 @@ export class RequestIds {
     this.#next = ((options.memberId & 0xffffn) << 48n) | (milliseconds << 8n);
   }
 
-  /** The next id; never zero. */
+  /** Returns the next ID, which is never zero. */
   next(): bigint {
     this.#next += 1n;
     return this.#next;
   }
 }
 
-/** A `RequestDone` of any request: called once with the error, or else the response, if the request has one. */
+/** An untyped `RequestDone`: called once, with an error or with the response (if the request type has one). */
 export type ProposalDone = (error: Error | undefined, response: unknown) => void;
 
-/** A request of v2, and the bytes it went into the log as: reading them gives the same. */
+/** A v2 request together with its encoded form. Decoding `data` yields an equal request. */
 export interface ProposedV2 {
   readonly data: Uint8Array;
   readonly request: Request;
@@ -45,17 +45,17 @@ interface Waiter extends Queued<Waiter> {
   readonly field: string | undefined;
 }
 
-/** Facts about a proposal whose wait is over. */
+/** Describes a proposal that timed out. */
 export interface EndedWait {
   readonly id: bigint;
-  /** The name that was given to `add`. */
+  /** The field name that was passed to `add`. */
   readonly field: string | undefined;
   readonly startedMs: number;
 }
 
-/** Keeps proposals until they are applied or their time is over. */
+/** Tracks proposals until they are applied or time out. */
 export class PendingRequests {
-  /** In the order of their deadlines. */
+  /** The pending proposals, in deadline order. */
   readonly #waiters = new QueueMap<Waiter>();
   readonly #timeoutMs: number;
   readonly #countMax: number;
@@ -73,12 +73,12 @@ export class PendingRequests {
     return this.#waiters.size >= this.#countMax;
   }
 
-  /** Whether this proposal still waits. */
+  /** Returns whether the proposal with this ID is still pending. */
   has(id: bigint): boolean {
     return this.#waiters.get(id) !== undefined;
   }
 
-  /** Registers a proposal; its id must be new. `field` names requests of v3, whose times are taken. */
+  /** Registers a proposal under a new ID. `field` is set for v3 requests and labels their latency metric. */
   add(
     id: bigint,
     proposal: { done: ProposalDone; nowMs: number; field?: string | undefined; v2?: ProposedV2 | undefined },
@@ -89,13 +89,13 @@ export class PendingRequests {
     this.#waiters.add({ id, done, deadlineMs, v2, field, older: undefined, newer: undefined, alike: undefined });
   }
 
-  /** Returns the request in an entry of v2 if it waits here and its bytes never left this process: then it need not be read. */
+  /** Returns the decoded v2 request of a pending proposal if `data` is the very buffer that was proposed. This saves decoding the entry. */
   requestOf(id: bigint, data: Uint8Array): Request | undefined {
     const v2 = this.#waiters.get(id)?.v2;
     return v2?.data === data ? v2.request : undefined;
   }
 
-  /** Calls back the proposal with this id, if it is ours and was not given up; returns when it was made, if it has a field. */
+  /** Completes the pending proposal with this ID, if there is one. Returns its start time if it has a `field`. */
   settle(id: bigint, outcome: { error: Error | undefined; response: unknown }): number | undefined {
     const waiter = this.#waiters.get(id);
     if (waiter === undefined) return undefined;
@@ -104,7 +104,7 @@ export class PendingRequests {
     return waiter.field === undefined ? undefined : waiter.deadlineMs - this.#timeoutMs;
   }
 
-  /** Fails the proposals whose time is over, and returns how many those were. */
+  /** Fails the proposals that are past their deadline, and returns their count. */
   expire(nowMs: number, errorOf: (request: EndedWait) => Error): number {
     let expired = 0;
     for (let waiter = this.#waiters.oldest; waiter !== undefined; waiter = this.#waiters.oldest) {
@@ -117,7 +117,7 @@ export class PendingRequests {
     return expired;
   }
 
-  /** Fails every proposal that waits now; to be called when the member ends. */
+  /** Fails all pending proposals. Call it when the member stops. */
   failAll(error: () => Error): void {
     const ids: bigint[] = [];
     for (let waiter = this.#waiters.oldest; waiter !== undefined; waiter = waiter.newer) ids.push(waiter.id);

@@ -1,16 +1,16 @@
 /**
- * The space quota (`--quota-backend-bytes`): refuses requests that would grow the live store beyond it, before they are
- * proposed. The cost of a request is estimated as etcd does: its bytes plus an overhead per stored key or lease.
- * Reads, deletes, compaction and revokes are always admitted, because they are the way out.
+ * The storage quota (`--quota-backend-bytes`). Requests that would grow the live store beyond it are rejected before they are
+ * proposed. As in etcd, a request's cost is estimated as its size plus a fixed overhead per key or lease. Reads, deletes,
+ * compactions and lease revocations are always admitted, because they are needed to free space.
  */
 import type { LeaseGrantRequest, PutRequest, TxnRequest } from "@etcd-ts/proto";
 
 const keyOverheadBytes = 256;
 const leaseOverheadBytes = 64;
 
-/** Decides whether a request still fits into the space of the live store. */
+/** Checks whether a request fits within the storage quota. */
 export class Quota {
-  /** Most bytes of the store; undefined: no limit. */
+  /** Maximum size of the store in bytes; undefined means no limit. */
   readonly quotaBytes: number | undefined;
   readonly #usedBytes: () => number;
 
@@ -19,24 +19,24 @@ export class Quota {
     this.#usedBytes = options.usedBytes;
   }
 
-  /** Whether a request of this cost still fits. */
+  /** Returns whether a request of this cost fits within the quota. */
   admits(costBytes: number): boolean {
     if (this.quotaBytes === undefined || costBytes === 0) return true;
     return this.#usedBytes() + costBytes < this.quotaBytes;
   }
 }
 
-/** Estimated growth by a put. */
+/** Returns the estimated storage cost of a put. */
 export function putCostBytes(request: PutRequest): number {
   return keyOverheadBytes + request.key.length + request.value.length;
 }
 
-/** Estimated growth by a lease grant. */
+/** Returns the estimated storage cost of a lease grant. */
 export function leaseGrantCostBytes(_request: LeaseGrantRequest): number {
   return leaseOverheadBytes;
 }
 
-/** Estimated growth by a transaction: that of its dearer branch, nested ones included. */
+/** Returns the estimated storage cost of a transaction: that of its more expensive branch, including nested transactions. */
 export function txnCostBytes(request: TxnRequest): number {
   return Math.max(branchCostBytes(request.success), branchCostBytes(request.failure));
 }

@@ -1,14 +1,15 @@
 /**
- * Drives the consensus core: hands it ticks, proposals and messages, and carries out what it asks for. Writing, sending and
- * applying run side by side (asynchronous storage writes): entries go to the peers while the local sync is in flight, and the
- * next batch collects meanwhile. The core's own rule keeps this safe: every answer that promises durability is attached to the
- * append it depends on and is delivered only after the sync.
+ * Runs the Raft Ready loop: feeds ticks, proposals and messages to the Raft core and processes its output. Writing, sending and
+ * applying overlap (asynchronous storage writes): entries are sent to peers while the local fsync is in flight, and the next
+ * batch accumulates meanwhile. This is safe because the core attaches every response that implies durability to the append it
+ * depends on, and the driver delivers it only after the fsync.
  *
- * A proposal brings three requests of the core: to write its entries (`#append`), to send them to the followers (`#send`), and, when a quorum
- * has them on disk, to apply them (`applier`). A follower's core first asks to send the proposal to the leader, whose entries come back.
+ * For each proposal the core asks the driver to write the entries (`#append`), to send them to the followers (`#send`) and, once
+ * a quorum has persisted them, to apply them (`applier`). A follower first forwards the proposal to the leader, which replicates
+ * it back.
  *
- * Invariants: what the core asks for is carried out by one call at a time (`#pumping`); entries reach the applier in index order, once;
- * a membership change takes effect only when its commit index is durable (`change-commits.ts`).
+ * Invariants: the Ready loop is not reentrant (`#pumping`); entries reach the applier exactly once, in index order; a membership
+ * change takes effect only when its commit index is durable (`change-commits.ts`).
  * Source: Raft thesis, section 10.2.1 (writing to the leader's disk in parallel).
  */
 import {
@@ -33,55 +34,55 @@ import { CommitNotices } from "./commit-notices.ts";
 import type { EntryApplier } from "./entry-applier.ts";
 import { ProposalBatcher } from "./proposal-batcher.ts";
 
-/** Collaborators of the driver: the consensus core, the log, and those that send and apply for it. */
+/** Dependencies of `RaftDriver`: the Raft core, the WAL, the peer network and the applier. */
 export interface RaftDriverParts {
   readonly node: RawNode;
   readonly memberId: bigint;
-  /** The log in memory, as the consensus core reads it; it follows `wal`. */
+  /** The in-memory log that the Raft core reads. It mirrors `wal`. */
   readonly raftLog: MemoryStorage;
   readonly wal: Pick<LogWriter, "append" | "hold">;
-  /** The way to the other members; it may drop messages, and never blocks. */
+  /** The peer transport. It may drop messages, and never blocks. */
   readonly network: Pick<PeerNetwork, "send" | "flush">;
   readonly heartbeats: Pick<HeartbeatMonitor, "sending">;
   readonly clock: Pick<Clock, "endOfTurn" | "afterTurn" | "nowMs" | "setTimer" | "isBusy">;
   readonly leader: Pick<CurrentLeader, "update" | "updateTerm">;
-  /** Hears of every append to the log, to notice a disk that finishes none. */
+  /** Notified of the start and end of every WAL append, to detect a stalled disk. */
   readonly stalls: Pick<StallGuard, "appendBegan" | "appendEnded">;
-  /** Returns what applies committed entries, in order; it is made after the driver. */
+  /** Returns the applier of committed entries. It is a function because the applier is created after the driver. */
   applier(): Pick<EntryApplier, "apply" | "appliedIndex">;
-  /** Returns what sends snapshots, and makes a leader's this member's state, durably: log and store. */
+  /** Returns the component that sends snapshots and durably installs received ones in the WAL and the store. */
   snapshots(): Pick<SnapshotExchange, "send" | "install">;
-  /** Whether clients of this member wait for entries to be applied. */
+  /** Returns whether this member has pending proposals. */
   hasWaitingWriters(): boolean;
   onReadStates(states: readonly ReadState[]): void;
-  /** The log cannot be written any more: nothing further may be promised. */
+  /** Called when a WAL write or snapshot install fails. The member must not acknowledge anything after that. */
   onFatal(error: Error): void;
 }
 
-/** Runs inputs against the consensus core, then writes, sends and applies what the core asks for. */
+/** Feeds inputs to the Raft core, then writes, sends and applies its output. */
 export class RaftDriver {
   readonly #parts: RaftDriverParts;
-  /** The way of all messages to other members; those of mere commits may wait there. */
+  /** Sends outgoing peer messages, and may delay commit-only appends. */
   readonly #notices: CommitNotices;
   readonly #batches: ProposalBatcher;
   readonly #changes: ChangeCommits;
   #pumping = false;
-  /** Inputs to run against the core together, at the end of this turn. */
+  /** Inputs to run against the Raft core together at the end of this event-loop turn. */
   #inputs: (() => void)[] = [];
-  /** The last acknowledgement that told the leader anything. */
+  /** The last append response that carried new information for the leader. */
   #acknowledged: Pick<Message, "to" | "term" | "index"> = { to: 0n, term: 0, index: 0 };
-  /** The leader has sent entries or a snapshot since. */
+  /** Whether the leader has sent entries or a snapshot since `#acknowledged` was set. */
   #owesAnswer = false;
-  /** An acknowledgement that tells the leader nothing new. It leaves with the next message to the leader, the answer to a heartbeat at the latest. */
+  /** A deferred redundant append response. It is sent with the next message to the leader, at the latest with a heartbeat response. */
   #late: Message | undefined;
   #again = false;
   #stopped = false;
-  /** Work that waits, in order, for a snapshot being installed; undefined while none is. */
+  /** Local append and apply messages queued, in order, during a snapshot install; undefined when no install is in progress. */
   #deferred: Message[] | undefined;
-  /** Appends of the current Ready that must not leave before this member's own sync: see `ChangeCommits.asCommitting`. */
+  /** Appends of the current Ready that must be sent only after this member's own fsync: see `ChangeCommits.asCommitting`. */
   readonly #afterSync: Message[] = [];
   #committedIndex: number;
-  /** The log was told a commit index that it may write with the next entries only. */
+  /** Whether the WAL may still be buffering a commit index, to be written with the next entries. */
   #isCommitUnwritten = false;
 
   constructor(parts: RaftDriverParts) {
@@ -96,12 +97,12 @@ export class RaftDriver {
     this.#committedIndex = parts.raftLog.initialState().hardState.commit;
   }
 
-  /** How many entries are known to be committed and are not applied yet. */
+  /** The number of entries that are committed but not applied yet. */
   get applyLag(): number {
     return this.#committedIndex - this.#parts.applier().appliedIndex;
   }
 
-  /** Runs `input` against the core, then carries out everything that follows from it. */
+  /** Runs `input` against the Raft core and processes the resulting output. Does nothing and returns undefined after `stop`. */
   run<T>(input: (node: RawNode) => T): T | undefined {
     if (this.#stopped) return undefined;
     const result = input(this.#parts.node);
@@ -110,8 +111,8 @@ export class RaftDriver {
   }
 
   /**
-   * Runs `input` at the end of the event-loop turn, after those handed over before it. Whatever it and they run against
-   * the core is carried out together: one append, one sync and one message to each peer for all of it.
+   * Runs `input` at the end of the event-loop turn, in FIFO order. The output of all inputs of a turn is processed together: one
+   * WAL append, one fsync and one message per peer.
    */
   atEndOfTurn(input: () => void): void {
     this.#inputs.push(input);
@@ -129,7 +130,10 @@ export class RaftDriver {
     });
   }
 
-  /** Like `atEndOfTurn`, for an input that proposes entries: a busy leader runs it when its last batch is committed (`proposal-batcher.ts`). */
+  /**
+   * Like `atEndOfTurn`, for an input that proposes entries. A busy leader defers it until the previous batch commits
+   * (`proposal-batcher.ts`).
+   */
   withNextBatch(input: () => void): void {
     this.atEndOfTurn(() => this.#batches.add(input));
   }
@@ -139,7 +143,7 @@ export class RaftDriver {
     this.#batches.countOwn();
   }
 
-  /** Takes messages of other members. */
+  /** Queues messages from peers for the Raft core, which processes them at the end of this turn. */
   step(messages: readonly Message[]): void {
     const { node } = this.#parts;
     this.atEndOfTurn(() => {
@@ -156,8 +160,9 @@ export class RaftDriver {
   }
 
   /**
-   * To be called at every tick. A commit index that no entries have followed is handed to the system then: it has to survive the end of the process,
-   * because `--force-new-cluster` and `etcdctl backup` go by it. While puts follow each other each takes the index of the one before along.
+   * Advances the Raft clock by one tick, and writes a buffered commit index to the WAL, without fsync. The index must survive a
+   * process crash, because `--force-new-cluster` and `etcdctl backup` rely on it. Under continuous writes, each append already
+   * includes the previous commit index.
    */
   tick(): void {
     this.run((node) => node.tick());
@@ -168,7 +173,7 @@ export class RaftDriver {
     });
   }
 
-  /** Stops for good; appends in flight still finish, their answers are dropped. */
+  /** Stops the driver permanently. In-flight WAL appends still complete, but their responses are dropped. */
   stop(): void {
     this.#stopped = true;
     this.#notices.stop();
@@ -206,11 +211,11 @@ export class RaftDriver {
     if (ready.readStates.length > 0) this.#parts.onReadStates(ready.readStates);
     const { messages, entries, committedEntries } = ready;
     this.#changes.appended(entries);
-    // A sync may block the loop: answers to what is committed leave before it, so that their clients go on meanwhile.
-    // Where there are none the sync goes first, because the leader waits for it.
+    // An fsync may block the event loop, so send the responses for committed entries first and let their clients continue. If
+    // there are none, fsync first, because the leader is waiting for it.
     const answersFirst = entries.length > 0 && committedEntries.length > 0 && this.#parts.hasWaitingWriters();
     const release = answersFirst ? this.#parts.wal.hold() : undefined;
-    // The log may fail on the way: whoever was told of it has closed what the rest would touch.
+    // A WAL failure during this loop stops the driver, and `onFatal` may have closed what the remaining messages need.
     for (let i = 0; i < messages.length && !this.#stopped; i++) {
       if (!isRepeated(messages, i)) this.#dispatch(messages[i]!);
     }
@@ -218,7 +223,7 @@ export class RaftDriver {
     if (release !== undefined) this.#parts.clock.afterTurn(release);
   }
 
-  /** Sends the appends of `#afterSync` when the log holds their entries durably. */
+  /** Sends the messages in `#afterSync` once their entries are durable in the WAL. */
   #sendAfterSync(): void {
     const messages = this.#afterSync.splice(0);
     if (this.#stopped) return;
@@ -229,7 +234,7 @@ export class RaftDriver {
     });
   }
 
-  /** Sends a message to another member, or does what it asks for: `appendThread` and `applyThread` are addresses within this one. */
+  /** Sends a message to a peer, or handles it locally if it is addressed to `appendThread` or `applyThread`. */
   #dispatch(message: Message): void {
     const { applier, network } = this.#parts;
     if (message.to !== appendThread && message.to !== applyThread) {
@@ -237,7 +242,7 @@ export class RaftDriver {
       return committing === undefined ? this.#send(message) : void this.#afterSync.push(committing);
     }
     if (this.#deferred !== undefined) return void this.#deferred.push(message);
-    // The others go on while this member's disk or store takes its time.
+    // Flush first, so that peers make progress while this member writes or applies.
     network.flush();
     if (message.to === applyThread) {
       applier().apply(message.entries);
@@ -246,7 +251,7 @@ export class RaftDriver {
     else this.#install(message, message.snapshot);
   }
 
-  /** Nothing else may be written or applied until the snapshot is in force. */
+  /** Installs a snapshot from the leader. All other appends and applies are deferred until it is installed. */
   #install(message: Message, snapshot: Snapshot): void {
     const { raftLog, snapshots } = this.#parts;
     const hardState = this.#stateOf(message) ?? raftLog.initialState().hardState;
@@ -267,7 +272,10 @@ export class RaftDriver {
       );
   }
 
-  /** Writes entries and syncs them. A commit index by itself waits for the next entries or tick, unless it covers a membership change. */
+  /**
+   * Appends to the WAL and fsyncs. A commit index alone is buffered until the next entries or tick, unless it covers a membership
+   * change.
+   */
   #append(message: Message): void {
     const hardState = this.#stateOf(message);
     const mustSync = message.entries.length > 0 || this.#mustSync(hardState);
@@ -316,7 +324,7 @@ export class RaftDriver {
     this.#notices.send(message);
   }
 
-  /** Whether an answer tells anything new. One to an append without entries, which only tells the commit index, hardly ever does. */
+  /** Returns whether a response carries new information for its recipient. The response to a commit-only append rarely does. */
   #isNews({ type, reject, to, term, index }: Message): boolean {
     if (type !== MessageType.appResp || reject) return true;
     const known = this.#acknowledged;
@@ -345,8 +353,8 @@ export class RaftDriver {
 }
 
 /**
- * Whether a later message to the same member says all that this one says: an append that only tells the commit index, before one with
- * entries in the same place, or an acknowledgement before one of more entries.
+ * Returns whether a later message to the same member supersedes the one at `at`. That applies to a commit-only append followed by
+ * an append at the same log position, and to an append response followed by one with an equal or higher index.
  */
 function isRepeated(messages: readonly Message[], at: number): boolean {
   const { type, to, term, index, logTerm, entries, reject } = messages[at]!;

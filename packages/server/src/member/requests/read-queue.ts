@@ -1,13 +1,13 @@
 /**
- * Linearizable reads waiting for a read index. All reads of one event-loop turn share one round; a round is
- * answered when the quorum confirmed leadership (at once on a single member) and everything up to its index is applied.
+ * Queues linearizable reads that wait for a read index. All reads of one event-loop turn share one round. A round completes when
+ * a quorum has confirmed leadership (immediately in a single-member cluster) and its read index is applied.
  * Source: Raft thesis, section 6.4.
  *
- * Bounds: at most `countMax` reads wait; none longer than `timeoutMs`, after which its round is asked again or given up.
+ * Bounds: at most `countMax` pending reads, each for at most `timeoutMs`, after which its round fails.
  */
 import { assert } from "../../lib/assert.ts";
 
-/** Called once: without an error the state machine is at least as new as when the read was asked for. */
+/** Called once. Without an error, the state machine reflects every write acknowledged before the read was requested. */
 export type ReadDone = (error: Error | undefined) => void;
 
 interface Round {
@@ -17,7 +17,7 @@ interface Round {
   index: number | undefined;
 }
 
-/** Keeps waiting reads in rounds, and calls them back when their round is confirmed and applied. */
+/** Groups pending reads into rounds, and completes them when their read index is confirmed and applied. */
 export class ReadQueue {
   #collecting: ReadDone[] = [];
   readonly #rounds: Round[] = [];
@@ -45,7 +45,10 @@ export class ReadQueue {
     this.#waitingCount++;
   }
 
-  /** Closes the batch of collected reads, which wait since then; returns the round's number, to be used as read-index context. */
+  /**
+   * Starts a round for the collected reads, with its timeout counted from `sinceMs`. Returns the round number, for the read index
+   * context.
+   */
   startRound(sinceMs: number): number {
     assert(this.#collecting.length > 0, "a round needs a read");
     this.#lastRound++;
@@ -60,8 +63,8 @@ export class ReadQueue {
   }
 
   /**
-   * Records the index that the quorum confirmed for a round. It serves every earlier round as well: those reads were asked
-   * for before the quorum answered.
+   * Records the read index that a quorum confirmed for a round. It also confirms all earlier rounds, because their reads were
+   * requested before this round started.
    */
   confirm(round: number, index: number): void {
     for (const waiting of this.#rounds) {
@@ -69,7 +72,7 @@ export class ReadQueue {
     }
   }
 
-  /** Calls back the reads of every confirmed round whose index is applied. */
+  /** Completes the reads of every confirmed round whose index is applied. */
   release(appliedIndex: number): void {
     for (let i = 0; i < this.#rounds.length; ) {
       const round = this.#rounds[i] as Round;
@@ -82,13 +85,13 @@ export class ReadQueue {
     }
   }
 
-  /** The last round, when it is not confirmed yet: its answer will do for all of them. */
+  /** The number of the latest round, if it is unconfirmed. Confirming it confirms all earlier rounds too. */
   get unconfirmed(): number | undefined {
     const last = this.#rounds.at(-1);
     return last?.index === undefined ? last?.number : undefined;
   }
 
-  /** Fails the rounds that the quorum has not confirmed, and returns how many those were. */
+  /** Fails all unconfirmed rounds and returns their count. */
   failUnconfirmed(error: () => Error): number {
     const first = this.#rounds.findIndex((round) => round.index === undefined);
     const failed = first === -1 ? [] : this.#rounds.splice(first);
@@ -96,7 +99,7 @@ export class ReadQueue {
     return failed.length;
   }
 
-  /** Fails the rounds whose time is over, and returns how many those were. */
+  /** Fails the rounds that are past their deadline, and returns their count. */
   expire(nowMs: number, error: () => Error): number {
     const young = this.#rounds.findIndex((round) => round.deadlineMs > nowMs);
     const expired = this.#rounds.splice(0, young === -1 ? this.#rounds.length : young);
@@ -104,7 +107,7 @@ export class ReadQueue {
     return expired.length;
   }
 
-  /** Fails every read that waits; to be called when the member ends. */
+  /** Fails all pending reads. Call it when the member stops. */
   failAll(error: () => Error): void {
     const reads = this.#rounds.flatMap((round) => round.reads).concat(this.#collecting);
     this.#rounds.length = 0;

@@ -1,9 +1,9 @@
 /**
- * Asks the consensus core for read indexes: one round for all reads of a turn, or of several, asked again while it stays unanswered,
- * because a read index may get lost with its leader.
+ * Requests read indexes from the Raft core, one round for all reads of one or more event-loop turns. An unconfirmed request is
+ * retried, because it can be lost, for example when the leader fails.
  *
- * A round costs messages and wake-ups, whatever the number of its reads. So those that come right behind a question wait for its answer
- * before they ask; later ones do not, because members may be far apart.
+ * A round costs messages and wake-ups regardless of how many reads it serves. So reads that arrive just after a request wait for
+ * its response before they start a new round. Later reads do not, because the round-trip time may be long.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { ReadState } from "@etcd-ts/raft";
@@ -13,32 +13,35 @@ import type { MemberCounters } from "../member-metrics.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 import { type ReadDone, ReadQueue } from "./read-queue.ts";
 
-/** How long an unanswered round waits before it is asked again, as in etcd. */
+/** Retry interval for an unconfirmed read index request, as in etcd. */
 const retryMs = 500;
-/** Reads that come so soon after a question wait for its answer. */
+/** Reads that arrive within this time of a read index request wait for its response before they start a round. */
 const holdMsMax = 2;
-/** Contexts (the nonce, then the round) are written and read here: a view of each would make V8 give its few bytes memory of their own. */
+/**
+ * Shared buffer for encoding and decoding contexts (nonce, then round). A DataView per context would make V8 allocate a backing
+ * store for each.
+ */
 const scratch = new Uint8Array(16);
 const scratchView = new DataView(scratch.buffer);
 
-/** Collaborators of the read rounds: a clock, and the driver of the consensus core that confirms them. */
+/** Dependencies of `ReadRounds`: a clock, the Raft driver and metrics. */
 export interface ReadRoundsParts {
   readonly clock: Pick<Clock, "nowMs">;
   readonly driver: Pick<RaftDriver, "run" | "atEndOfTurn">;
   readonly lifetime: Pick<Lifetime, "isOver">;
-  /** Counts rounds that got no answer in time, and those that were given up because the leader changed. */
+  /** Counters for rounds that timed out and for rounds that failed because the leader changed. */
   readonly counters: Pick<MemberCounters, "slowReadIndexes" | "readIndexesFailed">;
-  /** Stands in every context, so that an answer to another member, or to this one before a restart, is not taken for ours. */
+  /** Included in every context, so that responses meant for another member, or for this one before a restart, are ignored. */
   readonly nonce: bigint;
 }
 
-/** Calls readers back once a quorum has confirmed how new their view must be, and the state is that new. */
+/** Completes linearizable reads once a quorum has confirmed their read index and that index is applied. */
 export class ReadRounds {
   readonly #parts: ReadRoundsParts;
   readonly #queue: ReadQueue;
   #scheduled = false;
   #lastAskMs = 0;
-  /** When the first of the reads came that have no round yet. */
+  /** Arrival time of the oldest read that is not in a round yet. */
   #collectingMs = 0;
 
   constructor(parts: ReadRoundsParts, options: { timeoutMs: number; countMax: number }) {
@@ -46,7 +49,7 @@ export class ReadRounds {
     this.#queue = new ReadQueue(options);
   }
 
-  /** Calls back when the state is at least as new as everything that was answered before this call. */
+  /** Calls `done` once the state reflects every write acknowledged before this call, or with an error. */
   add(done: ReadDone): void {
     if (this.#parts.lifetime.isOver) return done(etcdError("stopped"));
     if (this.#queue.full) return done(etcdError("requestTooManyRequests"));
@@ -60,7 +63,7 @@ export class ReadRounds {
     });
   }
 
-  /** Begins a round with the reads that wait for one, unless the answer to the last one may come any moment. */
+  /** Starts a round for the collected reads, unless an unconfirmed request was sent less than `holdMsMax` ago. */
   #begin(): void {
     if (!this.#queue.collecting) return;
     const nowMs = this.#parts.clock.nowMs();
@@ -68,7 +71,7 @@ export class ReadRounds {
     this.#ask(this.#queue.startRound(this.#collectingMs), nowMs);
   }
 
-  /** Takes the read indexes that the consensus core has confirmed. */
+  /** Records the read indexes that the Raft core has confirmed. */
   confirm(states: readonly ReadState[]): void {
     for (const { context, index } of states) {
       if (context.length !== scratch.length) continue;
@@ -78,12 +81,12 @@ export class ReadRounds {
     this.#begin();
   }
 
-  /** Calls back the reads that waited for this applied index. */
+  /** Completes the reads whose read index is at most `appliedIndex`. */
   release(appliedIndex: number): void {
     this.#queue.release(appliedIndex);
   }
 
-  /** Asks the core again when an answer is overdue, and fails reads that waited too long; to be called with every tick. */
+  /** Retries an overdue read index request and fails timed-out reads. Call it on every tick. */
   tick(): void {
     const nowMs = this.#parts.clock.nowMs();
     this.#parts.counters.slowReadIndexes.inc(this.#queue.expire(nowMs, () => etcdError("timeout")));
@@ -92,7 +95,7 @@ export class ReadRounds {
     if (round !== undefined && nowMs - this.#lastAskMs >= retryMs) this.#ask(round, nowMs);
   }
 
-  /** Fails reads that the leader before was asked for, because it answers no more; to be called when there is a new one. */
+  /** Fails all unconfirmed reads, since the previous leader will not respond. Call it when a new leader is elected. */
   leaderChanged(): void {
     this.#parts.counters.readIndexesFailed.inc(this.#queue.failUnconfirmed(() => etcdError("leaderChanged")));
     this.#begin();

@@ -1,22 +1,22 @@
 /**
- * Which membership changes of the log were refused when they were applied: their indexes, in bucket "meta". Whether a change
- * holds depends on the membership of that moment, which a store that is ahead of the log no longer knows; a replay that
- * asked again could let a refused change into the consensus core, and this member would count votes unlike all others.
+ * Records, in the "meta" bucket, the log indexes of membership changes that were rejected at apply time. A change's validity
+ * depends on the membership at that index, which a store that is ahead of the replayed log no longer has. Validating again during
+ * replay could pass a rejected change to the Raft core, and this member would then compute a different quorum than its peers.
  *
- * Bound: the newest ones are kept, more than any log holds: changes are checked before they are proposed, so that only those
- * that raced with another one are refused here.
+ * Bound: only the newest `keptMax` are kept, which is more than a log contains in practice. Changes are validated before they are
+ * proposed, so only those that raced with another change are rejected at apply time.
  */
 import { type Backend, buckets } from "../../ports/index.ts";
 
 const keptMax = 1_000;
 const key = (): Uint8Array => new TextEncoder().encode("refusedChanges");
 
-/** Whether the change at this index was refused. */
+/** Returns whether the membership change at this log index was rejected. */
 export function wasRefused(backend: Pick<Backend, "get">, index: number): boolean {
   return readRefused(backend).includes(index);
 }
 
-/** Stages that the change at this index was refused. */
+/** Stages a record that the membership change at this log index was rejected. */
 export function writeRefused(backend: Pick<Backend, "get" | "put">, index: number): void {
   const indexes = [...readRefused(backend), index].slice(-keptMax);
   backend.put(buckets.meta, key(), new TextEncoder().encode(JSON.stringify(indexes)));

@@ -1,22 +1,22 @@
 /**
- * Histograms of how long requests take: from their proposal here until they are applied, and to apply alone on every member. Each
- * series begins with its first request, as in etcd.
+ * Request latency histograms: from proposal to apply on the proposing member, and the apply duration alone on every member. As in
+ * etcd, each series is created on its first observation.
  */
 import type { Histogram, HistogramOptions, Metrics } from "../../ports/index.ts";
 import { v2Methods } from "../../v2/index.ts";
 
-/** The durations of many kinds of requests, by whether they succeeded. Called for every entry of the log: a look-up and an addition. */
+/** Latency histograms by request type and success. It runs for every log entry, so an observation costs one map lookup and one update. */
 export class RequestTimes {
   readonly #create: (request: string, success: string) => Histogram;
   readonly #succeeded = new Map<string, Histogram>();
   readonly #failed = new Map<string, Histogram>();
 
-  /** `create` makes the series of a kind of request when the first one has ended. */
+  /** `create` is called to create each series on its first observation. */
   constructor(create: (request: string, success: string) => Histogram) {
     this.#create = create;
   }
 
-  /** Adds a request, named by its field in the log, or by its method if it is one of v2. */
+  /** Records the duration of a request, identified by its field name (v3) or method (v2). */
   observe(request: string, isOk: boolean, tookMs: number): void {
     const series = isOk ? this.#succeeded : this.#failed;
     let histogram = series.get(request);
@@ -31,12 +31,12 @@ export class RequestTimes {
 const methodsOfV2: ReadonlySet<string> = new Set(Object.values(v2Methods));
 const doubling = (first: number, count: number) => Array.from({ length: count }, (_, i) => first * 2 ** i);
 
-/** The name that etcd gives a request in labels: `Put` for the field `put`. */
+/** Returns etcd's metric label for a request type: `Put` for the field `put`. */
 function typeOf(field: string): string {
   return field.charAt(0).toUpperCase() + field.slice(1);
 }
 
-/** Declares how long it takes to apply each kind of request. */
+/** Declares the histogram of apply durations by request type. */
 export function declareApplyTimes(metrics: Metrics): RequestTimes {
   const family: HistogramOptions = {
     name: "etcd_server_apply_duration_seconds",
@@ -51,7 +51,7 @@ export function declareApplyTimes(metrics: Metrics): RequestTimes {
   });
 }
 
-/** Declares how long clients wait for each kind of request that goes through the log, and for reads. */
+/** Declares the histogram of response latency by request type, for proposals and reads. */
 export function declareAnswerTimes(metrics: Metrics): RequestTimes {
   const family: HistogramOptions = {
     name: "etcd_server_request_duration_seconds",

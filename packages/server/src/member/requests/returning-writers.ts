@@ -1,28 +1,30 @@
 /**
- * Guesses how many proposals the next batch will have. Writers that each wait for their answer fall into two groups: one is answered while the
- * other's batch runs. If a batch waits for those just answered, all share one round of syncs and messages instead of two.
+ * Predicts how many proposals the next batch will have. Closed-loop writers, which wait for each response before they write
+ * again, split into two groups that alternate between batches. If a batch waits for the writers that were just acknowledged, all
+ * of them share one round of fsyncs and messages instead of two.
  *
- * Writers that do not come back make the others wait in vain. So right guesses earn credit and wrong ones cost more of it; without any,
- * nobody is expected for a second.
+ * A writer that does not return delays the others for nothing. So a correct prediction earns one credit and a wrong one costs
+ * several. When the credit runs out, prediction pauses for a second.
  *
- * Requests at a rate of their own must not be taken for such writers: waiting for them makes the guess come true, and holds all others to
- * their rate. So the guess is the least of several counts, and now and then one less, which shows whether the last to come was needed.
+ * Open-loop (fixed-rate) requests must not be mistaken for such writers: waiting for them makes the prediction come true and
+ * throttles all other writers to their rate. So the prediction is the minimum of several recent counts, and is periodically
+ * lowered by one to test whether waiting for the last arrival was necessary.
  */
 
-/** Fewer writers gain nothing by one batch, and more fill two. */
+/** The range of writer counts for which waiting helps: fewer gain nothing from a single batch, and more fill two batches. */
 const writersMin = 4;
 const writersMax = 32;
-/** Batches whose counts make a guess, and of how many guesses one is too low on purpose. */
+/** A prediction uses the counts of the last `countsKept` batches. One prediction in `trialEvery` is deliberately one too low. */
 const countsKept = 4;
 const trialEvery = 8;
 const creditMax = 64;
-/** Right guesses that make up for a wrong one. */
+/** The number of correct predictions that offset one wrong prediction. */
 const wrongGuessCost = 8;
 const pauseMs = 1000;
 
-/** Counts proposals from batch to batch. */
+/** Counts the proposals of each batch and predicts the size of the next one. */
 export class ReturningWriters {
-  /** Writers that were counted at the last commits, as a ring. */
+  /** Ring buffer of the writer counts at the most recent commits. */
   readonly #counts = new Array<number>(countsKept).fill(0);
   #commits = 0;
   #waiting = 0;
@@ -31,7 +33,7 @@ export class ReturningWriters {
   #credit = wrongGuessCost;
   #pausedUntilMs = 0;
 
-  /** Whether fewer proposals wait than are expected. */
+  /** Whether fewer proposals are queued than predicted. */
   get areMissing(): boolean {
     return this.#waiting < this.#expected;
   }
@@ -41,14 +43,14 @@ export class ReturningWriters {
     this.#waiting += count;
   }
 
-  /** Expects the writers of the last batch back, beside those that wait; to be called when it is committed. */
+  /** Predicts the next batch from the writers of the last batch plus those already queued. Call it when the last batch commits. */
   answered(nowMs: number): void {
     this.#counts[this.#commits++ % countsKept] = this.#waiting + this.#underWay;
     const writers = Math.min(...this.#counts) - (this.#commits % trialEvery === 0 ? 1 : 0);
     if (writers >= writersMin && writers <= writersMax && nowMs >= this.#pausedUntilMs) this.#expected = writers;
   }
 
-  /** Expects nobody any more; where some were missing, that counts as a wrong guess. */
+  /** Clears the prediction. If writers were still missing, it counts as wrong. */
   giveUp(nowMs: number): void {
     if (this.areMissing) this.#credit -= wrongGuessCost;
     this.#expected = 0;
@@ -57,7 +59,7 @@ export class ReturningWriters {
     this.#pausedUntilMs = nowMs + pauseMs;
   }
 
-  /** Notes that all which waited have become a batch. */
+  /** Records that all queued proposals were submitted as a batch. */
   batchBegan(): void {
     if (this.#expected > 0) this.#credit = Math.min(creditMax, this.#credit + 1);
     this.#underWay = this.#waiting;

@@ -1,19 +1,19 @@
 /**
- * Raises the NOSPACE alarm of this member when its quota refuses a request. Refused requests cost their clients nothing and come as
- * fast as they can, on a disk that is nearly full; so the alarm goes into the log once, not with each of them.
+ * Raises this member's NOSPACE alarm when the quota rejects a request. Rejections are cheap, so clients can retry at a high rate
+ * while the disk is nearly full. The alarm is therefore proposed once, not once per rejected request.
  */
 import { AlarmRequest, AlarmType } from "@etcd-ts/proto";
 import type { Alarms } from "../../alarm/index.ts";
 import type { Propose } from "./proposer.ts";
 
-/** The part of a member that raising the alarm uses. */
+/** The subset of `Member` needed to raise the alarm. */
 export interface SpaceAlarmMember {
   readonly alarms: Pick<Alarms, "get">;
   readonly memberId: bigint;
   readonly propose: Propose;
 }
 
-/** Raises the NOSPACE alarm, once for all requests that were refused meanwhile. */
+/** Raises the NOSPACE alarm, with at most one proposal in flight. */
 export class SpaceAlarm {
   readonly #member: SpaceAlarmMember;
   #isProposed = false;
@@ -22,7 +22,7 @@ export class SpaceAlarm {
     this.#member = member;
   }
 
-  /** Sees to it that the alarm is raised; nobody waits for it. */
+  /** Proposes the alarm unless it is already active or in flight. Does not wait for the result. */
   raise(): void {
     const { alarms, memberId } = this.#member;
     if (this.#isProposed || alarms.get(AlarmType.NOSPACE).some((one) => one.memberId === memberId)) return;

@@ -94,15 +94,24 @@ export class FakeCluster {
     host.clock = clock;
     const starting = startMember(
       {
-        ...{ clock, random, disk: host.disk, log: this.log, metrics: new RecordedMetrics() },
+        clock,
+        random,
+        disk: host.disk,
+        log: this.log,
+        metrics: new RecordedMetrics(),
         openBackend: () => new MemoryBackend({ disk: host.store }),
         openNetwork: (self) => network.join(self),
         peerClient: network.client,
       },
       {
-        ...{ ...baseOptions, ...this.#options, name: host.name, dataDir: `${host.name}.etcd` },
+        ...baseOptions,
+        ...this.#options,
+        name: host.name,
+        dataDir: `${host.name}.etcd`,
         initialCluster: this.hosts.map(({ name, url }) => `${name}=${url}`).join(","),
-        ...{ initialClusterState: state, advertisePeerUrls: [host.url], walTuning: { syncMode: "pool" } },
+        initialClusterState: state,
+        advertisePeerUrls: [host.url],
+        walTuning: { syncMode: "pool" },
       },
       {
         onFatal: (error) => host.ends.push(error.message),
