@@ -1,10 +1,10 @@
 /**
- * The duties of every backend, as a list of named cases: a test file runs them against its implementation with
- * `for (const c of backendContract) test(c.name, () => c.run(open, assert))`.
+ * Contract tests that every backend must pass. A test file runs them against its implementation with `for (const c of
+ * backendContract) test(c.name, () => c.run(open, assert))`.
  */
 import { type Backend, type BackendEntry, type BackendPair, buckets } from "./backend.ts";
 
-/** One store under test: its backend, and a way to lose the process and come back to what was durable. */
+/** A backend under test, and a way to simulate a restart that keeps only durable data. */
 export interface BackendUnderTest {
   readonly backend: Backend;
   /** Closes the backend (what is staged is dropped) and opens the same store again. */
@@ -17,7 +17,7 @@ export interface ContractAssert {
   deepEqual(actual: unknown, expected: unknown, message?: string): void;
 }
 
-/** One promise of the port, as a test. */
+/** One named test case of the backend contract. */
 export interface BackendCase {
   readonly name: string;
   run(open: () => Promise<BackendUnderTest>, assert: ContractAssert): Promise<void>;

@@ -1,11 +1,10 @@
 /**
- * The live store: ordered buckets of bytes, private to this member. Writes are staged in memory, visible to every
- * later read at once, and reach the disk together when `commit` is called: all of a batch or none of it. The write-ahead
- * log covers what has not been committed yet, so no answer to a client ever waits for a commit.
+ * The backend: ordered buckets of byte keys and values, local to this member. Writes are staged in memory and visible
+ * to reads immediately; `commit` persists them atomically. The WAL covers uncommitted writes, so no client response
+ * waits for a backend commit.
  *
- * Keys sort by unsigned bytes and have at most `backendKeyBytesMax`. Key and value arrays passed in are kept: the caller
- * gives up ownership.
- * Arrays handed out are never changed afterwards by the backend, and must not be changed by the caller.
+ * Keys sort as unsigned bytes and have at most `backendKeyBytesMax` bytes. The backend takes ownership of the key and
+ * value arrays passed in. It never modifies the arrays it returns, and the caller must not either.
  */
 export const buckets = {
   /** revision (17 or 18 bytes, etcd's form) → mvccpb.KeyValue */
@@ -27,7 +26,7 @@ export const buckets = {
 /** The name of a bucket. */
 export type Bucket = (typeof buckets)[keyof typeof buckets];
 
-/** The longest key a backend takes; a longer one is a bug of the caller. */
+/** Maximum key length in bytes. Passing a longer key is a bug in the caller. */
 export const backendKeyBytesMax = 1978;
 
 /** The store's file is damaged. The message names the file, the damage and the repair. */
@@ -60,76 +59,89 @@ export interface BackendPair extends BackendEntry {
 export interface SliceRange {
   readonly start: Uint8Array;
   readonly end?: Uint8Array | undefined;
-  /** Most entries of the slice. */
+  /** Maximum number of entries to return. */
   readonly limit: number;
   /**
-   * Ends the slice with the entry whose value makes it this long: then a short slice need not be the last one, an empty one is.
-   * For whoever reads slice by slice between other work: five hundred large values are no work of a millisecond.
+   * Ends the slice at the entry that brings the total value size to this limit. A short slice then need not be the
+   * last; an empty one is. Bounds the time per slice for incremental readers, since 500 large values take well over a
+   * millisecond.
    */
   readonly bytesMax?: number | undefined;
 }
 
-/** Returns whether a slice ended because it was long enough: more may follow. An empty one was not. */
+/**
+ * Returns whether a slice was cut off by `limit` or `bytesMax`, so that more entries may follow. False for an empty
+ * slice.
+ */
 export function isCutSlice(entries: readonly BackendEntry[], { limit, bytesMax }: SliceRange): boolean {
   if (entries.length >= limit || bytesMax === undefined) return entries.length >= limit;
   return entries.reduce((left, { value }) => left - value.length, bytesMax) <= 0;
 }
 
-/** Called with an entry whose arrays are lent: they change when it returns, so what is kept of them is copied. */
+/** Called with borrowed key and value arrays that are valid only during the call. Copy anything that you retain. */
 export type VisitEntry = (key: Uint8Array, value: Uint8Array) => void;
 
-/** The content that was durable at one moment, unchanged by later commits. Keeps its space from being used again until it is closed. */
+/**
+ * A read-only snapshot of the committed content, unaffected by later commits. Its pages cannot be reused until it is
+ * closed.
+ */
 export interface BackendView {
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
   slice(bucket: Bucket, range: SliceRange): BackendEntry[];
-  /** Visits the entries of a slice without making an array of any; returns where the rest begins, undefined at the end. */
+  /**
+   * Visits the entries of a slice without allocating arrays for them. Returns the key to resume from, or undefined at
+   * the end.
+   */
   scan(bucket: Bucket, range: SliceRange, visit: VisitEntry): Uint8Array | undefined;
   close(): void;
 }
 
-/** The port; see the top of this file for who owns the buffers. */
+/** The backend port. See the file header for buffer ownership. */
 export interface Backend {
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
-  /** Like `get`, but the value may change with the next reading: for looking at it without a copy. */
+  /** Like `get`, but without a copy: the value is valid only until the next read. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
   /** Returns the entries of a slice, staged writes included. */
   slice(bucket: Bucket, range: SliceRange): BackendEntry[];
   /**
-   * Visits all entries of a bucket in order, staged writes included, without making an array of any: for reading a
-   * whole store when it is opened. `visit` must not use the backend.
+   * Visits all entries of a bucket in order, including staged writes, without allocating arrays for them. Used to load
+   * a store at startup. `visit` must not call the backend.
    */
   scan(bucket: Bucket, visit: VisitEntry): void;
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
   delete(bucket: Bucket, key: Uint8Array): void;
   /**
-   * Calls `run` whenever a commit is about to take what is staged: what it stages belongs to that commit. For what changes
-   * so often that staging it with every change would cost more than it is worth. While it returns false the commit waits and calls again
-   * a turn later, so that much can be staged without a pause; nothing comes between the last call and the commit.
+   * Registers a hook that runs just before each commit; writes that it stages are part of that commit. Use it for state
+   * that changes too often to stage on every change. While `run` returns false, the commit waits a turn and calls it
+   * again, so that a large amount can be staged without blocking the event loop. Nothing runs between the last call and
+   * the commit.
    */
   beforeCommit(run: () => boolean): void;
   /**
-   * Makes everything staged so far durable, atomically; what is staged meanwhile belongs to the next commit.
-   * At most one commit runs at a time: a second call waits for the first and then covers what was staged since.
-   * A failed commit is final: it rejects, so does every later one, and the member has to stop.
+   * Atomically persists everything staged so far; writes staged meanwhile belong to the next commit. At most one commit
+   * runs at a time: a second call waits for the first and then covers what was staged since. A failure is permanent:
+   * this and every later commit reject, and the member must stop.
    */
   commit(): Promise<void>;
   /** Opens a view of what the last finished commit made durable. */
   view(): BackendView;
   /**
-   * Replaces everything, staged writes included, by these pairs: durable and complete when it resolves, untouched when it
-   * rejects or the process dies. Reads see the old content until `onReplaced` is called, and the new one from then on: whatever
-   * was derived from the old content has to be forgotten in that call.
+   * Atomically replaces all content, including staged writes, with these pairs. The new content is durable when the
+   * promise resolves; the old content is intact if it rejects or the process crashes. Reads see the new content from
+   * the call of `onReplaced` on, which must invalidate everything derived from the old content.
    */
   replace(content: AsyncIterable<BackendPair>, onReplaced?: () => void): Promise<void>;
   /** Bytes staged and not yet committed; the member bounds it by committing. */
   readonly stagedBytes: number;
   /** Size of the file in bytes, as etcd's `dbSize`. */
   readonly sizeBytes: number;
-  /** Bytes of `sizeBytes` that do not count against the quota, because even a store with next to nothing in it has them; absent: none. */
+  /**
+   * Bytes of `sizeBytes` that are exempt from the quota, because even a nearly empty store has them. Absent means 0.
+   */
   readonly spareBytes?: number;
   /** Bytes of the file that hold live pages, as etcd's `dbSizeInUse`. */
   readonly sizeInUseBytes: number;
-  /** Gives free pages back where the implementation can; readers and writers go on meanwhile. */
+  /** Releases free pages, if the implementation can. Reads and writes continue meanwhile. */
   defragment(): Promise<void>;
   /**
    * Registers a listener for damage that is found while the store is open; absent where there is no file to damage. The read that finds

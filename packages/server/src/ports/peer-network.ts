@@ -1,9 +1,9 @@
 /**
- * The other members as a member sees them: messages that may get lost, one-off requests, and snapshots that are streamed.
- * Everything the consensus core survives (loss, delay, duplication, reordering, members that come and go) may happen here;
- * what may not happen: a message that was never sent, a changed one, or one delivered to another member.
+ * A member's network to its peers: best-effort Raft messages, one-off requests and streamed snapshots. It may do
+ * anything that Raft tolerates: lose, delay, duplicate or reorder messages, and lose or regain members. It must never
+ * forge a message, alter one, or deliver one to the wrong member.
  *
- * Bounds: an implementation queues a bounded amount for each peer and drops the rest, telling `onUnreachable`.
+ * An implementation has a bounded queue per peer. On overflow it drops messages and calls `onUnreachable`.
  */
 import type { Message } from "@etcd-ts/raft";
 
@@ -14,42 +14,48 @@ export interface PeerRequest {
   readonly body: Uint8Array;
 }
 
-/** Its answer. Headers by lower-case name; only `x-etcd-cluster-id` is always there. */
+/** The response to a `PeerRequest`. Header names are lowercase; only `x-etcd-cluster-id` is guaranteed. */
 export interface PeerAnswer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: Uint8Array;
 }
 
-/** The member as its network sees it: `member/cluster/member-peers.ts`. Calls come one at a time, never from inside a call of the network. */
+/**
+ * The member's callbacks for its network, implemented in `member/cluster/member-peers.ts`. They are called one at a
+ * time, and never synchronously from a method of the network.
+ */
 export interface PeerReceiver {
-  /** Takes messages that arrived together. Byte fields may be views into a network buffer that nobody writes to again. */
+  /** Receives a batch of messages. Bytes fields may be views into a network buffer that is never overwritten. */
   onMessages(messages: readonly Message[]): void;
   /**
-   * Takes a snapshot: the message that announces it and the content, read as fast as it can be stored. Resolves when the
-   * member has it in safety; a rejection makes the sender report that it failed. The content is etcd's database file if the
-   * message has data or `isDatabase` is set (etcd 3.8 sends no data), and otherwise the pairs of a live store.
+   * Receives a snapshot message and its content, which is read as fast as it can be stored. Resolves once the snapshot
+   * is durable; a rejection makes the sender report a failure. The content is etcd's database file if the message has
+   * data or `isDatabase` is set (etcd 3.8 sends no data), and otherwise the key-value pairs of a backend.
    */
   onSnapshot(
     message: Message,
     content: AsyncIterable<Uint8Array>,
     form?: { readonly isDatabase: boolean },
   ): Promise<void>;
-  /** Messages to this member are being lost. */
+  /** Reports that messages to this peer are being dropped. */
   onUnreachable(id: bigint): void;
-  /** Nobody listens where the peer should, and no connection with it is left: its process has ended. A guess, repeated as long as it holds. */
+  /**
+   * Reports that the peer's process has probably exited: it refuses connections and none is left open. Repeated while
+   * that holds.
+   */
   onGone(id: bigint): void;
-  /** How sending a snapshot ended; owed for every `sendSnapshot`. */
+  /** Reports the outcome of a snapshot transfer. Must be called for every `sendSnapshot`. */
   onSnapshotSent(id: bigint, ok: boolean): void;
-  /** Answers a one-off request of another member. */
+  /** Handles a one-off request from another member. */
   onRequest(request: PeerRequest): Promise<PeerAnswer>;
-  /** Others say that this member was removed from the cluster for good. */
+  /** Called when a peer reports that this member was permanently removed from the cluster. */
   onRemoved(): void;
   /** Whether a member was removed: its messages are refused. */
   isRemoved(id: bigint): boolean;
 }
 
-/** Ids, release and addresses by which the others know a member; fixed before it speaks to any of them. */
+/** The IDs, version and URLs that identify a member to its peers. Fixed before the first peer connection. */
 export interface PeerIdentity {
   readonly memberId: bigint;
   readonly clusterId: bigint;
@@ -59,54 +65,65 @@ export interface PeerIdentity {
   readonly advertisePeerUrls: readonly string[];
 }
 
-/** Header that carries the release of members of this make; the one in `X-Server-Version` may be another, for which they pass. */
+/**
+ * Header with the actual release of an etcd-ts member. `X-Server-Version` may carry a different version, which the
+ * member emulates.
+ */
 export const releaseHeader = "x-server-release";
 
-/** The release that a peer runs, and whose make it is. */
+/** The release and the implementation that a peer runs. */
 export interface PeerRelease {
-  /** The release by its own word, `3.6.5`. */
+  /** The version that the peer reports, such as `3.6.5`. */
   readonly version: string;
-  /** Whether it is this server and not Go's etcd. It has a v2 store then, and reads every form of log entry unless `isFirstRelease`. */
+  /**
+   * Whether the peer is etcd-ts and not upstream etcd. If so it has a v2 store, and reads every log entry format unless
+   * `isFirstRelease`.
+   */
   readonly isOurs: boolean;
   /** Set for this server's first release (commit 0d187ec), which silently skips entries that it does not know: auth, downgrades, carried ones. */
   readonly isFirstRelease?: true;
 }
 
-/** Asks members by address: also those that are no peers yet. */
+/** Sends requests by URL, including to members that are not peers yet. */
 export interface PeerClient {
-  /** Rejects when nobody answers there in time; any status is an answer. */
+  /** Resolves with the response, whatever its status; rejects if none arrives in time. */
   ask(url: string, request: PeerRequest): Promise<PeerAnswer>;
 }
 
 /** The network of one member: `peer/peer-transport.ts`, or a fake. */
 export interface PeerNetwork extends PeerClient {
-  /** Begins to deliver; called once. Peers may be added before. */
+  /** Starts delivering to the receiver. Call it once; peers may be added earlier. */
   start(receiver: PeerReceiver): void;
   /** Sends a message to the peer it names, at the end of the event-loop turn or before. Never blocks; may drop. */
   send(message: Message): void;
-  /** Hands over what was sent so far, without waiting for the end of the turn. */
+  /** Sends the queued messages now, without waiting for the end of the turn. */
   flush(): void;
   /**
-   * Asks a member whether it takes the pairs of a live store as a snapshot: members of this server do, Go's would put them in the place of
-   * their database, and never start again. Rejects when it does not answer.
+   * Asks whether a member accepts a snapshot as key-value pairs. etcd-ts members do; upstream etcd would replace its
+   * database with them and never start again. Rejects if the member does not respond.
    */
   takesPairs(id: bigint): Promise<boolean>;
   /**
-   * Sends a snapshot beside the other messages; its end is reported by `onSnapshotSent`. The content is pairs, or etcd's database file
-   * when the message's snapshot has data, which is the v2 tree then.
+   * Sends a snapshot separately from other messages, and reports the outcome through `onSnapshotSent`. The content is
+   * key-value pairs, or etcd's database file if the message's snapshot has data (the v2 tree).
    */
   sendSnapshot(message: Message, content: AsyncIterable<Uint8Array>): void;
-  /** Makes a member known; a known one gets the new addresses. */
+  /** Adds a peer, or updates the URLs of an existing one. */
   addPeer(id: bigint, urls: readonly string[]): void;
-  /** Forgets a member: its connections end, and what is queued for it is dropped. */
+  /** Removes a peer, closes its connections and drops its queued messages. */
   removePeer(id: bigint): void;
-  /** Asks a peer at its addresses, one after the other. Rejects when it is unknown or none answers. */
+  /** Sends a request to a peer, trying its URLs in order. Rejects if the peer is unknown or no URL responds. */
   request(id: bigint, request: PeerRequest): Promise<PeerAnswer>;
-  /** Since when there is a connection with the peer, in `Clock.nowMs`; undefined while there is none. */
+  /** Returns the `Clock.nowMs` time since which the peer has been connected, or undefined if it is not. */
   activeSinceMs(id: bigint): number | undefined;
-  /** Returns how long the way to a peer and back took last; undefined while nobody has measured it, and absent where nobody does. */
+  /**
+   * Returns the last measured round-trip time to a peer, or undefined if there is none yet. Absent if the network does
+   * not measure it.
+   */
   roundTripMs?(id: bigint): number | undefined;
-  /** Returns the release of a peer, by its own word when it last connected or was connected to; undefined before. */
+  /**
+   * Returns the release that a peer reported on its last connection, in either direction; undefined before the first.
+   */
   releaseOf(id: bigint): PeerRelease | undefined;
   /** Ends all connections; nothing is delivered afterwards. */
   close(): Promise<void>;
