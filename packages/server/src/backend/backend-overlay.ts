@@ -1,7 +1,7 @@
 /**
- * Staged writes of a backend: what was put or deleted since the last commit, by bucket, laid over what the disk holds.
- * Two layers: `active` takes the writes; at a commit it is frozen and a fresh one goes on top, so that writing never
- * waits for the disk. The frozen layer stays readable until the disk answers for it.
+ * Staged writes of a backend: the puts and deletes since the last commit, by bucket, overlaid on the data on disk.
+ * There are two layers. `active` takes the writes; a commit freezes it and starts a new one on top, so writes never
+ * wait for the disk. The frozen layer stays readable until its commit completes.
  */
 import { assert } from "../lib/assert.ts";
 import { compareBytes, successor } from "../lib/bytes.ts";
@@ -10,10 +10,10 @@ import { type BackendEntry, type Bucket, backendKeyBytesMax, type SliceRange } f
 
 /** A staged value; `null` is a deletion. */
 export type Staged = Uint8Array | null;
-/** Staged writes of one time, by bucket. */
+/** The staged writes of one commit, by bucket. */
 export type Layer = Map<Bucket, SortedBytesMap<Staged>>;
 
-/** Counted for every staged entry beside its bytes: what the structures around it cost. */
+/** Estimated memory overhead of each staged entry, in addition to its key and value. */
 const entryOverheadBytes = 64;
 
 /** Holds both layers, and reads through them. */
@@ -50,7 +50,7 @@ export class BackendOverlay {
     else this.#activeBytes += sizeOf(value) - sizeOf(previous);
   }
 
-  /** Freezes what is staged for a commit; the caller writes the layer, then calls `release`. */
+  /** Freezes the staged writes for a commit. The caller writes the returned layer, then calls `release`. */
   freeze(): Layer {
     assert(this.#frozen === undefined, "a layer of staged writes is already being committed");
     this.#frozen = this.#active;
@@ -60,7 +60,7 @@ export class BackendOverlay {
     return this.#frozen;
   }
 
-  /** Forgets the frozen layer, which is on disk now. */
+  /** Drops the frozen layer once it has been committed. */
   release(): void {
     assert(this.#frozen !== undefined, "no layer of staged writes is being committed");
     this.#frozen = undefined;
@@ -89,7 +89,7 @@ interface StagedEntry {
   readonly value: Staged;
 }
 
-/** Entries and bytes that a slice may still take. */
+/** The remaining entry and byte limits of a slice. */
 interface Room {
   readonly limit: number;
   readonly bytesMax: number;
@@ -99,7 +99,7 @@ function roomOf({ limit, bytesMax = Number.POSITIVE_INFINITY }: SliceRange): Roo
   return limit > 0 ? { limit, bytesMax } : undefined;
 }
 
-/** Returns the room that these entries leave, `undefined` for none. */
+/** Returns the limits that remain after these entries, or `undefined` if one is exhausted. */
 function roomBehind({ limit, bytesMax }: Room, entries: readonly StagedEntry[]): Room | undefined {
   const bytesLeft = entries.reduce((left, { value }) => left - sizeOf(value), bytesMax);
   return entries.length < limit && bytesLeft > 0 ? { limit: limit - entries.length, bytesMax: bytesLeft } : undefined;
@@ -112,8 +112,9 @@ function stagedSlice(layer: SortedBytesMap<Staged>, range: SliceRange): StagedEn
 }
 
 /**
- * Merges sources (newest first) that each hold as much as was wanted. Stops when there is no more room, or where a cut-off source
- * ends, since what follows in it is unknown; returns where to go on, `undefined` when everything was seen.
+ * Merges sources (newest first), each read with the limits of `wanted`, into `found`. Stops at a limit, or at the end
+ * of a truncated source, whose next keys are unknown. Returns the key to resume from, or `undefined` if the range is
+ * exhausted.
  */
 function mergeInto(
   found: BackendEntry[],

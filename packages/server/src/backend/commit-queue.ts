@@ -1,6 +1,7 @@
 /**
- * The order of commits: one at a time, and whoever asks while one runs shares the next. A failed commit is final: what it
- * held is neither on disk nor staged any more, so every later call fails with the same error and the member must stop.
+ * Serializes backend commits. All commits requested while one is running are coalesced into the next. A failed commit
+ * is fatal: its writes are neither on disk nor staged, so every later commit fails with the same cause and the member
+ * must stop.
  */
 export class CommitQueue {
   readonly #flush: () => Promise<void>;
@@ -8,12 +9,12 @@ export class CommitQueue {
   #next: Promise<void> | undefined;
   #failure: { readonly cause: unknown } | undefined;
 
-  /** `flush` makes durable what is staged at the moment it is called. */
+  /** `flush` must durably write everything that is staged when it is called. */
   constructor(flush: () => Promise<void>) {
     this.#flush = flush;
   }
 
-  /** Resolves when everything staged until now is durable; rejects when that failed, or anything before it did. */
+  /** Resolves when everything staged so far is durable. Rejects if this or any earlier commit failed. */
   async commit(): Promise<void> {
     if (this.#failure !== undefined) throw new Error("an earlier commit failed", { cause: this.#failure.cause });
     if (this.#running === undefined) {
@@ -24,7 +25,7 @@ export class CommitQueue {
     return this.#next;
   }
 
-  /** Runs `work` while no commit runs; commits asked for meanwhile follow it. */
+  /** Runs `work` while no commit is running. Commits requested meanwhile run after it. */
   async exclusively(work: () => Promise<void>): Promise<void> {
     while (this.#running !== undefined) await settled(this.#running);
     const done = work().finally(() => {
@@ -37,7 +38,7 @@ export class CommitQueue {
   async #after(running: Promise<void>): Promise<void> {
     await settled(running);
     this.#next = undefined;
-    // Somebody may have taken the turn in between; then join what follows it.
+    // Another commit or exclusive task may have started meanwhile; commit() then queues behind it.
     return this.commit();
   }
 
@@ -53,7 +54,7 @@ export class CommitQueue {
   }
 }
 
-/** Lets everybody stage a part of what waits for the commit, and returns whether that was all of it. */
+/** Calls every pre-commit hook to stage a batch of its pending writes. Returns true if none has writes left. */
 export function stageLast(stagers: readonly (() => boolean)[]): boolean {
   let isAll = true;
   for (const stage of stagers) isAll = stage() && isAll;
@@ -64,6 +65,6 @@ async function settled(promise: Promise<void>): Promise<void> {
   try {
     await promise;
   } catch {
-    // It is the business of whoever asked for that commit.
+    // The caller of that commit handles the error.
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Parts of a member for other programs on a real machine, as `@etcd-ts/server/node`: work on the files of one that does not run, and
- * the listener, log and discovery that a proxy shares with it.
+ * Entry point `@etcd-ts/server/node`: offline operations on the data directory of a stopped member, and the listener,
+ * logger and discovery that a proxy shares with the server.
  */
 export { NodeClock, PinoLogger, type ServiceState, tellServiceManager } from "../adapters/index.ts";
 export type { Logger } from "../ports/index.ts";

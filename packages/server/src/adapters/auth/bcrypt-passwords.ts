@@ -1,6 +1,6 @@
 /**
- * Hashes of passwords by bcrypt, as etcd's own members store and check them; computed off the event loop. The library is loaded
- * with the first of them: most members never see a password, and it takes some 4 MB of memory.
+ * Hashes and verifies passwords with bcrypt, compatibly with etcd, off the event loop. The library is loaded on first
+ * use: most members never handle a password, and it takes about 4 MB of memory.
  */
 import { createRequire } from "node:module";
 
@@ -15,7 +15,7 @@ function bcrypt(): Bcrypt {
 export class BcryptPasswords {
   readonly #cost: number;
 
-  /** `cost`: the work of a new hash, as a power of two. A stored hash names its own. */
+  /** `cost` is the bcrypt cost (log2 of the rounds) for new hashes. A stored hash carries its own cost. */
   constructor({ cost }: { readonly cost: number }) {
     this.#cost = cost;
   }
@@ -24,9 +24,10 @@ export class BcryptPasswords {
     return bcrypt().hash(password, this.#cost);
   }
 
-  /** Whether the hash is this password's; what is no hash at all matches nothing. */
+  /** Resolves to true if the password matches the hash. A malformed hash matches no password. */
   async matches(password: string, stored: string): Promise<boolean> {
-    // Failing to load the library, for lack of descriptors say, is no wrong password.
+    // Outside the try block: a failure to load the library (no free file descriptor, for example) is not a wrong
+    // password.
     const { verify } = bcrypt();
     try {
       return await verify(password, stored);

@@ -1,6 +1,6 @@
 /**
- * Tokens signed as JSON Web Tokens, with keys from files that are read again when they change. They are etcd's in both directions: the
- * claims are `username`, `revision` and `exp`.
+ * Signs and verifies JSON Web Tokens (JWT), and reloads the key files when they change. Tokens are interchangeable with
+ * etcd's: the claims are `username`, `revision` and `exp`.
  */
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
@@ -9,7 +9,7 @@ import type { Clock, Logger, SignedUser, SigningConfig, TokenSigner, VerifiedTok
 
 type Jose = typeof import("jose");
 
-/** The parts that a `JwtSigner` is made of. */
+/** Configuration and dependencies of a `JwtSigner`. */
 export interface JwtSignerParts {
   readonly config: SigningConfig;
   readonly clock: Pick<Clock, "nowMs" | "wallMs">;
@@ -17,22 +17,22 @@ export interface JwtSignerParts {
 }
 
 interface Keys {
-  /** Absent where tokens can only be verified. */
+  /** Undefined in verify-only mode, when no private key is configured. */
   readonly signing: KeyObject | Uint8Array | undefined;
   readonly verifying: KeyObject | Uint8Array;
 }
 
-/** Files are looked at no more often than this. */
+/** Minimum interval between checks of the key files for changes. */
 const checkEveryMs = 1_000;
 
-/** See the top of this file. */
+/** A `TokenSigner` that issues and verifies etcd-compatible JWTs. */
 export class JwtSigner implements TokenSigner {
   readonly #parts: JwtSignerParts;
   readonly #jose: Jose;
   #keys: Keys;
   #fingerprint: string;
   #checkedMs: number;
-  /** Tokens signed for this second: who logs in again gets the same. */
+  /** Cache of the tokens signed in the current second, so that repeated logins of a user share one signature. */
   #recent = { second: 0, tokens: new Map<string, Promise<string>>() };
 
   private constructor(parts: JwtSignerParts, jose: Jose) {
@@ -43,7 +43,7 @@ export class JwtSigner implements TokenSigner {
     this.#checkedMs = parts.clock.nowMs();
   }
 
-  /** Reads the keys; rejects when one is missing, cannot be read or does not fit the other. */
+  /** Loads the keys. Rejects if a key is missing or unreadable, or if the public and private keys do not match. */
   static async open(parts: JwtSignerParts): Promise<JwtSigner> {
     return new JwtSigner(parts, await import("jose"));
   }
@@ -101,7 +101,7 @@ export class JwtSigner implements TokenSigner {
   }
 }
 
-/** Changes when one of the files is written or replaced. */
+/** Returns a string that changes when a key file is modified or replaced. */
 function fingerprintOf({ publicKeyFile, privateKeyFile }: SigningConfig): string {
   const files = [publicKeyFile, privateKeyFile].filter((file) => file !== "").map((file) => statSync(file));
   return files.map(({ ino, size, mtimeMs }) => `${ino} ${size} ${mtimeMs}`).join(",");

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { type Passwords, PasswordsBusyError } from "../../ports/index.ts";
 import { PasswordChecks } from "./password-checks.ts";
 
-/** Checks that end when they are told to; a password fits the hash of the same text. */
+/** A fake whose checks finish on demand. A password matches a hash with the same text. */
 function fixture() {
   const running: (() => void)[] = [];
   let started = 0;
@@ -15,7 +15,7 @@ function fixture() {
     },
   };
   const checks = new PasswordChecks(slow, { runningMax: 2, waitingMax: 64 });
-  /** Ends checks until none is left. */
+  /** Finishes checks until none is pending. */
   const finish = async () => {
     for (await idle(); running.length > 0; await idle()) running.shift()!();
   };

@@ -1,11 +1,10 @@
 /**
- * Passwords checked once, and few at a time. A hash costs tens of milliseconds of a thread that the disk needs too, and after a
- * restart all clients log in at once. So a password that was right is remembered with its hash, equal checks under way are one,
- * and the others wait in a line, which leaves out whoever has gone meanwhile.
+ * Caches and throttles password checks. A hash takes tens of milliseconds on the thread pool that disk I/O also uses,
+ * and after a restart all clients log in at once. Successful checks are therefore cached by password and hash,
+ * identical concurrent checks are coalesced, and the rest are queued; a queued check is skipped if all its clients have
+ * disconnected. Instances can be chained, so that a flood of logins through one entry point does not delay the others.
  *
- * Checks may stand in two lines, one behind the other: then no flood at one door holds up those at another.
- *
- * Bounds: `rememberedMax` passwords, kept as keyed digests; `waitingMax` checks in the line.
+ * Bounds: `rememberedMax` cached passwords, stored as HMAC digests; `waitingMax` queued checks.
  */
 import { createHmac, randomBytes } from "node:crypto";
 import { availableParallelism } from "node:os";
@@ -13,30 +12,33 @@ import { type Passwords, PasswordsBusyError } from "../../ports/index.ts";
 
 const rememberedMax = 100_000;
 
-/** How many checks run at a time, and how many may wait for their turn. */
+/** Limits on the number of running and queued password checks. */
 export interface PasswordLine {
   readonly runningMax: number;
   readonly waitingMax: number;
 }
 
-/** Node has four threads for such work; one stays free. */
+/** Default limits. The libuv thread pool has four threads; at least one stays free for I/O. */
 const wholeLine: PasswordLine = {
   runningMax: Math.min(3, Math.max(2, availableParallelism())),
   waitingMax: 10_000,
 };
 
-/** A check that has not ended, and who waits for it. */
+/** A pending check, with one callback per caller that reports whether it still needs the result. */
 interface Check {
   readonly result: Promise<boolean>;
   readonly wanted: (() => boolean)[];
 }
 
-/** See the top of this file. Rejects with `PasswordsBusyError` when the line is full. */
+/** Adds a cache and a concurrency limit to `Passwords`. Rejects with `PasswordsBusyError` when the queue is full. */
 export class PasswordChecks implements Passwords {
   readonly #passwords: Passwords;
   readonly #line: PasswordLine;
   readonly #key = randomBytes(32);
-  /** Digests of passwords with the hashes they fit; the oldest first. A new password has another hash. */
+  /**
+   * Digests of verified (hash, password) pairs, oldest first. A password change alters the hash, so old entries stop
+   * matching.
+   */
   readonly #right = new Set<string>();
   readonly #checks = new Map<string, Check>();
   readonly #waiting: (() => void)[] = [];
@@ -74,7 +76,7 @@ export class PasswordChecks implements Passwords {
     };
     const result = this.#inTurn(check);
     this.#checks.set(digest, { result, wanted });
-    // One that found no place in the line never began.
+    // A check rejected by a full queue never ran, so it did not remove its own entry.
     result.catch(() => this.#checks.delete(digest));
     return result;
   }
@@ -86,7 +88,7 @@ export class PasswordChecks implements Passwords {
     try {
       return await work();
     } finally {
-      // Whoever waits takes over the place, which so stays counted.
+      // Hand the slot directly to the next queued check; the running count stays the same.
       const next = this.#waiting.shift();
       if (next === undefined) this.#running--;
       else next();

@@ -1,6 +1,6 @@
 /**
- * The files of the dashboard's page, which lie in `dist/dashboard` beside this program. They are read once, when somebody asks for the first
- * one: some hundred kilobytes. `x.js.br` and `x.js.gz` are other forms of `x.js`.
+ * Static files of the dashboard, from `dist/dashboard`. All of them (a few hundred kilobytes) are read and cached on
+ * the first request. `x.js.br` and `x.js.gz` are precompressed variants of `x.js`.
  */
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
@@ -8,7 +8,9 @@ import { extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { PageFile, PageFiles } from "../../ports/index.ts";
 
-/** From the bundled program, from a library's part beside it, and from a compiled module in a clone. */
+/**
+ * Candidate directories, relative to the bundled executable, a bundled library chunk, and a compiled module in a clone.
+ */
 const places = ["./dashboard/", "../dashboard/", "../../../../../dist/dashboard/"];
 const encodings: Readonly<Record<string, string>> = { ".br": "br", ".gz": "gzip" };
 const types: Readonly<Record<string, string>> = {
@@ -24,12 +26,12 @@ const types: Readonly<Record<string, string>> = {
 };
 const tagLetters = 20;
 
-/** Finds files by their path below the folder; there are none where the page was not built. */
+/** Looks up dashboard files by relative path. Finds nothing if the dashboard has not been built. */
 export class BuiltPage implements PageFiles {
   readonly #folders: readonly string[];
   #files: ReadonlyMap<string, PageFile> | undefined;
 
-  /** `folders` are tried in turn; the first that holds a page counts. */
+  /** Uses the first of `folders` that contains an `index.html`. */
   constructor(folders = places.map((place) => fileURLToPath(new URL(place, import.meta.url)))) {
     this.#folders = folders;
   }
@@ -58,7 +60,7 @@ function readFolder(folder: string): ReadonlyMap<string, PageFile> {
   return files;
 }
 
-/** Paths of all files below a folder, with `/` between their names; none when there is no such folder. */
+/** Returns the `/`-separated relative paths of all files under a directory; empty if it cannot be read. */
 function namesIn(folder: string): string[] {
   try {
     return readdirSync(folder, { recursive: true, withFileTypes: true })

@@ -1,25 +1,25 @@
-/** The body of an HTTP/1.1 answer in chunks (RFC 9112, 7.1), as it arrives. */
+/** Incremental decoder for the chunked transfer coding of an HTTP/1.1 response (RFC 9112, section 7.1). */
 
 const [lineFeed, carriageReturn] = [10, 13];
-/** More digits than any chunk's size has. */
+/** Maximum number of hexadecimal digits in a chunk size. */
 const digitsMax = 12;
 
-/** The part of a body that comes next: a chunk's size, the rest of that line, its bytes, the end of the line behind them. */
+/** Parser state: the chunk size, the rest of the size line, the chunk data, or the CRLF after the data. */
 type Part = "size" | "extension" | "bytes" | "gap";
 
-/** Takes a body apart; one for each answer. */
+/** Decodes one chunked body. Use a new instance for each response. */
 export class ChunkedReader {
   #part: Part = "size";
   #sizeBytes = 0;
   #digits = 0;
   #hasEnded = false;
 
-  /** The last chunk has arrived. What follows it is of no interest. */
+  /** True once the last chunk has arrived. Trailers and any later bytes are ignored. */
   get hasEnded(): boolean {
     return this.#hasEnded;
   }
 
-  /** Hands on the content among these bytes, as views of them. Throws when they are no chunks. */
+  /** Passes the chunk data in `bytes` to `onContent`, without copying. Throws on malformed chunked encoding. */
   read(bytes: Uint8Array, onContent: (piece: Uint8Array) => void): void {
     for (let at = 0; at < bytes.length && !this.#hasEnded; ) {
       if (this.#part !== "bytes") {

@@ -24,7 +24,7 @@ after(() => {
 
 const autoTls: TlsConfig = { ...plainTls, autoTls: true, fixturesDir: dir };
 
-/** A listener on a free port that greets whoever speaks HTTP/1.1. */
+/** A listener on a free port that sends a greeting to HTTP/1.1 clients. */
 async function open(options: { tls?: TlsMaterial | undefined; descriptors?: number; takesPlain?: boolean } = {}) {
   const { tls, descriptors = 1_000, takesPlain = false } = options;
   const onHttp1 = (socket: Socket) => void socket.write("hello");
@@ -63,7 +63,7 @@ test("close() leaves a connection that was handed on over TLS to whoever has it,
     sockets.push(socket);
     assert.equal(await greeting(socket), "hello");
     await listener.close();
-    // Nobody listens any more; by the time that is known, the other connection would have heard of its end.
+    // The listener is closed. By the time that is observed, the other connection would have seen its own close.
     assert.equal(await greeting(dial(port)), "");
     assert.equal(socket.destroyed || socket.readableEnded, false);
     socket.destroy();

@@ -1,6 +1,6 @@
 /**
- * Listens on one address, plain or over TLS, and hands every connection on by the protocol it speaks. HTTP/2 and
- * HTTP/1.1 share the port. Connections that have not said what they speak, or not finished their handshake, have a deadline.
+ * Listens on one address, with or without TLS, and dispatches each connection by protocol: HTTP/2 and HTTP/1.1 share
+ * the port. The TLS handshake and protocol detection both have timeouts.
  */
 import { createServer, type Server, type Socket } from "node:net";
 import { type PortMuxTargets, routeSocket } from "@etcd-ts/wire/node";
@@ -12,30 +12,30 @@ import { RejectionLog } from "../tls/rejection-log.ts";
 import { TlsAcceptor } from "../tls/tls-acceptor.ts";
 import type { TlsMaterial } from "../tls/tls-material.ts";
 
-/** Where to listen, over which TLS, and whom connections are handed to. */
+/** Listen address, TLS configuration and connection handlers of a `ClientListener`. */
 export interface ClientListenerOptions {
   readonly where: { readonly host: string; readonly port: number } | { readonly path: string };
-  /** Absent where connections are plain. */
+  /** Undefined for a listener without TLS. */
   readonly tls: TlsMaterial | undefined;
   readonly targets: Pick<PortMuxTargets, "onHttp1" | "onHttp2">;
-  /** Receivers of plain connections, where an address that has TLS takes them too; absent: they are refused. */
+  /** Handlers for plaintext connections on a TLS address. If omitted, such connections are rejected. */
   readonly plainTargets?: ClientListenerOptions["targets"] | undefined;
-  /** Shared by all listeners of one kind. */
+  /** Connection limit, shared by all listeners of the same kind. */
   readonly limit: ConnectionGate;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
 const sniffDeadlineMs = 10_000;
-/** First byte of every TLS connection: a record with a handshake message (RFC 8446, section 5.1). */
+/** First byte of every TLS connection: the content type of a handshake record (RFC 8446, section 5.1). */
 const tlsHandshake = 22;
-/** Settings of accepted sockets. Clients whose machine or network has gone are found by TCP's own probes, as in etcd. */
+/** Options for accepted sockets. As in etcd, TCP keepalive detects clients whose host or network has failed. */
 const socketOptions = { highWaterMark: 256 * 1024, noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 };
 
-/** An address being listened on. */
+/** A listening socket for client connections. */
 export class ClientListener {
   readonly #server: Server;
-  /** Sockets that have not been handed on yet. */
+  /** Sockets not yet dispatched to a protocol handler. */
   readonly #pending = new Set<Socket>();
 
   private constructor(options: ClientListenerOptions) {
@@ -60,33 +60,33 @@ export class ClientListener {
     });
   }
 
-  /** Drops the socket with the listener, unless it is handed on before. */
+  /** Tracks a socket so that `close` destroys it if it has not been dispatched by then. */
   #hold(socket: Socket): void {
     this.#pending.add(socket);
     socket.once("close", () => this.#pending.delete(socket));
   }
 
-  /** Returns a limit with the share of this process's descriptors that metrics listeners get. */
+  /** Creates the connection limit for metrics listeners from their share of the process's file descriptors. */
   static createMetricsLimit({ clock, log }: Pick<ClientListenerOptions, "clock" | "log">): ConnectionGate {
     const connectionsMax = connectionShares(descriptorLimit()).metrics;
     return new EvictingLimit({ connectionsMax, side: "metrics", clock, log });
   }
 
-  /** Starts listening; rejects when the address cannot be had. */
+  /** Starts listening. Rejects if the address cannot be bound. */
   static async open(options: ClientListenerOptions): Promise<ClientListener> {
     const listener = new ClientListener(options);
     await listenOn(listener.#server, options.where);
-    // Accepting may fail for want of memory or descriptors; the next connection may be had again.
+    // accept() can fail for lack of memory or file descriptors; a later connection may succeed.
     listener.#server.on("error", (error) => options.log.warn("failed to accept a connection", { error }));
     return listener;
   }
 
-  /** `host:port`, or the path of a local socket. */
+  /** The bound address: `host:port`, or the path of a Unix socket. */
   get address(): string {
     return boundAddress(this.#server);
   }
 
-  /** Accepts no more and drops who has not said what it speaks; connections that were handed on stay. */
+  /** Stops accepting and destroys connections not yet dispatched. Dispatched connections stay open. */
   async close(): Promise<void> {
     this.#server.close();
     for (const socket of this.#pending) socket.destroy();
@@ -108,7 +108,7 @@ export class ClientListener {
   }
 }
 
-/** Calls `next` with the first byte that arrives, which the socket still gives to whoever reads on; drops who says nothing in time. */
+/** Peeks at the first byte of a connection and passes it to `next`. Destroys the socket if none arrives in time. */
 function readFirstByte(socket: Socket, clock: Clock, next: (byte: number) => void): void {
   const deadline = clock.setTimer(sniffDeadlineMs, () => socket.destroy());
   const drop = () => socket.destroy();

@@ -17,7 +17,7 @@ function open(): HttpPeerConnector {
   return connector;
 }
 
-/** Where a server of another make listens, which is gone with the tests. */
+/** Returns the address of a foreign server, which is closed after the tests. */
 async function listening(server: Server): Promise<string> {
   const sockets = new Set<Socket>();
   server.on("connection", (socket: Socket) => {

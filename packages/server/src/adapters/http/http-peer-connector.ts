@@ -1,6 +1,7 @@
 /**
- * Connections to other members over `node:http` and `node:https`; streams are read by themselves (`plain-stream.ts`). Requests
- * reuse idle connections, long-lived streams have one each. Every wait has a deadline: connecting, silence on a stream, the answer to a request.
+ * Outgoing peer connections over `node:http` and `node:https`; streams use the fast path in `plain-stream.ts` when
+ * possible. Requests reuse pooled connections, and each long-lived stream has its own. Connecting, reading a stream and
+ * waiting for a response all have timeouts.
  */
 import { type ClientRequest, Agent as HttpAgent, request as httpRequest, type IncomingMessage } from "node:http";
 import { type AgentOptions, Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from "node:https";
@@ -19,24 +20,24 @@ import { SystemHosts } from "../net/system-hosts.ts";
 import { PeerTlsAgent, type PeerTlsMaterial } from "../tls/peer-tls-material.ts";
 import { openPlainStream } from "./plain-stream.ts";
 
-/** Idle connections are dropped before the other side does it. */
+/** Idle timeout of pooled connections, short enough that this side closes them before the server does. */
 const idleTimeoutMs = 4_000;
 const answerBytesMax = 100 * 1024 * 1024;
-/** Bytes that a stream reads ahead. */
+/** Size of the read buffer (high-water mark) of a stream. */
 const highWaterBytes = 256 * 1024;
 
-/** How other members are reached. */
+/** Options for outgoing connections to peers. */
 export interface HttpPeerConnectorOptions {
   readonly tls: PeerTlsMaterial | undefined;
-  /** How long a connection may take to be made, the look-up of the host included. */
+  /** Timeout for establishing a connection, including the DNS lookup. */
   readonly connectTimeoutMs: number;
-  /** The address of this machine to speak from; absent: the system chooses. */
+  /** Source address of outgoing connections. If omitted, the operating system chooses. */
   readonly localAddress?: string | undefined;
 }
 
-/** The question for a stream. */
+/** The request that opens a stream. */
 type StreamRequest = Parameters<PeerConnector["openStream"]>[1];
-/** The file or the address of a socket. */
+/** Connect options for a TCP address or a Unix socket path. */
 type Place = Partial<TcpNetConnectOpts> & { readonly path?: string };
 
 const pooled: AgentOptions = { keepAlive: true, timeout: idleTimeoutMs, maxSockets: 16, noDelay: true };
@@ -46,9 +47,9 @@ export class HttpPeerConnector implements PeerConnector {
   readonly #tls: PeerTlsMaterial | undefined;
   readonly #http = new HttpAgent(pooled);
   readonly #https: HttpsAgent;
-  /** For streams, which have a connection each. */
+  /** Agent without pooling, for streams: each has its own connection. */
   readonly #httpsAlone: HttpsAgent;
-  /** Ends each connection that is in use. */
+  /** Close functions of the connections in use. */
   readonly #open = new Set<() => void>();
   readonly #hosts = new SystemHosts();
 
@@ -78,7 +79,8 @@ export class HttpPeerConnector implements PeerConnector {
             this.#open.delete(close);
             events.onEnd(how);
           },
-          // Whatever it was, `node:http` reads all answers. It is asked again: a refusal has done nothing, and a stream takes the place of the last.
+          // Fall back to `node:http`, which parses any response. Retrying is safe: a rejected request had no effect,
+          // and a new stream replaces the previous one.
           onUnusual: () => {
             this.#open.delete(close);
             stream = this.#requestStream(url, request, events);
@@ -144,7 +146,8 @@ export class HttpPeerConnector implements PeerConnector {
         outgoing.destroy();
       };
       const giveUp = () => fail(new Error(`no response within ${timeoutMs} ms`));
-      // Silence breaks an upload; from its last byte on, an answer that drips in has no more time than one that does not come.
+      // An upload has only an idle timeout. After its last byte, the whole response must arrive within the timeout,
+      // even if it trickles in.
       outgoing.setTimeout(timeoutMs, giveUp);
       let timer: NodeJS.Timeout | undefined;
       const awaitAnswer = () => {
@@ -159,7 +162,7 @@ export class HttpPeerConnector implements PeerConnector {
         isAnswered = true;
         void collect(incoming).then((answer) => {
           resolve(answer);
-          // Whoever has answered already does not want the rest.
+          // The peer responded before the upload finished, so abort the rest.
           if (!outgoing.writableEnded) outgoing.destroy();
         }, fail);
       });
@@ -175,7 +178,7 @@ export class HttpPeerConnector implements PeerConnector {
     this.#https.destroy();
   }
 
-  /** Where a member is to be reached, as sockets are told. */
+  /** Returns the socket connect options for a peer URL. */
   #placeOf(url: MemberUrl): Place {
     const { host, port, path } = url;
     if (isUnix(url)) return { path };
@@ -185,8 +188,8 @@ export class HttpPeerConnector implements PeerConnector {
       port: Number(port),
       localAddress,
       lookup: this.#hosts.lookup,
-      // Of a host with several addresses the next is tried only then: Node gives up the one before, and a far one needs its time.
-      // Node accepts only an integer.
+      // Delay before trying the next address of a host. Node aborts the previous attempt then, so the delay must allow
+      // for a high-latency peer. Node accepts only an integer.
       autoSelectFamilyAttemptTimeout: Math.ceil(connectTimeoutMs / 2),
     };
   }
@@ -219,7 +222,10 @@ export class HttpPeerConnector implements PeerConnector {
   }
 }
 
-/** Ends a stream that could not even be asked for. Addresses come from the log; one that cannot be used is a peer that cannot be reached. */
+/**
+ * Asynchronously fails a stream whose request could not be created. Peer URLs come from the Raft log, so an unusable
+ * URL is treated as an unreachable peer.
+ */
 function endedLater(error: Error, events: StreamEvents): OpenedStream {
   let hasEnded = false;
   const end = (how: Parameters<StreamEvents["onEnd"]>[0]) => {

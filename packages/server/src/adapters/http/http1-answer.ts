@@ -1,12 +1,12 @@
-/** Answers of HTTP/1.1 as bytes. Nothing a handler says in a header can end that header. */
+/** Serializes HTTP/1.1 responses. Headers are validated, which prevents header injection. */
 import { STATUS_CODES } from "node:http";
 import type { HttpResponse } from "../../ports/index.ts";
 
-/** How an answer ends, and when it was made. */
+/** Framing and timestamp of a response. */
 export interface AnswerFrame {
-  /** Bytes of the body; undefined when it comes in chunks. */
+  /** Body length in bytes; undefined for a chunked body. */
   readonly bodyBytes: number | undefined;
-  /** Whether the connection ends with it. */
+  /** Whether the connection closes after this response. */
   readonly closes: boolean;
   readonly wallMs: number;
 }
@@ -14,12 +14,12 @@ export interface AnswerFrame {
 const headerName = /^[\w!#$%&'*+\-.^`|~]+$/;
 const forbiddenInValue = /[^\t\x20-\x7e\x80-\xff]/;
 
-/** Whether nobody who passes the header on can take it for something else. */
+/** Returns true if the header name and value contain only characters that HTTP allows there. */
 export function isSendable(name: string, value: string): boolean {
   return headerName.test(name) && !forbiddenInValue.test(value);
 }
 
-/** The head, with the empty line; latin1. Throws when a header cannot be sent. */
+/** Returns the status line, headers and blank line, to be written as latin1. Throws on an invalid header. */
 export function answerHead(answer: HttpResponse, { bodyBytes, closes, wallMs }: AnswerFrame): string {
   const { status, headers, commonHeaders } = answer;
   let head = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? "unknown"}\r\n`;
@@ -33,20 +33,25 @@ export function answerHead(answer: HttpResponse, { bodyBytes, closes, wallMs }: 
     : `${head}Content-Length: ${bodyBytes}\r\n\r\n`;
 }
 
-/** A line a header was sent with. */
+/** A cached, serialized header line and its value. */
 interface KeptLine {
   readonly value: string;
   readonly line: string;
-  /** How often it had another value since. */
+  /** Number of times the header was sent with a different value since it was cached. */
   misses: number;
 }
 
-/** By name: most headers say the same in every answer, and are then neither checked nor joined anew. */
+/**
+ * Cache by header name. Most headers have the same value in every response, and a hit skips validation and
+ * concatenation.
+ */
 const keptLines = new Map<string, KeptLine>();
 const keptLinesMax = 64;
-/** Longer values are not kept. */
+/** Maximum length of a cached header value. */
 const keptValueMax = 256;
-/** Headers that change with every answer are not worth keeping each time. */
+/**
+ * Misses before a cache entry is replaced, so that a header that changes with every response is not cached each time.
+ */
 const missesMax = 100;
 
 const commonLines = new WeakMap<object, string>();
@@ -74,12 +79,12 @@ function keep(name: string, { value, line }: Omit<KeptLine, "misses">): void {
   if (value.length <= keptValueMax) keptLines.set(name, { value, line, misses: 0 });
 }
 
-/** Whether answers with this status have a body, be it empty. */
+/** Returns true if responses with this status have a body, even an empty one. */
 export function hasBody(status: number): boolean {
   return status !== 204 && status !== 304;
 }
 
-/** A piece of a body in chunks; must not be empty. */
+/** Frames data as one chunk of a chunked body. The data must not be empty. */
 export function chunkOf(piece: Uint8Array): Buffer {
   const size = `${piece.length.toString(16)}\r\n`;
   const chunk = Buffer.allocUnsafe(size.length + piece.length + 2);
@@ -89,13 +94,13 @@ export function chunkOf(piece: Uint8Array): Buffer {
   return chunk;
 }
 
-/** The end of a body in chunks. */
+/** The zero-length chunk that terminates a chunked body. */
 export const lastChunk = Buffer.from("0\r\n\r\n");
 
 let dateSecond = 0;
 let date = "";
 
-/** The value of a `Date` header; made anew once a second. */
+/** Returns the value of the `Date` header, cached for the current second. */
 export function dateOf(wallMs: number): string {
   const second = Math.floor(wallMs / 1000);
   if (second !== dateSecond) date = new Date(wallMs).toUTCString();

@@ -1,9 +1,12 @@
-/** Collects a request's body up to a bound. */
+/** Reads a request body into memory, up to a size limit. */
 import type { IncomingMessage } from "node:http";
 
 const noBytes = new Uint8Array(0);
 
-/** The whole body; `"too large"` beyond the bound (the rest is not read), `undefined` when the client went away. */
+/**
+ * Resolves to the whole body, to `"too large"` if it exceeds `bytesMax` (the rest is not read), or to `undefined` if
+ * the client disconnects.
+ */
 export function readBody(message: IncomingMessage, bytesMax: number): Promise<Uint8Array | "too large" | undefined> {
   const length = message.headers["content-length"];
   if (length === undefined && message.headers["transfer-encoding"] === undefined) return Promise.resolve(noBytes);

@@ -1,11 +1,11 @@
 /**
- * A connection of HTTP/1.1 while all its requests are plain ones: read and answered here, one at a time, without
- * `node:http`. With the first bytes that are anything else the connection goes over to `node:http` and stays there.
+ * HTTP/1.1 fast path: serves the simple requests of one connection, one at a time, without `node:http`. On the first
+ * input that is not a simple request, the connection is handed to `node:http` permanently.
  *
- * A client that half-closes still gets the responses to the requests that it has sent; then the connection ends.
+ * A client that half-closes still gets the responses to the requests it has sent; then the connection closes.
  *
- * Bounds: what a client sends while its request is being answered is kept up to `heldBytesMax`, then no more is read.
- * Deadlines are the connection's; a client that does not take its answer is dropped.
+ * Bounds: input that arrives while a request is in flight is buffered up to `heldBytesMax`, then reading pauses. The
+ * owner of the connection enforces the timeouts, and disconnects a client that does not read its response.
  */
 import type { Socket } from "node:net";
 import type { Clock, HttpHandler, HttpResponse, Logger } from "../../ports/index.ts";
@@ -13,53 +13,53 @@ import { answerHead, chunkOf, hasBody, lastChunk } from "./http1-answer.ts";
 import { Http1PlainReader } from "./http1-plain-reader.ts";
 import type { Http1Request } from "./http1-request.ts";
 
-/** Bytes that are kept of a client that does not wait for its answer. */
+/** Maximum buffered input from a client that pipelines requests. */
 const heldBytesMax = 64 * 1024;
-/** Bodies up to this are copied behind their head: one write costs less than two. */
+/** Output up to this size is copied into one buffer, because one write costs less than two. */
 const joinBytesMax = 64 * 1024;
 const noBytes = Buffer.alloc(0);
-/** Tells nothing of what went wrong. */
+/** A generic 500 response that reveals no details of the failure. */
 const internalError = {
   status: 500,
   headers: { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" },
   body: "Internal Server Error\n",
 };
 
-/** The handler of a connection's requests, and the owner who hears of their progress. */
+/** The request handler, dependencies and progress callbacks of a fast-path connection. */
 export interface PlainConnectionParts {
   readonly handler: HttpHandler;
   readonly clock: Pick<Clock, "wallMs" | "afterTurn">;
   readonly log: Logger;
   readonly bodyBytesMax: number;
-  /** Called when a request has come. */
+  /** Called when a request has been received. */
   began(): void;
-  /** From now on the client has to read, until it has. */
+  /** Called when output is waiting for the client to read it; starts the write timeout. */
   writing(): void;
-  /** The client has read what there was; more will come. */
+  /** Called when the pending output of an unfinished response has drained. */
   written(): void;
-  /** Called when the answer is complete. */
+  /** Called when the response is complete. */
   ended(): void;
-  /** Whether the connection is to end with the next answer. */
+  /** Returns true if the connection must close after the next response. */
   closing(): boolean;
-  /** The socket is to be served by others; what was read of it has been put back. */
+  /** Called to hand the socket to `node:http`, which also receives the bytes already read. */
   onOther(): void;
 }
 
-/** See the top of this file; it listens from the beginning on. */
+/** Serves one connection on the HTTP/1.1 fast path. Starts reading on construction. */
 export class Http1PlainConnection {
   readonly #socket: Socket;
   readonly #parts: PlainConnectionParts;
   readonly #reader: Http1PlainReader;
-  /** The request that is being answered now. */
+  /** The in-flight request, if there is one. */
   #request: Http1Request | undefined;
-  /** Whether the head of its answer is on its way. */
+  /** Whether the head of a streaming response has been queued or sent. */
   #hasHead = false;
   #held: Buffer[] = [];
   #heldBytes = 0;
-  /** Written at the end of this turn; texts are latin1. */
+  /** Output to write after this event loop turn. Strings are latin1. */
   #out: (string | Uint8Array)[] = [];
   #outBytes = 0;
-  /** The next step once all that was answered is written: the connection goes on, or ends. */
+  /** The action to take once the output is written: read the next request, or close the connection. */
   #next: "nothing" | "request" | "end" = "nothing";
 
   constructor(socket: Socket, parts: PlainConnectionParts) {
@@ -99,7 +99,7 @@ export class Http1PlainConnection {
     socket.removeListener("close", this.#onClose);
     if (socket.destroyed) return;
     if (socket.readableEnded) {
-      // A stream that has ended takes nothing back, so its last events are repeated for the new reader.
+      // unshift() is not allowed after the end event, so emit the last events again for the new reader.
       this.#parts.onOther();
       socket.emit("data", bytes);
       socket.emit("end");
@@ -133,7 +133,7 @@ export class Http1PlainConnection {
 
   readonly #onAnswer = (answer: HttpResponse): Promise<void> | undefined => {
     const { body, status, headers } = answer;
-    // The client has gone: nobody is left to answer.
+    // The client has disconnected.
     if (!this.#socket.writable) return undefined;
     const closes = this.#parts.closing() || headers["Connection"] === "close";
     const isWhole = typeof body === "string" || body instanceof Uint8Array || !hasBody(status);
@@ -145,7 +145,7 @@ export class Http1PlainConnection {
   readonly #onFailure = (error: unknown): void => {
     const { path, method } = this.#request!;
     this.#parts.log.error("HTTP handler failed", { path, method, error });
-    // Once a head is out, only the end is left.
+    // After the head is sent, the only way to signal an error is to close the connection.
     if (this.#hasHead || !this.#socket.writable) this.#socket.destroy();
     else this.#send(internalError, { body: internalError.body, closes: true });
   };
@@ -161,7 +161,7 @@ export class Http1PlainConnection {
     this.#next = closes ? "end" : "request";
   }
 
-  /** Sends pieces as they come, at the speed the client reads them; stops asking for more when it has gone. */
+  /** Streams a chunked body with backpressure. Stops consuming the body when the client disconnects. */
   async #sendStream(
     body: AsyncIterable<Uint8Array>,
     { answer, closes }: { answer: HttpResponse; closes: boolean },
@@ -181,8 +181,9 @@ export class Http1PlainConnection {
   }
 
   /**
-   * Leaves bytes to the end of this turn: what comes with it, as the end does behind the last piece, is sent with it. And writes to
-   * many clients one right behind the other cost less than with work between them, for which their readers fall asleep.
+   * Buffers output until after this event loop turn, so that adjacent pieces (such as the last chunk and the
+   * terminator) share one write. Back-to-back writes to many clients also cost less than writes interleaved with other
+   * work, during which the reading processes go to sleep.
    */
   #join(piece: string | Uint8Array): void {
     if (this.#out.length === 0) this.#parts.clock.afterTurn(this.#flush);
@@ -196,7 +197,7 @@ export class Http1PlainConnection {
     this.#out = [];
     this.#outBytes = 0;
     if (!this.#socket.writable) return;
-    // One write costs less than two, as long as there is not much to copy.
+    // One write costs less than two, unless there is much to copy.
     if (out.length === 1 || outBytes > joinBytesMax) for (const piece of out) this.#write(piece);
     else
       this.#write(
@@ -210,7 +211,7 @@ export class Http1PlainConnection {
     else this.#socket.write(piece);
   }
 
-  /** Resolves when the client has taken what was written, or has gone. */
+  /** Flushes, and resolves when the output has drained or the client has disconnected. */
   #accepted(): Promise<void> {
     this.#flush();
     this.#parts.writing();

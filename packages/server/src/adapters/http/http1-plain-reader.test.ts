@@ -14,7 +14,7 @@ function read(text: string): Http1Request | undefined {
   return new Http1PlainReader(new Socket(), { bodyBytesMax }).read(Buffer.from(text, "latin1"));
 }
 
-/** Gives these bytes to `node:http`; returns its requests, or that it refuses. */
+/** Feeds these bytes to `node:http`, and returns the parsed requests or its rejection. */
 async function readByNode(text: string): Promise<unknown[]> {
   const found: unknown[] = [];
   const note = async (message: IncomingMessage): Promise<void> => {
@@ -153,7 +153,7 @@ const parts = [
   ],
 ];
 
-/** A request, mostly sound, with some parts changed. */
+/** A mostly valid request with some parts mutated. */
 const requestText = fc
   .record({
     line: fc.constantFrom("GET /a HTTP/1.1\r\n", "PUT /a?b=c HTTP/1.1\r\n", "DELETE /%41 HTTP/1.1\r\n"),
@@ -170,7 +170,7 @@ const requestText = fc
     return text;
   });
 
-/** The same request without tabs behind its length: there Node's parser refuses what RFC 9112 allows. */
+/** The same request without tabs after Content-Length, which RFC 9112 allows but Node's parser rejects. */
 function withoutTabs(text: string): string {
   return text.replace(/^(content-length:[\t ]*\d+)[\t ]+\r$/im, "$1\r");
 }

@@ -1,19 +1,20 @@
 /**
- * Reads requests of HTTP/1.1 that came whole and alone in one piece and have nothing special about them, as nearly all
- * do. It only ever accepts: what it does not know, finds strange or would have to refuse is left to `node:http`, whose
- * parser decides then. So everything accepted here is a request that `node:http` reads alike; a test compares the two.
- * One thing is read that Node's parser refuses: a tab behind the digits of a length, which is space like any other (RFC 9112, 5.1).
+ * Fast-path parser for simple HTTP/1.1 requests that arrive complete and alone in one read, as nearly all do.
+ *
+ * It never rejects a request: anything unknown, unusual or invalid is left to the `node:http` parser. Every request
+ * accepted here is parsed identically by `node:http`, which a differential test checks. The one exception is a tab
+ * after the digits of Content-Length: Node rejects it, but it is valid whitespace (RFC 9112, section 5.1).
  */
 import type { Socket } from "node:net";
 import { readHeaderLines } from "./http1-header-lines.ts";
 import { type Http1Headers, Http1Request } from "./http1-request.ts";
 
-/** Heads beyond this are left to `node:http`, which knows the bound for them. */
+/** Larger request heads are left to `node:http`, which enforces the header size limit. */
 const headBytesMax = 8 * 1024;
 const headEnd = "\r\n\r\n";
 const requestLine = /^(GET|PUT|POST|DELETE) (\/[\w\-.~!$&'()*+,;=:@%/]*)(?:\?([\w\-.~!$&'()*+,;=:@%/?]*))? HTTP\/1\.1$/;
 const lengthForm = /^\d{1,9}$/;
-/** Headers that decide how a message is read or how a connection goes on, and those that Node gives in another form. */
+/** Headers that affect message framing or connection handling, and headers that Node represents differently. */
 const specialHeaders: ReadonlySet<string> = new Set([
   ...["transfer-encoding", "trailer", "te", "upgrade", "expect", "http2-settings"],
   ...["proxy-connection", "set-cookie"],
@@ -25,7 +26,7 @@ interface HeaderBlock {
   readonly bodyBytes: number;
 }
 
-/** Reads the requests of one connection, whose headers are mostly the same each time and are then read once. */
+/** Parses the requests of one connection. Caches the last header block, which usually repeats. */
 export class Http1PlainReader {
   readonly #socket: Socket;
   readonly #bodyBytesMax: number;
@@ -37,7 +38,9 @@ export class Http1PlainReader {
     this.#bodyBytesMax = bodyBytesMax;
   }
 
-  /** The request these bytes are, no less and no more; undefined for anything else. Its body is a view of them. */
+  /**
+   * Returns the request if `bytes` is exactly one simple request, otherwise undefined. The body is a view of `bytes`.
+   */
   read(bytes: Buffer): Http1Request | undefined {
     const head = bytes.toString("latin1", 0, Math.min(bytes.length, headBytesMax));
     const end = head.indexOf(headEnd);

@@ -1,4 +1,4 @@
-/** An `HttpRequest` from a socket; what few handlers ask for (identity, address, signal) is made when asked for. */
+/** An `HttpRequest` read from a socket. Rarely used properties (TLS identity, address, signals) are computed lazily. */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { remoteAddressOf } from "@etcd-ts/wire/node";
@@ -6,10 +6,10 @@ import type { ClientSignal, HttpRequest, HttpTls } from "../../ports/index.ts";
 import { commonNameOf } from "../tls/tls-identity.ts";
 import { LeaveSignal } from "./leave-signal.ts";
 
-/** Headers by name in lower case. */
+/** Header values, keyed by lower-case name. */
 export type Http1Headers = Readonly<Record<string, string | undefined>>;
 
-/** The head and body of a request as they were read, and their socket. */
+/** The parsed head and body of a request, and its socket. */
 export interface Http1RequestParts {
   readonly socket: Socket;
   readonly method: string;
@@ -19,7 +19,7 @@ export interface Http1RequestParts {
   readonly body: Uint8Array;
 }
 
-/** See the top of this file. Whoever carries the connection calls `leave` when the answer cannot be completed. */
+/** An HTTP/1.1 request. The connection must call `leave` when the response can no longer be completed. */
 export class Http1Request implements HttpRequest {
   readonly method: string;
   readonly path: string;
@@ -60,13 +60,13 @@ export class Http1Request implements HttpRequest {
     return this.#connectionSignal;
   }
 
-  /** The client has sent its FIN: it has gone, or it only waits for the response. */
+  /** Records that the client sent FIN: it has disconnected, or half-closed and still waits for the response. */
   halfClose(): void {
     this.#hasHalfClosed = true;
     this.#signal?.abort();
   }
 
-  /** The client has gone, or the server closes. */
+  /** Aborts both signals, because the client has disconnected or the server is closing. */
   leave(): void {
     this.#hasLeft = true;
     this.halfClose();
@@ -74,7 +74,7 @@ export class Http1Request implements HttpRequest {
   }
 }
 
-/** Path and query of a request target; a proxy's absolute form loses its origin. */
+/** Splits a request target into path and query. Strips the origin from an absolute-form (proxy) target. */
 export function splitTarget(target: string): { path: string; query: string } {
   const local = target.startsWith("/") ? target : target.replace(/^[a-z][a-z0-9+.-]*:\/\/[^/?#]*/i, "");
   const at = local.indexOf("?");

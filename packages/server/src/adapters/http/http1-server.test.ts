@@ -12,14 +12,14 @@ afterEach(() => {
   for (const cleanup of cleanups.splice(0)) cleanup();
 });
 
-/** Time stands still, but the sockets are real, and so are the turns in which they are read. */
+/** Time is fake, but the sockets and event loop turns are real. */
 class SocketClock extends FakeClock {
   override endOfTurn(run: () => void): void {
     setImmediate(run);
   }
 }
 
-/** A server on a free port whose deadlines pass when the test says so. */
+/** A server on a free port whose timeouts run on a fake clock. */
 async function start(handler: HttpHandler, limits: Partial<Http1Limits> = {}) {
   const clock = new SocketClock();
   const http = new Http1Server({ handler, clock, log: silentLogger, limits });
@@ -57,7 +57,7 @@ function send(
   });
 }
 
-/** A raw connection and everything the server says on it until it closes. */
+/** A raw connection and everything the server sends on it until it closes. */
 function raw(port: number, bytes: string): { socket: Socket; closed: Promise<string> } {
   const socket = connect(port, "127.0.0.1", () => socket.write(bytes));
   cleanups.push(() => socket.destroy());
@@ -347,7 +347,7 @@ test("a connection goes on with requests of every form, one after the other", as
   ]);
 });
 
-/** Without the head of the next answer. */
+/** Strips the head of the next response. */
 function sentOnly(text: string): string {
   return text.replace(/HTTP.*/, "");
 }

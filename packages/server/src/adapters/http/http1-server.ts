@@ -1,8 +1,9 @@
 /**
- * Carries HTTP/1.1 from sockets to an `HttpHandler`: plain requests by `Http1PlainConnection`, all others over `node:http`.
- * It owns no port: whoever accepts connections (and has told HTTP/1.1 from HTTP/2, or finished a TLS handshake) hands them
- * over. Every wait has a deadline and every input a bound: headers, body, idle time, connections. `close` lets answers
- * under way finish.
+ * Serves HTTP/1.1 to an `HttpHandler`: simple requests through `Http1PlainConnection`, all others through `node:http`.
+ * It does not listen; the caller passes in connections after the TLS handshake and protocol detection.
+ *
+ * Every wait has a timeout, and header size, body size, idle time and connection count are limited. `close` lets
+ * in-flight responses finish.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -13,23 +14,23 @@ import { readBody } from "./http1-body.ts";
 import { Http1PlainConnection } from "./http1-plain-connection.ts";
 import { type Http1Headers, Http1Request, splitTarget } from "./http1-request.ts";
 
-/** Deadlines and bounds of one server; `http1Limits` has the defaults. */
+/** Timeouts and size limits of a server. `http1Limits` has the defaults. */
 export interface Http1Limits {
-  /** From the connection, or the end of the answer before, to the end of the headers. */
+  /** Timeout for the headers of the first request. For later requests it is added to `idleTimeoutMs`. */
   readonly headersTimeoutMs: number;
-  /** From the end of the headers to the end of the body. */
+  /** Timeout from the end of the headers to the end of the body. */
   readonly bodyTimeoutMs: number;
-  /** How long a connection may wait for its next request. */
+  /** Timeout for an idle connection that waits for its next request. */
   readonly idleTimeoutMs: number;
-  /** How long a client may take to accept what is being sent; a stream's pauses do not count. */
+  /** Timeout for the client to read pending output. Pauses in a streaming response do not count. */
   readonly writeTimeoutMs: number;
   readonly headersBytesMax: number;
   readonly bodyBytesMax: number;
-  /** Further connections are closed at once. */
+  /** Connections beyond this limit are closed immediately. */
   readonly connectionsMax: number;
 }
 
-/** Bounds that no honest client meets. */
+/** Default limits, set above what legitimate clients need. */
 export const http1Limits: Http1Limits = {
   headersTimeoutMs: 30_000,
   bodyTimeoutMs: 60_000,
@@ -40,7 +41,7 @@ export const http1Limits: Http1Limits = {
   connectionsMax: 20_000,
 };
 
-/** The handler and the limits of a server; limits not named keep their defaults. */
+/** The handler and limits of a server. Omitted limits keep their defaults. */
 export interface Http1ServerOptions {
   readonly handler: HttpHandler;
   readonly clock: Clock;
@@ -50,20 +51,23 @@ export interface Http1ServerOptions {
 
 interface Connection {
   readonly socket: Socket;
-  /** For the next request's headers while nothing is in flight, for its body, and for the client to read the answer. */
+  /**
+   * The current timeout: for the next request's headers while idle, for its body, or for the client to read the
+   * response.
+   */
   readonly deadline: ConnectionDeadline;
-  /** Requests between their headers and the end of their answer; more than one when they are pipelined. */
+  /** Number of requests whose response is not complete; more than one with pipelining. */
   inFlight: number;
-  /** Resolves when the last request that came over `node:http` is answered: the next one begins then, as in Go. */
+  /** Resolves when the latest `node:http` request has its response. As in Go, pipelined requests run sequentially. */
   lastAnswered: Promise<void>;
-  /** The request that came over `node:http` and is being served. */
+  /** The `node:http` request that is being handled, if any. */
   served: Http1Request | undefined;
 }
 
-/** Requests that one client may send ahead of its answers; more ends the connection. */
+/** Maximum pipelined requests per connection. Exceeding it closes the connection. */
 const pipelinedMax = 64;
 
-/** Serves HTTP/1.1 on sockets it is given. */
+/** Serves HTTP/1.1 on sockets that the caller has accepted. */
 export class Http1Server {
   readonly #server: Server;
   readonly #handler: HttpHandler;
@@ -79,24 +83,24 @@ export class Http1Server {
     this.#clock = clock;
     this.#log = log;
     this.#limits = { ...http1Limits, ...limits };
-    // Node's own timeouts need a server that listens; the deadlines here are set per connection instead.
+    // Node's timeouts work only on a listening server, so they are enforced per connection here instead.
     this.#server = createServer({
       maxHeaderSize: this.#limits.headersBytesMax,
       requestTimeout: 0,
       keepAliveTimeout: 0,
     });
-    // Without this, Node drops the responses that are due when a client half-closes.
+    // Without this, Node drops pending responses when a client half-closes.
     Object.assign(this.#server, { httpAllowHalfOpen: true });
     this.#server.on("request", (request, response) => void this.#serve(request, response));
     this.#server.on("clientError", refuseGarbage);
   }
 
-  /** Count of connections that are open now. */
+  /** Number of connections currently open. */
   get connectionCount(): number {
     return this.#connections.size;
   }
 
-  /** Takes over a connection; bytes already read from it must have been put back. */
+  /** Takes over a connection. The caller must unshift any bytes it has already read. */
   accept(socket: Socket): void {
     if (this.#closing || this.#connections.size >= this.#limits.connectionsMax) {
       socket.destroy();
@@ -119,7 +123,7 @@ export class Http1Server {
       this.#connections.delete(socket);
       if (this.#connections.size === 0) this.#onEmpty?.();
     });
-    // Without a listener an error on the socket would end the process; the close that follows is what counts.
+    // An unhandled socket error would crash the process. Cleanup happens on the close event that follows.
     socket.on("error", () => {});
     this.#servePlain(connection);
   }
@@ -141,7 +145,7 @@ export class Http1Server {
     });
   }
 
-  /** Ends idle connections now, busy ones after their answer or `graceMs`; resolves when all are gone. */
+  /** Closes idle connections now, and busy ones after their response or `graceMs`. Resolves when all are closed. */
   async close({ graceMs }: { graceMs: number }): Promise<void> {
     this.#closing = true;
     for (const { socket, inFlight } of this.#connections.values()) if (inFlight === 0) socket.destroy();
@@ -170,11 +174,11 @@ export class Http1Server {
     await answeredBefore;
     if (!message.socket.writable) return;
     if (body === "too large") return refuse(response, { status: 413, text: "http: request body too large" });
-    // A proxy in front may have checked the other one (RFC 9112, section 3.2).
+    // Reject duplicate Host headers: a reverse proxy may have validated a different one (RFC 9112, section 3.2).
     if ((message.headersDistinct["host"]?.length ?? 0) > 1)
       return refuse(response, { status: 400, text: "400 Bad Request: too many Host headers" });
     const { socket, method = "GET", url = "/" } = message;
-    // Only `set-cookie` is a list in Node's form, and no request of ours has one.
+    // Node represents only `set-cookie` as an array, and no request to this server uses it.
     const headers = message.headers as Http1Headers;
     const request = new Http1Request({ socket, method, ...splitTarget(url), headers, body });
     connection.served = request;
@@ -212,7 +216,7 @@ export class Http1Server {
     await this.#sendStream(body, { response, signal: request.connectionSignal });
   }
 
-  /** Sends pieces as they come, at the speed the client reads them; stops asking for more when it has gone. */
+  /** Streams a body with backpressure. Stops consuming the body when the client disconnects. */
   async #sendStream(
     body: AsyncIterable<Uint8Array>,
     { response, signal }: { response: ServerResponse; signal: ClientSignal },
@@ -224,7 +228,7 @@ export class Http1Server {
     response.end();
   }
 
-  /** Waits until the client has taken what was written; one that does not is dropped. */
+  /** Waits for the output to drain. Disconnects the client after the write timeout. */
   async #accepted(response: ServerResponse, event: "drain" | "finish"): Promise<void> {
     const deadline = this.#clock.setTimer(this.#limits.writeTimeoutMs, () => response.destroy());
     await new Promise<void>((resolve) => {
@@ -240,7 +244,7 @@ export class Http1Server {
     connection.deadline.lift();
   }
 
-  /** After an answer the next request may take its time, but not for ever. */
+  /** Records a completed response, and starts the idle timeout if no request is in flight. */
   #finish(connection: Connection): void {
     connection.inFlight--;
     if (connection.inFlight > 0 || !this.#connections.has(connection.socket)) return;
@@ -249,7 +253,7 @@ export class Http1Server {
   }
 }
 
-/** An answer that ends the connection; once headers are out, only the end is left. */
+/** Sends an error response and closes the connection. If headers were already sent, only closes it. */
 function refuse(response: ServerResponse, { status, text }: { status: number; text: string }): void {
   if (response.headersSent || response.destroyed) {
     response.destroy();
@@ -265,8 +269,8 @@ function refuse(response: ServerResponse, { status, text }: { status: number; te
 }
 
 /**
- * Bad HTTP gets Go's answer to it, as far as the socket still takes one. Who speaks another protocol, which may be a mistaken HTTP/2, would
- * misread it, and is only hung up on.
+ * Responds to malformed HTTP as Go does, if the socket is still writable. A client that speaks another protocol, such
+ * as misdirected HTTP/2, would misparse the response and is disconnected without one.
  */
 function refuseGarbage(error: NodeJS.ErrnoException & { rawPacket?: Buffer }, socket: Duplex): void {
   const tooLarge = error.code === "HPE_HEADER_OVERFLOW";

@@ -1,7 +1,7 @@
 /**
- * Carries what comes over HTTP/2 and is no gRPC call to the `HttpHandler` that serves HTTP/1.1 too. Deadlines, windows and the
- * collecting of bodies are the connection's. As many requests are served at once as HTTP/1.1 may have connections; those count whose
- * clients have gone, as long as their handlers work.
+ * Passes non-gRPC HTTP/2 requests to the `HttpHandler` that also serves HTTP/1.1. The HTTP/2 connection handles
+ * timeouts, flow control and body buffering. Concurrent requests are limited to the HTTP/1.1 connection limit; a
+ * request counts until its handler finishes, even if the client has disconnected.
  */
 import { HeaderField, type HttpExchange, type HttpService, type OutgoingField } from "@etcd-ts/wire";
 import type { ClientSignal, HttpRequest, HttpResponse, HttpTls } from "../../ports/index.ts";
@@ -14,11 +14,11 @@ const plainText = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type
 const tooLarge: HttpResponse = { status: 413, headers: plainText, body: "http: request body too large\n" };
 const twoHosts: HttpResponse = { status: 400, headers: plainText, body: "400 Bad Request: too many Host headers\n" };
 const internalError: HttpResponse = { status: 500, headers: plainText, body: "Internal Server Error\n" };
-/** They speak of an HTTP/1.1 connection and have no meaning here. */
+/** Connection-specific HTTP/1.1 headers, which are omitted from HTTP/2 responses. */
 const connectionHeaders: ReadonlySet<string> = new Set(["connection", "keep-alive", "transfer-encoding", "upgrade"]);
 const noBytes = new Uint8Array(0);
 
-/** Serves the pages of one handler on any number of HTTP/2 connections. */
+/** Serves one `HttpHandler` on any number of HTTP/2 connections. */
 export class Http2Pages implements HttpService {
   readonly bodySizeMax: number;
   readonly #options: Http1ServerOptions;
@@ -42,12 +42,12 @@ export class Http2Pages implements HttpService {
     this.#servedCount++;
     try {
       const { body } = exchange;
-      // Repeated headers arrive joined.
+      // Repeated headers arrive joined with ", ".
       if (exchange.head.headers["host"]?.includes(", ") === true) await this.#send(twoHosts, exchange);
       else await this.#send(body === "too large" ? tooLarge : await handler(requestOf(exchange, body)), exchange);
     } catch (error) {
       log.error("HTTP handler failed", { path: exchange.head.target, method: exchange.head.method, error });
-      // Once the head is out, only the end is left.
+      // After the headers are sent, the only way to signal an error is to reset the stream.
       if (exchange.hasHead) exchange.abort();
       else await this.#send(internalError, exchange);
     }
@@ -71,7 +71,7 @@ export class Http2Pages implements HttpService {
   }
 }
 
-/** Sends pieces as they come, at the speed the client reads them; stops asking for more when it has gone. */
+/** Streams a body with backpressure. Stops consuming the body when the client cancels. */
 async function sendStream(body: AsyncIterable<Uint8Array>, exchange: HttpExchange): Promise<void> {
   for await (const piece of body) {
     if (exchange.cancelled) return;
@@ -92,7 +92,7 @@ function fieldOf(name: string, value: string): OutgoingField {
   return { field: new HeaderField(name, value), repeats: false };
 }
 
-/** As handlers see it, whatever carries it. */
+/** Adapts an HTTP/2 exchange to the protocol-independent `HttpRequest`. */
 function requestOf(exchange: HttpExchange, body: Uint8Array): HttpRequest {
   const { method, target, headers } = exchange.head;
   const { peer } = exchange;

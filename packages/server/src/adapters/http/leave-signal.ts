@@ -1,7 +1,7 @@
-/** Tells handlers that their client has gone. */
+/** Notifies request handlers that their client has disconnected. */
 import type { ClientSignal } from "../../ports/index.ts";
 
-/** A `ClientSignal` for whoever carries the request. */
+/** A `ClientSignal` that the transport of the request can abort. */
 export class LeaveSignal implements ClientSignal {
   aborted: boolean;
   readonly #runs = new Set<() => void>();
@@ -18,7 +18,7 @@ export class LeaveSignal implements ClientSignal {
     this.#runs.delete(run);
   }
 
-  /** Calls everybody who listens, and only once. */
+  /** Calls all listeners. Later calls have no effect. */
   abort(): void {
     if (this.aborted) return;
     this.aborted = true;

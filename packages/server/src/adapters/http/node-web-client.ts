@@ -1,6 +1,6 @@
 /**
- * HTTP requests to any server over `node:http` and `node:https`, with the system's certificate authorities, redirects, and a
- * forward proxy where one is given: absolute requests for http, a tunnel for https (RFC 9110, section 9.3.6).
+ * HTTP client over `node:http` and `node:https` that trusts the system CAs and follows redirects. Supports a forward
+ * proxy: absolute-form requests for http, a CONNECT tunnel for https (RFC 9110, section 9.3.6).
  */
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest, type RequestOptions } from "node:https";
@@ -18,7 +18,9 @@ export class NodeWebClient implements WebClient {
   readonly #proxy: URL | undefined;
   readonly #hosts = new SystemHosts();
 
-  /** `proxy`: `http://host:port`, or without the scheme; throws when it is neither, as `https://` is. Empty: none. */
+  /**
+   * `proxy` is `http://host:port`, `host:port`, or empty for no proxy. Throws on anything else, including `https://`.
+   */
   constructor({ proxy }: { readonly proxy: string }) {
     this.#proxy = proxy === "" ? undefined : parseProxy(proxy);
   }
@@ -46,7 +48,7 @@ export class NodeWebClient implements WebClient {
     const send = await this.#sender(url, options);
     return new Promise((resolve, reject) => {
       const outgoing = send();
-      // A watch may be silent for ever; whether the service is still there is for TCP to find out.
+      // A watch can be idle indefinitely, so rely on TCP keepalive to detect a dead server.
       outgoing.setSocketKeepAlive(true, keepAliveMs);
       outgoing.on("timeout", () => outgoing.destroy(new Error(`no response within ${timeoutMs} ms`)));
       outgoing.on("error", reject);

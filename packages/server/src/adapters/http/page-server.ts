@@ -1,24 +1,24 @@
 /**
- * Serves connections of either protocol, HTTP/1.1 and HTTP/2, which share their ports: pages by one handler, and the gRPC calls that
- * come over the same connections by the `GrpcServer` it is given.
+ * Serves HTTP/1.1 and HTTP/2 connections from a shared port. One handler serves the HTTP requests, and an optional
+ * `GrpcServer` serves the gRPC calls on the same connections.
  */
 import type { Socket } from "node:net";
 import { type ByteStream, GrpcServer } from "@etcd-ts/wire";
 import { Http1Server, type Http1ServerOptions } from "./http1-server.ts";
 import { Http2Pages } from "./http2-pages.ts";
 
-/** The parts that a server of pages needs. */
+/** Options and dependencies of a `PageServer`. */
 export interface PageServerOptions extends Http1ServerOptions {
-  /** Answers the gRPC calls on connections of HTTP/2; its owner ends these. Absent: there are pages only. */
+  /** Serves gRPC calls on the HTTP/2 connections, which its owner must close. If omitted, only HTTP is served. */
   readonly grpc?: GrpcServer;
 }
 
-/** Takes over connections; bytes already read from one must have been put back. */
+/** Serves accepted connections. The caller must unshift any bytes it has already read. */
 export class PageServer {
   readonly #http1: Http1Server;
   readonly #http2: Http2Pages;
   readonly #grpc: GrpcServer;
-  /** The same, when it serves nobody else. */
+  /** Same as `#grpc` if this object created that server and must drain it; otherwise undefined. */
   readonly #own: GrpcServer | undefined;
 
   constructor({ grpc, ...options }: PageServerOptions) {
@@ -32,7 +32,7 @@ export class PageServer {
 
   readonly onHttp2 = (stream: ByteStream): void => this.#grpc.accept(stream, this.#http2);
 
-  /** Ends idle connections now, busy ones after their answers or `graceMs`; resolves when all are gone. */
+  /** Closes idle connections now, and busy ones after their responses or `graceMs`. Resolves when all are closed. */
   async close({ graceMs }: { graceMs: number }): Promise<void> {
     await Promise.all([this.#http1.close({ graceMs }), this.#own?.drain(graceMs)]);
   }

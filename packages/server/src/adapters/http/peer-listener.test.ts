@@ -24,12 +24,12 @@ for (const [what, text, afterMs] of slow)
     };
     listener.serve({ onStream: () => ({ refusal }), onUpload: answer, onRequest: answer });
     const socket = connect(Number(listener.address.split(":").at(-1)), "127.0.0.1");
-    // A whole request first: what follows on the connection has a deadline too.
+    // Send a complete request first: later requests on the connection have a timeout too.
     socket.write("GET /first HTTP/1.1\r\nHost: m\r\n\r\n");
     await once(socket, "data");
     socket.write(text);
     const closed = once(socket, "close");
-    // Until the bytes have arrived, time passes for nobody.
+    // Do not advance the clock until the bytes have arrived.
     for (let turn = 0; turn < 50; turn++) await new Promise((resolve) => setImmediate(resolve));
     clock.advance(afterMs);
     await closed;
@@ -102,7 +102,7 @@ test("what is written to a stream is on its way before the writer goes on", asyn
   });
   socket.write("GET /raft/stream/message/1 HTTP/1.1\r\nHost: m\r\n\r\n");
   const sink = await attached;
-  // The head goes out by itself.
+  // The response head is sent separately.
   await once(socket, "data");
   for (const text of ["one", "two"]) {
     sink.write([text.slice(0, 1), text.slice(1)].map((piece) => new TextEncoder().encode(piece)));

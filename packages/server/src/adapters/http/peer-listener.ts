@@ -1,6 +1,6 @@
 /**
- * Listens for other members on one address, plain or over TLS, and answers them over `node:http`: long-lived streams that
- * are written to, uploads that are read while they arrive, and small requests. Every wait has a deadline and every body a bound.
+ * Listens for peers on one address, with or without TLS, and serves them through `node:http`: long-lived Raft streams,
+ * streamed snapshot uploads, and small requests. Every wait has a timeout and every buffered body a size limit.
  */
 import {
   createServer as createHttpServer,
@@ -19,37 +19,37 @@ import type { TlsMaterial } from "../tls/tls-material.ts";
 import { readBody } from "./http1-body.ts";
 import { ResponseSink } from "./response-sink.ts";
 
-/** From the connection, or the answer before, to the end of the headers. */
+/** Timeout from the start of the connection, or the previous response, to the end of the headers. */
 const headersTimeoutMs = 30_000;
-/** Silence after which a connection that waits for the other side is dropped. */
+/** Idle timeout of a connection that is waiting for the peer. */
 const silenceTimeoutMs = 30_000;
 const uploadTimeoutMs = 120_000;
-/** A posted message holds at most one append: entries of half a megabyte, or one large request. */
+/** Body size limit. A posted message holds at most one append: half a megabyte of entries, or one large request. */
 const bodyBytesMax = 64 * 1024 * 1024;
 
-/** Where to listen for other members, and over which TLS. */
+/** Listen address, TLS configuration and dependencies of a `PeerListener`. */
 export interface PeerListenerOptions {
   readonly where: { readonly host: string; readonly port: number } | { readonly path: string };
   readonly tls: TlsMaterial | undefined;
-  /** Checks the addresses of members: see `TlsAcceptorOptions`. */
+  /** Verifies a peer's address against its certificate; see `TlsAcceptorOptions`. */
   readonly checkAddress?: TlsAcceptorOptions["checkAddress"];
-  /** Shared by all peer listeners of a member; absent: this listener has its own. */
+  /** Connection limit shared by all peer listeners of a member. If omitted, this listener creates its own. */
   readonly limit?: EvictingLimit;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-/** An address being listened on; requests are answered once `serve` was called, and refused before. */
+/** A listening socket for peer connections. Responds with 503 until `serve` is called. */
 export class PeerListener {
   readonly #server: Server;
   readonly #http: HttpServer;
   readonly #log: Logger;
   readonly #clock: Clock;
-  /** Functions that end the wait for the headers of a connection's next request. */
+  /** Per connection, the function that cancels the header timeout of its next request. */
   readonly #waiting = new WeakMap<Socket, () => void>();
   readonly #sockets = new Set<Socket>();
   readonly #limit: EvictingLimit;
-  /** The TCP socket under each socket that HTTP reads from; the same one without TLS. */
+  /** Maps each socket that HTTP reads from to its underlying TCP socket; without TLS they are the same. */
   readonly #accepted = new WeakMap<Socket, Socket>();
   #endpoint: PeerEndpoint | undefined;
 
@@ -94,26 +94,26 @@ export class PeerListener {
     });
   }
 
-  /** Returns a limit with the share of this process's descriptors that peer listeners get. */
+  /** Creates the connection limit for peer listeners from their share of the process's file descriptors. */
   static createLimit({ clock, log }: Pick<PeerListenerOptions, "clock" | "log">): EvictingLimit {
     return new EvictingLimit({ connectionsMax: connectionShares(descriptorLimit()).peers, side: "peer", clock, log });
   }
 
-  /** Starts listening; rejects when the address cannot be had. */
+  /** Starts listening. Rejects if the address cannot be bound. */
   static async open(options: PeerListenerOptions): Promise<PeerListener> {
     const listener = new PeerListener(options);
     await listenOn(listener.#server, options.where);
-    // Accepting may fail for want of memory or descriptors; the next connection may be had again.
+    // accept() can fail for lack of memory or file descriptors; a later connection may succeed.
     listener.#server.on("error", (error) => options.log.warn("failed to accept a connection", { error }));
     return listener;
   }
 
-  /** `host:port`, or the path of a local socket. */
+  /** The bound address: `host:port`, or the path of a Unix socket. */
   get address(): string {
     return boundAddress(this.#server);
   }
 
-  /** Answers by this endpoint from now on. */
+  /** Routes all later requests to this endpoint. */
   serve(endpoint: PeerEndpoint): void {
     this.#endpoint = endpoint;
   }
@@ -124,9 +124,12 @@ export class PeerListener {
     await closed;
   }
 
-  /** Node's own deadlines need a server that listens itself, and silence is broken by a byte now and then. */
+  /**
+   * Starts the header timeout. Node's own timeout works only on a listening server, and a client can defeat the idle
+   * timeout by sending a byte occasionally.
+   */
   #awaitHeaders(socket: Socket): void {
-    // Requests that came together are answered one after the other, each with a wait of its own behind it.
+    // Each response to a pipelined request starts a timeout, so cancel the previous one.
     this.#waiting.get(socket)?.();
     this.#waiting.set(socket, this.#deadline(socket, headersTimeoutMs));
     this.#mark(socket, "idle");
@@ -154,7 +157,7 @@ export class PeerListener {
       if (this.#endpoint === undefined) return answer(response, starting);
       if (request.path.startsWith("/raft/stream/")) return this.#stream(this.#endpoint, { request, message, response });
       if (request.path === "/raft/snapshot" && request.method === "POST") {
-        // Between the last byte and the answer the content is brought into safety.
+        // The snapshot is fsynced between the last byte and the response, which needs a longer timeout.
         message.socket.setTimeout(uploadTimeoutMs);
         this.#mark(socket, "pinned");
         return answer(response, await this.#endpoint.onUpload(request, message));
@@ -176,7 +179,7 @@ export class PeerListener {
     if (request.method !== "GET") return answer(response, notAllowed);
     const decision = endpoint.onStream(request);
     if ("refusal" in decision) return answer(response, decision.refusal);
-    // The reading side never says anything more, so silence there means nothing.
+    // The reader of a stream sends nothing more, so the idle timeout does not apply.
     message.socket.setTimeout(0);
     message.socket.once("end", () => message.socket.destroy());
     this.#mark(message.socket, "pinned");

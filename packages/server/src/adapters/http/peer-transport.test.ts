@@ -192,7 +192,7 @@ test("a peer counts as gone once its connections have ended and nobody listens a
 test("a Go member is known by its probes, and sent the database file in its own form: without a header that names one", async () => {
   const [a, b] = await Promise.all([openEnd(1n), openEnd(2n)]);
   const taken: (string | undefined)[] = [];
-  // A Go member answers probes without this project's header, and takes whatever it is sent.
+  // A Go member responds to probes without this project's header, and accepts every message.
   b.listener.serve({
     onStream: () => ({ refusal: { status: 404, headers: {}, body: new Uint8Array(0) } }),
     onRequest: async () => ({ status: 200, headers: {}, body: new TextEncoder().encode('{"OK":true}') }),

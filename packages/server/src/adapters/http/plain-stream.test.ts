@@ -1,4 +1,4 @@
-/** The long answers of other members over plain HTTP/1.1, as members of both makes send them. */
+/** Streaming responses over plain HTTP/1.1, as this server and the Go etcd send them. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
@@ -15,11 +15,11 @@ interface Heard {
   readonly headers: LinkHeaders | undefined;
   readonly text: string;
   readonly end: Parameters<StreamEvents["onEnd"]>[0];
-  /** What was asked, once for each connection. */
+  /** The request received on each connection. */
   readonly questions: readonly string[];
 }
 
-/** Asks a server for a stream that answers every question by `answer`. */
+/** Opens a stream to a server that responds to every request with `answer`. */
 async function hear(answer: (socket: Socket) => void, silenceMs = 60_000): Promise<Heard> {
   const questions: string[] = [];
   const server = createServer((socket) => {

@@ -1,7 +1,7 @@
 /**
- * A long answer over HTTP/1.1, with or without TLS, read without `node:http`: what members tell each other arrives in small pieces, thousands a second, and each
- * would go through a parser, a stream and a buffer of its own. Only the usual answers are read here: status 200 with a body in chunks, and a
- * refusal that tells its length.
+ * Reads a streaming HTTP/1.1 response, with or without TLS, bypassing `node:http`. Raft messages arrive in thousands of
+ * small chunks per second, and `node:http` would pass each through a parser, a stream and its own buffer. Only two
+ * kinds of response are handled: status 200 with a chunked body, and an error status with a Content-Length.
  */
 import { validateHeaderName, validateHeaderValue } from "node:http";
 import {
@@ -25,45 +25,45 @@ import { ChunkedReader } from "./chunked-reader.ts";
 import { readHeaderLines } from "./http1-header-lines.ts";
 
 const headBytesMax = 64 * 1024;
-/** Memory that arrived bytes share; whoever keeps some of them keeps all. */
+/** Size of the shared read buffer. Retaining any slice of a slab retains all of it. */
 const slabBytes = 64 * 1024;
-/** A slab with less room than this is left to those who hold parts of it. */
+/** A new slab is allocated when less than this is free in the current one. */
 const roomBytesMin = 16 * 1024;
 
-/** The question that a stream answers. */
+/** The request that opens a stream. */
 export interface PlainStreamRequest {
   readonly where: Partial<TcpNetConnectOpts & IpcNetConnectOpts>;
-  /** Connects over TLS, and ends a connection to a wrong server before anything is written; absent: no TLS. */
+  /** Connects over TLS and verifies the server before anything is written. If omitted, the connection is plaintext. */
   readonly tls?: Pick<PeerTlsMaterial, "connect"> | undefined;
-  /** The host as the request names it. */
+  /** Value of the `Host` header. */
   readonly host: string;
   readonly path: string;
   readonly headers: LinkHeaders;
   readonly silenceMs: number;
 }
 
-/** Events of a stream, and `onUnusual` instead of them all when the answer is another than the usual one: it is lost then. */
+/** Stream events. For an unsupported response, only `onUnusual` is called, and the response is discarded. */
 export interface PlainStreamEvents extends StreamEvents {
   onUnusual(): void;
 }
 
-/** Asks for a stream by GET. Throws when a header cannot be sent. */
+/** Opens a stream with a GET request. Throws on an invalid header. */
 export function openPlainStream(request: PlainStreamRequest, events: PlainStreamEvents): OpenedStream {
   return new PlainStream(request, events);
 }
 
-/** An answer that is no stream, with the length that its body will have. */
+/** An error response, with the expected length of its body. */
 type Refusal = LinkAnswer & { readonly length: number };
 
 class PlainStream implements OpenedStream {
   readonly #events: PlainStreamEvents;
   readonly #socket: Socket;
   readonly #body = new ChunkedReader();
-  /** Set until the body is whole. */
+  /** The error response whose body is still being received. */
   #refusal: Refusal | undefined;
-  /** The answer's head as far as it has arrived; undefined behind it. */
+  /** The part of the response head received so far; undefined once it is parsed. */
   #head: Buffer | undefined = Buffer.alloc(0);
-  /** Where the next bytes go. */
+  /** The free part of the slab, which receives the next read. */
   #room = new Uint8Array(slabBytes);
   #hasEnded = false;
 
@@ -73,7 +73,7 @@ class PlainStream implements OpenedStream {
     const onread = { buffer: () => this.#room, callback: (count: number) => this.#take(count) };
     const where = { ...request.where, onread };
     const { host = "localhost" } = where;
-    // An address is no name of a server (RFC 6066, section 3).
+    // SNI does not allow IP addresses (RFC 6066, section 3).
     const servername = isIP(host) === 0 ? host : "";
     this.#socket = request.tls?.connect({ ...where, servername }) ?? connect(where as NetConnectOpts);
     this.#socket.setNoDelay(true);
@@ -93,7 +93,7 @@ class PlainStream implements OpenedStream {
     this.#end({});
   }
 
-  /** Takes what has arrived out of the slab; the socket goes on reading behind it. */
+  /** Consumes `count` bytes just read into the slab, and advances the read buffer past them. */
   #take(count: number): true {
     const { buffer, byteOffset, length } = this.#room;
     this.#room =
@@ -162,15 +162,15 @@ function questionOf({ host, path, headers }: PlainStreamRequest): string {
   return `${lines.join("\r\n")}\r\n\r\n`;
 }
 
-/** The head of an answer. */
+/** The parsed head of a response. */
 interface AnswerHead {
   readonly status: number;
   readonly headers: LinkHeaders;
-  /** Bytes of a refusal; undefined when a stream follows. */
+  /** Content-Length of an error response; undefined when a stream follows. */
   readonly length: number | undefined;
 }
 
-/** Reads the head of an answer, every line with its end; returns undefined for an unusual one. */
+/** Parses a response head of CRLF-terminated lines. Returns undefined for an unsupported response. */
 function answerOf(head: string): AnswerHead | undefined {
   const lineEnd = head.indexOf("\r\n");
   const status = Number(/^HTTP\/1\.1 ([2-5]\d\d)(?: |$)/.exec(head.slice(0, lineEnd))?.[1]);

@@ -1,16 +1,17 @@
 /**
- * A stream that a peer asked for, whose answer has begun. Its chunks are framed here: Node hands the length, the bytes and the end of each to
- * the socket one by one, and not before the turn is over; but the turn may go on with a sync of the log, which is to run beside the peer's.
+ * Writes a peer stream as a chunked response body. Chunks are framed here because Node passes the size, data and CRLF
+ * to the socket separately, and only at the end of the event loop turn. That turn may continue with a WAL fsync, which
+ * should run in parallel with the peer's.
  */
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { DirectWriter } from "@etcd-ts/wire/node";
 import type { StreamSink } from "../../ports/index.ts";
 
-/** Writes the body of a response whose head was sent. */
+/** Writes the body of a response whose headers have been sent. */
 export class ResponseSink implements StreamSink {
   readonly #response: ServerResponse;
-  /** Absent while the connection still serves a request before this one. */
+  /** Set by the first write that finds a socket; there is none while an earlier pipelined request is being served. */
   #way: { readonly socket: Socket; readonly writer: DirectWriter } | undefined;
 
   constructor(response: ServerResponse) {
@@ -35,7 +36,7 @@ export class ResponseSink implements StreamSink {
   }
 }
 
-/** Frames bytes as a chunk of HTTP/1.1: their number in hexadecimal, a line's end, they themselves, a line's end. */
+/** Frames data as one HTTP/1.1 chunk: hexadecimal size, CRLF, data, CRLF. */
 function chunkOf(pieces: readonly Uint8Array[]): Uint8Array {
   let size = 0;
   for (let i = 0; i < pieces.length; i++) size += pieces[i]!.length;

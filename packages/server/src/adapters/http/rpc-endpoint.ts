@@ -1,13 +1,13 @@
 /**
- * Endpoints of another cluster as etcd's clients write them: `http://` and `unix://` without TLS, `https://` and `unixs://` with it,
- * and `host:port` with TLS when the flags say anything about it.
+ * Parses endpoints of another cluster in etcd client syntax. `http://` and `unix://` are plaintext, `https://` and
+ * `unixs://` use TLS, and `host:port` uses TLS if any TLS flag is set.
  */
 import { readFileSync } from "node:fs";
 import type { ConnectionOptions } from "node:tls";
 import type { ByteStream } from "@etcd-ts/wire";
 import { connect } from "@etcd-ts/wire/node";
 
-/** How to reach the servers: over which TLS, how long to wait. */
+/** Dial timeout and TLS settings for an endpoint. */
 export interface RpcEndpointOptions {
   readonly dialTimeoutMs: number;
   readonly insecureTransport: boolean;
@@ -18,14 +18,14 @@ export interface RpcEndpointOptions {
   readonly caFile: string;
 }
 
-/** Where to connect to, and how. */
+/** A parsed endpoint with a function that connects to it. */
 export interface RpcEndpoint {
   readonly authority: string;
   readonly scheme: "http" | "https";
   connect(): Promise<ByteStream>;
 }
 
-/** Reads an endpoint and the files it needs; throws with one line when that fails. */
+/** Parses an endpoint and reads its TLS files. Throws an error with a one-line message on failure. */
 export function rpcEndpoint(text: string, options: RpcEndpointOptions): RpcEndpoint {
   const [, scheme = "", rest = ""] = /^(?:(https?|unixs?):\/\/)?(.*)$/.exec(text.trim())!;
   const { insecureTransport, insecureSkipTlsVerify, certFile, caFile } = options;
@@ -50,9 +50,9 @@ function tlsOptions({ certFile, keyFile, caFile, ...options }: RpcEndpointOption
   return {
     ...(certFile === "" ? {} : { cert: readFileSync(certFile), key: readFileSync(keyFile) }),
     ...(caFile === "" ? {} : { ca: readFileSync(caFile) }),
-    // Every certificate in the file is an anchor, as in Go.
+    // Every certificate in the CA file is a trust anchor, as in Go.
     allowPartialTrustChain: true,
-    // A server name is a name: Node refuses addresses there and compares them by itself.
+    // Node rejects an IP address as the SNI name, and verifies it against the certificate without one.
     servername: /^[\d.]+$|:/.test(host) ? "" : host,
     rejectUnauthorized: !options.insecureSkipTlsVerify,
   };

@@ -1,15 +1,15 @@
 /**
- * Log lines for systemd's journal, in its own protocol: a datagram of fields for each line, with etcd's priorities. What the journal
- * does not take (it is not there, it is busy, the line is too long) goes to stderr instead.
+ * Writes log lines to the systemd journal in its native protocol: one datagram per line, with etcd's priorities. A line
+ * that cannot be sent (the journal is absent or busy, or the line is too long) goes to stderr instead.
  */
 import { DatagramSocket } from "../net/datagram-socket.ts";
 
 const journalSocket = "/run/systemd/journal/socket";
 
-/** By the level in a line; see syslog(3). */
+/** The syslog(3) priority of each log level. */
 const priorities: Readonly<Record<string, number>> = { debug: 7, info: 6, warn: 4, error: 3 };
 
-/** Takes the lines of the log, one at a time. */
+/** A destination that receives log lines one at a time. */
 export interface LogTarget {
   write(text: string): unknown;
   end(): void;
@@ -42,7 +42,7 @@ export class JournalOutput implements LogTarget {
   }
 }
 
-/** A text may have several lines: its size stands before it. */
+/** Encodes a journal entry. The message is length-prefixed because it may contain newlines. */
 function entryOf(line: string): Buffer {
   const text = Buffer.from(line.trimEnd());
   const level = /^(?:\{"level":"|\S+\t)(\w+)/.exec(line)?.[1] ?? "info";

@@ -1,8 +1,9 @@
 /**
- * Logs through pino in the shape of etcd's zap logger: one JSON object a line with `level`, `ts`, `msg` and the fields
- * by their kebab-case names; or, with the format `console`, tab-separated for people. Lines are written synchronously:
- * the last words of a dying member are the ones that matter. What an output does not take now, a full disk say, it gets with the next
- * line, up to `heldBytesMax`; it never ends the member. pino is loaded with the first logger: an embedded member has none.
+ * Logs through pino in the format of etcd's zap logger: one JSON object per line with `level`, `ts`, `msg` and
+ * kebab-case fields, or tab-separated text with the `console` format. Writes are synchronous, so that the last lines
+ * before a crash are not lost. Output that cannot be written (on a full disk, for example) is buffered up to
+ * `heldBytesMax` and retried with the next line; a write error never crashes the member. pino is loaded lazily, because
+ * an embedded member does not use it.
  */
 import { createRequire } from "node:module";
 import type { pino } from "pino";
@@ -10,7 +11,7 @@ import type { LogFields, Logger, LogLevel, LogRotation } from "../../ports/index
 import { JournalOutput, type LogTarget } from "./journal-output.ts";
 import { RotatingFile, type RotatingFileOptions } from "./rotating-file.ts";
 
-/** Bytes that are kept of lines that could not be written; later lines are lost. */
+/** Maximum buffered bytes of lines that could not be written. Later lines are dropped. */
 const heldBytesMax = 1024 * 1024;
 
 let library: typeof pino | undefined;
@@ -20,13 +21,13 @@ function loadPino(): typeof pino {
   return library;
 }
 
-/** The log flags in the form that the configuration has. */
+/** The logging flags, as parsed into the configuration. */
 export interface PinoLoggerOptions {
   readonly level: LogLevel;
   readonly format: "json" | "console";
   /** `stderr`, `stdout`, `systemd/journal`, or paths of files to append to. */
   readonly outputs: readonly string[];
-  /** For files among the outputs; absent: they grow. */
+  /** Rotation settings for file outputs. If omitted, files grow without limit. */
   readonly rotation?: LogRotation | undefined;
 }
 
@@ -64,12 +65,12 @@ export class PinoLogger implements Logger {
     if (this.#pino.isLevelEnabled("error")) this.#pino.error({ caller: callerOf(this.error), ...fields }, message);
   }
 
-  /** Takes effect with the next line. */
+  /** Sets the log level, effective from the next line. */
   setLevel(level: LogLevel): void {
     this.#pino.level = pinoLevel(level);
   }
 
-  /** Closes the files; lines after that are lost. */
+  /** Closes the files. Lines logged afterwards are dropped. */
   close(): void {
     this.#pino.level = "silent";
     for (const file of this.#files) file.end();
@@ -93,7 +94,7 @@ const shape: pino.LoggerOptions = {
   serializers: { error: (error: unknown) => (error instanceof Error ? error.message : error) },
 };
 
-/** `panic` and `fatal` silence everything that a member logs through the port. */
+/** Maps a log level to pino's. `panic` and `fatal` suppress every level that the `Logger` interface offers. */
 function pinoLevel(level: LogLevel): string {
   return level === "panic" ? "fatal" : level;
 }
@@ -103,12 +104,12 @@ function openOutput(output: string, rotating?: Omit<RotatingFileOptions, "path">
   const dest = output === "stderr" ? 2 : output === "stdout" ? 1 : output;
   const isFile = typeof dest === "string";
   const target = loadPino().destination({ dest, append: true, sync: true, maxLength: heldBytesMax });
-  // Without a listener a failed write would throw where the line was logged.
+  // Without a listener, a failed write would throw from the logging call.
   target.on("error", () => {});
   return isFile && rotating !== undefined ? new RotatingFile(target, { path: dest, ...rotating }) : target;
 }
 
-/** Time, level, caller, message, and the fields as JSON, with tabs between. */
+/** Formats a JSON line as tab-separated time, level, caller, message and JSON fields. */
 function consoleLine(line: string): string {
   const { level, ts, caller, msg, ...fields } = JSON.parse(line) as Record<string, unknown>;
   const rest = Object.keys(fields).length > 0 ? `\t${JSON.stringify(fields)}` : "";

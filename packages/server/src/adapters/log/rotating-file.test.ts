@@ -87,7 +87,9 @@ test("old files are compressed", async () => {
 test("a logger loses no line when its file is put aside", () => {
   const path = join(dir, "etcd.log");
   const logger = new PinoLogger({
-    ...{ level: "info", format: "json", outputs: [path] },
+    level: "info",
+    format: "json",
+    outputs: [path],
     rotation: { ...plain, sizeBytesMax: 1000 },
   });
   for (let n = 0; n < 50; n++) logger.info(`line ${n}`);

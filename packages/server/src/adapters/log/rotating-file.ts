@@ -1,7 +1,7 @@
 /**
- * A log file that is put aside when it grows too large, as lumberjack does it for etcd: `etcd.log` becomes
- * `etcd-2026-01-31T12-00-00.000.log` beside it, with `.gz` behind when it is compressed. What cannot be put aside or removed stays
- * where it is; the failure is reported, and the log goes on.
+ * Size-based log rotation, as lumberjack does for etcd: `etcd.log` is renamed to `etcd-2026-01-31T12-00-00.000.log` in
+ * the same directory, plus `.gz` if compressed. A file that cannot be rotated or removed stays in place; the failure is
+ * reported and logging continues.
  */
 import { createReadStream, createWriteStream, existsSync, renameSync, statSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
@@ -11,7 +11,7 @@ import { createGzip } from "node:zlib";
 import type { LogRotation } from "../../ports/index.ts";
 import type { LogTarget } from "./journal-output.ts";
 
-/** An open file that can be opened anew at its path. */
+/** A log file that can be reopened by its path. */
 export interface ReopenableFile extends LogTarget {
   reopen(): void;
 }
@@ -19,7 +19,7 @@ export interface ReopenableFile extends LogTarget {
 const dayMs = 24 * 3_600_000;
 const compressedSuffix = ".gz";
 
-/** The file, its bounds, and who learns of failures. */
+/** Path, rotation limits and failure callback of a `RotatingFile`. */
 export interface RotatingFileOptions {
   readonly path: string;
   readonly rotation: LogRotation;
@@ -27,14 +27,14 @@ export interface RotatingFileOptions {
   readonly onFailure?: (error: unknown) => void;
 }
 
-/** Takes the lines of the log, and keeps the files within their bounds. */
+/** Writes log lines to a file, rotates it, and prunes old backups. */
 export class RotatingFile implements LogTarget {
   readonly #path: string;
   readonly #rotation: LogRotation;
   readonly #file: ReopenableFile;
   readonly #onFailure: (error: unknown) => void;
   #sizeBytes: number;
-  /** Old files are dealt with one time after the other. */
+  /** Serializes the runs that prune and compress backups. */
   #tidying: Promise<void> = Promise.resolve();
 
   constructor(file: ReopenableFile, { path, rotation, onFailure = () => {} }: RotatingFileOptions) {
@@ -56,13 +56,13 @@ export class RotatingFile implements LogTarget {
     this.#file.end();
   }
 
-  /** Resolves when the old files are compressed and removed as they should be. */
+  /** Resolves when pending compression and removal of backups has finished. */
   tidied(): Promise<void> {
     return this.#tidying;
   }
 
   #rotate(): void {
-    // Whatever happens, the next attempt is made when as much again was written.
+    // Reset first, so that a failed rotation is retried only after another `sizeBytesMax` bytes.
     this.#sizeBytes = 0;
     try {
       this.#switchFile();
@@ -72,9 +72,12 @@ export class RotatingFile implements LogTarget {
     }
   }
 
-  /** Lines that a full disk did not take go to the new file: pino's `flushSync` would retry them forever. */
+  /**
+   * Renames the file and opens a new one. Lines buffered on a full disk go to the new file, because pino's `flushSync`
+   * would retry them forever.
+   */
   #switchFile(): void {
-    // Somebody may have removed the file to free space.
+    // The file may have been deleted to free space.
     if (!existsSync(this.#path)) {
       this.#file.reopen();
       return;
@@ -84,13 +87,13 @@ export class RotatingFile implements LogTarget {
     try {
       this.#file.reopen();
     } catch (error) {
-      // The old file is still the one that is written to.
+      // Writes still go to the old file, so restore its name.
       renameSync(backup, this.#path);
       throw error;
     }
   }
 
-  /** Returns where the file goes: under the present time, or the next millisecond that no other file has. */
+  /** Returns an unused backup path, stamped with the current time or the next free millisecond. */
   #freePath(): string {
     for (let ms = Date.now(); ; ms++) {
       const path = `${this.#stem}${stampOf(new Date(ms), this.#rotation)}${extname(this.#path)}`;
@@ -102,7 +105,7 @@ export class RotatingFile implements LogTarget {
     return `${this.#path.slice(0, this.#path.length - extname(this.#path).length)}-`;
   }
 
-  /** Removes old files that are too many or too old, and compresses the others. */
+  /** Removes backups beyond the count or age limit, and compresses the rest. */
   async #tidy(): Promise<void> {
     const { backupsMax, ageDaysMax, compresses } = this.#rotation;
     const folder = dirname(this.#path);
@@ -122,12 +125,12 @@ export class RotatingFile implements LogTarget {
       if (isTooOld || (backupsMax > 0 && position >= backupsMax)) await rm(path, { force: true });
       else if (compresses && !name.endsWith(compressedSuffix)) plain.push(path);
     }
-    // Removing comes first: it frees the space that compressing needs.
+    // Compress after removing, which frees the space that compression needs.
     for (const path of plain) await compress(path);
   }
 }
 
-/** Replaces a file by its compressed form; on failure the file stays, and no partial copy does. */
+/** Replaces a file with its gzipped copy. On failure, keeps the file and removes the partial copy. */
 async function compress(path: string): Promise<void> {
   try {
     await pipeline(createReadStream(path), createGzip(), createWriteStream(path + compressedSuffix));
@@ -138,7 +141,7 @@ async function compress(path: string): Promise<void> {
   await rm(path);
 }
 
-/** Returns a time as it stands in the names of old files. */
+/** Formats the timestamp used in backup file names. */
 function stampOf(date: Date, { usesLocalTime }: LogRotation): string {
   const shown = usesLocalTime ? new Date(date.getTime() - date.getTimezoneOffset() * 60_000) : date;
   return shown.toISOString().slice(0, -1).replaceAll(":", "-");

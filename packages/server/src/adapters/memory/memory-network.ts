@@ -1,8 +1,8 @@
 /**
- * A network in memory for any number of members, with faults drawn from a seed: delay (which reorders), loss, duplication,
- * and partitions that are cut per direction. Everything happens through the clock, so the same seed gives the same run. Without delay
- * messages arrive a turn later, in order.
- * Messages are passed by reference: they are immutable once sent.
+ * An in-memory network for any number of members, with seeded fault injection: delay (which reorders messages), loss,
+ * duplication and one-way partitions. All delivery is scheduled on the clock, so the same seed gives the same run. With
+ * no delay, messages arrive in order one event loop turn later. Messages are passed by reference and must not be
+ * modified once sent.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
@@ -18,7 +18,7 @@ import type {
   Random,
 } from "../../ports/index.ts";
 
-/** Faults of the network; probabilities are in thousandths. May be changed while the network is in use. */
+/** Fault injection settings; probabilities are per thousand. They may be changed while the network is in use. */
 export interface NetworkFaults {
   delayMsMin: number;
   delayMsMax: number;
@@ -26,14 +26,14 @@ export interface NetworkFaults {
   duplicatePerMille: number;
 }
 
-/** The wires between all members of a simulation. */
+/** The network that connects all members of a simulation. */
 export class MemoryNetwork {
-  /** In force from the next message on. */
+  /** Current fault settings. Changes apply from the next message. */
   readonly faults: NetworkFaults;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #ends = new Map<bigint, NetworkEnd>();
-  /** Cut directions, with the time of every heal since. */
+  /** Directed links that are cut. `#healedMs` records when each link was last healed. */
   readonly #cuts = new Set<string>();
   readonly #healedMs = new Map<string, number>();
 
@@ -43,7 +43,7 @@ export class MemoryNetwork {
     this.faults = { delayMsMin: 1, delayMsMax: 1, lossPerMille: 0, duplicatePerMille: 0, ...parts.faults };
   }
 
-  /** The network of one member; a member that starts again takes the place of its former self. */
+  /** Returns the network endpoint of a member. A restarted member replaces its previous endpoint. */
   join(self: PeerIdentity): PeerNetwork {
     const end = new NetworkEnd(this, { self, clock: this.#clock });
     this.leave(self.memberId);
@@ -51,22 +51,22 @@ export class MemoryNetwork {
     return end;
   }
 
-  /** Takes a member off that ends without closing its network. */
+  /** Disconnects a member that stopped without closing its endpoint. */
   leave(id: bigint): void {
     void this.#ends.get(id)?.close();
   }
 
-  /** For members that have not joined yet. */
+  /** A client for members that have not joined yet. */
   get client(): PeerClient {
     return { ask: (url, request) => this.ask(undefined, { url, request }) };
   }
 
-  /** Lets nothing pass from one member to the other, in this direction only. */
+  /** Blocks traffic from one member to another, in that direction only. */
   cut(from: bigint, to: bigint): void {
     this.#cuts.add(`${from} ${to}`);
   }
 
-  /** Lets members reach each other within each group only. */
+  /** Partitions the network so that members of different groups cannot reach each other. */
   partition(groups: readonly (readonly bigint[])[]): void {
     for (const group of groups) {
       for (const other of groups) {
@@ -76,7 +76,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** Ends all cuts between members. */
+  /** Restores all links that were cut. */
   heal(): void {
     for (const direction of this.#cuts) this.#healedMs.set(direction, this.#clock.nowMs());
     this.#cuts.clear();
@@ -86,7 +86,7 @@ export class MemoryNetwork {
     return this.#cuts.has(`${from} ${to}`);
   }
 
-  /** Since when two members can talk both ways; undefined while they cannot. */
+  /** Returns the time since which two members have been connected in both directions; undefined if they are not. */
   connectedSinceMs(from: bigint, to: bigint): number | undefined {
     const [a, b] = [this.#ends.get(from), this.#ends.get(to)];
     if (a?.joinedMs === undefined || b?.joinedMs === undefined || this.isCut(from, to) || this.isCut(to, from))
@@ -95,7 +95,10 @@ export class MemoryNetwork {
     return Math.max(a.joinedMs, b.joinedMs, ...healed);
   }
 
-  /** Carries a message, or loses it; false when the way is cut, or the sender was removed and is told so. */
+  /**
+   * Delivers a message, subject to faults. Returns false if the link is cut, or if the sender was removed from the
+   * cluster, in which case the sender is notified.
+   */
   carry(message: Message): boolean {
     if (this.isCut(message.from, message.to)) return false;
     if (this.receiverOf(message.to)?.isRemoved(message.from) === true) {
@@ -114,7 +117,7 @@ export class MemoryNetwork {
     end?.receiver?.onMessages([message]);
   }
 
-  /** Carries a question and its answer; `from` is undefined for who has not joined. */
+  /** Delivers a request and returns its response. `from` is undefined for a member that has not joined. */
   async ask(from: bigint | undefined, question: { url: string; request: PeerRequest }): Promise<PeerAnswer> {
     const end = [...this.#ends.values()].find(({ self }) => self.advertisePeerUrls.includes(question.url));
     const to = end?.self.memberId;
@@ -129,23 +132,23 @@ export class MemoryNetwork {
     return { ...answer, headers: { "x-etcd-cluster-id": clusterId, ...answer.headers } };
   }
 
-  /** The release of the member with this id, now or when it ran last. */
+  /** Returns the release that this member runs, or last ran. */
   releaseOf(id: bigint): PeerRelease | undefined {
     const end = this.#ends.get(id);
     return end && { version: end.self.version, isOurs: true };
   }
 
-  /** The member with this id, while it is running. */
+  /** Returns the receiver of this member; undefined unless it is running. */
   receiverOf(id: bigint): PeerReceiver | undefined {
     return this.#ends.get(id)?.receiver;
   }
 
-  /** Rejects when the member ends: what it was being sent breaks off. */
+  /** Returns a promise that rejects when the member stops, to abort transfers to it. */
   endOf(id: bigint): Promise<never> {
     return this.#ends.get(id)?.ended ?? Promise.reject(new Error("the member is not there"));
   }
 
-  /** Runs something when a message would have arrived. */
+  /** Runs a callback after one simulated network delay. */
   later(run: () => void): void {
     const { delayMsMin, delayMsMax } = this.faults;
     if (delayMsMax === 0) return this.#clock.endOfTurn(run);
@@ -153,7 +156,7 @@ export class MemoryNetwork {
     this.#clock.setTimer(delayMsMin + (spread > 0 ? this.#random.below(spread + 1) / 1_000 : 0), run);
   }
 
-  /** Resolves when a message would have arrived. */
+  /** Resolves after one simulated network delay. */
   travel(): Promise<void> {
     return new Promise((resolve) => this.later(resolve));
   }
@@ -167,9 +170,9 @@ class NetworkEnd implements PeerNetwork {
   readonly self: PeerIdentity;
   receiver: PeerReceiver | undefined;
   joinedMs: number | undefined;
-  /** URLs of the members that sent messages; as with the real transport, they can be asked without having been added. */
+  /** URLs of the members that sent messages. As with the real transport, they accept requests without `addPeer`. */
   readonly senders = new Map<bigint, readonly string[]>();
-  /** Rejects when this member ends. */
+  /** Rejects when this member stops. */
   readonly ended: Promise<never>;
   #end: (error: Error) => void = () => {};
   readonly #network: MemoryNetwork;
@@ -245,7 +248,7 @@ class NetworkEnd implements PeerNetwork {
     this.#end(new Error("the member ended"));
   }
 
-  /** The content arrives in pieces; a cut on the way ends it. */
+  /** Transfers a snapshot chunk by chunk. Cutting the link aborts the transfer. */
   async #transfer(message: Message, content: AsyncIterable<Uint8Array>): Promise<void> {
     const network = this.#network;
     const { to, from } = message;

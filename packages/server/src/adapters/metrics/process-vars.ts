@@ -1,15 +1,15 @@
 /**
- * Facts of the process for `/debug/vars`, under Go's names: the command line, the figures of its memory that mean the same here,
- * and how many files it may have open. Figures of Go's own garbage collector are left out.
+ * Process variables for `/debug/vars`, under Go's names: the command line, the memory statistics that have an
+ * equivalent in Node, and the open file limit. Statistics specific to Go's garbage collector are omitted.
  */
 import { getHeapStatistics } from "node:v8";
 import { limitOf } from "./prom-metrics.ts";
 import { residentBytes } from "./resident-memory.ts";
 
-/** The name and version of what runs us, such as `v20.19.0`. */
+/** The Node.js version, such as `v20.19.0`. */
 export const runtimeVersion = process.version;
 
-/** The variables as of now; never throws. */
+/** Returns the current values of the variables. Never throws. */
 export function processVars(): Readonly<Record<string, unknown>> {
   const { total_heap_size: heapTotal, used_heap_size: heapUsed } = getHeapStatistics();
   const rss = residentBytes();
@@ -17,15 +17,15 @@ export function processVars(): Readonly<Record<string, unknown>> {
   return { cmdline: process.argv, memstats, file_descriptor_limit: limitOf("Max open files") };
 }
 
-/** Memory and processor time of this process, as far as graphs show them. */
+/** Memory usage and CPU time of this process, for the dashboard's graphs. */
 export interface ProcessLoad {
   readonly heapBytes: number;
   readonly rssBytes: number;
-  /** Used by all threads so far. */
+  /** Cumulative CPU time of all threads. */
   readonly cpuSeconds: number;
 }
 
-/** Returns the load as of now; takes some microseconds. */
+/** Returns the current memory usage and CPU time. Takes a few microseconds. */
 export function processLoad(): ProcessLoad {
   const { user, system } = process.cpuUsage();
   const heapBytes = getHeapStatistics().used_heap_size;

@@ -1,8 +1,8 @@
 /**
- * Metrics in Prometheus' text form under etcd's names. Code that counts works on plain numbers; labels are put into
- * text once, at a series' first scrape. So counting costs an addition, and a scrape little more than joining strings.
- * prom-client brings the process_* and nodejs_* families; it is loaded by the first scrape, or when a started
- * server calls `observeProcess`, because loading it is a tenth of a start.
+ * Metrics in the Prometheus text format, under etcd's names. Series are plain numbers, and their labels are formatted
+ * once, on the first scrape. An update therefore costs one addition, and a scrape little more than string
+ * concatenation. prom-client supplies the process_* and nodejs_* families. Loading it takes a tenth of the startup
+ * time, so that is deferred until the first scrape or until a started server calls `observeProcess`.
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -24,35 +24,35 @@ import { usedDescriptors } from "../os/descriptor-watch.ts";
 import { familyHead, type Labels, labelsText, numberText } from "./prom-text.ts";
 import { declareRuntimeMetrics } from "./runtime-metrics.ts";
 
-/** How long a scrape may keep the event loop at a time. */
+/** Time after which a scrape yields to the event loop. */
 const sliceMs = 1;
 
 type FamilyType = "counter" | "gauge" | "histogram";
 
 interface Series extends ReadableSeries {
   readonly labels: Labels;
-  /** The object that was handed out for this series, and is again when somebody declares it twice. */
+  /** The object returned for this series, also when it is declared again. */
   readonly handle: unknown;
-  /** Returns its samples under a name, each a line with its end. */
+  /** Returns the samples of this series under `name`, as newline-terminated lines. */
   lines(name: string): string;
 }
 
-/** Other names under which metrics are exported as well. */
+/** Maps metric names to the legacy names under which they are also exported. */
 export type OlderNames = Readonly<Record<string, string>>;
 
-/** The `Metrics` of a running member; `text()` answers a scrape. */
+/** The `Metrics` of a running member. `text()` produces the response to a scrape. */
 export class PromMetrics implements Metrics, MetricsReader {
-  /** The `Content-Type` for answers with `text()`. */
+  /** The `Content-Type` of the output of `text()`. */
   readonly contentType = "text/plain; version=0.0.4; charset=utf-8";
   readonly #families = new Map<string, Family>();
-  /** Called before the first scrape, to declare series that nobody has counted yet. */
+  /** Deferred declarations of series that have no observations yet, run before the first scrape. */
   readonly #later: (() => void)[] = [];
   readonly #withProcess: boolean;
   readonly #olderNames: OlderNames;
   #registry: Registry | undefined;
   #isObserving = false;
 
-  /** `process: true` adds what is known about the process and the machine; tests of names do without. */
+  /** `process: true` adds process and operating system metrics. Tests of metric names turn it off. */
   constructor({ process: withProcess, olderNames = {} }: { process: boolean; olderNames?: OlderNames }) {
     this.#withProcess = withProcess;
     this.#olderNames = olderNames;
@@ -70,7 +70,7 @@ export class PromMetrics implements Metrics, MetricsReader {
     traffic("transmit", "Number of bytes sent by the process over the network.", "OutOctets");
   }
 
-  /** Returns all families in the text exposition format. Requests go on meanwhile. */
+  /** Returns all families in the text exposition format. Yields to the event loop so that requests are not blocked. */
   async text(): Promise<string> {
     this.observeProcess();
     const texts: string[] = [];
@@ -87,7 +87,7 @@ export class PromMetrics implements Metrics, MetricsReader {
     return texts.join("\n");
   }
 
-  /** The metrics of prom-client, which reads files for them; if that fails, the scrape has the others and a comment. */
+  /** Returns prom-client's metrics. It reads files to collect them; if that fails, returns a comment line instead. */
   async #processText(): Promise<string> {
     try {
       return await this.#loadRegistry().metrics();
@@ -96,7 +96,10 @@ export class PromMetrics implements Metrics, MetricsReader {
     }
   }
 
-  /** Begins to watch the event loop and the garbage collector, at the latest with the first scrape. Never throws for lack of descriptors. */
+  /**
+   * Starts monitoring the event loop and the garbage collector; the first scrape calls it too. Does not throw if file
+   * descriptors are exhausted.
+   */
   observeProcess(): void {
     this.#isObserving = true;
     for (const declare of this.#later.splice(0)) declare();
@@ -178,7 +181,7 @@ class Family {
   readonly name: string;
   readonly help: string;
   readonly type: FamilyType;
-  /** In the order in which they were declared. */
+  /** All series, in order of declaration. */
   readonly all: Series[] = [];
   readonly #series = new Map<string, Series>();
 
@@ -188,7 +191,10 @@ class Family {
     this.type = type;
   }
 
-  /** The handle of the series with these labels, made by `create` when it is new: with the labels in the order of their names, as in Go. */
+  /**
+   * Returns the handle of the series with these labels. Calls `create` for a new one, with labels sorted by name as in
+   * Go.
+   */
   series(labels: Labels = {}, create: (labels: Labels) => Series): unknown {
     const sorted = Object.entries(labels).sort();
     const key = JSON.stringify(sorted);
@@ -201,7 +207,7 @@ class Family {
     return series.handle;
   }
 
-  /** Returns the family's part of a scrape, under its name or an older one. */
+  /** Returns the exposition text of this family under `name`, which may be a legacy name. */
   text(name: string): string {
     let text = familyHead({ name, help: this.help, type: this.type });
     for (const series of this.all) text += series.lines(name);
@@ -250,7 +256,7 @@ class HistogramSeries implements Histogram, Series {
   readonly durations: DurationCounts | undefined;
   /** Upper bounds of the buckets, ascending. */
   readonly #bounds: Float64Array;
-  /** Observations per bucket, not cumulated; the last one has no upper bound. */
+  /** Observations per bucket, not cumulative. The last bucket is +Inf. */
   readonly #counts: Float64Array;
   #sum = 0;
   #labelsTexts: { readonly whole: string; readonly buckets: readonly string[] } | undefined;
@@ -296,7 +302,7 @@ class HistogramSeries implements Histogram, Series {
   }
 }
 
-/** A figure of the traffic in this process's network namespace, which is what Linux tells of a process; 0 elsewhere. */
+/** Returns a traffic counter of this process's network namespace (Linux has none per process); 0 on other systems. */
 function networkOctets(field: string): number {
   try {
     const lines = readFileSync("/proc/self/net/netstat", "utf8").split("\n");
@@ -307,7 +313,7 @@ function networkOctets(field: string): number {
   }
 }
 
-/** A soft limit of this process by its name in Linux; what is unlimited is Go's largest unsigned number. */
+/** Returns a soft limit by its name in /proc/self/limits. "unlimited" becomes Go's largest unsigned integer. */
 export function limitOf(name: string): number {
   try {
     const line = readFileSync("/proc/self/limits", "utf8")

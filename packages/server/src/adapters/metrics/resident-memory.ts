@@ -7,7 +7,7 @@ export function residentBytes(): number {
   try {
     lastBytes = process.memoryUsage.rss();
   } catch {
-    // A statistic must not end the member.
+    // A failure to read a statistic must not crash the member.
   }
   return lastBytes;
 }

@@ -1,6 +1,7 @@
 /**
- * Figures of the runtime under the names that Go's programs have for them, where Node has the same: dashboards and alerts on memory and
- * threads go on. What only Go has (goroutines, its allocator's parts) is left out; `nodejs_*` tells more.
+ * Exports Node's runtime statistics under the equivalent Go metric names, so that existing dashboards and alerts on
+ * memory and threads keep working. Go-specific metrics (goroutines, allocator internals) are omitted; `nodejs_*` has
+ * more detail.
  */
 import { readFileSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
@@ -41,12 +42,12 @@ const figures: readonly [name: string, help: string, read: () => number][] = [
   ["go_threads", "Number of OS threads created.", threadCount],
 ];
 
-/** Declares the figures; they are read when somebody scrapes. */
+/** Declares the runtime gauges, which are read on each scrape. */
 export function declareRuntimeMetrics(metrics: Metrics): void {
   for (const [name, help, read] of figures) metrics.gaugeOf({ name, help }, read);
 }
 
-/** Threads of this process; 0 where the system does not tell. */
+/** Returns the thread count of this process; 0 if it is unavailable. */
 function threadCount(): number {
   try {
     return Number(/^Threads:\s+(\d+)$/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1] ?? 0);

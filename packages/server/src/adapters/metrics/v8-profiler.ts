@@ -1,11 +1,11 @@
 /**
- * Profiles by V8's own sampling, in the formats that Chromium's developer tools and speedscope open: `.cpuprofile` and `.heapprofile`.
- * Nothing is sampled, and the inspector not even loaded, until somebody asks.
+ * CPU and heap profiles from V8's sampling profilers, in the formats that Chrome DevTools and speedscope open:
+ * `.cpuprofile` and `.heapprofile`. The inspector is loaded, and sampling runs, only on request.
  */
 import type { Session } from "node:inspector/promises";
 import type { ClientSignal, ProfileKind, Profiler } from "../../ports/index.ts";
 
-/** Samples a second; a profile of some minutes still fits the memory. */
+/** CPU sampling interval. At this rate a profile of several minutes still fits in memory. */
 const cpuIntervalMicros = 1_000;
 const heapIntervalBytes = 128 * 1024;
 
@@ -48,7 +48,7 @@ async function startHeap(session: Session, kind: "heap" | "allocations"): Promis
   return async () => (await session.post("HeapProfiler.stopSampling")).profile;
 }
 
-/** Resolves after so many seconds, or when the signal is given. */
+/** Resolves after `seconds`, or earlier if the signal aborts. */
 function passed(seconds: number, signal: ClientSignal): Promise<void> {
   return new Promise((resolve) => {
     const done = () => {

@@ -1,20 +1,20 @@
-/** Starting a server on an address, by the rules of Go's `net.Listen`, and telling which address it got. */
+/** Binds a server to an address by the rules of Go's `net.Listen`, and reports the bound address. */
 import { existsSync, statSync, unlinkSync } from "node:fs";
 import { type AddressInfo, connect, type ListenOptions, type Server } from "node:net";
 import { dirname } from "node:path";
 import { SystemHosts } from "./system-hosts.ts";
 
-/** A host and a port, or a socket file. No host, `0.0.0.0` and `::` are every address of this machine. */
+/** A host and port, or a Unix socket path. An empty host, `0.0.0.0` and `::` all mean every local address. */
 export type ListenAddress = { readonly host: string; readonly port: number } | { readonly path: string };
 
 /**
- * Starts listening; rejects when the address cannot be had. On every address, clients of IPv4 and IPv6 are served alike. A name is
- * listened on at its first address, IPv4 before IPv6: `localhost` is 127.0.0.1, where clients look for it.
+ * Starts listening. Rejects if the address cannot be bound. A wildcard address accepts both IPv4 and IPv6. A host name
+ * binds to its first address, preferring IPv4, so `localhost` is 127.0.0.1, as clients expect.
  */
 export async function listenOn(server: Server, where: ListenAddress): Promise<void> {
   if ("path" in where) return listenOnFile(server, where.path);
   const { host, port } = where;
-  // No host, and the unspecified address in any spelling, are every address.
+  // An empty host, or any spelling of the unspecified address, is the wildcard.
   if (!/^[0:.]*$/.test(host)) {
     const [first] = await new SystemHosts().addresses(host);
     return listen(server, { host: first!.address, port });
@@ -22,16 +22,16 @@ export async function listenOn(server: Server, where: ListenAddress): Promise<vo
   try {
     await listen(server, { host: "::", port });
   } catch (error) {
-    // Anything else than a port that is taken or forbidden: this machine has no IPv6.
+    // Any error other than a port in use or forbidden is taken to mean that the host has no IPv6.
     if (["EADDRINUSE", "EACCES"].includes(codeOf(error))) throw error;
     await listen(server, { host: "0.0.0.0", port });
   }
 }
 
-/** Bytes of a path that a socket address has room for; of a longer one the system call would take the first part. */
+/** Maximum path length in a Unix socket address. A longer path would be silently truncated. */
 const pathBytesMax = process.platform === "linux" ? 107 : 103;
 
-/** A file that nobody listens on any more is replaced: the server that made it was killed. */
+/** Listens on a Unix socket, replacing a stale socket file left by a killed server. */
 async function listenOnFile(server: Server, path: string): Promise<void> {
   const sizeBytes = Buffer.byteLength(path);
   if (sizeBytes > pathBytesMax)
@@ -62,7 +62,7 @@ function codeOf(error: unknown): string {
   return (error as NodeJS.ErrnoException).code ?? "";
 }
 
-/** Connections that wait to be accepted, if the system allows so many. A fleet that comes back at once exceeds the 511 of Node. */
+/** Listen backlog, subject to the system limit. Many clients reconnecting at once exceed Node's default of 511. */
 const backlog = 4_096;
 
 function listen(server: Server, where: ListenOptions): Promise<void> {
@@ -75,7 +75,7 @@ function listen(server: Server, where: ListenOptions): Promise<void> {
   });
 }
 
-/** `host:port` of a listening server, or the path of a local socket. */
+/** Returns the bound address of a server: `host:port`, or the path of a Unix socket. */
 export function boundAddress(server: Server): string {
   const bound = server.address() as AddressInfo | string;
   if (typeof bound === "string") return bound;

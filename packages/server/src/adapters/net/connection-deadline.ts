@@ -1,10 +1,10 @@
 /**
- * The one deadline a connection has at a time, moved with every request. Moving it later costs no timer: the timer that
- * runs looks, when it fires, whether the deadline has moved, and waits for the rest.
+ * The current deadline of a connection, which moves with every request. Extending it creates no timer: when the
+ * existing timer fires, it is rearmed for the remaining time.
  */
 import type { Clock, Timer } from "../../ports/index.ts";
 
-/** See the top of this file. `cancel` ends it for good. */
+/** A connection deadline that is cheap to extend. Call `cancel` to release its timer. */
 export class ConnectionDeadline {
   readonly #clock: Clock;
   readonly #onDue: () => void;
@@ -17,7 +17,7 @@ export class ConnectionDeadline {
     this.#onDue = onDue;
   }
 
-  /** Calls `onDue` after `delayMs`, unless it is moved or lifted before. */
+  /** Schedules `onDue` after `delayMs`, replacing any previous deadline. */
   set(delayMs: number): void {
     this.#dueMs = this.#clock.nowMs() + delayMs;
     if (this.#timer !== undefined && this.#firesMs <= this.#dueMs) return;
@@ -25,12 +25,12 @@ export class ConnectionDeadline {
     this.#arm(delayMs);
   }
 
-  /** From now on nothing is due. */
+  /** Clears the deadline, but keeps the timer for reuse. */
   lift(): void {
     this.#dueMs = Number.POSITIVE_INFINITY;
   }
 
-  /** Lifts it and gives the timer back. */
+  /** Clears the deadline and cancels the timer. */
   cancel(): void {
     this.lift();
     this.#timer?.cancel();

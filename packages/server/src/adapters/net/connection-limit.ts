@@ -6,10 +6,10 @@
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 
-/** Descriptors that stay free for files and outgoing connections, as in etcd. */
+/** File descriptors reserved for files and outgoing connections, as in etcd. */
 const descriptorsReserved = 150;
 
-/** The warning about a client connection beyond the limit. */
+/** The warning logged when a client connection exceeds the limit. */
 export const tooManyConnections =
   "rejected a client connection: too many are open; look for a leak, or raise ulimit -n";
 
@@ -34,16 +34,22 @@ export interface ConnectionGate {
   admit(socket: Socket): boolean;
 }
 
-/** Descriptors of client connections in the whole process: embedded members, and the listeners of a proxy, have one limit. */
+/**
+ * File descriptors used by client connections in the whole process. Embedded members and proxy listeners share one
+ * limit.
+ */
 let clientDescriptors = 0;
 
-/** The limit on client connections. One beyond it is closed at once; established connections, which may hold watches, stay. */
+/**
+ * Limits client connections. A connection over the limit is closed at once; established ones, which may hold watches,
+ * stay.
+ */
 export class ConnectionLimit implements ConnectionGate {
   readonly #most: number;
   readonly #descriptorsEach: number;
   #count = 0;
 
-  /** `descriptors`: the limit on open files. `descriptorsEach`: 2 where every connection is passed on through another. */
+  /** `descriptors` is the open file limit. `descriptorsEach` is 2 if each connection is forwarded over a second one. */
   constructor({
     descriptors,
     descriptorsEach = 1,
@@ -72,7 +78,7 @@ export class ConnectionLimit implements ConnectionGate {
   }
 }
 
-/** The system's limit on this process's descriptors; infinite where it does not tell. */
+/** Returns the open file limit of this process; infinity if it is unlimited or unavailable. */
 export function descriptorLimit(): number {
   try {
     const line = /^Max open files\s+(\S+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];

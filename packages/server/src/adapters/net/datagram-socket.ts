@@ -1,9 +1,9 @@
 /**
- * Sends datagrams to a socket file, as systemd wants to be spoken to; Node has no such sockets. Connected, one is an open file that Node
- * can write to, so only opening it takes two functions of the system, called through koffi.
+ * Sends datagrams to a Unix socket, as systemd's protocols require. Node has no Unix datagram sockets, but it can write
+ * to a connected one as a file descriptor, so only socket() and connect() are called through koffi.
  *
- * Not chosen: `systemd-notify` as a child. systemd hears only the main process of a service (`NotifyAccess=main`), and only root may
- * speak in another's name.
+ * Rejected alternative: running `systemd-notify` as a child. systemd accepts notifications only from the main process
+ * of a service (`NotifyAccess=main`), and only root may send them on behalf of another process.
  */
 import { closeSync, writeSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -11,15 +11,15 @@ import { getSystemErrorName } from "node:util";
 
 type Koffi = typeof import("koffi");
 
-// AF_UNIX, and SOCK_DGRAM with SOCK_NONBLOCK and SOCK_CLOEXEC, as Linux has them; systemd runs nowhere else.
+// Linux values of AF_UNIX and SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC. systemd runs only on Linux.
 const unixFamily = 1;
 const datagrams = 2 | 0o4000 | 0o2000000;
 
-/** An open way to one receiver. */
+/** A Unix datagram socket connected to one receiver. */
 export class DatagramSocket {
   readonly #descriptor: number;
 
-  /** `path`: of the receiver's socket file; `@name` is one in the abstract namespace. Throws when nobody receives there. */
+  /** Connects to the socket at `path`; `@name` is in the abstract namespace. Throws if no receiver is bound there. */
   constructor(path: string) {
     const koffi = createRequire(import.meta.url)("koffi") as Koffi;
     const system = koffi.load(null);
@@ -34,7 +34,7 @@ export class DatagramSocket {
     throw new Error(`cannot send to ${path}: ${reason}`);
   }
 
-  /** Sends one datagram, or throws; never waits for the receiver. */
+  /** Sends one datagram without blocking. Throws on failure. */
   send(content: string | Uint8Array): void {
     writeSync(this.#descriptor, Buffer.from(content));
   }

@@ -1,8 +1,10 @@
-/** The address under which other machines most likely reach this one. */
+/** Finds the address at which other hosts most likely reach this one. */
 import { readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 
-/** This machine's IPv4 address on the way to everywhere else; `undefined` without such a way, and where Linux does not tell. */
+/**
+ * Returns the IPv4 address of the default route's interface; undefined if there is none or the routes cannot be read.
+ */
 export function defaultHost(routesFile = "/proc/net/route"): string | undefined {
   let text: string;
   try {
@@ -10,7 +12,7 @@ export function defaultHost(routesFile = "/proc/net/route"): string | undefined 
   } catch {
     return undefined;
   }
-  // Interface, destination, gateway, flags, references, uses, metric, mask.
+  // Columns: interface, destination, gateway, flags, reference count, use, metric, mask.
   const routes = text.split("\n").map((line) => line.split("\t"));
   const everywhere = routes.filter(([, destination, , , , , , mask]) => Number(destination) + Number(mask) === 0);
   const [best] = everywhere.sort((left, right) => Number(left[6]) - Number(right[6]));

@@ -1,16 +1,16 @@
 /**
- * A limit on connections under which a new connection evicts an old one. Leaked connections therefore cannot lock anybody out: they
- * are the oldest. It suits listeners whose clients reconnect at no loss, such as peers and monitoring.
+ * A connection limit under which a new connection evicts an old one. Leaked connections are the oldest, so they cannot
+ * lock out new clients. Suitable for listeners whose clients can reconnect without loss, such as peers and monitoring.
  */
 import type { Socket } from "node:net";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { RejectionLog } from "../tls/rejection-log.ts";
 import type { ConnectionGate } from "./connection-limit.ts";
 
-/** `idle`: waits for a request. `active`: in a request. `pinned`: a raft stream or a snapshot, which is never evicted. */
+/** `idle`: waiting for a request. `active`: serving a request. `pinned`: a Raft stream or snapshot, never evicted. */
 export type ConnectionUse = "idle" | "active" | "pinned";
 
-/** The limit, the name of the listeners for the log, and the log. */
+/** The connection limit, the listener kind to name in the log, and dependencies. */
 export interface EvictingLimitOptions {
   readonly connectionsMax: number;
   readonly side: "peer" | "metrics";
@@ -22,7 +22,7 @@ export interface EvictingLimitOptions {
 export class EvictingLimit implements ConnectionGate {
   readonly #options: EvictingLimitOptions;
   readonly #evictions: RejectionLog;
-  /** Each set is in the order in which its sockets came to that use. */
+  /** Sockets by state, each set ordered by when its sockets entered that state. */
   readonly #sockets: Readonly<Record<ConnectionUse, Set<Socket>>> = {
     idle: new Set(),
     active: new Set(),
@@ -34,7 +34,7 @@ export class EvictingLimit implements ConnectionGate {
     this.#evictions = new RejectionLog(options);
   }
 
-  /** Counts a new connection as idle, and makes room for it; it is refused only if all others are pinned. */
+  /** Admits a new connection as idle, evicting another if needed. Rejects it only if all others are pinned. */
   admit(socket: Socket): boolean {
     const { idle, active, pinned } = this.#sockets;
     if (idle.size + active.size + pinned.size >= this.#options.connectionsMax) {
@@ -48,7 +48,7 @@ export class EvictingLimit implements ConnectionGate {
     return true;
   }
 
-  /** Records what an admitted connection is used for now; does nothing once it is closed. */
+  /** Records the current state of an admitted connection. Does nothing if it is closed. */
   mark(socket: Socket, use: ConnectionUse): void {
     if (this.#forget(socket)) this.#sockets[use].add(socket);
   }

@@ -1,6 +1,6 @@
 /**
- * DNS over `node:dns`: hosts as the system resolves them (hosts file included); SRV records and the names of addresses from
- * the name servers it is configured with, or from those that are named.
+ * DNS over `node:dns`. Host names resolve as on the system, including the hosts file. SRV and reverse lookups go to the
+ * given name servers, or by default to the system's.
  */
 import { Resolver } from "node:dns/promises";
 import type { DnsResolver, HostLookup, ServiceRecord } from "../../ports/index.ts";
@@ -39,7 +39,7 @@ async function answered<T>(question: string, answer: Promise<T>): Promise<T> {
     return await answer;
   } catch (error) {
     const { code, message } = error as Error & { code?: string };
-    // Go's words for what happens most.
+    // Use Go's error text for the most common failure.
     const reason = code === "ENOTFOUND" || code === "ENODATA" ? "no such host" : message;
     throw new Error(`lookup ${question}: ${reason}`, { cause: error });
   }

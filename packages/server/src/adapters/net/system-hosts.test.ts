@@ -19,7 +19,7 @@ interface World {
   readonly patienceMs?: number;
 }
 
-/** Hosts on a machine with these files and name servers; `asked` grows by every question. */
+/** A resolver with these files and name servers. `asked` records every query. */
 function machine({ hosts = "", resolv = "", records = {}, patienceMs = 10_000 }: World): {
   asked: string[];
   hosts: SystemHosts;

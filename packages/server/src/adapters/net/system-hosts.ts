@@ -1,46 +1,49 @@
 /**
- * Addresses of hosts as the Go etcd finds them: the hosts file, then the name servers, along the search list of resolv.conf(5).
- * The system's own call is asked only once the name servers have said that they know nothing (mDNS and LDAP stand behind it):
- * it keeps one of libuv's four threads for as long as a name server is silent, and the store and its files need those threads.
+ * Resolves host names as the Go etcd does: the hosts file first, then DNS with the search list of resolv.conf(5).
+ * getaddrinfo (which adds sources such as mDNS and LDAP) is called only after DNS has found no such name. It blocks one
+ * of libuv's four threads while a name server is unresponsive, and the backend and file I/O need those threads.
  */
 import type { LookupAddress } from "node:dns";
 import { lookup, Resolver } from "node:dns/promises";
 import { readFileSync } from "node:fs";
 import { isIP, type LookupFunction } from "node:net";
 
-/** Where names are looked for; all but tests leave it to the system. */
+/** Sources for name resolution. Only tests override the system defaults. */
 export interface SystemHostsOptions {
   readonly hostsFile: string;
   readonly resolverFile: string;
   openResolver(): Pick<Resolver, "resolve4" | "resolve6">;
-  /** Asks the machine's other sources of names; rejects when they do not know the host. */
+  /** Resolves a host with getaddrinfo. Rejects if the host is unknown. */
   askSystem(host: string): Promise<readonly LookupAddress[]>;
-  /** How long somebody waits for name servers. */
+  /** Timeout for a caller that waits for name servers. */
   readonly patienceMs: number;
 }
 
-/** How long addresses of IPv6 are waited for once there are some of IPv4: some name servers never answer that question (RFC 8305). */
+/**
+ * Time to wait for AAAA records once A records have arrived. Some name servers never respond to AAAA queries (RFC
+ * 8305).
+ */
 const resolutionDelayMs = 50;
 
 const theSystem: SystemHostsOptions = {
   hostsFile: "/etc/hosts",
   resolverFile: "/etc/resolv.conf",
-  // A fresh one knows the name servers of today. Each is given 1, 2 and 4 seconds.
+  // A new resolver picks up the current name servers. Its three attempts time out after 1, 2 and 4 seconds.
   openResolver: () => new Resolver({ timeout: 1_000, tries: 3 }),
   askSystem: (host) => lookup(host, { all: true, order: "ipv4first" }),
   patienceMs: 2_000,
 };
 
-/** An answer serves those as well who had lost patience and ask again. */
+/** Time for which a result is cached, so that callers that timed out get it when they retry. */
 const keptMs = 2_000;
 
-/** Addresses of the hosts that are known without asking anybody (RFC 6761). */
+/** Addresses of `localhost`, which need no lookup (RFC 6761). */
 const loopback: readonly LookupAddress[] = [
   { address: "127.0.0.1", family: 4 },
   { address: "::1", family: 6 },
 ];
 
-/** Looks hosts up; those who ask for the same one meanwhile share the answer. */
+/** Resolves host names. Concurrent lookups of the same host share one result. */
 export class SystemHosts {
   readonly #options: SystemHostsOptions;
   readonly #answers = new Map<string, Promise<readonly LookupAddress[]>>();
@@ -50,8 +53,9 @@ export class SystemHosts {
   }
 
   /**
-   * All addresses of a host, IPv4 first, at least one; an address is its own. Rejects with Node's error of a look-up. While name
-   * servers stay silent the first one to ask loses patience, and others are told at once.
+   * Resolves to all addresses of a host (at least one, IPv4 first); an IP address resolves to itself. Rejects with
+   * Node's lookup error. While name servers are unresponsive, the first caller times out and later callers fail
+   * immediately.
    */
   addresses(host: string): Promise<readonly LookupAddress[]> {
     const known = this.#answers.get(host);
@@ -73,7 +77,7 @@ export class SystemHosts {
     return inTime;
   }
 
-  /** The same for `net.connect` and all that is built on it. */
+  /** `addresses` as a `lookup` function for `net.connect` and the APIs built on it. */
   readonly lookup: LookupFunction = (host, options, callback) => {
     this.addresses(host).then(
       (found) => {
@@ -104,7 +108,7 @@ export class SystemHosts {
   }
 }
 
-/** The file's text; one that is not there says nothing. */
+/** Returns the text of a file, or an empty string if it cannot be read. */
 function contentOf(path: string): string {
   try {
     return readFileSync(path, "utf8");
@@ -129,7 +133,7 @@ function plainName(name: string): string {
   return name.toLowerCase().replace(/\.$/, "");
 }
 
-/** The full names that a host may mean, the likeliest first; see `search` and `ndots` in resolv.conf(5). */
+/** Returns the fully qualified names to query for a host, in order; see `search` and `ndots` in resolv.conf(5). */
 function namesToAsk(text: string, host: string): string[] {
   if (host.endsWith(".")) return [host];
   let domains: string[] = [];
@@ -146,7 +150,7 @@ function namesToAsk(text: string, host: string): string[] {
 
 interface Answer {
   readonly addresses: readonly LookupAddress[];
-  /** The servers did not say whether there is such a name. */
+  /** Set if the query failed without establishing whether the name exists. */
   readonly failure: Error | undefined;
 }
 

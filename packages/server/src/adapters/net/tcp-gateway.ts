@@ -1,6 +1,6 @@
 /**
- * Passes connections on to members of a cluster, byte by byte: for clients that know only one address. Every connection goes to the
- * endpoint whose turn it is; one that cannot be reached is left out until it answers again.
+ * A TCP proxy in front of a cluster, for clients that know only one address. Connections are distributed over the
+ * endpoints in turn. An unreachable endpoint is deactivated until it accepts connections again.
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { ClientEndpoint, EndpointPool } from "../../discovery/index.ts";
@@ -10,22 +10,22 @@ import { RejectionLog } from "../tls/rejection-log.ts";
 import { boundAddress, type ListenAddress, listenOn } from "./bound-address.ts";
 import { ConnectionLimit, descriptorLimit, tooManyConnections } from "./connection-limit.ts";
 
-/** Longest wait for an endpoint to take a connection. */
+/** Timeout for connecting to an endpoint. */
 const connectTimeoutMs = 10_000;
 /** A shorter `--retry-delay` would probe a member that is down in a busy loop. */
 const retryDelayMsMin = 100;
 
-/** Settings and collaborators of a gateway: an address, the endpoints, a clock and a log. */
+/** Listen address, endpoint pool and dependencies of a `TcpGateway`. */
 export interface TcpGatewayOptions {
   readonly where: ListenAddress;
   readonly pool: EndpointPool;
-  /** Pause between two tries to reach endpoints that do not answer. */
+  /** Interval between probes of deactivated endpoints. */
   readonly retryDelayMs: number;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-/** A gateway that takes connections. */
+/** A listening gateway that forwards TCP connections to cluster members. */
 export class TcpGateway {
   readonly #options: TcpGatewayOptions;
   readonly #server: Server;
@@ -40,7 +40,7 @@ export class TcpGateway {
     this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => void this.#serve(client));
   }
 
-  /** Starts listening; rejects when the address cannot be had. */
+  /** Starts listening. Rejects if the address cannot be bound. */
   static async open(options: TcpGatewayOptions): Promise<TcpGateway> {
     const gateway = new TcpGateway(options);
     await listenOn(gateway.#server, options.where);
@@ -55,7 +55,7 @@ export class TcpGateway {
     return boundAddress(this.#server);
   }
 
-  /** Ends all connections and stops listening. */
+  /** Closes all connections and stops listening. */
   async close(): Promise<void> {
     this.#retry?.cancel();
     const closed = new Promise<void>((resolve) => {
@@ -109,7 +109,7 @@ export class TcpGateway {
     });
   }
 
-  /** Looks now and then whether endpoints that were left out answer again. */
+  /** Periodically probes deactivated endpoints, and reactivates those that accept a connection. */
   #retryLater(): void {
     const { pool, log, clock, retryDelayMs } = this.#options;
     const tryAgain = async () => {

@@ -1,16 +1,16 @@
 /**
- * Tells in the log, in etcd's words, when the process has nearly all the file descriptors that it may have: beyond the limit it takes no
- * connections, and could not open the next file of its log.
+ * Logs etcd's warning when the process nears its open file limit. At the limit it can neither accept connections nor
+ * open the next WAL segment.
  */
 import { readdirSync } from "node:fs";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { descriptorLimit } from "../net/connection-limit.ts";
 
 const lookMs = 60_000;
-/** Share of the limit that is worth a warning. */
+/** Fraction of the limit at which the warning is logged. */
 const shareMax = 0.8;
 
-/** Collaborators of the watch, and what it looks at: by default this process. */
+/** Dependencies of `watchDescriptors`. `used` and `limit` default to the values of this process. */
 export interface DescriptorWatch {
   readonly clock: Pick<Clock, "setTimer">;
   readonly log: Pick<Logger, "warn">;
@@ -18,7 +18,7 @@ export interface DescriptorWatch {
   readonly limit?: () => number;
 }
 
-/** Looks now and every minute; warns once each time that the share of used descriptors comes to 80 %. */
+/** Checks descriptor usage now and every minute. Warns once each time it reaches 80 % of the limit. */
 export function watchDescriptors(watch: DescriptorWatch): void {
   const { clock, log, used = usedDescriptors, limit = descriptorLimit } = watch;
   let isTold = false;
@@ -32,7 +32,7 @@ export function watchDescriptors(watch: DescriptorWatch): void {
   look();
 }
 
-/** Returns how many descriptors this process has open; 0 where the system does not tell. */
+/** Returns the number of open file descriptors of this process; 0 if it is unavailable. */
 export function usedDescriptors(): number {
   try {
     return readdirSync("/proc/self/fd").length;

@@ -1,10 +1,11 @@
 /**
- * The operating system's lock of an open file, which Node does not offer itself. On Linux it is an open-file-description
- * lock over the whole file, on macOS `flock`: in both cases what the Go etcd takes on its segments, so that each refuses
- * a directory the other is using. The kernel frees it when the descriptor goes away, hence also after SIGKILL.
+ * Operating system file locks, which Node does not provide. Uses a whole-file open file description (OFD) lock on Linux
+ * and `flock` on macOS. The Go etcd takes the same locks on its WAL segments, so neither opens a data directory that
+ * the other is using. The kernel releases the lock when the descriptor is closed, including after SIGKILL.
  *
- * Not chosen: a socket in the abstract namespace (Linux only, and blind across containers that share a volume), a pid
- * file (stale after SIGKILL, blind across pid namespaces), LMDB's lock (made for sharing, cannot refuse a second one).
+ * Rejected alternatives: an abstract socket (Linux only, and invisible across containers that share a volume), a PID
+ * file (stale after SIGKILL, meaningless across PID namespaces), and LMDB's lock (designed for sharing, so it cannot
+ * exclude a second process).
  */
 import { createRequire } from "node:module";
 
@@ -14,7 +15,7 @@ interface NativeFileExtensions {
 
 let native: NativeFileExtensions | undefined;
 
-/** Takes the exclusive lock of an open descriptor; false when another one of the same file holds it. */
+/** Tries to lock an open file exclusively. Returns false if another descriptor of the same file holds the lock. */
 export function tryLockDescriptor(descriptor: number): boolean {
   native ??= createRequire(import.meta.url)("fs-native-extensions") as NativeFileExtensions;
   return native.tryLock(descriptor);

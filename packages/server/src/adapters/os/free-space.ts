@@ -1,7 +1,9 @@
-/** How much room a file system has left for an ordinary process. */
+/** Free space on a file system, as available to an unprivileged process. */
 import { statfs } from "node:fs/promises";
 
-/** Bytes left where `path` is; without end when the file system reports no size, as ramfs and a tmpfs without a limit do. */
+/**
+ * Returns the free bytes at `path`; infinity if the file system reports no size, as ramfs and an unlimited tmpfs do.
+ */
 export async function freeBytesAt(path: string): Promise<number> {
   const { blocks, bavail, bsize } = await statfs(path);
   return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;

@@ -1,19 +1,19 @@
-/** Tells whether the event loop is short of time: it works, or waits for a processor, for longer than it waits for input. */
+/** Detects a busy event loop: one that spends more time running, or waiting for a CPU, than waiting for I/O. */
 
-/** How long the loop is watched for each verdict. */
+/** Minimum length of one measurement window. */
 const watchMs = 100;
 const busyShareMin = 0.5;
 
-/** Times of the event loop's thread, each in all since it began. */
+/** Cumulative times of the event loop thread since it started. */
 export interface LoopTimes {
   nowMs(): number;
-  /** Waiting for input, until the thread runs again. */
+  /** Time spent waiting for I/O, including the delay until the thread is scheduled again. */
   idleMs(): number;
-  /** Waiting for a processor; undefined where the system does not tell. */
+  /** Time spent waiting for a CPU; undefined if the system does not report it. */
   starvedMs(): number | undefined;
 }
 
-/** Judges the loop by the time between two questions that are at least `watchMs` apart. */
+/** Estimates event loop load over the window between two `isBusy` calls that are at least `watchMs` apart. */
 export class LoopLoad {
   readonly #times: LoopTimes;
   #sinceMs = 0;

@@ -1,8 +1,8 @@
 /**
- * Time of the real machine: `performance.now`, `Date.now`, Node's timers. All work handed to `endOfTurn` in one turn
- * shares one `setImmediate`, so that a thousand requests read from the sockets cost one flush:
+ * The system clock: `performance.now`, `Date.now` and Node's timers. All callbacks passed to `endOfTurn` in one event
+ * loop turn share one `setImmediate`, so a thousand requests read from the sockets cost one flush:
  *
- *     input ─▶ … ─▶ setImmediate: work of endOfTurn ─▶ promises that it settled ─▶ setImmediate: work of afterTurn ─▶ input
+ *     I/O ─▶ … ─▶ setImmediate: endOfTurn callbacks ─▶ their promises ─▶ setImmediate: afterTurn callbacks ─▶ I/O
  */
 import { performance } from "node:perf_hooks";
 import type { Clock, Timer } from "../../ports/index.ts";
@@ -10,7 +10,7 @@ import { LoopLoad } from "./loop-load.ts";
 import { starvedMs } from "./starved-thread.ts";
 import { WakefulLoop } from "./wakeful-loop.ts";
 
-/** Node runs longer delays at once; they are waited for in pieces. */
+/** Node fires a longer timeout immediately, so longer delays are split into several timers. */
 const delayMsMax = 2 ** 31 - 1;
 
 /** The `Clock` of a running member. */
@@ -18,7 +18,7 @@ export class NodeClock implements Clock {
   #batch: (() => void)[] = [];
   #last: (() => void)[] = [];
   #isScheduled = false;
-  /** The end of a turn is under way, promises included. */
+  /** True while the `endOfTurn` callbacks, and the promises they settle, are running. */
   #isEnding = false;
   readonly #loop: WakefulLoop;
   readonly #load = new LoopLoad({ nowMs: () => this.nowMs(), idleMs: () => this.idleMs(), starvedMs });
@@ -37,7 +37,7 @@ export class NodeClock implements Clock {
     if (!this.#isScheduled) this.#loop.turnEnded();
   };
 
-  /** `staysAwake: false` spares the processor between requests in quick succession, for whoever else lives in this process. */
+  /** `staysAwake: false` disables busy polling between requests, which leaves the CPU to other code in this process. */
   constructor({ staysAwake }: { readonly staysAwake: boolean } = { staysAwake: true }) {
     this.#loop = new WakefulLoop({
       nowMs: () => performance.now(),
@@ -80,13 +80,13 @@ export class NodeClock implements Clock {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     if (!this.#isEnding) this.#loop.turnBegan();
-    // Both run in one round of the loop, and between the two Node runs all ticks and promises.
+    // Both run in the same event loop iteration, and Node drains all ticks and promises between them.
     setImmediate(this.#end);
     setImmediate(this.#finish);
   }
 }
 
-/** One failing piece must not swallow the others of its turn: they go to `again`. */
+/** Runs all callbacks. If one throws, the remaining ones are passed to `again`, so that none is lost. */
 function runAll(batch: readonly (() => void)[], again: (run: () => void) => void): void {
   let done = 0;
   try {
@@ -114,7 +114,7 @@ class NodeTimer implements Timer {
   #arm(delayMs: number): void {
     const waitMs = Math.min(delayMsMax, Math.max(0, Math.ceil(delayMs)));
     this.#handle = setTimeout(() => {
-      // Node's timers count whole milliseconds of the loop's own clock and may come a fraction early.
+      // Node's timers use the event loop's clock in whole milliseconds, and can fire a fraction early.
       const leftMs = this.#dueMs - performance.now();
       if (leftMs > 0) this.#arm(leftMs);
       else this.#run();

@@ -1,4 +1,4 @@
-/** Turns what `node:fs` throws into the port's closed set of errors; the system's own error stays as the cause. */
+/** Maps `node:fs` errors to the fixed set of `DiskError` codes, with the original error as the cause. */
 import { DiskError, type DiskErrorCode, diskErrorCodes } from "../../ports/index.ts";
 
 const codes: Readonly<Record<string, DiskErrorCode>> = {
@@ -18,7 +18,7 @@ const codes: Readonly<Record<string, DiskErrorCode>> = {
   EROFS: diskErrorCodes.denied,
 };
 
-/** The port's error for a failure of `operation` on `path`. */
+/** Returns the `DiskError` for a failure of `operation` on `path`. */
 export function nodeDiskError(error: unknown, at: { operation: string; path: string }): DiskError {
   if (error instanceof DiskError) return error;
   const code = (error as NodeJS.ErrnoException | undefined)?.code;

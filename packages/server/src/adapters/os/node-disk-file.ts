@@ -1,7 +1,7 @@
 /**
- * An open file of the real disk. Space is reserved by writing zeros: Node has no `fallocate`, and blocks that were
- * written once sync faster than blocks only promised (44 µs against 73 µs for 4 KiB on ext4), because no later sync
- * has to record that they became valid.
+ * An open file on the real disk. Space is preallocated by writing zeros. Node has no `fallocate`, and blocks that have
+ * been written once fsync faster than blocks that are only allocated (44 µs versus 73 µs for 4 KiB on ext4), because no
+ * later fsync has to mark them as initialized.
  */
 import * as fs from "node:fs";
 import type { FileHandle } from "node:fs/promises";
@@ -11,22 +11,22 @@ import { tryLockDescriptor } from "./file-lock.ts";
 import { nodeDiskError } from "./node-disk-error.ts";
 
 /**
- * Zeros go out in pieces. Linux caches a piece as one folio, if it can, and looks at all of its pages at every later write
- * and sync in it: a record of 368 bytes costs 46 µs of processor time in a folio of 2 MiB, 22 µs in one of 64 KiB.
+ * Size of each write of zeros. Linux caches a write as one folio if it can, and visits all of its pages on every later
+ * write and fsync within it: a 368-byte record costs 46 µs of CPU time in a 2 MiB folio, and 22 µs in a 64 KiB one.
  */
 const zeroPieceBytes = 64 * 1024;
-/** Synced as often as this, so that the log's own syncs never queue behind a whole segment of zeros. */
+/** Preallocation fsyncs after this many bytes, so that WAL fsyncs never queue behind a whole segment of zeros. */
 const zeroSyncBytes = 2 * 1024 * 1024;
 let zeros: Uint8Array | undefined;
 
-/** A `DiskFile` over a file handle, which it owns: closing this closes the handle. */
+/** A `DiskFile` that owns a file handle and closes it on `close`. */
 export class NodeDiskFile implements DiskFile {
   readonly path: string;
   readonly #handle: FileHandle;
   readonly #syncs: boolean;
   #closed = false;
 
-  /** Without `syncs` every sync answers at once. */
+  /** If `syncs` is false, every fsync is a no-op. */
   constructor(handle: FileHandle, { path, syncs }: { path: string; syncs: boolean }) {
     this.path = path;
     this.#handle = handle;
@@ -63,14 +63,14 @@ export class NodeDiskFile implements DiskFile {
       if (error !== null) return done(this.#failed("write", error));
       if (written === sizeBytes) return done();
       if (written === 0) return done(this.#stuck());
-      // A short write is usually a full disk: writing the rest brings the reason to light.
+      // A short write usually means a full disk. Writing the rest surfaces the error.
       this.write([joinedFrom(chunks, written)], position + written, done);
     });
   }
 
   writeNow(chunks: readonly Uint8Array[], position: number): void {
     try {
-      // Node looks at every element of a list, which takes longer than a short write.
+      // Avoid writev for one chunk: Node's validation of the array takes longer than a small write.
       let written =
         chunks.length === 1
           ? fs.writeSync(this.#descriptor(), chunks[0]!, 0, chunks[0]!.length, position)
@@ -161,7 +161,7 @@ function byteLength(chunks: readonly Uint8Array[]): number {
   return sum;
 }
 
-/** Returns the chunks without their first `skip` bytes, in one piece. */
+/** Returns the chunks concatenated, without the first `skip` bytes. */
 function joinedFrom(chunks: readonly Uint8Array[], skip: number): Uint8Array {
   return new Uint8Array(Buffer.concat(chunks)).subarray(skip);
 }

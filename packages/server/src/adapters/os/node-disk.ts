@@ -1,6 +1,6 @@
 /**
- * The `Disk` of a real machine, on `node:fs`. Names are made durable by syncing the directory that holds them.
- * Files and directories are for their owner only, as etcd's are.
+ * The real `Disk`, on `node:fs`. A directory entry becomes durable when its directory is fsynced. As in etcd, files and
+ * directories are accessible only to their owner.
  */
 import * as fs from "node:fs/promises";
 import { dirname, resolve } from "node:path";
@@ -21,13 +21,13 @@ const fileMode = 0o600;
 const directoryMode = 0o700;
 const openFlags = { read: "r", write: "r+", create: "w+" } as const satisfies Record<OpenMode, string>;
 
-/** How much of the disk's promise is kept. */
+/** Durability options of a `NodeDisk`. */
 export interface NodeDiskOptions {
-  /** False (`--unsafe-no-fsync`): every sync answers at once, and a crash of the machine loses what was acknowledged. */
+  /** False (`--unsafe-no-fsync`) makes every fsync a no-op, so a machine crash can lose acknowledged writes. */
   readonly syncs: boolean;
 }
 
-/** The machine's own disk, through `node:fs`. */
+/** The local file system, accessed through `node:fs`. */
 export class NodeDisk implements Disk {
   readonly #syncs: boolean;
 
@@ -108,8 +108,8 @@ async function attempt<T>(operation: string, path: string, act: () => Promise<T>
 }
 
 /**
- * Makes a directory and the parents that are missing. Node's own way never ends where the system says ENOENT to a directory whose
- * parent is there, as it does below /proc.
+ * Creates a directory and its missing parents. Node's recursive mkdir loops forever if mkdir returns ENOENT although
+ * the parent exists, as it does under /proc.
  */
 async function makeDirectories(path: string): Promise<void> {
   if (await isDirectory(path)) return;
@@ -118,7 +118,7 @@ async function makeDirectories(path: string): Promise<void> {
   try {
     await fs.mkdir(path, { mode: directoryMode });
   } catch (error) {
-    // Somebody else may have made it meanwhile.
+    // The directory may have been created concurrently.
     if (!(await isDirectory(path))) throw error;
   }
 }

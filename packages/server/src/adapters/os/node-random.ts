@@ -1,4 +1,4 @@
-/** Randomness from the operating system, drawn in blocks: ids and election times come from here. */
+/** Random numbers from the operating system, fetched in blocks. Used for IDs and election timeouts. */
 import { randomFillSync } from "node:crypto";
 import { drawBelow, drawUint64 } from "../../lib/draw.ts";
 import type { Random } from "../../ports/index.ts";
@@ -24,7 +24,7 @@ export class NodeRandom implements Random {
       this.#used = 0;
     }
     const word = this.#block[this.#used]!;
-    // A word that was handed out must not be found in memory later.
+    // Erase each word once used, so that it cannot be recovered from memory later.
     this.#block[this.#used++] = 0;
     return word;
   }

@@ -1,8 +1,8 @@
-/** SHA-256 by Node, which uses what the processor has for it. */
+/** SHA-256 from `node:crypto`, which uses hardware acceleration where available. */
 import { createHash } from "node:crypto";
 import type { Digest } from "../../ports/index.ts";
 
-/** Begins a SHA-256 of no bytes yet. */
+/** Starts a new incremental SHA-256 digest. */
 export function openSha256(): Digest {
   const hash = createHash("sha256");
   return {

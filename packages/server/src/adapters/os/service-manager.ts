@@ -1,11 +1,13 @@
-/** Tells systemd how this process is, when it asks: a unit with `Type=notify` counts as started only then (sd_notify(3)). */
+/**
+ * Notifies systemd of the service state (sd_notify(3)). A `Type=notify` unit counts as started only after `READY=1`.
+ */
 import type { Logger } from "../../ports/index.ts";
 import { DatagramSocket } from "../net/datagram-socket.ts";
 
-/** The service is up, or on its way down. */
+/** The service is ready, or is shutting down. */
 export type ServiceState = "READY=1" | "STOPPING=1";
 
-/** Tells a state; does nothing when `socket`, the variable `NOTIFY_SOCKET`, is not set. Whoever does not hear it harms nobody here. */
+/** Sends a state to `socket`, the value of `NOTIFY_SOCKET`. Does nothing if that is unset. A failure is only logged. */
 export function tellServiceManager(state: ServiceState, { socket, log }: { socket: string | undefined; log: Logger }) {
   if (socket === undefined || socket === "") return;
   try {

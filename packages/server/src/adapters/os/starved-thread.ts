@@ -1,11 +1,13 @@
-/** How long the event loop's thread has waited for a processor, as Linux counts it for every thread (`schedstat` in proc(5)). */
+/** Reads how long the event loop thread has waited for a CPU, from Linux's per-thread `schedstat` (proc(5)). */
 import { openSync, readSync } from "node:fs";
 
 const text = Buffer.alloc(128);
 let file: number | undefined;
 let isMissing = false;
 
-/** Milliseconds in all during which this thread could have run and did not; undefined where the system does not tell. */
+/**
+ * Returns the total milliseconds this thread was runnable but not running; undefined if the system does not report it.
+ */
 export function starvedMs(): number | undefined {
   if (isMissing) return undefined;
   try {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WakefulLoop } from "./wakeful-loop.ts";
 
-/** An event loop by hand: `step` is one round, which takes a hundredth of a millisecond. */
+/** A fake event loop: `step` runs one iteration, which takes 0.01 ms. */
 class Rounds {
   nowMs = 1_000;
   waitedMs: number | undefined = 0;
@@ -13,7 +13,7 @@ class Rounds {
   });
   #next: (() => void)[] = [];
 
-  /** Rounds that the loop makes of its own until it sleeps. */
+  /** Counts the polling iterations until the loop sleeps. */
   untilAsleep(): number {
     let rounds = 0;
     for (; this.#next.length > 0 && rounds < 1_000; rounds++) this.step();
@@ -25,7 +25,7 @@ class Rounds {
     for (const run of this.#next.splice(0)) run();
   }
 
-  /** Turns that each come so long after the one before. */
+  /** Runs turns separated by the given interval. */
   turns(count: number, gapMs: number): void {
     for (let i = 0; i < count; i++) {
       this.nowMs += gapMs;

@@ -1,31 +1,30 @@
 /**
- * Keeps the event loop awake for a moment after a turn, while input comes in quick succession. To let the process sleep and have it
- * woken takes 30 to 60 µs, on the side of the client too, which has to do the waking; a quick client's next request is there sooner.
- *
- * The loop sleeps as soon as a turn came late, where more than a few do, and where others want the processor. Members of a cluster wait for
- * each other with every put, much longer than it pays to stay awake.
+ * Busy-polls the event loop briefly after a turn while requests arrive in quick succession. Sleeping and waking up
+ * costs 30 to 60 µs, partly on the client side, which performs the wakeup; a fast client's next request arrives sooner
+ * than that. Polling stops after a late turn, when more than a few turns are late, and under CPU contention. In a
+ * cluster, every put waits for the other members much longer than polling is worthwhile.
  */
 
-/** How long the loop stays awake; input that comes later than this finds it asleep. */
+/** Maximum time to poll after a turn. A turn that starts later than this is late. */
 const awakeMsMax = 0.2;
-/** The share of late turns above which staying awake is not worth it, and the share that the last turn has in that average. */
+/** The fraction of late turns above which polling stops, and the weight of the newest turn in that moving average. */
 const lateShareMax = 0.05;
 const newShare = 1 / 32;
-/** Over how long it is watched whether processors are scarce. */
+/** Length of the window over which CPU contention is measured. */
 const watchMs = 100;
-/** They are scarce when this thread has to wait for one for more than this share of the time. */
+/** CPUs are contended if this thread waits for one for more than this fraction of the time. */
 const scarceShare = 0.02;
 
-/** The clock and the event loop to stay awake in. */
+/** The clock and event loop access that busy polling needs. */
 export interface WakefulLoopParts {
   nowMs(): number;
-  /** Calls back after one more round of the event loop, which does not sleep. */
+  /** Runs a callback in the next event loop iteration, without letting the loop block. */
   inNextRound(run: () => void): void;
-  /** How long this thread could have run and had no processor, in all; undefined where the system does not tell. */
+  /** Total time this thread was runnable but waiting for a CPU; undefined if the system does not report it. */
   starvedMs(): number | undefined;
 }
 
-/** See the top of this file. */
+/** Busy-polls the event loop between turns that follow each other closely. */
 export class WakefulLoop {
   readonly #parts: WakefulLoopParts;
   readonly #look = (): void => {
@@ -36,14 +35,14 @@ export class WakefulLoop {
     else this.#lookAgain();
   };
   #endedMs = 0;
-  /** The last turn followed the one before it at once. */
+  /** True if the last turn began within `awakeMsMax` of the previous one. */
   #isQuick = false;
-  /** How many of the last turns came too late to stay awake for; those before them count less and less. */
+  /** Exponential moving average of the fraction of late turns. */
   #lateShare = 1;
-  /** Nothing is to be done, and the loop is kept awake. */
+  /** True while the loop is idle and polling. */
   #isWaiting = false;
   #isLooking = false;
-  /** Whether there are processors enough to stay awake. */
+  /** Whether CPU contention is low enough to allow polling. */
   #isWelcome = false;
   #watch = { startMs: 0, starvedMs: 0 };
   #awakeMs = 0;
@@ -52,12 +51,12 @@ export class WakefulLoop {
     this.#parts = parts;
   }
 
-  /** How long the loop was kept awake with nothing to do, in all. */
+  /** Total time spent polling with no work to do. */
   get awakeMs(): number {
     return this.#awakeMs;
   }
 
-  /** A turn is through, and nothing is left to do. */
+  /** Records that a turn ended with no work pending, and starts polling if that is worthwhile. */
   turnEnded(): void {
     const nowMs = this.#parts.nowMs();
     this.#endedMs = nowMs;
@@ -73,7 +72,7 @@ export class WakefulLoop {
     this.#lookAgain();
   }
 
-  /** There is something to do again. */
+  /** Records that a turn began, and stops polling. */
   turnBegan(): void {
     const nowMs = this.#parts.nowMs();
     this.#isQuick = nowMs - this.#endedMs <= awakeMsMax;

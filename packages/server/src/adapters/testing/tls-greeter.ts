@@ -1,4 +1,4 @@
-/** A TLS listener that greets whoever it admits, and somebody who connects to it. */
+/** Test helpers: a TLS listener that sends a greeting to every accepted client, and a client for it. */
 import { type AddressInfo, createServer } from "node:net";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { type LogFields, silentLogger, type TlsConfig } from "../../ports/index.ts";
@@ -6,7 +6,7 @@ import { FakeClock } from "../../testing/index.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "../tls/tls-acceptor.ts";
 import { openTlsMaterial, type TlsMaterial } from "../tls/tls-material.ts";
 
-/** TLS with nothing but its defaults; tests name the files. */
+/** A default TLS configuration, to which tests add file paths. */
 export const plainTls: TlsConfig = {
   certFile: "",
   keyFile: "",
@@ -28,7 +28,7 @@ export const plainTls: TlsConfig = {
 /** A line of the log: the message, then its fields. */
 export type Told = readonly [message: string, fields: LogFields];
 
-/** A listener on a free port of this machine. */
+/** A test listener on a free loopback port. */
 export interface Greeter {
   readonly port: number;
   readonly clock: FakeClock;
@@ -40,7 +40,7 @@ export interface Greeter {
   close(): void;
 }
 
-/** Starts one; its clock stands still in the middle of 2026 unless a test moves it. */
+/** Starts a test listener. Its fake clock stays at 2026-07-01 unless a test advances it. */
 export async function openGreeter(config: TlsConfig, options: Partial<TlsAcceptorOptions> = {}): Promise<Greeter> {
   const clock = new FakeClock({ wallMs: Date.UTC(2026, 6, 1) });
   const told: Told[] = [];
@@ -63,17 +63,17 @@ export async function openGreeter(config: TlsConfig, options: Partial<TlsAccepto
   return { port: (listener.address() as AddressInfo).port, clock, material, acceptor, admitted, told, close };
 }
 
-/** The outcome of connecting: the greeting, or an empty text where the listener did not admit the client. */
+/** The result of connecting. `said` is the greeting, or empty if the listener rejected the client. */
 export interface Greeted {
   readonly said: string;
   readonly socket: TLSSocket;
   /** The serial number of the listener's certificate. */
   readonly serial: string;
-  /** Resolves to the session to take up later; the listener sends it behind its greeting. */
+  /** Resolves to the TLS session for later resumption. The listener sends it after the greeting. */
   readonly session: Promise<Buffer>;
 }
 
-/** Connects to a port of this machine, as `localhost`; whoever calls destroys the socket. */
+/** Connects to a loopback port with the server name `localhost`. The caller must destroy the socket. */
 export function greet(port: number, options: ConnectionOptions): Promise<Greeted> {
   return new Promise((resolve) => {
     const socket = connect({ port, host: "127.0.0.1", servername: "localhost", ...options });

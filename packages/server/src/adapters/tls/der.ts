@@ -1,6 +1,6 @@
-/** The outer form of ASN.1 in DER (X.690, section 8.1): elements of tag, length and content, one behind the other or nested. */
+/** Minimal ASN.1 DER parser (X.690, section 8.1) for consecutive or nested tag-length-value elements. */
 
-/** Tags of the elements that are looked for by their kind. */
+/** The DER tags that callers match on. */
 export const derTags = {
   boolean: 0x01,
   integer: 0x02,
@@ -11,13 +11,13 @@ export const derTags = {
   context3: 0xa3,
 } as const;
 
-/** One element; its content is a part of the bytes it was found in. */
+/** One DER element. Its content is a view of the parsed bytes. */
 export interface DerElement {
   readonly tag: number;
   readonly content: Uint8Array;
 }
 
-/** The elements that lie one behind the other in these bytes; none without any. Throws when the last one is cut off. */
+/** Parses the consecutive elements in `bytes`; empty input has none. Throws if the last one is truncated. */
 export function derElements(bytes: Uint8Array = new Uint8Array(0)): DerElement[] {
   const elements: DerElement[] = [];
   for (let at = 0; at < bytes.length; ) {
@@ -25,7 +25,7 @@ export function derElements(bytes: Uint8Array = new Uint8Array(0)): DerElement[]
     let length = bytes[at + 1] ?? Number.NaN;
     at += 2;
     if (length >= 0x80) {
-      // The long form: so many bytes hold the length. None of them would mean an end that is marked, which DER does not have.
+      // Long form: the low bits give the number of length bytes. Zero means indefinite length, which DER forbids.
       const lengthEnd = at + (length & 0x7f);
       length = lengthEnd === at ? Number.NaN : 0;
       while (at < lengthEnd) length = length * 256 + (bytes[at++] ?? Number.NaN);

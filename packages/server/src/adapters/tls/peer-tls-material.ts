@@ -1,6 +1,6 @@
 /**
- * TLS between members: what a listener serves with, and how a member connects to another. A member that made its own
- * certificate (`--peer-auto-tls`) encrypts without verifying, as in etcd: nobody could know the others' certificates.
+ * Peer TLS, for both listeners and outgoing connections. As in etcd, a member with a self-signed certificate
+ * (`--peer-auto-tls`) encrypts without verifying, because it has no way to trust the other members' certificates.
  */
 import { Agent, type AgentOptions } from "node:https";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
@@ -9,12 +9,12 @@ import { tlsFailure } from "./tls-failure.ts";
 import { openTlsMaterial, TlsMaterial, type TlsMaterialOptions } from "./tls-material.ts";
 
 export class PeerTlsMaterial {
-  /** Material for the listeners of peers. */
+  /** TLS material for the peer listeners. */
   readonly server: TlsMaterial;
   readonly #client: TlsMaterial;
   readonly #verifies: boolean;
 
-  /** `client` differs from `server` where members connect with a certificate of its own. */
+  /** `client` differs from `server` if a separate client certificate is configured for outgoing connections. */
   constructor(options: { readonly server: TlsMaterial; readonly client: TlsMaterial; readonly verifies: boolean }) {
     this.server = options.server;
     this.#client = options.client;
@@ -22,12 +22,12 @@ export class PeerTlsMaterial {
   }
 
   /**
-   * Connects to a member; files that have changed count from now on. A member that is none by its certificate gets nothing of what
-   * is written: the connection ends with the reason, in the words of etcd's log.
+   * Connects to a peer, first reloading any changed certificate files. If the peer fails verification, no application
+   * data is sent and the socket is destroyed with etcd's error text.
    */
   connect(options: ConnectionOptions): TLSSocket {
     this.#client.refresh();
-    // What Node refuses is looked at a second time here.
+    // Node's rejection is disabled because the secureConnect handler verifies, with the Go-compatible fallback.
     const ours = {
       secureContext: this.#client.context,
       rejectUnauthorized: false,
@@ -38,11 +38,11 @@ export class PeerTlsMaterial {
       error.message = tlsFailure(error);
     });
     socket.once("secureConnect", () => {
-      // Whatever the types say, this is the name of the error.
+      // Despite its declared type, this is the error code as a string.
       const code = socket.authorizationError as unknown as string | null;
       const error = code === null ? undefined : { code, message: code };
       const host = options.servername || options.host || "localhost";
-      // The names of members are looked at on both sides, as in etcd.
+      // As in etcd, both ends of a peer connection check the names in the certificate.
       const refusal = this.#verifies ? this.#client.refuse(socket, { error, purpose: "server", host }) : undefined;
       if (refusal !== undefined) socket.destroy(new Error(refusal));
     });
@@ -50,7 +50,7 @@ export class PeerTlsMaterial {
   }
 }
 
-/** Connects requests to other members over their TLS. */
+/** An HTTPS agent that connects through `PeerTlsMaterial`. */
 export class PeerTlsAgent extends Agent {
   readonly #tls: PeerTlsMaterial;
 
@@ -64,7 +64,7 @@ export class PeerTlsAgent extends Agent {
   }
 }
 
-/** The material that the `--peer-…` flags ask for; undefined without any. Throws when a file does not fit. */
+/** Loads the TLS material for the `--peer-…` flags; undefined if peer TLS is off. Throws on an invalid file. */
 export async function openPeerTls(
   options: Omit<TlsMaterialOptions, "config"> & { readonly config: PeerTlsConfig; readonly hosts: readonly string[] },
 ): Promise<PeerTlsMaterial | undefined> {
@@ -77,8 +77,8 @@ export async function openPeerTls(
   return new PeerTlsMaterial({ server, client: certFile === "" ? server : new TlsMaterial(own), verifies });
 }
 
-/** TLS of the peer side. */
+/** TLS configuration for peer connections. */
 export interface PeerTlsConfig extends TlsConfig {
-  /** Whether a member's certificate may be shown from any address. */
+  /** Whether to skip checking a peer's source address against the SANs of its certificate. */
   readonly skipClientSanVerification: boolean;
 }

@@ -1,4 +1,4 @@
-/** TLS between members over real sockets: who is refused, by which side, and that neither side waits for ever. */
+/** Peer TLS over real sockets: which connections are rejected, by which side, and that neither side hangs. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
@@ -89,7 +89,7 @@ async function member(config: PeerTlsConfig | undefined) {
 type Member = Awaited<ReturnType<typeof member>>;
 const request = { method: "GET", path: "/version", headers: {}, body: new Uint8Array(0), timeoutMs: 10_000 } as const;
 
-/** The status that one member gets of another, or why it gets none; by a request, and by a stream it asks for. */
+/** The status or error that one member gets from another, for a request and for a stream. */
 async function asks(from: Member, to: Pick<Member, "address">, scheme = "https"): Promise<[string, string]> {
   const url = `${scheme}://${to.address}`;
   const reason = (error: Error) => error.message;
@@ -105,11 +105,11 @@ async function asks(from: Member, to: Pick<Member, "address">, scheme = "https")
   return [requested, streamed];
 }
 
-/** Over a connection that was let in a stream is granted, and ended by the endpoint of these tests. */
+/** On an accepted connection, the test endpoint opens the stream and then closes it. */
 const reached = ["200", "404"];
 const expired = "tls: failed to verify certificate: x509: certificate has expired or is not yet valid";
 const unknown = "tls: failed to verify certificate: x509: certificate signed by unknown authority";
-/** Errors of a member that was let down after its handshake. */
+/** Errors seen by a member that is rejected after its handshake. */
 const cutOff = /^(read ECONNRESET|socket hang up|write EPIPE|.* closed .*)$/;
 
 test("members with certificates of one authority reach each other; one that speaks the wrong scheme is refused at once, either way", async () => {
@@ -121,7 +121,7 @@ test("members with certificates of one authority reach each other; one that spea
   assert.equal(one.told.length, 1, "a member without TLS is told of once");
   assert.equal(one.told[0]!["error"], "tls: first record does not look like a TLS handshake");
   for (const reason of await asks(one, plain)) assert.match(reason, /^tls: |ECONNRESET|disconnected before/);
-  // A member without certificates does not get in with the right scheme either, nor trusts what it is shown.
+  // Even with the right scheme, a member without certificates is rejected and does not trust the server.
   for (const reason of await asks(plain, one)) assert.match(reason, /self-signed certificate|unable to verify/);
 });
 
@@ -178,7 +178,7 @@ test("a member whose certificate was revoked is refused, also by those who conne
   assert.deepEqual([await asks(gone, kept), await asks(kept, gone)], [reached, reached]);
   await revoke(["99", "32"]);
   kept.materialClock.advance(1_000);
-  // Connections that were made before stay; a stream has one of its own.
+  // Existing connections stay open; a stream opens a new one.
   assert.match((await asks(gone, kept))[1], cutOff);
   assert.equal((await asks(kept, gone))[1], "transport: certificate serial 32 revoked");
 });

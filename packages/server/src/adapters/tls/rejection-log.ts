@@ -1,15 +1,17 @@
 /**
- * Tells of connections that were refused: once for every source and reason, and again, with their number, when it goes on
- * after a while. A member with a wrong certificate tries several times a second for as long as it lives.
+ * Rate-limited logging of rejected connections: one line per source and reason, repeated with a count after
+ * `tellAgainMs` if the rejections continue. A member with a wrong certificate retries several times per second
+ * indefinitely.
  *
- * Bound: so many pairs as `sourcesMax` are told of in that while; the others are counted, and their number stands in the next line.
+ * Bound: at most `sourcesMax` pairs are logged per interval. The others are counted, and the next line reports the
+ * count.
  */
 import type { Clock, LogFields, Logger } from "../../ports/index.ts";
 
 const tellAgainMs = 60_000;
 const sourcesMax = 1_024;
 
-/** One connection that was refused. */
+/** The source and reason of one rejected connection. */
 export interface Rejection {
   /** IP address, without the port. */
   readonly source: string;
@@ -19,9 +21,9 @@ export interface Rejection {
 export class RejectionLog {
   readonly #clock: Clock;
   readonly #log: Logger;
-  /** In the order of `toldMs`. */
+  /** Recently logged pairs, oldest first, with their counts of suppressed lines. */
   readonly #told = new Map<string, { readonly toldMs: number; unsaid: number }>();
-  /** Refusals of sources that there was no room for since the last line. */
+  /** Rejections not logged since the last line because the table was full. */
   #others = 0;
 
   constructor({ clock, log }: { readonly clock: Clock; readonly log: Logger }) {
@@ -29,7 +31,7 @@ export class RejectionLog {
     this.#log = log;
   }
 
-  /** Warns of a refused connection, unless that was said of its like not long ago. */
+  /** Logs a warning, unless one with the same source and reason was logged recently. */
   warn(message: string, { source, reason }: Rejection, fields: LogFields): void {
     const key = `${source} ${reason}`;
     const nowMs = this.#clock.nowMs();

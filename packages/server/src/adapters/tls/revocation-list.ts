@@ -1,13 +1,16 @@
 /**
- * Certificate revocation lists (RFC 5280, section 5), read as etcd does: the serial numbers alone count. Who issued a
- * list and whether it is outdated is not looked at, so that a list nobody renewed locks nobody out.
+ * Reads certificate revocation lists (CRLs; RFC 5280, section 5). As in etcd, only the serial numbers are used. The
+ * issuer and expiry of a list are not checked, so a stale list does not lock out clients.
  *
  *   CertificateList { tbsCertList { version?, signature, issuer, thisUpdate, nextUpdate?, revoked { { serial, … }* }?, … }, … }
  */
 import { type DerElement, derElements, derTags } from "./der.ts";
 import { explained, pemBlocks } from "./tls-files.ts";
 
-/** Serial numbers of the lists in a file, as `serialOf` writes them. DER is one list, PEM any number; throws when it is neither. */
+/**
+ * Returns the revoked serial numbers in a file, normalized by `serialOf`. Accepts one CRL in DER or any number in PEM,
+ * and throws otherwise.
+ */
 export function readRevokedSerials(crlFile: string): ReadonlySet<string> {
   return explained(crlFile, (bytes) => {
     if (bytes[0] === derTags.sequence) return new Set(serialsOf(bytes));
@@ -17,7 +20,7 @@ export function readRevokedSerials(crlFile: string): ReadonlySet<string> {
   });
 }
 
-/** One writing for the serial numbers that Node gives in hexadecimal: lower case, without leading zeros. */
+/** Normalizes a hexadecimal serial number: lower case, without leading zeros. */
 export function serialOf(hex: string): string {
   return hex.toLowerCase().replace(/^0+(?=.)/, "");
 }

@@ -1,11 +1,11 @@
-/** Checks by a handshake whether a server proves that it belongs to a domain. */
+/** Verifies with a TLS handshake that a server's certificate is valid for a domain. */
 import { readFileSync } from "node:fs";
 import { connect } from "node:tls";
 
-/** Longest handshake that is waited for. */
+/** Timeout for the TLS handshake. */
 const handshakeTimeoutMs = 10_000;
 
-/** Resolves to nothing when the server's certificate is good for the domain, else to what is wrong. */
+/** Resolves to undefined if the server's certificate is valid for the domain, otherwise to the error. */
 export function provesDomain(
   { host, port }: { readonly host: string; readonly port: number },
   { domain, trustedCaFile }: { readonly domain: string; readonly trustedCaFile: string },

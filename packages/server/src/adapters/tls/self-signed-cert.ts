@@ -1,7 +1,7 @@
 /**
- * The certificate a member makes for itself under `--auto-tls`: ECDSA P-256, for the hosts it listens on, kept as
- * `cert.pem` and `key.pem` where etcd keeps its own, and used again by every later start until it runs out. It encrypts;
- * it proves nothing to a client that was not given this very certificate.
+ * The self-signed certificate for `--auto-tls`: ECDSA P-256, for the hosts the member listens on. It is stored as
+ * `cert.pem` and `key.pem` at the same location as in etcd, and reused across restarts until it expires. It provides
+ * encryption, but authenticates the member only to clients that trust this exact certificate.
  */
 import { KeyObject, randomBytes, webcrypto, type X509Certificate } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { join } from "node:path";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { readKeyPair } from "./tls-files.ts";
 
-/** Where the certificate is kept and whom it names. */
+/** Directory, host names and validity of a self-signed certificate. */
 export interface SelfSignedOptions {
   readonly dir: string;
   /** Host names and IP addresses, without ports. */
@@ -31,12 +31,15 @@ const yearMs = 365 * dayMs;
 const lastDateMs = Date.UTC(9999, 11, 31, 23, 59, 59);
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 
-/** Whether a certificate has run out or will within a day: time for a new one. */
+/** Returns true if a certificate has expired or expires within a day, and so needs renewal. */
 export function isRunningOut({ validTo }: X509Certificate, clock: Clock): boolean {
   return Date.parse(validTo) - clock.wallMs() < dayMs;
 }
 
-/** The files of the member's own certificate; made now unless there is one that can be used and is not about to run out. */
+/**
+ * Returns the paths of the self-signed certificate and key. Generates them if they are missing, unusable or about to
+ * expire.
+ */
 export async function selfSignedCertificate(options: SelfSignedOptions): Promise<CertificateFiles> {
   const { dir, hosts, validityYears, clock, log } = options;
   const files = { certFile: join(dir, "cert.pem"), keyFile: join(dir, "key.pem") };
@@ -63,7 +66,7 @@ function isUsable(files: CertificateFiles, { clock, log }: SelfSignedOptions): b
       "not-after": certificate.validTo,
     });
   } catch (error) {
-    // A crash may have come between the two files.
+    // A crash may have occurred between writing the two files.
     log.warn("the self-signed certificate cannot be used", { path: files.certFile, error });
   }
   return false;
@@ -74,7 +77,7 @@ async function generate(options: {
   notBefore: Date;
   notAfter: Date;
 }): Promise<{ cert: string; key: string }> {
-  // Loaded here because only a first start with --auto-tls needs it; the polyfill has to come first.
+  // Loaded lazily because only certificate generation needs it. The polyfill must be loaded first.
   await import("reflect-metadata");
   const x509 = await import("@peculiar/x509");
   const keys = (await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"])) as webcrypto.CryptoKeyPair;

@@ -1,10 +1,10 @@
 /**
- * The certificate authorities that the machine trusts: what Go verifies by when no file is named. Node would take a list of
- * its own, which knows nothing of the authorities that an operator has added to the machine.
+ * Locates the system CA bundle, which Go uses when no CA file is configured. Node would use its built-in list, which
+ * lacks the CAs that an operator has added to the system.
  */
 import { existsSync } from "node:fs";
 
-/** Where Linux distributions and others keep them in one file, in Go's order. */
+/** Well-known paths of the system CA bundle, in Go's search order. */
 const bundles = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",
@@ -14,7 +14,7 @@ const bundles = [
   "/etc/ssl/cert.pem",
 ];
 
-/** The file with the machine's authorities, `SSL_CERT_FILE` before all others; undefined where there is none. */
+/** Returns `SSL_CERT_FILE` if set, otherwise the first system CA bundle that exists, or undefined. */
 export function systemAuthoritiesFile(): string | undefined {
   return process.env["SSL_CERT_FILE"] || bundles.find((file) => existsSync(file));
 }

@@ -1,9 +1,8 @@
 /**
- * Turns accepted sockets into TLS connections: handshake with a deadline, certificates as fresh as their files, and the
- * checks of a client's certificate that TLS itself does not make (revocation, host names, common names, the address it is
- * shown from). Whoever fails is gone before anything else sees the connection.
- *
- * Node's own TLS server is not used: it trusts none but self-signed authorities, whatever it is told.
+ * Upgrades accepted sockets to TLS, with a handshake timeout and certificate reloading. Also performs the client
+ * certificate checks that TLS does not: revocation, allowed host names and common names, and source address. A
+ * connection that fails is closed before any handler sees it. Node's TLS server is not used because, regardless of
+ * options, it accepts only self-signed CAs as trust anchors.
  */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
@@ -14,16 +13,19 @@ import { tlsFailure } from "./tls-failure.ts";
 import { alternativeNamesOf, commonNameIn, verifiedCertificate } from "./tls-identity.ts";
 import type { TlsMaterial } from "./tls-material.ts";
 
-/** The keys of a listener, and where its secure connections go. */
+/** TLS material, certificate checks and connection handler of a `TlsAcceptor`. */
 export interface TlsAcceptorOptions {
   readonly material: TlsMaterial;
   readonly clock: Clock;
   readonly log: Logger;
   /** Names the listener in logs: `client` or `peer`. */
   readonly side: "client" | "peer";
-  /** Gets every connection that passed, and the one it wraps; `alpnProtocol` tells what was agreed on. */
+  /** Receives each verified TLS socket and its underlying socket. `alpnProtocol` holds the negotiated protocol. */
   readonly onConnection: (socket: TLSSocket, raw: Socket) => void;
-  /** Why a certificate with these names is not to be shown from an address; absent: it may be shown from anywhere. */
+  /**
+   * Resolves to the reason why the certificate's SANs do not match the source address, or undefined. If omitted, any
+   * address is allowed.
+   */
   readonly checkAddress?: ((names: CertificateNames, remoteAddress: string) => Promise<string | undefined>) | undefined;
   readonly alpnProtocols?: readonly string[];
   readonly handshakeTimeoutMs?: number;
@@ -31,7 +33,7 @@ export interface TlsAcceptorOptions {
 
 const shakeTimeoutMs = 10_000;
 
-/** A connection whose handshake is under way. A socket forgets where it came from when it closes. */
+/** A connection in handshake. The remote address is saved because a closed socket no longer reports it. */
 interface Arrival {
   readonly socket: TLSSocket;
   readonly raw: Socket;
@@ -39,14 +41,14 @@ interface Arrival {
   readonly port: number;
 }
 
-/** Where Node keeps OpenSSL's verdict on the client's certificate; only its own servers pass it on. */
+/** Node's internal handle with OpenSSL's verification result, which only Node's own TLS server exposes. */
 interface Verified {
   readonly _handle: { verifyError(): NodeJS.ErrnoException | null | undefined };
 }
 
 export class TlsAcceptor {
   readonly #options: TlsAcceptorOptions;
-  /** Of the handshakes under way. */
+  /** Timeout timers of the handshakes in progress. */
   readonly #deadlines = new Map<Socket, Timer>();
   readonly #rejections: RejectionLog;
 
@@ -55,7 +57,7 @@ export class TlsAcceptor {
     this.#rejections = new RejectionLog(options);
   }
 
-  /** Takes over a fresh connection. */
+  /** Starts the TLS handshake on a newly accepted connection. */
   accept(raw: Socket): void {
     const { material, clock, alpnProtocols, handshakeTimeoutMs } = this.#options;
     material.refresh();
@@ -63,9 +65,10 @@ export class TlsAcceptor {
       isServer: true,
       secureContext: material.context,
       requestCert: material.requiresClientCertificate,
-      // Refuses none but those who show nothing, and tells them so; what is shown is judged after the handshake.
+      // This rejects, with an alert, only clients that present no certificate. Certificates are verified after the
+      // handshake.
       rejectUnauthorized: material.requiresClientCertificate,
-      // In our order of preference, which is that of Go's servers.
+      // In order of preference, the same as in Go's servers.
       ALPNProtocols: [...(alpnProtocols ?? ["h2", "http/1.1"])],
     });
     const arrival = { socket, raw, address: raw.remoteAddress ?? "", port: raw.remotePort ?? 0 };
@@ -78,13 +81,13 @@ export class TlsAcceptor {
     socket.once("secure", () => {
       socket.removeListener("error", onFailure);
       socket.on("error", () => {});
-      // From now on Node tells what breaks the encryption this way alone, and leaves the connection as it is.
+      // After the handshake, Node reports TLS errors only through this event and leaves the connection open.
       socket.on("_tlsError", (error: Error) => socket.destroy(error));
       void this.#admit(arrival);
     });
   }
 
-  /** Count of handshakes that are under way. */
+  /** Number of handshakes in progress. */
   get pendingCount(): number {
     return this.#deadlines.size;
   }
@@ -94,7 +97,10 @@ export class TlsAcceptor {
     this.#deadlines.delete(raw);
   }
 
-  /** The deadline of the handshake covers the look-ups of names too. */
+  /**
+   * Verifies the client, then passes the connection on or rejects it. The handshake timeout also covers the DNS
+   * lookups.
+   */
   async #admit(arrival: Arrival): Promise<void> {
     const { socket, raw, address } = arrival;
     const { material, checkAddress } = this.#options;
@@ -117,7 +123,7 @@ export class TlsAcceptor {
     const message = `rejected connection on ${side} endpoint`;
     const host = address.includes(":") ? `[${address}]` : address;
     const reason = tlsFailure(error);
-    // The names by which an operator knows whose certificate was refused.
+    // Log the certificate's names, so that an operator can identify the rejected client.
     const certificate = socket.getPeerCertificate();
     const isShown = certificate && Object.keys(certificate).length > 0;
     const names = isShown ? alternativeNamesOf(certificate) : undefined;
@@ -128,7 +134,7 @@ export class TlsAcceptor {
       ...(names && { "ip-addresses": names.addresses, "dns-names": names.hosts }),
       error: reason,
     };
-    // A client that just leaves is no news.
+    // A client that merely disconnects does not warrant a warning.
     if (error.code === "ECONNRESET") log.debug(message, fields);
     else this.#rejections.warn(message, { source: address, reason }, fields);
     socket.destroy();

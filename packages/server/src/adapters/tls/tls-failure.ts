@@ -1,9 +1,9 @@
 /**
- * Why a TLS connection did not come about, in the words of etcd's log, which operators know and their alerts look for:
- * "remote error" is what the other side said, everything else is this side's verdict.
+ * Translates TLS failures into the error texts of etcd's log, which operators and their alerts match on. "remote error"
+ * marks an alert from the other side; all other errors were detected locally.
  */
 
-/** Alerts of the other side by OpenSSL's names, where Go's words differ from these. */
+/** Go's texts for TLS alerts, keyed by OpenSSL name, where the two differ. */
 const alerts: Readonly<Record<string, string>> = {
   CERTIFICATE_EXPIRED: "expired certificate",
   CERTIFICATE_REVOKED: "revoked certificate",
@@ -14,7 +14,7 @@ const alerts: Readonly<Record<string, string>> = {
 };
 
 const unknownAuthority = "certificate signed by unknown authority";
-/** Verdicts of OpenSSL on a certificate. */
+/** Go's texts for OpenSSL's certificate verification errors. */
 const verdicts: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "certificate has expired or is not yet valid",
   CERT_NOT_YET_VALID: "certificate has expired or is not yet valid",
@@ -28,7 +28,7 @@ const verdicts: Readonly<Record<string, string>> = {
 };
 
 const noHandshake = "first record does not look like a TLS handshake";
-/** Faults that this side finds in a handshake, by OpenSSL's names. */
+/** Go's texts for locally detected handshake errors, keyed by OpenSSL name. */
 const reasons: Readonly<Record<string, string>> = {
   HTTP_REQUEST: noHandshake,
   NO_SHARED_CIPHER: "no cipher suite supported by both client and server",
@@ -38,22 +38,22 @@ const reasons: Readonly<Record<string, string>> = {
   WRONG_VERSION_NUMBER: noHandshake,
 };
 
-/** An error as Node gives it; of its class only these matter. */
+/** The fields of a Node error that describe a TLS failure. */
 export interface TlsError {
   readonly code?: string | undefined;
   readonly message: string;
 }
 
-/** Returns etcd's words for OpenSSL's verdict on the certificate that the other side has shown. */
+/** Returns etcd's error text for a failed verification of the remote certificate. */
 export function verificationFailure({ code = "", message }: TlsError): string {
   return `tls: failed to verify certificate: x509: ${verdicts[code] ?? message}`;
 }
 
-/** Returns etcd's words for an error that Node gave; its own message where that is no error of TLS. */
+/** Returns etcd's error text for a Node TLS error, or the original message if it is not a TLS error. */
 export function tlsFailure(error: TlsError): string {
   const { code = "", message } = error;
   if (verdicts[code] !== undefined) return verificationFailure(error);
-  // OpenSSL's name of what went wrong. An error while writing has it in its message alone, in small letters.
+  // Extract OpenSSL's reason. A write error has it only in the message, in lower case.
   const inMessage = /:SSL routines:[^:]*:([^:]+):/.exec(message)?.[1];
   const reason = /^ERR_SSL_(.+)$/.exec(code)?.[1] ?? inMessage?.toUpperCase().replaceAll(" ", "_");
   if (reason === undefined) return message;

@@ -1,22 +1,22 @@
 /**
- * Certificates and private keys as operators bring them: PEM with comments between the blocks, any line ends, a byte order
- * mark, keys in PKCS #8, PKCS #1 or SEC 1. What cannot be used is refused with its file and the way out, where OpenSSL
- * would name an internal routine or silently leave out the rest of a bundle.
+ * Reads certificates and private keys tolerantly: PEM with comments between blocks, any line endings or a byte order
+ * mark, and keys in PKCS #8, PKCS #1 or SEC 1. Errors name the file and the fix, whereas OpenSSL would name an internal
+ * routine or silently skip the rest of a bundle.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 
 /** One block of a PEM file. */
 export interface PemBlock {
-  /** The kind that the first line names: `CERTIFICATE`, `EC PRIVATE KEY`. */
+  /** The label in the BEGIN line, such as `CERTIFICATE` or `EC PRIVATE KEY`. */
   readonly label: string;
   readonly der: Buffer;
   readonly isEncrypted: boolean;
 }
 
-/** Every block of a PEM text, in order; throws when one has no end, as in a file that is being written. */
+/** Returns all PEM blocks in order. Throws if a block has no END line, as in a partially written file. */
 export function pemBlocks(bytes: Uint8Array): PemBlock[] {
-  // Editors on Windows write two bytes a character; the second of each is zero.
+  // Windows editors may save UTF-16, where every other byte of ASCII text is zero.
   const text = Buffer.from(bytes).toString("latin1").replaceAll("\0", "");
   const blocks = [...text.matchAll(/-----BEGIN ([^-\n]+)-----((?:(?!-----)[\s\S])*)-----END \1-----/g)];
   if (blocks.length !== text.split("-----BEGIN ").length - 1) throw new Error("a PEM block has no END line");
@@ -27,8 +27,8 @@ export function pemBlocks(bytes: Uint8Array): PemBlock[] {
 }
 
 /**
- * The certificates of a file, in order, at least one; throws when there is none or one of them is malformed. With `isLenient` those
- * are left out: what the machine trusts is not the operator's own list.
+ * Returns the certificates in a file, in order. Throws if there is none, or if one is malformed. `isLenient` skips
+ * malformed certificates, for the system CA bundle, which the operator does not maintain.
  */
 export function readCertificates(file: string, { isLenient = false } = {}): X509Certificate[] {
   return explained(file, (bytes) => {
@@ -46,14 +46,16 @@ export function readCertificates(file: string, { isLenient = false } = {}): X509
   });
 }
 
-/** A certificate with what leads to its authority, and its private key. */
+/** A certificate chain and its private key. */
 export interface KeyPair {
-  /** The first one is the holder's own. */
+  /** The leaf certificate, followed by its issuers. */
   readonly chain: readonly X509Certificate[];
   readonly key: KeyObject;
 }
 
-/** Reads both files, which may be one; throws when the key is not that of the first certificate. */
+/**
+ * Reads the certificate and key files, which may be the same. Throws if the key does not match the first certificate.
+ */
 export function readKeyPair({ certFile, keyFile }: { readonly certFile: string; readonly keyFile: string }): KeyPair {
   const chain = readCertificates(certFile);
   const key = explained(keyFile, readPrivateKey);
@@ -67,7 +69,7 @@ function readPrivateKey(bytes: Uint8Array): KeyObject {
   if (block === undefined) throw new Error(`no private key in PEM form${hint(bytes, "pkey")}`);
   if (block.isEncrypted)
     throw new Error("the private key is encrypted, which is not supported: remove the passphrase with openssl pkey");
-  // Tools disagree about which label goes with which form.
+  // Try every format, because tools disagree about which PEM label denotes which.
   for (const type of ["pkcs8", "pkcs1", "sec1"] as const) {
     try {
       return createPrivateKey({ key: block.der, format: "der", type });
@@ -81,7 +83,7 @@ function hint(bytes: Uint8Array, command: "x509" | "pkey"): string {
   return beginsSequence ? `; the file looks like DER: convert it to PEM with "openssl ${command} -inform DER"` : "";
 }
 
-/** Runs `read` on a file's content and names the file in what it throws. */
+/** Calls `read` with a file's content, and prefixes any error it throws with the file name. */
 export function explained<T>(file: string, read: (bytes: Uint8Array) => T): T {
   const bytes = readFileSync(file);
   try {

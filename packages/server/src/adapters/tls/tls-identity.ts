@@ -1,32 +1,32 @@
-/** The identity of a TLS client, by its verified certificate. */
+/** Extracts and checks the identity of a TLS client from its verified certificate. */
 import { checkServerIdentity, type PeerCertificate, type TLSSocket } from "node:tls";
 import type { CertificateNames } from "../../peer/index.ts";
 
-/** The certificate's common name; empty without a verified certificate. */
+/** Returns the common name (CN) of the client certificate; empty if there is no verified certificate. */
 export function commonNameOf(socket: TLSSocket): string {
   const certificate = verifiedCertificate(socket);
   return certificate === undefined ? "" : commonNameIn(certificate);
 }
 
-/** Returns a certificate's common name, or an empty text. Of several the last counts, as in Go; Node lists them in subject order. */
+/** Returns a certificate's common name, or an empty string. Of several, the last in subject order is used, as in Go. */
 export function commonNameIn(certificate: PeerCertificate): string {
   const names: unknown = certificate.subject?.CN;
   const name: unknown = Array.isArray(names) ? names.at(-1) : names;
   return typeof name === "string" ? name : "";
 }
 
-/** The names of which a certificate must carry one, of each kind that is not empty. */
+/** Allowlists for a certificate, which must match one entry of each non-empty list. */
 export interface AllowedNames {
   readonly allowedHostnames: readonly string[];
   readonly allowedCommonNames: readonly string[];
 }
 
-/** Whether a verified certificate carries the names that are asked for. */
+/** Returns true if a verified certificate satisfies both allowlists. */
 export function bearsAllowedName(
   certificate: PeerCertificate,
   { allowedHostnames, allowedCommonNames }: AllowedNames,
 ): boolean {
-  // Without alternative names Node would fall back to the common name; Go does not.
+  // Without SANs, Node would fall back to the common name; Go does not.
   const carries = (name: string) =>
     certificate.subjectaltname !== undefined && checkServerIdentity(name, certificate) === undefined;
   return (
@@ -35,7 +35,10 @@ export function bearsAllowedName(
   );
 }
 
-/** The certificate's alternative names. Node tells them in one line: `DNS:a, IP Address:10.0.0.1, URI:"with, a comma"`. */
+/**
+ * Parses the subject alternative names (SANs), which Node gives as one string: `DNS:a, IP Address:10.0.0.1, URI:"with,
+ * a comma"`.
+ */
 export function alternativeNamesOf({ subjectaltname = "" }: PeerCertificate): CertificateNames {
   const names = subjectaltname.match(/[^:,]+:("(?:[^"\\]|\\.)*"|[^,]*)/g) ?? [];
   const ofKind = (kind: string) =>
@@ -43,7 +46,7 @@ export function alternativeNamesOf({ subjectaltname = "" }: PeerCertificate): Ce
   return { addresses: ofKind("IP Address:"), hosts: ofKind("DNS:") };
 }
 
-/** The client's own certificate, when the handshake has verified one. */
+/** Returns the client's leaf certificate if it has been verified. */
 export function verifiedCertificate(socket: TLSSocket): PeerCertificate | undefined {
   if (!socket.authorized) return undefined;
   const certificate = socket.getPeerCertificate();

@@ -1,4 +1,4 @@
-/** The TLS of one side, seen by those who connect: trust, revocation, versions, and files that change. */
+/** TLS material as clients see it: trust, revocation, protocol versions and file reloading. */
 import "reflect-metadata";
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -175,7 +175,7 @@ test("a new authority, a new revocation list and a new certificate count from th
   const { port, clock } = await start(configOf({ crlFile: save("crl", await root.revoke([])) }, issuing.cert));
   assert.deepEqual([await said(port, alice), await said(port, dave)], ["hello", ""]);
   save("ca.pem", issuing.cert + next.cert);
-  // The key that belongs to it is not there yet.
+  // The matching key has not been written yet.
   save("server.pem", (await root.issue("CN=server", { serial: "20", hosts: ["localhost"] })).cert);
   clock.advance(1000);
   assert.deepEqual([await said(port, alice), await said(port, dave)], ["hello", "hello"]);
@@ -281,7 +281,7 @@ test("a self-made certificate is made anew while the member runs, before it runs
   clock.advance(363 * dayMs);
   assert.equal(await serial(), first);
   clock.advance(1.5 * dayMs);
-  // Whoever comes first sets it off.
+  // The first connection triggers it.
   while ((await serial()) === first) clock.advance(1000);
 });
 

@@ -1,7 +1,6 @@
 /**
- * Keys and certificates of one side (clients or peers), read from files and read again when a file changes: a renewed
- * certificate, CA bundle or revocation list counts from the next connection on, without a restart. A file that cannot
- * be used holds up none of the others.
+ * TLS keys and certificates for clients or for peers, reloaded when their files change. A renewed certificate, CA
+ * bundle or CRL applies to new connections without a restart. An unusable file does not block reloading the others.
  */
 import { constants, type X509Certificate } from "node:crypto";
 import { checkServerIdentity, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
@@ -16,31 +15,31 @@ import { type KeyPair, readCertificates, readKeyPair } from "./tls-files.ts";
 import { bearsAllowedName } from "./tls-identity.ts";
 import { WatchedFiles } from "./watched-files.ts";
 
-/** The TLS flags of one side; `certFile` and `keyFile` must be set. */
+/** TLS configuration for clients or for peers. `certFile` and `keyFile` must be set. */
 export interface TlsMaterialOptions {
   readonly config: TlsConfig;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Replaces the certificate and its key when it is about to run out; absent: that is the operator's affair. */
+  /** Renews the certificate and key shortly before they expire. If omitted, renewal is up to the operator. */
   readonly renew?: (() => Promise<unknown>) | undefined;
-  /** Whether those who are connected to are verified too, which needs authorities even where clients show nothing. */
+  /** Whether outgoing connections verify the server, which needs CAs even if client certificates are not required. */
   readonly dials?: boolean;
 }
 
-/** The outcome of a handshake, as far as the other side's certificate goes. */
+/** OpenSSL's verification result for the remote certificate, and what to verify it for. */
 export interface Verdict {
-  /** The fault that OpenSSL found, by Node's name; absent when it found none. */
+  /** OpenSSL's verification error, with Node's code; null or undefined on success. */
   readonly error: TlsError | null | undefined;
   readonly purpose: CertificatePurpose;
-  /** The name or address it was connected to by, which its certificate has to carry. */
+  /** The host name or IP address that was dialed, which the certificate must match. */
   readonly host?: string;
 }
 
-/** Files are looked at no more often than this, however fast connections come. */
+/** Minimum interval between checks for changed files, regardless of the connection rate. */
 const checkEveryMs = 1000;
-/** Go always offers these three; `--cipher-suites` chooses among the older ones only. */
+/** Go always enables these TLS 1.3 suites. `--cipher-suites` selects only among those of TLS 1.2. */
 const tls13Suites = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"];
-/** Those of Go when nobody chooses: all are forward secret, those without authenticated encryption come last. */
+/** Go's default TLS 1.2 suites. All provide forward secrecy, and non-AEAD suites come last. */
 const tls12Suites = [
   "ECDHE-ECDSA-AES128-GCM-SHA256",
   "ECDHE-RSA-AES128-GCM-SHA256",
@@ -58,16 +57,16 @@ export class TlsMaterial {
   readonly #options: TlsMaterialOptions;
   readonly #troubles: RejectionLog;
   readonly #own: WatchedFiles<KeyPair>;
-  /** Undefined: those that come with Node. */
+  /** The trusted CAs. If undefined, Node's built-in list is used. */
   readonly #authorities: WatchedFiles<readonly X509Certificate[]> | undefined;
   readonly #revoked: WatchedFiles<ReadonlySet<string>>;
   #context: SecureContext;
   #checkedMs: number;
   #isRenewing = false;
-  /** End of the last certificate that was told to have expired. */
+  /** Expiry date of the last certificate that was logged as expired. */
   #toldEnd: string | undefined;
 
-  /** Reads everything; throws when a file is missing or does not fit the others. */
+  /** Reads all files. Throws if one is missing, invalid or inconsistent with the others. */
   constructor(options: TlsMaterialOptions) {
     const { config, clock, dials = false } = options;
     const { certFile, keyFile, crlFile } = config;
@@ -89,20 +88,20 @@ export class TlsMaterial {
     this.#tellEnd();
   }
 
-  /** Whether clients must show a certificate; a CA to verify them with means they must, as in etcd. */
+  /** Whether clients must present a certificate. As in etcd, configuring a trusted CA implies this. */
   get requiresClientCertificate(): boolean {
     const { clientCertAuth, trustedCaFile } = this.#options.config;
     return clientCertAuth || trustedCaFile !== "";
   }
 
-  /** Keys and certificates for connections of either direction; replaced, never changed, when the files change. */
+  /** The context for incoming and outgoing connections. It is replaced, never mutated, when the files change. */
   get context(): SecureContext {
     return this.#context;
   }
 
   /**
-   * Why the certificate that the other side has shown is refused, in the words of etcd's log. A connection where it is not counts as
-   * authorized from now on.
+   * Verifies the remote certificate. Returns etcd's error text if it is rejected; otherwise marks the socket as
+   * authorized and returns undefined.
    */
   refuse(socket: TLSSocket, verdict: Verdict): string | undefined {
     try {
@@ -110,7 +109,7 @@ export class TlsMaterial {
       socket.authorized = refusal === undefined;
       return refusal;
     } catch (error) {
-      // Node throws at names and keys that it cannot read, and strangers may show what they like.
+      // Node throws on names and keys that it cannot parse, and the certificate is untrusted input.
       return `tls: failed to verify certificate: ${(error as Error).message}`;
     }
   }
@@ -120,14 +119,15 @@ export class TlsMaterial {
     const names = socket.getPeerCertificate();
     if (!names || Object.keys(names).length === 0) return "tls: no certificate was presented";
     const revoked = this.#revoked.value;
-    // Asked for last, and only where it matters: before Node 24 a client gets it once, and hears nothing of certificates after it.
+    // Call this last and only if needed: before Node 24 it works once on a client socket, and later certificate getters
+    // return nothing.
     const certificate = error || revoked.size > 0 ? socket.getPeerX509Certificate() : undefined;
     const refused = { certificate, code: error?.code, purpose, wallMs: clock.wallMs() };
     if (error && !isDirectlyIssued(this.#authorities?.value ?? [], refused)) return verificationFailure(error);
     const foreign = host === undefined ? undefined : checkServerIdentity(host, names);
     if (foreign !== undefined) return foreign.message;
     if (!bearsAllowedName(names, config)) return "client certificate authentication failed";
-    // What leads to the authority may be revoked as well.
+    // Issuers in the chain may be revoked too.
     for (let one = certificate; one !== undefined; one = one.issuerCertificate) {
       const serial = serialOf(one.serialNumber);
       if (revoked.has(serial)) return `transport: certificate serial ${serial} revoked`;
@@ -135,7 +135,7 @@ export class TlsMaterial {
     return undefined;
   }
 
-  /** Looks whether the files have changed, at most once a second, and says whether `context` is a new one. */
+  /** Reloads changed files, checking at most once per second. Returns true if `context` was replaced. */
   refresh(): boolean {
     const { clock } = this.#options;
     const nowMs = clock.nowMs();
@@ -147,7 +147,7 @@ export class TlsMaterial {
     return isReloaded;
   }
 
-  /** Only clients notice that a certificate has ended, so it is told here, once for each. */
+  /** Logs once per certificate that it has expired. Otherwise only clients would notice. */
   #tellEnd(): void {
     const { config, clock, log } = this.#options;
     const { validTo } = this.#own.value.chain[0]!;
@@ -162,7 +162,7 @@ export class TlsMaterial {
     for (const files of [this.#own, this.#authorities, this.#revoked]) {
       try {
         if (!files?.refresh()) continue;
-        // After a new revocation list as well: nobody takes up a session from before it.
+        // Also after a CRL change, so that sessions established before it cannot be resumed.
         this.#context = this.#createContext();
         isReloaded = true;
       } catch (error) {
@@ -199,15 +199,15 @@ export class TlsMaterial {
       cert: chain.join(""),
       key: key.export({ type: "pkcs8", format: "pem" }),
       ...(this.#authorities === undefined ? {} : { ca: this.#authorities.value.map(String) }),
-      // Every certificate in the file is an anchor, as in Go, not only those that signed themselves.
+      // As in Go, every certificate in the CA file is a trust anchor, not only self-signed ones.
       allowPartialTrustChain: true,
       minVersion: config.minVersion,
       maxVersion: config.maxVersion,
       ciphers: cipherList(config.cipherSuites),
       honorCipherOrder: true,
-      // Whoever was admitted cannot become somebody else by another handshake on the same connection; Go has none either.
+      // Renegotiation would let a verified client change its identity. Go does not support it either.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
-      // Clients with a certificate that take up an earlier session are refused without one.
+      // Without a session ID context, session resumption fails for clients with a certificate.
       sessionIdContext: "etcd",
     });
   }
@@ -217,15 +217,18 @@ function filesOf(file: string): string[] {
   return file === "" ? [] : [file];
 }
 
-/** OpenSSL's list of suites; the names were checked when the flags were read. The level is that of Go: RSA keys from 1,024 bits. */
+/**
+ * Returns the OpenSSL cipher list for names validated during flag parsing. Security level 1 matches Go, which allows
+ * 1,024-bit RSA keys.
+ */
 function cipherList(names: readonly string[]): string {
   const older = names.length === 0 ? tls12Suites : names.filter((name) => !name.startsWith("TLS_"));
   return [...tls13Suites, ...older, ...(older.length === 0 ? [] : ["@SECLEVEL=1"])].join(":");
 }
 
 /**
- * The material a side's flags ask for: the given certificate, else the member's own under `--auto-tls`, else `undefined`:
- * no TLS. `hosts` are those the side listens on, without ports. Throws as the constructor does.
+ * Loads the configured certificate, or a self-signed one with `--auto-tls`. Resolves to undefined if TLS is off.
+ * `hosts` are the listen hosts, without ports. Throws as the `TlsMaterial` constructor does.
  */
 export async function openTlsMaterial(
   options: TlsMaterialOptions & { readonly hosts: readonly string[] },
@@ -240,7 +243,9 @@ export async function openTlsMaterial(
   return new TlsMaterial({ ...options, config: { ...config, ...(await renew()) }, renew });
 }
 
-/** Throws when what a member shows as a client itself is not there or does not fit: at the start, as etcd does. */
+/**
+ * Throws if the member's client certificate and key are incomplete or do not match. Like etcd, checks this at startup.
+ */
 function checkClientPair({ clientCertFile: certFile, clientKeyFile: keyFile }: TlsConfig): void {
   if ((certFile === "") !== (keyFile === ""))
     throw new Error(

@@ -1,17 +1,17 @@
 /**
- * The contents of files, read again when one of them changes. Files that cannot be read or used, as while they are being
- * replaced, leave in force what was read before.
+ * Caches the parsed content of files and reloads it when one changes. If the files cannot be read or parsed, for
+ * example while they are being replaced, the previous content stays in effect.
  */
 import { statSync } from "node:fs";
 
-/** `T`: what the files hold. */
+/** Holds a value of type `T` that is parsed from a set of files. */
 export class WatchedFiles<T> {
   readonly #files: readonly string[];
   readonly #read: () => T;
   #fingerprint: string;
   #value: T;
 
-  /** Reads them; throws as `read` does. */
+  /** Reads the files, and throws if `read` does. */
   constructor(files: readonly string[], read: () => T) {
     this.#files = files;
     this.#read = read;
@@ -19,24 +19,24 @@ export class WatchedFiles<T> {
     this.#value = read();
   }
 
-  /** The contents when the files could last be used. */
+  /** The value from the last successful read. */
   get value(): T {
     return this.#value;
   }
 
-  /** Says whether there is a new value; throws when the files have changed and cannot be used. */
+  /** Reloads changed files and returns true if there is a new value. Throws if they changed and are unusable. */
   refresh(): boolean {
     const fingerprint = this.#readFingerprint();
     if (fingerprint === this.#fingerprint) return false;
     const value = this.#read();
-    // Whoever writes them may have been half way.
+    // The files changed during the read, so the value may be inconsistent.
     if (this.#readFingerprint() !== fingerprint) return false;
     this.#value = value;
     this.#fingerprint = fingerprint;
     return true;
   }
 
-  /** Differs when any of the files was written, replaced or linked to another. */
+  /** Returns a string that changes when a file is modified, replaced or its symlink is retargeted. */
   #readFingerprint(): string {
     return this.#files
       .map((file) => statSync(file))

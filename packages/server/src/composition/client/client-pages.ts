@@ -1,6 +1,6 @@
 /**
- * The HTTP side of a listener for clients, by the release it speaks as: the pages for operators and the APIs before v3, behind
- * that release's checks of paths and origins.
+ * HTTP routes of a client listener for the etcd release it emulates: the operational endpoints and the pre-v3 APIs,
+ * behind that release's path and origin checks.
  */
 import { grpcCodes } from "@etcd-ts/proto";
 import { type DashboardPages, dashboardRedirect, errorAnswer, pageHeader } from "../../api/dashboard/index.ts";
@@ -34,29 +34,29 @@ import type { Dialect, ServerConfig } from "../../config/index.ts";
 import type { Clock, HttpHandler, HttpRoute, Logger } from "../../ports/index.ts";
 import type { RouteProtection } from "./http-access.ts";
 
-/** The flags about pages, the member as they see it, and what they share with the pages of other listeners. */
+/** Configuration, member APIs and dependencies for the HTTP routes, shared by all client listeners. */
 export interface ClientPagesParts {
   readonly config: Pick<ServerConfig, "enableV2" | "modules" | "cors" | "hostWhitelist" | "dashboardReadOnly">;
   readonly member: V2Member;
   readonly auth: V2Auth;
-  /** Stands before every route; see `route-rules.ts`. */
+  /** Access control for every route; see `route-rules.ts`. */
   readonly access: RouteProtection;
   readonly ops: OpsOptions;
-  /** The JSON gateway, unless it is switched off. */
+  /** The JSON gateway, unless it is disabled. */
   readonly gateway?: HttpRoute | undefined;
-  /** Whether clients with a named certificate are kept from the gateway, which would not know them by it. */
+  /** Whether the gateway rejects client certificates with a common name, which it cannot use for authentication. */
   readonly refusesCommonNames?: () => boolean;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Of requests on v2's keys; one for all listeners. */
+  /** Metrics for v2 key requests, shared by all listeners. */
   readonly meter?: RequestMeter;
-  /** The dashboard, unless it is switched off. */
+  /** The dashboard, unless it is disabled. */
   readonly dashboard?: DashboardPages | undefined;
 }
 
 /**
- * Returns the handler of a listener that speaks as this release. Whatever the release, it is guarded against other websites, and
- * answers 503 while too many passwords are checked.
+ * Returns the HTTP handler of a listener that emulates `dialect`. In every dialect it prevents CSRF and DNS rebinding,
+ * and responds with 503 while the password check queue is full.
  */
 export function createClientPages(dialect: Dialect, parts: ClientPagesParts): HttpHandler {
   const { config, member, log } = parts;
@@ -81,8 +81,8 @@ export function createClientPages(dialect: Dialect, parts: ClientPagesParts): Ht
 }
 
 /**
- * Returns the pages with the dashboard at `/dashboard/`, and at `/mod/dashboard/` where no release of before decides what is there. Of those that
- * had one, the old addresses answer as they did.
+ * Mounts the dashboard at `/dashboard/`, and also at `/mod/dashboard/` for 3.7 and when the legacy modules are enabled.
+ * With the modules, the old paths respond as they did in those releases.
  */
 function withDashboard(
   pages: HttpHandler,
@@ -101,7 +101,7 @@ function withDashboard(
   };
 }
 
-/** Returns the handler behind a refusal of changes that come from the dashboard's page. */
+/** Wraps a handler to reject write requests that come from the dashboard. */
 function withoutChanges(handler: HttpHandler): HttpHandler {
   return (request) => {
     const { method, headers } = request;
@@ -130,13 +130,13 @@ function pagesOf(dialect: Dialect, parts: ClientPagesParts): HttpHandler {
   }
 }
 
-/** 0.3 had the modules always; the release before and the one after it have them when they are asked for. */
+/** Returns the handler for a pre-2.0 release. 0.3 always has the modules; 0.2 and 0.4 have them as configured. */
 function pagesBefore2(dialect: LegacyDialect, parts: ClientPagesParts): HttpHandler {
   const { config, member, auth, access } = parts;
   const generation = dialect === "0.2" && !config.modules ? "0.2" : "0.3";
   const hasModules = dialect !== "0.4" || config.modules;
   const others = hasModules ? modulesOf(generation, parts) : [];
-  // These releases send writers to the leader, except for those of the modules.
+  // These releases redirect writes to the leader, except writes to the modules.
   const redirects = ({ path }: RouteRule) => member.leaderId() !== member.id && !path.startsWith("/mod/");
   const protect = (routes: HttpHandler) => access.protect(routes, { rules: clientRouteRules, redirects });
   return createLegacyHandler({ member, dialect, guard: auth.guard, cors: config.cors, others, protect });
@@ -145,7 +145,7 @@ function pagesBefore2(dialect: LegacyDialect, parts: ClientPagesParts): HttpHand
 function pagesOf23(parts: ClientPagesParts): HttpHandler {
   const { config, member, auth, access, meter, ops } = parts;
   const v2 = createV2Routes({ member, dialect: "2.3", auth, meter });
-  // The gateway came with 3.0.
+  // The gateway was introduced in 3.0.
   const noGateway: HttpRoute = (request) => (request.path === "/v3" ? pageNotFound() : undefined);
   const pages = firstRoute([v2, noGateway, ...moduleRoutes(parts), ...createOpsRoutes(ops)]);
   const inOldWords = asPagesOf23(withCleanPaths(access.protect(pages, { rules: clientRouteRules }), goRedirect));
@@ -169,7 +169,7 @@ function pagesOf3(parts: ClientPagesParts): HttpHandler {
   return withDecodablePaths(guarded);
 }
 
-/** Returns the modules of 0.3 for a later release, where they are switched on. */
+/** Returns the routes of the 0.3 modules for a later release, if modules are enabled. */
 function moduleRoutes(parts: ClientPagesParts): HttpRoute[] {
   if (!parts.config.modules) return [];
   const routes = modulesOf("0.3", parts);

@@ -1,6 +1,6 @@
 /**
- * The log line of a unary call that took longer than `--warning-unary-request-duration`, with etcd's message and fields. What a
- * request says is shown for reads and writes of keys only, values by their size; other requests may hold credentials.
+ * Logs unary calls slower than `--warning-unary-request-duration`, with etcd's message and fields. Request content is
+ * logged only for key-value requests, with values replaced by their size; other requests may contain credentials.
  */
 import type { HandledCall } from "@etcd-ts/wire";
 import { describeRequest } from "../../apply/index.ts";
@@ -13,7 +13,7 @@ const requestNames: Readonly<Record<string, string>> = {
   "/etcdserverpb.KV/Txn": "txn",
 };
 
-/** Writes the line about one slow call. */
+/** Logs a warning about one slow unary call. */
 export function logSlowUnary(
   { clock, log }: { clock: Clock; log: Logger },
   { path, call, tookMs }: { path: string; call: HandledCall; tookMs: number },
@@ -24,7 +24,7 @@ export function logSlowUnary(
   try {
     if (name !== undefined) content = describeRequest(name, message);
   } catch {
-    // A request that does not decode was slow all the same.
+    // Log the slow request even if it cannot be decoded.
   }
   log.warn("request stats", {
     "start time": new Date(clock.wallMs() - tookMs).toISOString(),

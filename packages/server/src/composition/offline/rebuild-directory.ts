@@ -1,4 +1,4 @@
-/** `etcdutl rebuild` on this machine's disk. */
+/** Implements `etcdutl rebuild` for a local data directory. */
 
 import { NodeDisk } from "../../adapters/index.ts";
 import { memberPaths, scheduleRebuild } from "../../member/index.ts";

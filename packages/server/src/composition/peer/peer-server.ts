@@ -1,6 +1,6 @@
 /**
- * The side of a server that faces the other members: the peer listeners, opened before anything is written to disk, and the network behind them
- * once this member's identity is known.
+ * The peer-facing side of a server: the peer listeners, which open before anything is written to disk, and the peer
+ * transport, which starts once this member's identity is known.
  */
 import {
   HttpPeerConnector,
@@ -26,7 +26,7 @@ import type {
   PeerNetwork,
 } from "../../ports/index.ts";
 
-/** The configuration, and the parts of the process that listeners and links need. */
+/** Configuration and dependencies of a `PeerServer`. */
 export interface PeerServerParts {
   readonly config: ServerConfig;
   readonly clock: Clock;
@@ -35,17 +35,17 @@ export interface PeerServerParts {
 }
 
 const askTimeoutMs = 5_000;
-/** Connecting may take this and an election's time, as in etcd. */
+/** The connect timeout is this plus the election timeout, as in etcd. */
 const connectBaseMs = 1_000;
 const plainText = { "Content-Type": "text/plain; charset=utf-8" };
 
-/** Answers requests for pages, and returns undefined for the traffic of members. */
+/** Handles the HTTP routes of the peer port. Returns undefined for peer protocol traffic. */
 type PeerPages = (request: HttpRequest) => ReturnType<HttpHandler> | undefined;
 
-/** The part of a peer server that a member and its pages use. */
+/** The subset of `PeerServer` that a member and its HTTP routes use. */
 export type PeerSide = Pick<PeerServer, "client" | "openNetwork" | "reaches" | "stats" | "showPages" | "close">;
 
-/** Listens for the other members from `open()` to `close()`, and serves them once it has a network or pages. */
+/** Listens for peers from `open()` to `close()`. Serves requests once `openNetwork` or `serveNothing` is called. */
 export class PeerServer {
   readonly #parts: PeerServerParts;
   readonly #connector: HttpPeerConnector;
@@ -59,7 +59,7 @@ export class PeerServer {
     this.#connector = new HttpPeerConnector({ tls, connectTimeoutMs: connectBaseMs + electionMs, localAddress });
   }
 
-  /** Opens every `--listen-peer-urls`; rejects, with none left open, when one cannot be had. */
+  /** Opens all `--listen-peer-urls`. If one cannot be bound, closes the others and rejects. */
   static async open(parts: PeerServerParts): Promise<PeerServer> {
     const { config, clock, log } = parts;
     const hosts = config.listenPeerUrls.filter(isSecure).map(({ host }) => host);
@@ -81,19 +81,19 @@ export class PeerServer {
     return server;
   }
 
-  /** Addresses other members connect to, in the order of `--listen-peer-urls`. */
+  /** Bound peer addresses, in the order of `--listen-peer-urls`. */
   get addresses(): readonly string[] {
     return this.#listeners.map(({ address }) => address);
   }
 
-  /** A client for members that are no peers yet, with a deadline for each request. */
+  /** A client for members that are not peers yet. Each request has a timeout. */
   get client(): PeerClient {
     return {
       ask: (url, request) => this.#connector.request(url, { ...request, headers: {}, timeoutMs: askTimeoutMs }),
     };
   }
 
-  /** Returns the network of a member whose identity is known now, and serves its traffic from now on. */
+  /** Creates the peer transport for this identity, and routes incoming peer traffic to it. */
   openNetwork(self: PeerIdentity): PeerNetwork {
     const { clock, log, metrics } = this.#parts;
     const transport = new PeerTransport({ self, connector: this.#connector, clock, log, metrics });
@@ -102,7 +102,7 @@ export class PeerServer {
     return transport;
   }
 
-  /** Answers 404 to everybody from now on: this machine stands by. */
+  /** Responds to all later requests with 404, for standby mode. */
   serveNothing(): void {
     const refusal: LinkAnswer = {
       status: 404,
@@ -114,17 +114,17 @@ export class PeerServer {
     for (const listener of this.#listeners) listener.serve(endpoint);
   }
 
-  /** Returns whether there is a connection with another member. */
+  /** Returns true if there is an active connection to this member. */
   reaches(id: bigint): boolean {
     return this.#network?.activeSinceMs(id) !== undefined;
   }
 
-  /** Figures of the traffic between this member and the others; undefined before there is a network. */
+  /** Peer traffic statistics; undefined before `openNetwork`. */
   get stats(): PeerStats | undefined {
     return this.#network?.stats;
   }
 
-  /** Answers these pages besides the traffic of members from now on. */
+  /** Starts serving these HTTP routes in addition to peer traffic. */
   showPages(pages: PeerPages): void {
     this.#pages = pages;
   }
@@ -134,7 +134,7 @@ export class PeerServer {
       onStream: (request) => endpoint.onStream(request),
       onUpload: (request, body) => endpoint.onUpload(request, body),
       onRequest: async (request, body) => {
-        // Nobody waits for a page for long, so nothing is told of a client that goes.
+        // These routes never block for long, so client disconnects are not signaled.
         const { signal } = new AbortController();
         const answer = this.#pages?.({ ...request, query: "", body, tls: undefined, signal });
         if (answer === undefined) return endpoint.onRequest(request, body);
@@ -146,14 +146,14 @@ export class PeerServer {
     };
   }
 
-  /** Ends listeners and links; resolves when the addresses are free. */
+  /** Closes the listeners and all peer connections. Resolves when the addresses are released. */
   async close(): Promise<void> {
     this.#connector.close();
     await Promise.all(this.#listeners.map((listener) => listener.close()));
   }
 }
 
-/** Returns the check that members come from the hosts in their certificates; undefined where it is switched off. */
+/** Returns the check of a peer's source address against its certificate's SANs; undefined if it is disabled. */
 function addressCheck({ peerTls, nameServers }: ServerConfig): PeerListenerOptions["checkAddress"] {
   if (peerTls.skipClientSanVerification) return undefined;
   const dns = new NodeDns({ servers: nameServers });

@@ -1,20 +1,22 @@
-/** Finds the addresses of members in a domain's SRV records, for proxies and gateways, and leaves out those that prove nothing. */
+/**
+ * Discovers client endpoints from DNS SRV records for proxies and gateways, and drops those that fail TLS verification.
+ */
 import { NodeDns, provesDomain } from "../../adapters/index.ts";
 import { clientEndpointsOf, type DiscoveredEndpoint } from "../../discovery/index.ts";
 import { joinHostPort } from "../../membership/index.ts";
 import type { Logger } from "../../ports/index.ts";
 
-/** The domain, and what its members have to prove. */
+/** The discovery domain, and how to verify its endpoints. */
 export interface ClientDiscovery {
   readonly discoverySrv: string;
   readonly discoverySrvName: string;
-  /** Also take members that do not prove by a certificate that they belong to the domain. */
+  /** Also accept endpoints that have no valid certificate for the domain. */
   readonly insecureDiscovery: boolean;
-  /** Authorities that certificates are checked with; empty: those of the machine. */
+  /** CA file for verifying endpoints; empty for the default CAs. */
   readonly trustedCaFile: string;
 }
 
-/** Returns at least one member; rejects when there is none, or none that proves that it belongs to the domain. */
+/** Resolves to at least one endpoint. Rejects if none is found or none passes verification. */
 export async function discoverClients(discovery: ClientDiscovery, log: Logger): Promise<DiscoveredEndpoint[]> {
   const { discoverySrv: domain, discoverySrvName: suffix, insecureDiscovery, trustedCaFile } = discovery;
   const found = await clientEndpointsOf(new NodeDns({ servers: [] }), { domain, suffix });

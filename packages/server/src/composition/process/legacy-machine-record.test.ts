@@ -15,7 +15,7 @@ test("a member starts though clients have put a value where machines are recorde
     v2,
     options: { name: "m0", advertisePeerUrls: ["http://p:1"], advertiseClientUrls: ["http://c:1"] },
     failure: undefined,
-    // Ends what would go on for ever.
+    // Stops what would otherwise loop forever.
     get stopping() {
       return proposed > 10;
     },

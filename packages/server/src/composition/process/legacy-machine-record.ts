@@ -1,6 +1,6 @@
 /**
- * Releases before 2.0 keep their machines, and 0.4 the cluster's configuration, as hidden keys that clients read. A member
- * that serves such a release writes itself down there when it starts, before its first client.
+ * Releases before 2.0 store their machine list, and 0.4 also the cluster configuration, in hidden keys that clients
+ * read. A member that emulates such a release registers itself there at startup, before it serves clients.
  */
 import type { Request } from "@etcd-ts/proto";
 import { recordFirstClusterConfig } from "../../api/legacy/index.ts";
@@ -19,8 +19,8 @@ interface RecordingParts {
 }
 
 /**
- * Writes this member down as a machine of the newest release before 2.0 that it serves, and the configuration with which a new
- * cluster of 0.4 begins. Resolves when both are there or the member stops, at once when it serves none of these releases.
+ * Registers this member in the format of the newest pre-2.0 release it emulates, and for 0.4 writes the initial cluster
+ * configuration. Resolves when both are written or the member stops, and immediately if it emulates no such release.
  */
 export async function recordLegacyMachine(member: Member, { config, ...ports }: RecordingParts): Promise<void> {
   const { compat, listenClientUrls, legacyCluster } = config;
@@ -39,7 +39,10 @@ export async function recordLegacyMachine(member: Member, { config, ...ports }: 
   await write(member, { request: recordFirstClusterConfig(cluster), isThere: isConfigured, ...ports });
 }
 
-/** Insists while the cluster cannot answer; what the tree refuses, because clients have changed it, stays unwritten. */
+/**
+ * Retries the write while the cluster is unavailable. If the v2 store rejects it because clients changed the tree, logs
+ * that and gives up.
+ */
 async function write(
   member: Member,
   { request, isThere, clock, log }: { request: Request; isThere: () => boolean; clock: Clock; log: Logger },

@@ -1,7 +1,7 @@
 /**
- * A machine of a release before 2.0, which is more than a member: it can begin anew (`-f`), and one of 0.4 that finds its cluster
- * full, or is removed from it, stands by until there is a place. So the server behind it comes and goes; the addresses are the
- * same, and at any time one of the two answers there.
+ * Lifecycle of a pre-2.0 "machine", which outlives any one member. It can discard its data (`-f`), and a 0.4 machine
+ * that finds the cluster full, or is removed, runs in standby mode until a slot is free. It therefore alternates
+ * between a server and a standby on the same addresses, one at a time.
  */
 import { NodeWebClient, PromMetrics } from "../../adapters/index.ts";
 import type { DiscoveryConfig, ServerConfig } from "../../config/index.ts";
@@ -19,14 +19,14 @@ import { Wal } from "../../wal/index.ts";
 import { StandbyServer } from "./standby-server.ts";
 import { peerUrlsOfOthers, RemovedError, type RunningServer, type ServerParts, startServer } from "./start-server.ts";
 
-/** Runs until it is stopped: a server, or what stands in for it. */
+/** A running server or standby, which can be stopped. */
 interface Running {
   stop(graceMs: number): Promise<void>;
 }
 
 const removalGraceMs = 500;
 
-/** Starts a machine; rejects when it can neither take part nor stand by. */
+/** Starts a machine. Rejects if it can run neither as a member nor as a standby. */
 export async function startLegacyMachine(parts: ServerParts): Promise<Running> {
   const machine = new LegacyMachine(parts);
   await machine.start();
@@ -35,9 +35,9 @@ export async function startLegacyMachine(parts: ServerParts): Promise<Running> {
 
 class LegacyMachine implements Running {
   readonly #parts: ServerParts;
-  /** The server, or what stands in for it. */
+  /** The current server or standby. */
   #running: Running | undefined;
-  /** Settles with the last change from one to the other; they follow each other. */
+  /** Serializes transitions between server and standby; settles when the last one is done. */
   #change: Promise<void> = Promise.resolve();
   #comer: FirstComer | undefined;
   #isStopping = false;
@@ -67,7 +67,10 @@ class LegacyMachine implements Running {
     await this.#running?.stop(graceMs);
   }
 
-  /** Returns the configuration to start with, by what the discovery service says; a machine that has a log only shows itself there. */
+  /**
+   * Returns the startup configuration from the discovery service. A machine that already has a WAL only renews its
+   * registration.
+   */
   async #discover({ url, proxy, peers }: Extract<DiscoveryConfig, { kind: "v2" }>): Promise<ServerConfig> {
     const { config, ports, log } = this.#parts;
     const { name } = config;
@@ -90,16 +93,19 @@ class LegacyMachine implements Running {
     }
   }
 
-  /** Whether this release lets machines stand by: earlier ones did not. */
+  /** Whether the emulated release has a standby mode; only 0.4 does. */
   get #canStandBy(): boolean {
     return this.#parts.config.compat === "0.4";
   }
 
-  /** Starts a server. `known`: where a machine that stood by is to go on standing by, whatever keeps it from taking part. */
+  /**
+   * Starts a server. `known` holds the peer URLs with which a former standby returns to standby mode if the start fails
+   * for any reason.
+   */
   async #takePart(config: ServerConfig, known?: readonly string[]): Promise<void> {
     const { ports, log } = this.#parts;
     try {
-      // What the server before counted is counted anew, as after a restart.
+      // Metrics are reset for each new server, as after a restart.
       const metrics = this.#running === undefined ? this.#parts.metrics : new PromMetrics({ process: true });
       const onRemoved = () => this.#next(() => this.#leave(server));
       const server: RunningServer = await startServer({
@@ -159,13 +165,16 @@ class LegacyMachine implements Running {
     });
   }
 
-  /** Makes the next change, unless the machine is being stopped. One that can neither take part nor stand by has failed. */
+  /** Queues a transition, unless the machine is stopping. A failed transition is fatal. */
   #next(change: () => Promise<void>): void {
     if (this.#isStopping) return;
     this.#change = this.#change.then(change).catch((error: Error) => this.#parts.onFatal(error));
   }
 
-  /** A removed member can never take part again; what it has stored is kept, once, for whoever removed it by mistake. */
+  /**
+   * Renames the data of a removed member, which can never rejoin, to `*.removed`. One copy is kept in case the removal
+   * was a mistake.
+   */
   async #setAside(): Promise<void> {
     const { config, ports } = this.#parts;
     for (const path of keptPaths(config)) {
@@ -194,7 +203,7 @@ function joining(config: ServerConfig, urls: readonly string[]): ServerConfig {
   return { ...config, discovery: { kind: "peers", urls }, initialCluster: "", initialClusterState: "existing" };
 }
 
-/** Returns the error of a class among an error and its causes. */
+/** Returns the first error of the given class in an error's cause chain. */
 function causeOf<T extends Error>(error: unknown, kind: new (...args: never[]) => T): T | undefined {
   if (error instanceof kind) return error;
   return error instanceof Error && error.cause !== undefined ? causeOf(error.cause, kind) : undefined;

@@ -26,7 +26,7 @@ const config = () => {
 test("a member that is removed after it was published and before clients are listened to does not start, and says why", async () => {
   const { clock: real, random, network, connectionClock } = new EmbeddedWorld();
   let isWaiting = true;
-  // A removed member lets a moment pass before it ends; here that moment has no length.
+  // A removed member waits briefly before it stops; here that delay is zero.
   const clock: Clock = {
     nowMs: () => real.nowMs(),
     wallMs: () => real.wallMs(),
@@ -59,7 +59,11 @@ test("a member that is removed after it was published and before clients are lis
     close: async () => {},
   };
   const starting = startServer({
-    ...{ config: config(), ports: { clock, random, disk: new RamDisk(), log, metrics }, log, metrics, runtime: "" },
+    config: config(),
+    ports: { clock, random, disk: new RamDisk(), log, metrics },
+    log,
+    metrics,
+    runtime: "",
     place: {
       peers,
       connectionClock,

@@ -1,7 +1,8 @@
 /**
- * A running server: a member, the addresses it listens on and the services there. Order of starting: peer listeners, member, its
- * membership published, listeners for clients; so whoever can connect is served from a joined and caught-up state. Stopping is the
- * reverse. The exception is a restarted member that finds no leader: see `member/cluster/isolation.ts`.
+ * Starts a server: a member, its listeners and its services. The startup order is: open the peer listeners, start the
+ * member, publish its attributes, open the client listeners. Clients are therefore served only by a member that has
+ * joined and caught up. Shutdown is in reverse order. The exception is a restarted member that finds no leader: see
+ * `member/cluster/isolation.ts`.
  */
 import type { ByteStream } from "@etcd-ts/wire";
 import { BcryptPasswords, declareCommitTimes, LmdbBackend, PasswordChecks } from "../../adapters/index.ts";
@@ -21,47 +22,47 @@ import { recordLegacyMachine } from "./legacy-machine-record.ts";
 import { ListenerOpening } from "./listener-opening.ts";
 import { logServing } from "./server-log.ts";
 
-/** The configuration, the ports to the world, and whom to tell when the server cannot go on. */
+/** Configuration, dependencies and lifecycle callbacks of a server. */
 export interface ServerParts {
   readonly config: ServerConfig;
   readonly ports: Omit<MemberPorts, "openBackend" | "openNetwork" | "peerClient">;
   readonly log: AdjustableLogger;
   readonly metrics: ReadableMetrics;
-  /** Absent: the member is this process's own, and meets the others on the addresses of its configuration. */
+  /** Set for an embedded member. If omitted, the member owns the process and listens on its configured peer URLs. */
   readonly place?: ServerPlace;
-  /** The name of what runs us, for `etcd_server_go_version`. */
+  /** The runtime version, reported in `etcd_server_go_version`. */
   readonly runtime: string;
-  /** The server cannot go on; whoever started it stops it and reports. */
+  /** Called on a fatal error. The caller must stop the server and report the error. */
   onFatal(error: Error): void;
-  /** The member was removed from its cluster; whoever started the server stops it. */
+  /** Called when the member is removed from its cluster. The caller must stop the server. */
   onRemoved(): void;
 }
 
-/** The surroundings of a member that lives inside another program. */
+/** Overrides for a member that is embedded in another program. */
 export interface ServerPlace {
   readonly peers: PeerSide;
-  /** Absent: the store is on the disk, in LMDB. */
+  /** If omitted, the backend is LMDB on disk. */
   readonly openBackend?: MemberPorts["openBackend"];
   readonly walTuning?: MemberOptions["walTuning"];
-  /** Time of connections to clients, where that of the member is another. */
+  /** The clock for client connections, which may differ from the member's. */
   readonly connectionClock: Clock;
 }
 
-/** A server that answers clients until it is stopped. */
+/** A server that serves clients until it is stopped. */
 export interface RunningServer {
   readonly member: Member;
-  /** Serves a client within this process over this stream. */
+  /** Serves an in-process client over this stream. */
   accept(stream: ByteStream): void;
-  /** Addresses clients connect to, in the order of `--listen-client-urls`. */
+  /** Bound client addresses, in the order of `--listen-client-urls`. */
   readonly clientAddresses: readonly string[];
-  /** Lets calls under way finish for at most `graceMs`, then stops everything; durable when it resolves. */
+  /** Shuts down gracefully, waiting up to `graceMs` for in-flight requests. All data is durable when it resolves. */
   stop(graceMs: number): Promise<void>;
 }
 
-/** The member was removed from its cluster while it did not run, or while it started. */
+/** The member was removed from its cluster while it was stopped or starting. */
 export class RemovedError extends Error {
   override readonly name = "RemovedError";
-  /** Where the others are reached, as far as this member has heard. */
+  /** The last known peer URLs of the other members. */
   readonly peerUrls: readonly string[];
 
   constructor(peerUrls: readonly string[]) {
@@ -70,10 +71,13 @@ export class RemovedError extends Error {
   }
 }
 
-/** With v2 every request brings a password, and anybody may name a user: logins of v3 do not stand behind them. */
+/**
+ * Every v2 request carries a password and anyone can send one, so v2 checks have their own queue and cannot delay v3
+ * logins.
+ */
 const v2Line = { runningMax: 2, waitingMax: 64 };
 
-/** Starts everything; rejects, with all closed again, when a part cannot start or the member has been removed. */
+/** Starts a server. If a component fails to start or the member has been removed, closes everything and rejects. */
 export async function startServer(parts: ServerParts): Promise<RunningServer> {
   const { config, ports, log, metrics } = parts;
   const signer = await openTokenSigner(config, ports);
@@ -133,15 +137,15 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   return { member, clientAddresses: clients.addresses, accept: (stream) => clients.accept(stream), stop };
 }
 
-/** Returns what the member is told of the configuration, and the release that it tells the others. */
+/** Derives the member's options from the configuration, including the version it reports to peers. */
 function memberOptions(config: ServerConfig): MemberOptions {
   const { compat, reportedVersion } = config;
-  // Members tell each other what they really are; a release before 3.0 would be refused as too old.
+  // Report the real version to peers, which would reject a release before 3.0 as too old.
   const version = compat === "3.4" || compat === "3.7" ? reportedVersion : reportedVersions["3.7"];
   return { ...config, version, bootstrapsLegacy: isLegacy(compat), unknownDeadlines: compat === "3.4" };
 }
 
-/** Starts the member with its store and the network of the peer listeners, which are closed when it cannot start. */
+/** Starts the member with its backend and peer transport. Closes the peer listeners if the start fails. */
 async function startMemberBehind(
   peers: PeerSide,
   parts: ServerParts & { readonly passwords: Passwords; readonly options: MemberOptions },
@@ -163,7 +167,7 @@ async function startMemberBehind(
   }
 }
 
-/** Passes on that this member was removed: while the server starts as an error, later to whoever runs it. */
+/** Reports removal of this member from the cluster: as an error during startup, and through `onRemoved` afterwards. */
 class Removal {
   readonly #onRemoved: () => void;
   readonly #whileStarting: Promise<void>;
@@ -184,7 +188,7 @@ class Removal {
     else this.#onRemoved();
   }
 
-  /** Hands over to whoever runs the server; throws when the member was removed since it was published. */
+  /** Marks the end of startup. Throws if the member has been removed in the meantime. */
   endStart(member: Member): void {
     if (this.#hasHappened) throw new RemovedError(peerUrlsOfOthers(member));
     this.#isStarting = false;
@@ -197,7 +201,7 @@ class Removal {
   }
 }
 
-/** Returns where the other members are reached. */
+/** Returns the peer URLs of all other members. */
 export function peerUrlsOfOthers({ membership, memberId }: Member): string[] {
   return membership.members.filter(({ id }) => id !== memberId).flatMap(({ peerUrls }) => peerUrls);
 }

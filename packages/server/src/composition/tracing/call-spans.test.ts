@@ -59,8 +59,14 @@ test("a transaction is described by the first key of each part", () => {
   });
   observer.onCallHandled(services.KV.Txn.path, 0, call(TxnRequest.encode(request)));
   assert.deepEqual(spans[0]?.attributes, {
-    ...{ compare_first_key: "cmp_key", success_first_key: "op_key", success_first_type: "put" },
-    ...{ success_first_lease: 1234n, compare_len: 1, success_len: 1, failure_len: 0, read_only: false },
+    compare_first_key: "cmp_key",
+    success_first_key: "op_key",
+    success_first_type: "put",
+    success_first_lease: 1234n,
+    compare_len: 1,
+    success_len: 1,
+    failure_len: 0,
+    read_only: false,
   });
 });
 

@@ -2,7 +2,7 @@
  * Encodes spans as an OpenTelemetry (OTLP) `ExportTraceServiceRequest`. Only the fields that are needed are
  * implemented:
  *
- * request { 1 resource spans { 1 resource { 1 attributes }, 2 scope spans { 1 scope { 1 name }, 2 spans } } }
+ *   request { 1 resource spans { 1 resource { 1 attributes }, 2 scope spans { 1 scope { 1 name }, 2 spans } } }
  */
 
 /** The gRPC method that takes the encoded request. */

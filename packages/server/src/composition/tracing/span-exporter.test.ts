@@ -11,7 +11,11 @@ const span: Span = {
   traceId: new Uint8Array(16).fill(1),
   spanId: new Uint8Array(8).fill(2),
   parentId: new Uint8Array(0),
-  ...{ name: "put", scope: "s", kind: spanKinds.internal, startMs: 1.5, endMs: 2 },
+  name: "put",
+  scope: "s",
+  kind: spanKinds.internal,
+  startMs: 1.5,
+  endMs: 2,
   attributes: { key: "a", rev: -1, is_physical: true },
   error: "why",
 };

@@ -1,18 +1,18 @@
 /**
- * Sends spans to an OpenTelemetry collector, some at a time. A collector that is away or slow costs spans and nothing else: beyond
- * `waitingMax` new ones are dropped, and a batch is tried once.
+ * Sends spans to an OpenTelemetry collector in batches. An unavailable or slow collector only causes lost spans: new
+ * spans are dropped when `waitingMax` are queued, and a failed batch is not retried.
  */
 import { type ByteStream, GrpcClient } from "@etcd-ts/wire";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
 import { type Attributes, encodeSpans, exportPath, type Span } from "./otlp.ts";
 
-/** Bounds and times as OpenTelemetry's own exporters have them. */
+/** Queue size, batch size, batch delay and timeout, as in OpenTelemetry's own exporters. */
 const waitingMax = 2048;
 const batchMax = 512;
 const pauseMs = 5_000;
 const timeoutMs = 10_000;
 
-/** The collector, and what it is told of this server. */
+/** The collector connection, and the resource attributes that describe this server. */
 export interface SpanExporterOptions {
   readonly clock: Clock;
   readonly log: Logger;
@@ -21,7 +21,7 @@ export interface SpanExporterOptions {
   readonly resource: Attributes;
 }
 
-/** Keeps spans until they are sent or dropped. */
+/** Queues spans and exports them in batches. */
 export class SpanExporter {
   readonly #options: SpanExporterOptions;
   #waiting: Span[] = [];
@@ -35,12 +35,12 @@ export class SpanExporter {
     this.#options = options;
   }
 
-  /** Whether a further span would be kept. */
+  /** Whether the queue has room for another span. */
   get hasRoom(): boolean {
     return this.#waiting.length < waitingMax;
   }
 
-  /** Takes a span to be sent within some seconds; drops it when too many wait. */
+  /** Queues a span for export within a few seconds. Drops it if the queue is full. */
   add(span: Span): void {
     if (!this.hasRoom) return;
     this.#waiting.push(span);
@@ -48,7 +48,7 @@ export class SpanExporter {
     else this.#timer ??= this.#options.clock.setTimer(pauseMs, () => void this.#send());
   }
 
-  /** Sends what waits, as far as one batch goes, and closes the connection. */
+  /** Sends at most one more batch, then closes the connection. */
   async close(): Promise<void> {
     await this.#send();
     this.#timer?.cancel();
@@ -74,7 +74,7 @@ export class SpanExporter {
       this.#timer ??= this.#options.clock.setTimer(this.#isAway ? pauseMs : 0, () => void this.#send());
   }
 
-  /** Returns why the collector did not take the request. */
+  /** Sends an export request. Resolves to the error message, or to undefined on success. */
   async #export(request: Uint8Array): Promise<string | undefined> {
     const { clock, authority, connect } = this.#options;
     if (!this.#client?.isUsable) this.#client = new GrpcClient(await connect(), { clock, authority });
