@@ -21,7 +21,7 @@ export class ClusterReplay {
   /** Applies an entry; returns false for a membership change that no longer held and was refused. */
   apply(entry: Entry): boolean {
     if (entry.type !== EntryType.normal) return this.#change(entry);
-    if (entry.data.length > 0) this.#request(entry.data);
+    if (entry.data.length > 0) this.#request(entry);
     return true;
   }
 
@@ -35,11 +35,11 @@ export class ClusterReplay {
     return true;
   }
 
-  #request(data: Uint8Array): void {
+  #request({ data, index }: Entry): void {
     const entry = readLogRequest(data);
     if ("request" in entry) {
       try {
-        this.#v2.apply(entry.request);
+        this.#v2.apply(entry.request, index);
       } catch (error) {
         // Refused when it was first applied, too.
         if (!(error instanceof EtcdError)) throw error;

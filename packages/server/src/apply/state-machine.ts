@@ -95,7 +95,7 @@ export class StateMachine {
     known?: KnownRequests,
   ): [id: bigint, outcome: Outcome, request: string] {
     const read = readOrRefuse(data, known);
-    if ("request" in read) return [read.id, this.#applyV2(read.request), read.request.method];
+    if ("request" in read) return [read.id, this.#applyV2(read.request, index), read.request.method];
     const { id, field, raw, username, authRevision } = read;
     if (field === undefined) throw new UnknownRequestError(data);
     if (field in withoutEffect) return [id, { error: undefined, response: undefined }, field];
@@ -107,9 +107,9 @@ export class StateMachine {
     }
   }
 
-  #applyV2(request: Request): Outcome {
+  #applyV2(request: Request, index: number): Outcome {
     try {
-      return { error: undefined, response: this.#v2.apply(request) };
+      return { error: undefined, response: this.#v2.apply(request, index) };
     } catch (error) {
       return refused(error);
     }

@@ -2,9 +2,12 @@
  * Applies the v2 requests of the log to the v2 tree, and writes into it what the tree also holds of the cluster: members,
  * their attributes, the cluster's version. etcd's members do the same at the same entries, so indexes agree.
  */
-import { etcdError, type Request } from "@etcd-ts/proto";
+import { etcdError, Request } from "@etcd-ts/proto";
+import { compareMinor } from "../lib/compare-minor.ts";
 import type { MemberAttributes, Membership, MembershipChange } from "../membership/index.ts";
 import {
+  firstReleaseWithoutTree,
+  indexMarkerPath,
   namespaces,
   recordAddedMember,
   recordAttributes,
@@ -14,10 +17,13 @@ import {
   UnknownV2MethodError,
   type V2Result,
   type V2Store,
+  v2Methods,
 } from "../v2/index.ts";
 import { clusterRecordOf } from "./cluster-record.ts";
 
 const membersPath = `${namespaces.members}/members`;
+/** An entry causes at most two changes (a write and its expiry, or the removal of a member), so renumbering never lowers the index. */
+const changesPerEntryMax = 2;
 
 /** The state that v2 requests change. */
 export interface V2MachineParts {
@@ -35,10 +41,11 @@ export class V2Machine {
     this.#membership = membership;
   }
 
-  /** Applies a request; throws `EtcdError` when no release knows its method. */
-  apply(request: Request): V2Result {
+  /** Applies the request of the log entry at `entryIndex`; throws `EtcdError` when no release knows its method. */
+  apply(request: Request, entryIndex: number): V2Result {
     const record = clusterRecordOf(request);
     if (record === undefined) {
+      if (!this.#v2.hasKeys) this.#renumberIfMarked(request, entryIndex);
       try {
         return this.#v2.apply(request);
       } catch (error) {
@@ -72,6 +79,16 @@ export class V2Machine {
   setVersion(version: string): void {
     this.#membership.setClusterVersion(version);
     if (this.#recordsMembers) this.#record([recordClusterVersion(version)]);
+  }
+
+  /** Gives all members the same index before the first client write: step 3 of `v2/index-marker.ts`. */
+  #renumberIfMarked({ method, path }: Request, entryIndex: number): void {
+    const isClientWrite = method !== v2Methods.sync && method !== v2Methods.quorumGet && path !== indexMarkerPath;
+    if (!isClientWrite || this.#v2.peek(indexMarkerPath) === undefined) return;
+    // After a downgrade, members of an etcd that keeps its tree would not follow.
+    if (compareMinor(this.#membership.clusterVersion ?? "", firstReleaseWithoutTree) < 0) return;
+    this.#record([Request.create({ method: v2Methods.delete, path: indexMarkerPath })]);
+    this.#v2.renumber(changesPerEntryMax * entryIndex);
   }
 
   get #recordsMembers(): boolean {

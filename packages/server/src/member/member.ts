@@ -22,6 +22,7 @@ import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { InnerParts, OuterParts } from "./member-parts.ts";
 import { type FirstReleaseSurroundings, refusalForFirstRelease } from "./requests/first-release-refusal.ts";
+import { createIndexMarkerSharing } from "./requests/index-marker-sharing.ts";
 import type { ProposalDone } from "./requests/pending-requests.ts";
 import type { Proposer, RequestDone } from "./requests/proposer.ts";
 import type { Quota } from "./requests/quota.ts";
@@ -46,6 +47,7 @@ export class Member {
   readonly #proposer: Proposer;
   readonly #surroundings: FirstReleaseSurroundings;
   readonly #leaderHint: LeaderHint;
+  readonly #shareIndexMarker: () => void;
   readonly #parts: InnerParts;
   readonly #outer: () => OuterParts;
   #ticker: Timer | undefined;
@@ -56,6 +58,7 @@ export class Member {
     this.#proposer = parts.proposer;
     this.#parts = parts;
     this.#outer = outer;
+    this.#shareIndexMarker = createIndexMarkerSharing(state.v2, (request, done) => this.#addV2(request, done));
     this.#surroundings = { membership: state.membership, network: parts.network, log: parts.ports.log };
     this.#leaderHint = createLeaderHint(options.version);
     this.options = options;
@@ -182,10 +185,15 @@ export class Member {
   /** Puts a request of v2 into the log, under an id of its own. It stands there without the wrapper that requests of v3 have. May be refused. */
   proposeV2(request: Request, done: RequestDone<"v2">): void {
     const { membership, memberId, v2 } = this;
-    const { network, ids } = this.#parts;
-    const failure = refusalOfV2(request, { membership, memberId, v2, network });
+    const failure = refusalOfV2(request, { membership, memberId, v2, network: this.#parts.network });
     if (failure !== undefined) return done(undefined, { failure });
-    const id = ids.next();
+    // The marker must precede the first write in the log.
+    if (!v2.hasKeys) this.#shareIndexMarker();
+    this.#addV2(request, done);
+  }
+
+  #addV2(request: Request, done: RequestDone<"v2">): void {
+    const id = this.#parts.ids.next();
     const own = { ...request, id };
     const known = isReadAlike(own) ? own : undefined;
     // The listener has limited the body already, as etcd does; the limit for entries of v3 is lower and does not count here.
@@ -312,6 +320,7 @@ export class Member {
       reads.tick();
       leaders.tick();
       stalls.tick();
+      if (this.leaderId !== 0n) this.#shareIndexMarker();
       this.#proposer.schedule();
       counters.proposalsFailed.inc(this.#proposer.expire((request) => leaders.timeoutError(request)));
     });

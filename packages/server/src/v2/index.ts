@@ -6,6 +6,7 @@ export type { WatchRules } from "./event-history.ts";
 export type { NodeForm } from "./event-json.ts";
 export { formatEvent, formatNode } from "./event-json.ts";
 export { formatTime, zeroTimeNs } from "./go-time.ts";
+export { firstReleaseWithoutTree, indexMarkerPath, recordIndexMarker } from "./index-marker.ts";
 export type { RecordedMember } from "./member-records.ts";
 export {
   clusterConfigPath,

@@ -176,12 +176,22 @@ export class V2Store {
   restoreSnapshot(data: Uint8Array): void {
     const { nodes, index, events, stats } = decodeV2Snapshot(data);
     this.#hub.endAll();
+    this.#rewrite({ nodes, index, events });
+    this.#stats = { ...this.#stats, ...stats };
+  }
+
+  /** Sets the index and clears the event history; nodes and watches stay. For trees that are known to be small. */
+  renumber(index: number): void {
+    const { nodes } = decodeV2Snapshot(this.encodeSnapshot());
+    this.#rewrite({ nodes, index, events: [] });
+  }
+
+  #rewrite(content: { nodes: Iterable<StoredNode>; index: number; events: Iterable<V2Event> }): void {
     this.#bucket.clear();
     this.#tree = new V2Tree(this.#bucket);
-    this.#replace({ nodes, index, events });
+    this.#replace(content);
     this.#bucket.loaded(0);
-    this.#bucket.rewrite(this.#tree.root, index);
-    this.#stats = { ...this.#stats, ...stats };
+    this.#bucket.rewrite(this.#tree.root, content.index);
   }
 
   #replace({ nodes, index, events }: { nodes: Iterable<StoredNode>; index: number; events: Iterable<V2Event> }): void {

@@ -1,7 +1,7 @@
 /**
  * Snapshots as members of the Go etcd send and take them: the announcing message carries the v2 tree, in which the members stand too,
  * and etcd's database file follows. The tree is what releases before 3.6 take the members from, and some of them kept the file's
- * own list of members badly, so it decides here as well. From 3.8 on the message carries no tree: it is built from the file's members.
+ * own list of members badly, so it decides here as well. From 3.6 on the tree is generated, and 3.8 sends none: it is built from the file's members.
  *
  * Source: rafthttp/snapshot_sender.go and etcdserver/snapshot_merge.go of 3.4 to 3.8.
  */
@@ -10,12 +10,20 @@ import type { Snapshot } from "@etcd-ts/raft";
 import { databasePieces, readDatabase, storageVersionOf, writeDatabase } from "../../bolt/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { joined } from "../../lib/bytes.ts";
+import { compareMinor } from "../../lib/compare-minor.ts";
 import { encodeMember, formatId } from "../../membership/index.ts";
 import { appliedPairs, readAppliedIndex } from "../../mvcc/index.ts";
 import { type BackendPair, type BackendView, buckets, type Clock, type DiskFile } from "../../ports/index.ts";
-import { recordsOfRequests, type SnapshotRecords, snapshotRecords, storedSnapshotPieces } from "../../v2/index.ts";
+import {
+  firstReleaseWithoutTree,
+  recordIndexMarker,
+  recordsOfRequests,
+  type SnapshotRecords,
+  snapshotRecords,
+  storedSnapshotPieces,
+} from "../../v2/index.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
-import { clusterRequestsIn } from "../start/members-in-database.ts";
+import { clusterRequestsIn, clusterVersionIn } from "../start/members-in-database.ts";
 import { membersIn } from "../start/members-in-tree.ts";
 import { throttled } from "./state-reader.ts";
 
@@ -80,7 +88,7 @@ async function* closing(view: BackendView, pieces: AsyncGenerator<Uint8Array>): 
  */
 export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: DiskFile): AsyncGenerator<BackendPair> {
   const database = await BoltFile.open(file);
-  const records = data.length > 0 ? snapshotRecords(data) : recordsOfRequests(await clusterRequestsIn(database));
+  const records = await treeOf(data, database);
   const notes = await database.bucket(buckets.meta);
   const storedIndex = await notes?.get(new TextEncoder().encode("consistent_index"));
   const index = storedIndex === undefined ? 0 : readAppliedIndex({ get: () => storedIndex });
@@ -93,6 +101,13 @@ export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: Disk
   const staged: BackendPair[] = [];
   writeConfState({ put: (bucket, key, value) => void staged.push({ bucket, key, value }) }, metadata.confState);
   yield* [...staged, ...appliedPairs(metadata)];
+}
+
+/** Returns the sender's v2 tree if it keeps one, and otherwise a new, marked tree with the members of its database. */
+async function treeOf(data: Uint8Array, database: BoltFile): Promise<SnapshotRecords> {
+  const keepsTree = compareMinor((await clusterVersionIn(database)) ?? "", firstReleaseWithoutTree) < 0;
+  if (keepsTree && data.length > 0) return snapshotRecords(data);
+  return recordsOfRequests([...(await clusterRequestsIn(database)), recordIndexMarker("local")]);
 }
 
 /** Yields the members, and those that were removed, as the tree tells them. */

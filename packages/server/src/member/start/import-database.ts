@@ -29,6 +29,7 @@ import { V2Store } from "../../v2/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { writeRefused } from "../requests/refused-changes.ts";
+import { markImportedTree } from "./mark-imported-tree.ts";
 import { takeMembers } from "./members-in-tree.ts";
 import { missingLog } from "./missing-log.ts";
 import type { MemberStorage } from "./open-storage.ts";
@@ -80,6 +81,7 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
     await replayCluster({ storage, options, backend, appliedIndex });
     await takeClusterRecords(database, backend);
     await backend.commit();
+    await markImportedTree(backend);
     await backend.replace(new SlicedPairs(contentOf(database, { backend, applied: { index: appliedIndex, term } })));
   } catch (error) {
     throw explained(error, path);

@@ -4,7 +4,7 @@ import { Membership } from "../../membership/index.ts";
 import { writeApplied } from "../../mvcc/index.ts";
 import { type Backend, silentLogger } from "../../ports/index.ts";
 import { FakeClock, FakeDisk, MemoryBackend, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
-import { V2Store } from "../../v2/index.ts";
+import { indexMarkerPath, V2Store } from "../../v2/index.ts";
 import { encodeEtcdSnapshot } from "../snapshot/etcd-snapshot.ts";
 import { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
 import { membersIn } from "./members-in-tree.ts";
@@ -41,6 +41,7 @@ test("a snapshot of etcd 3.8 has no v2 tree: the members and the cluster version
   assert.deepEqual(membership.members, [learner]);
   assert.deepEqual([membership.isRemoved(0xcn), membership.clusterVersion], [true, "3.7.0"]);
   assert.deepEqual(membersIn(V2Store.open({ backend })), { members: [learner], removed: [0xcn] });
+  assert.equal(V2Store.open({ backend }).peek(indexMarkerPath)?.value, "local");
 });
 
 test("a database without members is rejected", async () => {

@@ -15,9 +15,15 @@ export async function clusterRequestsIn(database: BoltFile): Promise<Request[]> 
   }
   if (requests.length === 0) throw new Error("the database lists no members");
   for await (const { id } of entriesById(database, buckets.membersRemoved)) requests.push(...recordRemovedMember(id));
-  const version = await (await database.bucket(buckets.cluster))?.get(new TextEncoder().encode("clusterVersion"));
-  if (version !== undefined) requests.push(recordClusterVersion(new TextDecoder().decode(version)));
+  const version = await clusterVersionIn(database);
+  if (version !== undefined) requests.push(recordClusterVersion(version));
   return requests;
+}
+
+/** Returns the cluster version, or undefined if none was decided. */
+export async function clusterVersionIn(database: BoltFile): Promise<string | undefined> {
+  const version = await (await database.bucket(buckets.cluster))?.get(new TextEncoder().encode("clusterVersion"));
+  return version && new TextDecoder().decode(version);
 }
 
 async function* entriesById(database: BoltFile, name: string): AsyncGenerator<{ id: bigint; value: Uint8Array }> {

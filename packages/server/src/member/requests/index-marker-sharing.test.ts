@@ -1,0 +1,64 @@
+/** Members whose v2 trees came from etcd 3.6 or later agree on the indexes of the keys that clients write afterwards. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Request } from "@etcd-ts/proto";
+import { writeDatabase } from "../../bolt/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../testing/index.ts";
+import { indexMarkerPath, recordClusterVersion } from "../../v2/index.ts";
+import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
+
+const post = Request.create({ method: "POST", path: "/1/queue", val: "item" });
+
+function write(cluster: FakeCluster, { member }: ClusterHost): Promise<unknown> {
+  return cluster.finish(new Promise((resolve) => member!.proposeV2(post, resolve)));
+}
+
+async function queuesOf(cluster: FakeCluster): Promise<unknown[]> {
+  await cluster.pass(1_000);
+  return cluster.hosts.map(({ member }) => [member!.v2.index, member!.v2.peek("/1/queue")?.nodes]);
+}
+
+/** Replaces the member's live store by etcd's database file, and restarts it. */
+async function takeOver(cluster: FakeCluster, host: ClusterHost): Promise<void> {
+  await cluster.finish(host.member!.stop());
+  await cluster.kill(host);
+  const content = { view: new MemoryBackend({ disk: host.store }).view(), storageVersion: "3.7.0" };
+  const measure = writeDatabase(content);
+  let measured = measure.next();
+  while (measured.done !== true) measured = measure.next();
+  const bytes = new Uint8Array(measured.value.sizeBytes);
+  for (const _ of writeDatabase(content, { layout: measured.value, write: (piece, at) => bytes.set(piece, at) }));
+  const file = await host.disk.open(`${host.name}.etcd/member/snap/db`, "create");
+  await cluster.finish(new Promise((resolve) => file.write([bytes], 0, resolve)));
+  await file.close();
+  Object.assign(host, { store: new MemoryDisk() });
+  await cluster.finish(cluster.run(host, "existing"));
+}
+
+test("after one member is taken over, a write through another gets the same index on all, also after a restart", async () => {
+  const cluster = await FakeCluster.start(3);
+  const [imported, writer] = cluster.hosts.filter((host) => host !== cluster.leader) as [ClusterHost, ClusterHost];
+  await takeOver(cluster, imported);
+  // Stands for the tree that etcd generated for its last snapshot.
+  for (let i = 0; i < 3; i++) imported.member!.v2.apply(recordClusterVersion("3.7.0"));
+  await cluster.until(() => writer.member!.v2.peek(indexMarkerPath) !== undefined);
+  const before = Math.max(...cluster.hosts.map(({ member }) => member!.v2.index));
+  await write(cluster, writer);
+  const first = writer.member!.v2.index;
+  assert.ok(first > before, "the index does not go back");
+  await write(cluster, imported);
+  assert.equal(imported.member!.v2.index, first + 1, "only the first write renumbers");
+  await cluster.finish(imported.member!.stop());
+  await cluster.kill(imported);
+  await cluster.finish(cluster.run(imported, "existing"));
+  const [one, ...others] = await queuesOf(cluster);
+  assert.deepEqual(others, [one, one]);
+});
+
+test("a cluster that imported nothing is not renumbered", async () => {
+  const cluster = await FakeCluster.start(3);
+  await cluster.pass(1_000);
+  const before = cluster.leader!.member!.v2.index;
+  await write(cluster, cluster.leader!);
+  assert.equal(cluster.leader!.member!.v2.index, before + 1);
+});

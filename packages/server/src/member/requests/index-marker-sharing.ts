@@ -1,0 +1,18 @@
+/** Replicates a v2 index marker that only this member has: step 2 of `v2/index-marker.ts`. */
+import type { Request } from "@etcd-ts/proto";
+import { indexMarkerPath, recordIndexMarker, type V2Store } from "../../v2/index.ts";
+
+/** Returns a function that proposes the marker while it is local, one proposal at a time; `propose` calls `done` whatever the outcome. */
+export function createIndexMarkerSharing(
+  v2: Pick<V2Store, "peek">,
+  propose: (request: Request, done: () => void) => void,
+): () => void {
+  let isPending = false;
+  return () => {
+    if (isPending || v2.peek(indexMarkerPath)?.value !== "local") return;
+    isPending = true;
+    propose(recordIndexMarker("shared"), () => {
+      isPending = false;
+    });
+  };
+}
