@@ -82,3 +82,18 @@ test("a proxy is asked for the whole URL; its address may lack the scheme", asyn
   assert.throws(() => new NodeWebClient({ proxy: "https://p:1" }), /unsupported proxy address "https:\/\/p:1"/);
   assert.throws(() => new NodeWebClient({ proxy: "http://[" }), { message: 'invalid proxy address "http://["' });
 });
+
+test("an https request goes through the proxy's tunnel", async () => {
+  const tlsHandshake = 0x16;
+  let firstByte: number | undefined;
+  proxy.once("connect", (_, socket) => {
+    socket.write("HTTP/1.1 200 OK\r\n\r\n");
+    socket.once("data", (bytes: Buffer) => {
+      firstByte = bytes[0];
+      socket.destroy();
+    });
+  });
+  const proxied = new NodeWebClient({ proxy: `127.0.0.1:${portOf(proxy)}` });
+  await assert.rejects(proxied.ask({ method: "GET", url: `https://localhost:${portOf(server)}/` }));
+  assert.equal(firstByte, tlsHandshake);
+});

@@ -63,7 +63,8 @@ export class NodeWebClient implements WebClient {
     if (!isSecure(url)) return () => httpRequest(proxy, { ...options, path: url.href });
     const tunnel = await openTunnel(proxy, url);
     const createConnection = () => connectTls({ socket: tunnel, servername: url.hostname });
-    return () => httpsRequest(url, { ...options, createConnection });
+    // With any agent, even `false`, Node would ignore `createConnection` and connect directly.
+    return () => httpsRequest(url, { ...options, agent: undefined, createConnection });
   }
 }
 
