@@ -1,6 +1,6 @@
 /**
- * Answers of each kind of log request once it is applied, by InternalRaftRequest's field names. Headers carry the revision
- * only; who answers fills in the rest, because members share what they apply but not who they are.
+ * The response type of each applied request, keyed by InternalRaftRequest field name. Headers contain only the revision. The
+ * responding member fills in the rest, because the state machine does not depend on a member's identity.
  */
 import type {
   AlarmResponse,
@@ -12,7 +12,7 @@ import type {
 import type { V2Result } from "../v2/index.ts";
 import type { AuthResponses } from "./auth-machine.ts";
 
-/** Answers by request field. Stored key-values stand in them as the encoded bytes they are stored as. */
+/** Response types by request field. Key-values in them stay in their stored, encoded form. */
 export interface AppliedResponses extends AuthResponses {
   put: raw.PutResponseRaw;
   deleteRange: raw.DeleteRangeResponseRaw;
@@ -25,14 +25,14 @@ export interface AppliedResponses extends AuthResponses {
   clusterVersionSet: undefined;
   clusterMemberAttrSet: undefined;
   downgradeInfoSet: undefined;
-  /** A request of v2 stands in the log as it is, without a wrapper. */
+  /** A v2 request, which is stored in the log without an InternalRaftRequest wrapper. */
   v2: V2Result;
 }
 
 /** Names of the requests that may be proposed. */
 export type RequestField = keyof AppliedResponses;
 
-/** A compaction is accepted when it is applied; its space comes back later. */
+/** The result of applying a compaction. The space is reclaimed asynchronously. */
 export interface CompactionApplied {
   /** The revision of the store at the compaction. */
   readonly revision: number;

@@ -1,6 +1,6 @@
 /**
- * Applies the entries about users and roles. Each is judged by the state it finds, on every member alike: whoever proposed it
- * may have lost the right to since.
+ * Applies auth entries (users and roles). Every member authorizes each entry against the state at apply time, because the
+ * requester may have lost the permission since the proposal.
  */
 import {
   type AuthEnableResponse,
@@ -20,7 +20,7 @@ import {
 import { type Auth, type AuthRefusal, type Requester, rootName, storedPassword } from "../auth/index.ts";
 import type { Logger } from "../ports/index.ts";
 
-/** Entries that change users and roles, or whether anybody is judged by them: answered with a header alone. */
+/** Requests that change users or roles, or enable or disable authentication. Their responses contain only a header. */
 type ChangeField =
   | "authEnable"
   | "authDisable"
@@ -34,9 +34,9 @@ type ChangeField =
   | "authRoleGrantPermission"
   | "authRoleRevokePermission";
 
-/** Answers to these entries, by request field. */
+/** The response types of auth requests, by request field. */
 export interface AuthResponses extends Record<ChangeField, AuthEnableResponse> {
-  /** The token is empty where tokens are signed instead of kept. */
+  /** The token is empty if signed tokens (JWT) are used instead of simple tokens. */
   authenticate: AuthenticateResponse;
   authStatus: AuthStatusResponse;
   authUserGet: AuthUserGetResponse;
@@ -45,30 +45,30 @@ export interface AuthResponses extends Record<ChangeField, AuthEnableResponse> {
   authRoleList: AuthRoleListResponse;
 }
 
-/** Where an entry comes from: in whose name it was proposed, and its index. */
+/** The user on whose behalf an entry was proposed, and the entry's index. */
 export interface EntryOrigin extends Requester {
   readonly index: number;
 }
 
-/** How entries are applied, by request field; what is refused is thrown as an `EtcdError`. */
+/** The apply function for each auth request field. It throws an `EtcdError` to reject the request. */
 export type AuthAppliers = {
   [Field in keyof AuthResponses]: (raw: Uint8Array, from: EntryOrigin) => AuthResponses[Field];
 };
 
-/** The parts that appliers answer and log with. */
+/** The logger and the response header factory that the appliers use. */
 interface Telling {
   readonly log: Logger;
   header(): ResponseHeader;
 }
 
-/** The role `root` may do this, whatever was granted to it. */
+/** The permission reported for the `root` role, regardless of its grants. */
 const everything: authpb.Permission = {
   permType: authpb.PermissionType.READWRITE,
   key: EMPTY_BYTES,
   rangeEnd: Uint8Array.of(0),
 };
 
-/** The appliers of all entries about users and roles. */
+/** Creates the apply functions for all auth requests. */
 export function createAuthAppliers(auth: Auth, telling: Telling): AuthAppliers {
   const { store, authoriser } = auth;
   const { header } = telling;
@@ -170,7 +170,7 @@ function changesOfRoles({ store, authoriser }: Auth, telling: Telling) {
   };
 }
 
-/** An applier for a change that takes the role `root`; what was changed is logged. */
+/** Returns an apply function for a change that requires the `root` role. A successful change is logged. */
 function change<Request>(
   { authoriser, log, header }: Pick<Auth, "authoriser"> & Telling,
   codec: MessageType<Request>,
@@ -186,8 +186,9 @@ function change<Request>(
 }
 
 /**
- * The token for a user whose password was checked before this was proposed. It ends in the index before this entry's. Empty where
- * tokens are signed: then the entry holds no random part, without which anybody could guess it.
+ * Issues a simple token for a user whose password was verified before the proposal. The token ends with the index of the previous
+ * entry. Returns an empty string with signed tokens: the entry then has no random part, and a token without one would be
+ * guessable.
  */
 function authenticate(
   { store, tokens }: Auth,
@@ -207,7 +208,7 @@ function sendAway(tokens: Auth["tokens"], name: string): undefined {
   tokens.forget(name);
 }
 
-/** Throws the refusal, if there is one. */
+/** Throws an `EtcdError` if `refusal` is set. */
 function refuse(refusal: AuthRefusal): void {
   if (refusal !== undefined) throw etcdError(refusal);
 }

@@ -1,6 +1,6 @@
 /**
- * Requests of v2 by which members tell of themselves and of the cluster: releases before 3.6 keep both in the v2 tree, beside the
- * keys of clients. Read here; written by `recordAttributes` and `recordClusterVersion` in `v2/`.
+ * Parses the v2 requests that set member attributes and the cluster version. etcd before 3.6 stores both in the v2 tree, together
+ * with client keys. `recordAttributes` and `recordClusterVersion` in `v2/` create these requests.
  */
 import type { Request } from "@etcd-ts/proto";
 import { type MemberAttributes, parseId } from "../membership/index.ts";
@@ -9,12 +9,12 @@ import { namespaces, v2Methods } from "../v2/index.ts";
 const attributesPath = new RegExp(`^${namespaces.members}/members/([0-9a-f]{1,16})/attributes$`);
 const versionPath = `${namespaces.members}/version`;
 
-/** A member's word about itself, or the version that the cluster has agreed on. */
+/** An update of a member's attributes or of the cluster version. */
 export type ClusterRecord =
   | { readonly type: "attributes"; readonly id: bigint; readonly attributes: MemberAttributes }
   | { readonly type: "version"; readonly version: string };
 
-/** Reads what a request says of the cluster; undefined for all that change keys. Throws when attributes cannot be read. */
+/** Returns the cluster metadata that a v2 request sets, or undefined for any other request. Throws if the attributes are malformed. */
 export function clusterRecordOf(request: Request): ClusterRecord | undefined {
   if (!isPlainSet(request)) return undefined;
   if (request.path === versionPath) return { type: "version", version: request.val };

@@ -1,8 +1,8 @@
 /**
- * Requests as etcd's log lines show them: protobuf's text form, keys included, values only by their size. Only slow requests are
- * described, so this is no hot path.
+ * Formats requests as etcd's logs do: protobuf text format, with keys but only the sizes of values. Only slow requests are
+ * formatted, so this is not a hot path.
  *
- * Bounds: a description is cut at `descriptionMax` characters.
+ * Bound: descriptions are truncated to `descriptionMax` characters.
  */
 import {
   CompactionRequest,
@@ -45,13 +45,13 @@ const describers: Readonly<Record<string, (raw: Uint8Array) => string>> = {
   lease_revoke: (raw) => fields([["ID", LeaseRevokeRequest.decode(raw).id]]),
 };
 
-/** A request by its name in the log (`put`, `delete_range`); one of a kind that etcd's log does not spell out gives `""`. */
+/** Formats a request, given its protobuf field name (`put`, `delete_range`). Returns `""` for types that etcd does not log in detail. */
 export function describeRequest(name: string, raw: Uint8Array): string {
   const describe = Object.hasOwn(describers, name) ? describers[name] : undefined;
   return cut(describe?.(raw) ?? "");
 }
 
-/** A log entry's data: `header:<ID:7 > put:<key:"a" value_size:1 >`. */
+/** Formats a log entry's data, for example `header:<ID:7 > put:<key:"a" value_size:1 >`. */
 export function describeEntry(data: Uint8Array): string {
   const entry = readLogRequest(data);
   if ("request" in entry) return cut(`header:<ID:${entry.id} > ${v2(entry.request)}`);
@@ -132,7 +132,7 @@ function operation({ requestRange, requestPut, requestDeleteRange, requestTxn }:
   return requestTxn === undefined ? "" : `request_txn:<${txn(requestTxn)}> `;
 }
 
-/** Returns the fields that have a value, each with a space behind it. */
+/** Formats the fields that have non-default values, each followed by a space. */
 function fields(all: readonly Field[]): string {
   let text = "";
   for (const [name, value] of all) {
@@ -142,7 +142,7 @@ function fields(all: readonly Field[]): string {
   return text;
 }
 
-/** Returns bytes as protobuf's text form quotes them. */
+/** Quotes and escapes bytes as in protobuf text format. */
 function quoted(bytes: Uint8Array): string {
   let text = "";
   for (const byte of bytes.subarray(0, descriptionMax)) {

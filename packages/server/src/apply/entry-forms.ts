@@ -1,16 +1,16 @@
 /**
- * Log entries in the form that their reader knows. A member of etcd that finds a request in its log which its release does not know
- * ends, and again at every start; and hardly a release knows all of these:
+ * Converts log entries to the form that the receiving release understands. Go etcd exits on a request type that it does not know,
+ * and again at every restart. These requests differ between releases:
  *
- *   | what the entry says            | 3.4                            | 3.5                    | from 3.6 on                 |
+ *   | request                        | 3.4                            | 3.5                    | from 3.6 on                 |
  *   | a member's name, client URLs   | a write to the v2 tree         | a write to the v2 tree | `cluster_member_attr_set`   |
  *   | the version of the cluster     | a write to the v2 tree         | a write to the v2 tree | `cluster_version_set`       |
  *   | any other request of v2        | the request, bare              | the request, bare      | carried                     |
  *   | `auth_status`                  | carried                        | `auth_status`          | `auth_status`               |
- *   | a new password                 | one that nobody knows          | its hash               | its hash                    |
+ *   | a new password                 | an unguessable one             | its hash               | its hash                    |
  *
- * Carried: inside a `range`, which has no effect. Members of this make read everything and apply all forms alike, so it does not
- * matter through whose log an entry came: one that a member of 3.7 passes on still has the request of v2 inside.
+ * "Carried" means wrapped in a `range` request, which is a no-op. This implementation applies all forms identically, so it does not
+ * matter which member replicated an entry: one that etcd 3.7 passes on still contains the v2 request.
  *
  * The exception is this server's first release (commit 0d187ec). It skips carried requests and those about auth and downgrades, and would
  * diverge. It is sent the former unwrapped, and the latter not at all.
@@ -29,7 +29,7 @@ import { recordAttributes, recordClusterVersion } from "../v2/index.ts";
 import { clusterRecordOf } from "./cluster-record.ts";
 import { carriedData, carry, type LogRequest, readLogRequest } from "./log-request.ts";
 
-/** Tags of `put` to `lease_checkpoint`: nearly every entry begins with one of them, and they have one form. */
+/** The range of protobuf tags from `put` to `lease_checkpoint`. Nearly every entry starts with one of them and needs no conversion. */
 const [putTag, leaseCheckpointTag] = [0x22, 0x5a];
 const withSeveralForms: ReadonlySet<string | undefined> = new Set<LogRequest["field"]>([
   "v2",
@@ -54,12 +54,13 @@ const skippedByFirstRelease: ReadonlySet<string | undefined> = new Set<LogReques
   "authRoleRevokePermission",
   "downgradeInfoSet",
 ]);
-/** As much of a hash as every release takes for a password. */
+/** The longest prefix of a hash that every release accepts as a password. */
 const passwordCharsMax = 60;
 
 /**
- * The entries as an etcd of this release reads them; `undefined` when that depends on the release and the release is not known. The
- * same array when nothing has to change; else every entry is a new object, because encoders know a run of entries by its first one.
+ * Converts entries to the form that the given etcd release reads. Returns `undefined` if the form depends on the release and the
+ * release is unknown. Returns the same array if nothing changes. Otherwise every entry is copied, because encoders identify a run
+ * of entries by its first object.
  */
 export function entriesForRelease(entries: Entry[], release: string | undefined): Entry[] | undefined {
   return rewriteEntries(entries, (request, data) => {
@@ -84,7 +85,7 @@ export function isSkippedByFirstRelease(field: LogRequest["field"]): boolean {
   return skippedByFirstRelease.has(field);
 }
 
-/** Replaces the data of each entry that may have several forms by the result of `rewrite`; undefined as soon as one result is. */
+/** Applies `rewrite` to the data of each entry that may need conversion. Returns undefined if `rewrite` does so for any entry. */
 function rewriteEntries(
   entries: Entry[],
   rewrite: (request: LogRequest, data: Uint8Array) => Uint8Array | undefined,
@@ -104,7 +105,7 @@ function rewriteEntries(
   return changed ?? entries;
 }
 
-/** Undefined: of no form that this release has heard of; whoever applies it will say so. */
+/** Decodes a request, or returns undefined if this release does not know its form. The member that applies it reports the error. */
 function readOrUndefined(data: Uint8Array): LogRequest | undefined {
   try {
     return readLogRequest(data);
@@ -116,7 +117,7 @@ function readOrUndefined(data: Uint8Array): LogRequest | undefined {
 
 type RequestOfV3 = Exclude<LogRequest, { readonly request: Request }>;
 
-/** Rewrites an entry for 3.5 and before; undefined: it is in that form already. */
+/** Converts an entry for etcd 3.5 and earlier. Returns undefined if no conversion is needed. */
 function inOldForm(
   entry: LogRequest,
   { data, release }: { data: Uint8Array; release: string },
@@ -136,7 +137,10 @@ function inOldForm(
   return field === "authStatus" ? carry(data, id) : withPassword(entry);
 }
 
-/** 3.4 hashes passwords itself, and would take a hash alone for an empty password, with which anybody could log in. */
+/**
+ * Sets a password derived from the hash. etcd 3.4 ignores `hashedPassword`, and would otherwise store an empty password that
+ * anyone could use.
+ */
 function withPassword({ id: headerId, username, authRevision, field, raw }: RequestOfV3): Uint8Array | undefined {
   const codec = field === "authUserAdd" ? AuthUserAddRequest : AuthUserChangePasswordRequest;
   const request = codec.decode(raw);
@@ -146,7 +150,7 @@ function withPassword({ id: headerId, username, authRevision, field, raw }: Requ
   return wrapInternalRequest({ headerId, username, authRevision, field: field!, raw: rewritten });
 }
 
-/** Rewrites an entry for 3.6 and later; undefined: it is in that form already. */
+/** Converts an entry for etcd 3.6 and later. Returns undefined if no conversion is needed. */
 function inNewForm(entry: LogRequest, data: Uint8Array): Uint8Array | undefined {
   if (!("request" in entry) || entry.isCarried === true) return undefined;
   const { request, id: headerId } = entry;

@@ -1,7 +1,7 @@
 /**
- * Reads the request in a normal entry of the log. Two forms share the log, as in etcd's: requests of v3 in an InternalRaftRequest,
- * and bare requests of v2, which are recognised by not being one. Either may stand inside a `range`, where it passed through the
- * log of a member that does not know it: see entry-forms.ts.
+ * Decodes the request in a normal log entry. As in etcd, there are two forms: v3 requests wrapped in an InternalRaftRequest, and
+ * bare v2 requests, recognized by not decoding as one. Either may be carried inside a `range` request if it passed through the
+ * log of a member that does not support it: see entry-forms.ts.
  */
 import {
   DecodeError,
@@ -14,24 +14,24 @@ import {
 } from "@etcd-ts/proto";
 import { equalBytes } from "../lib/bytes.ts";
 
-/** A request of v3, still encoded, or one of v2; `isCarried`: inside a `range`. */
+/** A v3 request (still encoded) or a decoded v2 request. `isCarried` is set if it was wrapped in a `range`. */
 export type LogRequest = (
   | InternalRequestView
   | { readonly field: "v2"; readonly id: bigint; readonly request: Request }
 ) & { readonly isCarried?: true };
 
-/** The end of the range whose key is the data of another entry: no client's request comes to the log as a range. */
+/** The `range_end` that marks a range request whose key is another entry's data. Client ranges never go through the log. */
 const carrierEnd = new TextEncoder().encode("etcd-ts/entry");
 
-/** Requests of v2 that were proposed here, and whose entries need not be read. */
+/** A cache of v2 requests proposed by this member, whose entries need no decoding. */
 export interface KnownRequests {
-  /** Returns the request that was encoded as these very bytes, or undefined. */
+  /** Returns the request that was encoded into this very buffer, or undefined. */
   requestOf(id: bigint, data: Uint8Array): Request | undefined;
 }
 
-/** Reads an entry's data, unless its request is known; throws `DecodeError` when it is neither form. */
+/** Decodes an entry's data, using `known` if it has the request. Throws `DecodeError` if the data is neither a v2 nor a v3 request. */
 export function readLogRequest(data: Uint8Array, known?: KnownRequests): LogRequest {
-  // Only a short cut: trying and failing to read the other form costs an error's stack.
+  // Fast path only: a failed attempt to decode the v3 form would cost a stack trace.
   const v2Id = peekV2RequestId(data);
   if (v2Id !== undefined) return asV2(data, known?.requestOf(v2Id, data));
   const view = peek(data);
@@ -40,7 +40,7 @@ export function readLogRequest(data: Uint8Array, known?: KnownRequests): LogRequ
   return view.field === "range" ? (carriedIn(view.raw) ?? view) : view;
 }
 
-/** Makes an entry that changes nothing for members of etcd, with the data of another one inside for those of this make. */
+/** Wraps an entry's data in a range request, which is a no-op for Go etcd and which this implementation unwraps. */
 export function carry(data: Uint8Array, headerId: bigint): Uint8Array {
   const raw = RangeRequest.encode(RangeRequest.create({ key: data, rangeEnd: carrierEnd }));
   return wrapInternalRequest({ headerId, field: "range", raw });

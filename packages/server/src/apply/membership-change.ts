@@ -1,6 +1,6 @@
 /**
- * Reads a membership change out of a committed raft entry. The node ids and types are raft's; who the member is (name,
- * URLs, learner or not) stands in the entry's context as etcd writes it.
+ * Decodes a membership change from a committed Raft entry. The node ID and change type are Raft fields. The member's details
+ * (name, URLs, learner flag) are in the entry's context, in etcd's format.
  */
 import {
   asConfChangeV2,
@@ -15,17 +15,20 @@ import {
 import { assert } from "../lib/assert.ts";
 import { decodeConfigChangeContext, type MembershipChange } from "../membership/index.ts";
 
-/** A change as raft applies it, and what it means for the membership; no meaning: it only ends a joint configuration. */
+/**
+ * A decoded change, for the Raft core and for the membership. `change` is undefined for a ConfChangeV2, which only ends a joint
+ * configuration.
+ */
 export interface CommittedChange {
   readonly raft: ConfChangeV2;
-  /** Number by which the proposer knows it; 0n when the entry has none. */
+  /** The proposer's request ID; 0n if the entry has none. */
   readonly id: bigint;
   readonly change: MembershipChange | undefined;
-  /** A founder of a cluster that keeps no members in the v2 tree, as before 2.0. */
+  /** Whether this is a bootstrap entry of a cluster that stores no members in the v2 tree, as before etcd 2.0. */
   readonly legacy: boolean;
 }
 
-/** Decodes the entry; throws when its context cannot be read, because members could then no longer agree. */
+/** Decodes the entry. Throws if its context is malformed, because continuing could make the members diverge. */
 export function decodeCommittedChange(entry: Entry): CommittedChange {
   if (entry.type === EntryType.confChangeV2) {
     const raft = decodeConfChangeV2(entry.data);

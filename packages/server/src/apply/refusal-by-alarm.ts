@@ -1,7 +1,7 @@
 /**
- * Refuses what raised alarms forbid, alike on every member: NOSPACE refuses whatever makes the store grow (puts,
- * transactions with a put in either branch, nested ones too, and lease grants); CORRUPT refuses every change. Reads,
- * deletes, compaction and revocation go on under NOSPACE, because they are the way out of it.
+ * Rejects requests while an alarm is active, identically on every member. NOSPACE rejects requests that grow the store: puts,
+ * lease grants, and transactions with a put in any branch at any depth. Reads, deletes, compactions and revocations are still
+ * allowed, because they are needed to free space. CORRUPT rejects every change.
  */
 import { AlarmType, type EtcdError, etcdError, type TxnRequest } from "@etcd-ts/proto";
 import type { Alarms } from "../alarm/index.ts";
@@ -9,14 +9,14 @@ import type { Alarms } from "../alarm/index.ts";
 /** Whether a request makes the store grow. */
 export type Growth = "grows" | "shrinks";
 
-/** The error that the raised alarms answer a request with, if any. */
+/** Returns the error with which the active alarms reject a request, if any. */
 export function refusalByAlarm(alarms: Alarms, growth: Growth): EtcdError | undefined {
   if (alarms.isActive(AlarmType.CORRUPT)) return etcdError("corrupt");
   if (growth === "grows" && alarms.isActive(AlarmType.NOSPACE)) return etcdError("noSpace");
   return undefined;
 }
 
-/** A transaction grows when either branch holds a put, at any depth. */
+/** Returns "grows" if either branch of the transaction contains a put, at any depth. */
 export function txnGrowth(request: TxnRequest): Growth {
   return [...request.success, ...request.failure].some(
     ({ requestPut, requestTxn }) =>

@@ -1,14 +1,14 @@
 /**
- * The error of an entry that this release cannot apply, because a newer one proposed it. The others have applied it: a member
- * that went on without it would serve another state than they do.
+ * The error for an entry that this release cannot apply because a newer release proposed it. Other members apply it, so a member
+ * that skipped it would diverge.
  */
 import { DecodeError, InternalRaftRequest } from "@etcd-ts/proto";
 
-/** To be thrown before anything of the entry is applied; the member stops at it. */
+/** Thrown before any part of the entry is applied. It stops the member. */
 export class UnknownRequestError extends Error {
   override readonly name = "UnknownRequestError";
 
-  /** Takes the data of the entry, to tell by which number etcd knows its request. */
+  /** Takes the entry's data, to report the protobuf field number of the unknown request. */
   constructor(data: Uint8Array) {
     super(kindOf(data));
   }
@@ -24,7 +24,7 @@ function kindOf(data: Uint8Array): string {
   }
 }
 
-/** Number of the field that the bytes begin with: a varint, less the three bits of its wire type. */
+/** Returns the number of the first protobuf field: its varint tag without the three wire type bits. */
 function numberIn(field: Uint8Array): number {
   let tag = 0;
   for (let at = 0; at < field.length; at++) {

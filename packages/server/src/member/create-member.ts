@@ -1,8 +1,8 @@
 /**
- * Makes the parts of a member and connects them: the consensus core with its driver, the way of a request through the log, what
- * brings the state to the disk behind it, and the dealings with other members.
+ * Creates the components of a member and wires them together: the Raft core and its driver, the request path, backend commits and
+ * snapshots, and peer communication.
  *
- * Parts that know each other both ways meet in `Later`: a callback may use one that is made later, because nothing runs before
+ * Circular dependencies go through `Later`. A callback may use a component that is created after it, because nothing runs before
  * `Member.run`.
  */
 import { CompactionRequest } from "@etcd-ts/proto";
@@ -43,22 +43,22 @@ import { Snapshotter } from "./snapshot/snapshotter.ts";
 import { StateReader } from "./snapshot/state-reader.ts";
 import { raftConfigOf } from "./start/raft-config.ts";
 
-/** Most proposals, and most linearizable reads, that wait at a time. */
+/** Maximum number of pending proposals, and separately of pending linearizable reads. */
 const waitingMax = 100_000;
 
-/** Returns how long a request may take before its client is told that it timed out. */
+/** Returns the server-side request timeout: 5 seconds plus two election timeouts. */
 export function requestTimeoutMs({ electionMs }: Pick<MemberOptions, "electionMs">): number {
   return 5_000 + 2 * electionMs;
 }
 
-/** Parts that a callback may use although they are made later. */
+/** Forward references to components that are created later, for use in callbacks. */
 interface Later {
   readonly inner: InnerParts;
   readonly outer: OuterParts;
   onFatal(error: Error): void;
 }
 
-/** Returns a member that is ready to run, with everything that was opened for it. */
+/** Creates a member from its opened storage, state and network. Call `run` to start it. */
 export function createMember(given: MemberParts): Member {
   const { ports, options, storage, state } = given;
   const usage = new QuotaUsage(state.backend);
@@ -91,30 +91,34 @@ export function createMember(given: MemberParts): Member {
   return member;
 }
 
-/** Makes the parts that work with the member as a whole: dealings with the others, a leader's tasks, and what looks after the data. */
+/**
+ * Creates the components that depend on `Member`: peer communication, leader tasks, auto-compaction, corruption checks and the
+ * space alarm.
+ */
 function createOuter(member: Member, inner: InnerParts): OuterParts {
   const { ports, options, state, network, node, driver, heartbeats, ids, lifetime, snapshots, counters, proposer } =
     inner;
   const { clock, log } = ports;
   const timeoutMs = requestTimeoutMs(options);
   const cluster = new MemberCluster({
-    ...{
-      member,
-      ports,
-      network,
-      node,
-      driver,
-      heartbeats,
-      pending: proposer.pending,
-      ids,
-      lifetime,
-      snapshots,
-      counters,
-    },
-    ...{ timeoutMs, raftLog: inner.storage.raftLog, onRemoved: inner.onRemoved },
+    member,
+    ports,
+    network,
+    node,
+    driver,
+    heartbeats,
+    pending: proposer.pending,
+    ids,
+    lifetime,
+    snapshots,
+    counters,
+    timeoutMs,
+    raftLog: inner.storage.raftLog,
+    onRemoved: inner.onRemoved,
   });
   const compacting = {
-    ...{ clock, log },
+    clock,
+    log,
     currentRevision: () => member.store.currentRevision,
     isLeader: () => member.isLeader,
     compact: (revision: number, done: (error: Error | undefined) => void) =>
@@ -128,13 +132,18 @@ function createOuter(member: Member, inner: InnerParts): OuterParts {
     spaceAlarm: new SpaceAlarm(member),
     autoCompactor: new AutoCompactor(compacting, options.autoCompaction),
     corruptionMonitor: new CorruptionMonitor({
-      ...{ clock, log, member, peers, timeoutMs },
-      ...{ corruptCheckMs: options.corruptCheckMs, compactHashCheckMs: options.compactHashCheckMs },
+      clock,
+      log,
+      member,
+      peers,
+      timeoutMs,
+      corruptCheckMs: options.corruptCheckMs,
+      compactHashCheckMs: options.compactHashCheckMs,
     }),
   };
 }
 
-/** Makes the driver of the consensus core, and those that follow who leads. */
+/** Creates the Raft driver and the components that track and monitor leadership. */
 function createCore(basic: BasicParts, later: Later): CoreParts {
   const { ports, options, storage, state, network, node, counters } = basic;
   const { clock, log } = ports;
@@ -142,7 +151,11 @@ function createCore(basic: BasicParts, later: Later): CoreParts {
   const { memberId } = identity;
   const { term } = raftLog.initialState().hardState;
   const leader = new CurrentLeader({
-    ...{ memberId, term, clock, log, changes: counters.leaderChanges },
+    memberId,
+    term,
+    clock,
+    log,
+    changes: counters.leaderChanges,
     onElected: () => {
       later.outer.cluster.leaders.elected();
       later.inner.reads.leaderChanged();
@@ -157,7 +170,9 @@ function createCore(basic: BasicParts, later: Later): CoreParts {
     onTerm: () => later.outer.cluster.leaderChanged(),
   });
   const stalls = new StallGuard({
-    ...{ clock, log, electionMs: options.electionMs },
+    clock,
+    log,
+    electionMs: options.electionMs,
     isLeader: () => leader.isSelf,
     hasSuccessor: () => state.membership.voters.length > 1,
     giveAway: () => void later.outer.cluster.leadership.giveAway(),
@@ -165,7 +180,15 @@ function createCore(basic: BasicParts, later: Later): CoreParts {
   const { heartbeatMs } = options;
   const heartbeats = new HeartbeatMonitor({ clock, log, heartbeatMs, failures: counters.heartbeatSendFailures });
   const driver = new RaftDriver({
-    ...{ node, memberId, raftLog, wal, network, heartbeats, clock, leader, stalls },
+    node,
+    memberId,
+    raftLog,
+    wal,
+    network,
+    heartbeats,
+    clock,
+    leader,
+    stalls,
     applier: () => later.inner.applier,
     snapshots: () => later.inner.snapshots,
     hasWaitingWriters: () => later.inner.proposer.pending.count > 0,
@@ -178,7 +201,7 @@ function createCore(basic: BasicParts, later: Later): CoreParts {
   return { leader, stalls, heartbeats, driver };
 }
 
-/** Makes what brings the state to the disk behind the log, and to other members: commits of the store, and snapshots. */
+/** Creates the components for backend commits and for taking, sending and installing snapshots. */
 function createDisk(parts: BasicParts & CoreParts, later: Later): DiskParts {
   const { ports, options, storage, state, network, inbox, counters, driver } = parts;
   const { onFatal } = later;
@@ -202,7 +225,13 @@ function createDisk(parts: BasicParts & CoreParts, later: Later): DiskParts {
   });
   const snapshotter = new Snapshotter(
     {
-      ...{ raftLog, wal, files, clock, log, onFatal, reader: stateReader },
+      raftLog,
+      wal,
+      files,
+      clock,
+      log,
+      onFatal,
+      reader: stateReader,
       durationSeconds: counters.snapshotSaveSeconds,
       storeIndex: () => state.store.appliedIndex,
       isSending: () => snapshots.isSending,
@@ -210,7 +239,14 @@ function createDisk(parts: BasicParts & CoreParts, later: Later): DiskParts {
     options,
   );
   const snapshots: SnapshotExchange = new SnapshotExchange({
-    ...{ state, storage, network, commitScheduler, inbox, counters, clock, log },
+    state,
+    storage,
+    network,
+    commitScheduler,
+    inbox,
+    counters,
+    clock,
+    log,
     confState: () => later.inner.applier.confState,
     step: (message) => driver.step([message]),
     beforeInstall: () => snapshotter.giveUp(),
@@ -226,7 +262,7 @@ function createDisk(parts: BasicParts & CoreParts, later: Later): DiskParts {
   return { commitScheduler, stateReader, snapshotter, snapshots };
 }
 
-/** Makes the way of a request: its proposal or its read round, and the entries that come back committed. */
+/** Creates the request path: the proposer, the read index rounds and the applier of committed entries. */
 function createRequests(parts: BasicParts & CoreParts & DiskParts, later: Later): RequestParts {
   const { ports, options, storage, state, counters, node, driver, lifetime, leader, commitScheduler, snapshotter } =
     parts;
@@ -240,10 +276,23 @@ function createRequests(parts: BasicParts & CoreParts & DiskParts, later: Later)
   );
   const reads = new ReadRounds({ clock, driver, lifetime, counters, nonce: random.uint64() }, limits);
   const applier: EntryApplier = new EntryApplier({
-    ...{ machine, store, backend, membership, watchHub, node, clock, log, onFatal: later.onFatal },
-    ...{ pending: proposer.pending, reads, commitScheduler, snapshotter },
-    ...{ warningApplyMs: options.warningApplyMs, slowApplies: counters.slowApplies },
-    ...{ applyTimes: declareApplyTimes(ports.metrics), answerTimes },
+    machine,
+    store,
+    backend,
+    membership,
+    watchHub,
+    node,
+    clock,
+    log,
+    onFatal: later.onFatal,
+    pending: proposer.pending,
+    reads,
+    commitScheduler,
+    snapshotter,
+    warningApplyMs: options.warningApplyMs,
+    slowApplies: counters.slowApplies,
+    applyTimes: declareApplyTimes(ports.metrics),
+    answerTimes,
     onEmptyEntry: () => later.outer.cluster.proposeLostChanges(),
     onMembersChanged: (before) => later.outer.cluster.follow(before),
   });

@@ -1,6 +1,6 @@
 /**
- * Ports of a member to the world, and its settings. Both come from outside, so the same member runs on
- * a machine, inside another process, or on fakes in a simulation.
+ * The I/O interfaces (ports) and settings of a member. Both are injected, so the same code runs as a standalone server, embedded
+ * in another process, or on fakes in a simulation.
  */
 import type {
   Backend,
@@ -19,7 +19,7 @@ import type {
 import type { WalTuning } from "../wal/index.ts";
 import type { AutoCompactionPolicy } from "./leader/auto-compactor.ts";
 
-/** Ports of a member to the world: time, randomness, disk, network, log and metrics. */
+/** The I/O interfaces of a member: clock, randomness, disk, network, logging and metrics. */
 export interface MemberPorts {
   readonly clock: Clock;
   readonly random: Random;
@@ -28,25 +28,25 @@ export interface MemberPorts {
   readonly metrics: Metrics;
   /** Opens the live store at a path; called once. */
   openBackend(path: string): Backend;
-  /** Makes the network to the other members; called once, when this member's identity is known. */
+  /** Creates the peer transport. Called once, when this member's identity is known. */
   openNetwork(self: PeerIdentity): PeerNetwork;
-  /** For questions to members before that. */
+  /** Sends requests to peers before the peer transport exists. */
   readonly peerClient: PeerClient;
-  /** Finds those who found the cluster, when `initialCluster` does not say it. */
+  /** Discovers the initial members when `initialCluster` does not list them. */
   readonly discovery?: ClusterDiscovery | undefined;
-  /** For entries of members that leave hashing to the others. */
+  /** Hashes passwords when applying entries from members that propose them in plain text. */
   readonly passwords?: Pick<Passwords, "hash"> | undefined;
-  /** Absent: addresses are compared as written. */
+  /** Resolves host names when comparing peer URLs. If absent, URLs are compared literally. */
   readonly dns?: DnsResolver | undefined;
 }
 
-/** The settings; names and defaults follow etcd's flags. */
+/** The settings of a member. Names and defaults follow etcd's flags. */
 export interface MemberOptions {
   readonly name: string;
   readonly dataDir: string;
-  /** Undefined: `member/wal` in the data directory. */
+  /** The WAL directory. If undefined, `member/wal` in the data directory is used. */
   readonly walDir: string | undefined;
-  /** As written in `--initial-cluster`; used by a member that starts for the first time. */
+  /** The value of `--initial-cluster`; used only on a member's first start. */
   readonly initialCluster: string;
   readonly initialClusterState: "new" | "existing";
   readonly initialClusterToken: string;
@@ -55,18 +55,18 @@ export interface MemberOptions {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly preVote: boolean;
-  /** Whether the first election of a member that finds the others need not wait the whole timeout; absent: it waits. */
+  /** Whether a member that has connected to its peers may campaign before the first election timeout. Default: false. */
   readonly initialElectionTickAdvance?: boolean;
-  /** Whether to leave all other members behind: see force-new-cluster.ts. */
+  /** Whether to remove all other members at startup: see force-new-cluster.ts. */
   readonly forceNewCluster?: boolean;
   readonly strictReconfigCheck: boolean;
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
-  /** Snapshot files to keep; 0: all. */
+  /** Number of snapshot files to retain; 0 means unlimited. */
   readonly maxSnapshots: number;
-  /** Log segments to keep at least; 0: all. */
+  /** Minimum number of WAL segments to retain; 0 means unlimited. */
   readonly maxWals: number;
-  /** Most bytes of the live store; undefined: no quota. */
+  /** Maximum size of the live store in bytes; undefined means no quota. */
   readonly quotaBackendBytes: number | undefined;
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
@@ -75,34 +75,34 @@ export interface MemberOptions {
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
   readonly autoCompaction: AutoCompactionPolicy;
-  /** Whether a member that was started before compares its data with the others' before it serves. */
+  /** Whether a restarted member compares its hash with its peers' before it serves clients. */
   readonly initialCorruptCheck?: boolean;
-  /** Pause between two looks at a downgrade under way; absent: 5 s. */
+  /** Interval between checks of an in-progress downgrade. Default: 5 s. */
   readonly downgradeCheckMs?: number;
-  /** Pause between two comparisons of all data by the leader; absent or 0: none. */
+  /** Interval between the leader's full corruption checks. Absent or 0 disables them. */
   readonly corruptCheckMs?: number;
-  /** Pause between two comparisons of the hashes that compactions take; absent or 0: none. */
+  /** Interval between comparisons of compaction hashes. Absent or 0 disables them. */
   readonly compactHashCheckMs?: number;
-  /** How long a simple token lives after its last use; absent or 0: 300. */
+  /** TTL of a simple token, counted from its last use. Absent or 0 means 300. */
   readonly authTokenTtlSeconds?: number;
-  /** Entries that take longer to apply are logged. */
+  /** Threshold above which applying an entry is logged as slow. */
   readonly warningApplyMs: number;
-  /** How the log is written; simulations take small segments, and syncs that take simulated time. */
+  /** Overrides for WAL settings. Simulations use small segments and fsyncs that take simulated time. */
   readonly walTuning?: WalTuning;
-  /** Found a new cluster as releases before 2.0 did, whose v2 tree holds no members. */
+  /** Whether to bootstrap as releases before 2.0 did, without storing the members in the v2 tree. */
   readonly bootstrapsLegacy?: boolean;
-  /** Fail requests that found no leader in time with the code that 3.4 gave them. */
+  /** Whether requests that time out without a leader fail with gRPC code Unknown, as in etcd 3.4. */
   readonly unknownDeadlines?: boolean;
-  /** The release this member says it is, `3.7.1`. */
+  /** The version that this member reports, such as `3.7.1`. */
   readonly version: string;
 }
 
-/** Heartbeats in an election timeout: raft counts time in them. */
+/** Returns the election timeout in Raft ticks. One tick is one heartbeat interval. */
 export function electionTicks(options: Pick<MemberOptions, "electionMs" | "heartbeatMs">): number {
   return Math.floor(options.electionMs / options.heartbeatMs);
 }
 
-/** Paths inside a data directory, as etcd lays it out; `store` is where our live store differs from its `snap/db`. */
+/** Returns the paths in a data directory. The layout is etcd's, except that `store` replaces `snap/db`. */
 export function memberPaths(options: Pick<MemberOptions, "dataDir" | "walDir">) {
   const member = `${options.dataDir}/member`;
   return {

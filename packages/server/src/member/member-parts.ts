@@ -1,4 +1,4 @@
-/** Lists what a member is made from, and the parts that `createMember` makes of it. */
+/** Types for the inputs of `createMember` and the groups of components that it creates. */
 import type { RawNode } from "@etcd-ts/raft";
 import type { PeerNetwork } from "../ports/index.ts";
 import type { MemberCluster } from "./cluster/member-cluster.ts";
@@ -27,7 +27,7 @@ import type { StateReader } from "./snapshot/state-reader.ts";
 import type { MemberState } from "./start/member-state.ts";
 import type { MemberStorage } from "./start/open-storage.ts";
 
-/** Ports, settings and opened state that a member is made from. */
+/** The ports, settings and opened state from which a member is created. */
 export interface MemberParts {
   readonly ports: MemberPorts;
   readonly options: MemberOptions;
@@ -35,24 +35,24 @@ export interface MemberParts {
   readonly state: MemberState;
   readonly network: PeerNetwork;
   readonly inbox: SnapshotInbox;
-  /** The member cannot go on: its log or store failed. Called once. */
+  /** Called once if the member stops serving because its WAL or store failed. */
   onFatal(error: Error): void;
-  /** The member was removed from its cluster and has stopped serving. Called once. */
+  /** Called once if the member stops serving because it was removed from the cluster. */
   onRemoved(): void;
 }
 
-/** Parts that are made first, and that every other may use. */
+/** Components that are created first and that all others may use. */
 export interface BasicParts extends MemberParts {
   readonly counters: MemberCounters;
   readonly lifetime: Lifetime;
   readonly ids: RequestIds;
   readonly quota: Quota;
   readonly usage: QuotaUsage;
-  /** The consensus core; only `driver` may change it. */
+  /** The Raft core. Only `driver` may modify it. */
   readonly node: RawNode;
 }
 
-/** The driver of the consensus core, and those that follow who leads. */
+/** The Raft driver and the components that track and monitor leadership. */
 export interface CoreParts {
   readonly leader: CurrentLeader;
   readonly stalls: StallGuard;
@@ -60,7 +60,7 @@ export interface CoreParts {
   readonly driver: RaftDriver;
 }
 
-/** Parts that bring the state to the disk behind the log, and to other members. */
+/** The components for backend commits and snapshots. */
 export interface DiskParts {
   readonly commitScheduler: CommitScheduler;
   readonly stateReader: StateReader;
@@ -68,17 +68,17 @@ export interface DiskParts {
   readonly snapshots: SnapshotExchange;
 }
 
-/** The way of a request, there and back. */
+/** The request path: proposals, linearizable reads and the applier. */
 export interface RequestParts {
   readonly proposer: Proposer;
   readonly reads: ReadRounds;
   readonly applier: EntryApplier;
 }
 
-/** All parts that know nothing of the member as a whole. */
+/** All components that do not depend on `Member`. */
 export interface InnerParts extends BasicParts, CoreParts, DiskParts, RequestParts {}
 
-/** Parts that work with the member as a whole. */
+/** The components that depend on `Member`. */
 export interface OuterParts {
   readonly cluster: MemberCluster;
   readonly leaderTasks: LeaderTasks;

@@ -1,6 +1,6 @@
 /**
- * Puts membership changes into the log. The consensus core takes one at a time and drops the others without a word, so each is
- * proposed until it is applied or its wait is given up.
+ * Proposes membership changes. The Raft core accepts one at a time and silently drops the others, so each change is retried until
+ * it is applied or times out.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { ConfChange } from "@etcd-ts/raft";
@@ -11,21 +11,21 @@ import type { PendingRequests, RequestIds } from "../requests/pending-requests.t
 import type { RaftDriver } from "../requests/raft-driver.ts";
 import type { ChangeOutcome } from "./membership-changes.ts";
 
-/** Collaborators of the change proposals: the consensus core's driver, and the requests that wait for their entries. */
+/** Dependencies of `ChangeProposals`: the Raft driver and the table of pending requests. */
 export interface ChangeProposalsParts {
   readonly driver: Pick<RaftDriver, "run">;
   readonly pending: Pick<PendingRequests, "add" | "has">;
   readonly ids: Pick<RequestIds, "next">;
   readonly lifetime: Pick<Lifetime, "isOver">;
   readonly clock: Clock;
-  /** Pause after a change was not taken. */
+  /** Retry delay after the Raft core rejects a proposal. */
   readonly heartbeatMs: number;
 }
 
-/** Proposes membership changes, again where a change of leader has lost them. */
+/** Proposes membership changes, and retries those that were lost, for example in a leader change. */
 export class ChangeProposals {
   readonly #parts: ChangeProposalsParts;
-  /** Changes that were taken or passed on, and are not applied yet. */
+  /** Changes that were accepted or forwarded to the leader, but are not applied yet. */
   readonly #underWay = new Map<bigint, ConfChange>();
 
   constructor(parts: ChangeProposalsParts) {
@@ -40,7 +40,7 @@ export class ChangeProposals {
     return new Promise((resolve) => {
       const done = (error: Error | undefined, response: unknown) => {
         this.#underWay.delete(id);
-        // The core takes the next change only when this one counts as applied, which is at the end of this turn.
+        // Wait for the end of this turn: the Raft core accepts the next change only after it has marked this one as applied.
         clock.endOfTurn(() => resolve(error ?? (response as readonly ReadonlyMember[])));
       };
       pending.add(id, { done, nowMs: clock.nowMs() });
@@ -49,25 +49,25 @@ export class ChangeProposals {
   }
 
   /**
-   * Proposes anew what is lost; to be called when an entry without content was applied. Whoever becomes leader writes one, and so does
-   * a leader in place of a membership change that comes while he may still have another to apply. Changes proposed before it that are
-   * not applied are lost.
+   * Proposes lost changes again. Call it after an empty entry is applied. A new leader appends such an entry, and a leader also
+   * substitutes one for a membership change that arrives while another may be unapplied. Any earlier change that has not been
+   * applied by then is lost.
    */
   proposeLost(): void {
     if (this.#underWay.size === 0) return;
     const changes = [...this.#underWay.values()];
     this.#underWay.clear();
-    // By then the entry counts as applied, and a leader takes the next change.
+    // By the end of the turn the Raft core has marked the entry as applied, so a leader accepts the next change.
     this.#parts.clock.endOfTurn(() => {
       for (const change of changes) this.#propose(change);
     });
   }
 
-  /** Tries until there is a leader that takes it, or the wait is given up. */
+  /** Retries the proposal until the Raft core accepts it or the request times out. */
   #propose(change: ConfChange): void {
     const { driver, pending, clock, heartbeatMs } = this.#parts;
     if (!pending.has(change.id)) return;
-    // Before it is proposed: a lone member applies it meanwhile.
+    // Register first: a single-member cluster may apply the change during the call.
     this.#underWay.set(change.id, change);
     if (driver.run((node) => node.proposeConfChange(change)) === "accepted") return;
     this.#underWay.delete(change.id);

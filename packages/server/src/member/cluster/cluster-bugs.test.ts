@@ -48,8 +48,14 @@ function watchAll({ watchHub }: Member): number[] {
     },
   });
   stream.create({
-    ...{ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), startRevision: 0, watchId: 0 },
-    ...{ progressNotify: false, filters: [], prevKv: false, fragment: false },
+    key: Uint8Array.of(0),
+    rangeEnd: Uint8Array.of(0),
+    startRevision: 0,
+    watchId: 0,
+    progressNotify: false,
+    filters: [],
+    prevKv: false,
+    fragment: false,
   });
   return revisions;
 }

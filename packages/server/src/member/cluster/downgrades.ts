@@ -1,6 +1,6 @@
 /**
- * Downgrades of the cluster's version by one minor release, as `etcdctl downgrade` asks for them. Here they begin and end, in the log;
- * what follows is the leader's task (`leader/version-monitor.ts`). Refusals are etcd's.
+ * Validates, enables and cancels a downgrade of the cluster by one minor version (`etcdctl downgrade`), with etcd's errors. The
+ * downgrade state is replicated through Raft, and the leader acts on it (`leader/version-monitor.ts`).
  */
 import { etcdError, membershippb } from "@etcd-ts/proto";
 import type { Membership } from "../../membership/index.ts";
@@ -10,7 +10,7 @@ import { catchUp } from "../requests/catch-up.ts";
 import type { Propose } from "../requests/proposer.ts";
 import type { ReadDone } from "../requests/read-queue.ts";
 
-/** Collaborators of `Downgrades`: what the cluster has agreed on, and the member's ways to hear of it and to change it. */
+/** Dependencies of `Downgrades`: the cluster version and downgrade state, proposals and linearizable reads. */
 export interface DowngradesParts {
   readonly membership: Pick<Membership, "clusterVersion" | "downgrade">;
   readonly log: Logger;
@@ -18,7 +18,7 @@ export interface DowngradesParts {
   linearizableRead(done: ReadDone): void;
 }
 
-/** Begins and ends downgrades; every call resolves with the reason when it was refused. */
+/** Enables and cancels downgrades. Every method resolves with an error if the request is rejected. */
 export class Downgrades {
   readonly #parts: DowngradesParts;
 
@@ -39,7 +39,7 @@ export class Downgrades {
     return membership.downgrade.enabled ? etcdError("downgradeInProcess") : undefined;
   }
 
-  /** Begins a downgrade; resolves when that is applied. */
+  /** Enables a downgrade, and resolves when the request is applied. */
   async enable(version: string): Promise<Error | undefined> {
     const failure = await this.validate(version);
     if (failure !== undefined) {
@@ -49,7 +49,7 @@ export class Downgrades {
     return this.#propose({ enabled: true, ver: minorBefore(this.#parts.membership.clusterVersion!) });
   }
 
-  /** Ends the downgrade under way; when there is none, that is only logged, as in etcd. */
+  /** Cancels the downgrade in progress. If there is none, it only logs a warning, as etcd does. */
   async cancel(): Promise<Error | undefined> {
     const { membership, log } = this.#parts;
     const failure = await catchUp(this.#parts);

@@ -18,8 +18,12 @@ export interface IsolationParts {
 }
 
 const authReads: ReadonlySet<string> = new Set([
-  ...["authenticate", "authStatus"],
-  ...["authUserGet", "authUserList", "authRoleGet", "authRoleList"],
+  "authenticate",
+  "authStatus",
+  "authUserGet",
+  "authUserList",
+  "authRoleGet",
+  "authRoleList",
 ]);
 
 /** Decides whether the member may serve without a quorum, and tracks whether it does. */
@@ -37,7 +41,7 @@ export class Isolation {
     return this.#isActive;
   }
 
-  /** Enters the state and returns true, unless the member has never served or cannot tell who may read. */
+  /** Enters isolation and returns true. Returns false if the member has never served, or if its auth state may be stale. */
   begin(): boolean {
     const { memberId, membership, raftLog, log, appliedIndex } = this.#parts;
     const hasServed = (membership.member(memberId)?.clientUrls.length ?? 0) > 0;
@@ -60,7 +64,7 @@ export class Isolation {
     return true;
   }
 
-  /** Leaves the state for good. */
+  /** Ends isolation permanently and notifies the listeners. */
   end(): void {
     this.#isActive = false;
     for (const run of [...this.#listeners]) run();

@@ -1,6 +1,6 @@
 /**
- * Renewals and remaining times of leases: only the leader counts them down, so every other member asks it.
- * Errors are etcd's; while there is no leader the question waits for one, within bounds.
+ * Lease renewals and TTL queries. Only the leader tracks lease expiry, so other members forward these requests to it. Without a
+ * leader, a request is retried until it times out. The errors are etcd's.
  */
 import {
   etcdError,
@@ -16,10 +16,10 @@ import type { Clock, PeerAnswer, PeerNetwork } from "../../ports/index.ts";
 
 const retryMs = 50;
 
-/** Outcome of a renewal on the leader: the new time to live in seconds, or why there is none. */
+/** The outcome of a renewal on the leader: the new TTL in seconds, or the reason for failure. */
 export type RenewedHere = { readonly ttl: number } | "leaseNotFound" | "notLeader";
 
-/** Collaborators of `LeaseCalls`: the leases counted down here, and the way to the leader. */
+/** Dependencies of `LeaseCalls`: the local lessor, and the network for forwarding to the leader. */
 export interface LeaseCallsParts {
   readonly lessor: Lessor;
   readonly network: Pick<PeerNetwork, "request">;
@@ -27,12 +27,12 @@ export interface LeaseCallsParts {
   readonly timeoutMs: number;
   leaderId(): bigint;
   isLeader(): boolean;
-  /** Resolves to true when the quorum still follows this member: its view of leases is the one that counts. */
+  /** Resolves to true if a quorum confirms that this member is still the leader, so that its lease state is authoritative. */
   confirmLeadership(): Promise<boolean>;
   proposeCheckpoint(request: Uint8Array, done: (error: Error | undefined) => void): void;
 }
 
-/** Renews leases and reads their remaining time, here or at the leader. */
+/** Renews leases and reads their TTL, locally on the leader and by forwarding otherwise. */
 export class LeaseCalls {
   readonly #parts: LeaseCallsParts;
 
@@ -40,7 +40,7 @@ export class LeaseCalls {
     this.#parts = parts;
   }
 
-  /** Renews a lease, wherever it is counted down; 0 for a lease that is not there. */
+  /** Renews a lease on the leader and returns its TTL, or 0 if the lease does not exist. */
   async renew(id: bigint): Promise<number | Error> {
     const body = LeaseKeepAliveRequest.encode({ id });
     return this.#atLeader(
@@ -55,8 +55,8 @@ export class LeaseCalls {
   }
 
   /**
-   * Renews a lease that this member counts down, if it still leads: a deposed leader that has not noticed would find new
-   * leases missing, and renew some that the new leader lets run out (etcd-io/etcd#15247, #20615).
+   * Renews a lease locally after confirming leadership. A stale leader would report new leases as missing, and renew leases that
+   * the new leader lets expire (etcd-io/etcd#15247, #20615).
    */
   async renewHere(id: bigint): Promise<RenewedHere> {
     if (!(await this.#parts.confirmLeadership())) return "notLeader";
@@ -72,7 +72,7 @@ export class LeaseCalls {
     });
   }
 
-  /** Returns the remaining and the granted time of a lease; `undefined` when there is no such lease. */
+  /** Returns the remaining and granted TTL of a lease, or `undefined` if the lease does not exist. */
   async timeToLive(id: bigint, options: { readonly keys: boolean }): Promise<LeaseTimeToLive | Error | undefined> {
     const request = { leaseTimeToLiveRequest: { id, keys: options.keys } };
     const found = await this.#atLeader<{ lease: LeaseTimeToLive | undefined }>(
@@ -83,7 +83,7 @@ export class LeaseCalls {
     return found instanceof Error ? found : found.lease;
   }
 
-  /** Returns the remaining time as `timeToLive` does, on the leader only; undefined elsewhere. */
+  /** Like `timeToLive`, but never forwards. Returns undefined if this member is not the confirmed leader. */
   async timeToLiveHere(
     id: bigint,
     options: { readonly keys: boolean },
@@ -92,7 +92,7 @@ export class LeaseCalls {
     return { lease: this.#parts.lessor.timeToLive(id, options) };
   }
 
-  /** Tries here and at the leader until one of them answers. */
+  /** Runs `here` if this member is the leader, and otherwise forwards `request` to the leader. Retries until the timeout. */
   async #atLeader<T>(
     here: () => Promise<T | undefined>,
     request: { readonly path: string; readonly body: Uint8Array },
@@ -114,7 +114,7 @@ export class LeaseCalls {
   }
 }
 
-/** Decodes the answer of the leader; undefined when it could not be reached or makes no sense: the next try may find another. */
+/** Decodes the leader's response. Returns undefined, so that the caller retries, if the request failed or the response is invalid. */
 async function answerOrUndefined<T>(answer: Promise<PeerAnswer>, decode: (answer: PeerAnswer) => T) {
   try {
     const received = await answer;

@@ -1,6 +1,6 @@
 /**
- * A member's dealings with the others: what they send and ask, changes of the membership, leases counted down elsewhere,
- * leadership handed over, the cluster's version. The member itself holds the state; here is only what needs a network.
+ * The operations of a member that involve its peers: incoming messages and requests, membership changes, lease forwarding,
+ * leadership transfer and the cluster version. The replicated state itself belongs to `Member`.
  */
 import type { RawNode } from "@etcd-ts/raft";
 import type { Lessor } from "../../lease/index.ts";
@@ -38,10 +38,10 @@ import { proposeVersion } from "./publish.ts";
 import { tellChanges } from "./tell-changes.ts";
 
 const versionPollMs = 5;
-/** Between the removal of this member and its stop: the others have to hear that the removal is committed. */
+/** Delay between this member's removal and its shutdown, so that its peers can learn that the removal is committed. */
 const removalDelayMs = 1_000;
 
-/** The part of a member that dealing with the others uses. */
+/** The subset of `Member` that `MemberCluster` uses. */
 export interface ClusterMember {
   readonly memberId: bigint;
   readonly clusterId: bigint;
@@ -58,7 +58,7 @@ export interface ClusterMember {
   linearizableRead(done: ReadDone): void;
 }
 
-/** Collaborators of `MemberCluster`: the member, its network, and the consensus core with its driver. */
+/** Dependencies of `MemberCluster`: the member, the peer network, and the Raft core and its driver. */
 export interface MemberClusterParts {
   readonly member: ClusterMember;
   readonly ports: Pick<MemberPorts, "clock" | "random" | "log">;
@@ -73,25 +73,25 @@ export interface MemberClusterParts {
   readonly snapshots: Pick<SnapshotExchange, "receive" | "sent" | "send" | "isSendingTo">;
   readonly counters: MemberCounters;
   readonly timeoutMs: number;
-  /** The member was removed from its cluster. */
+  /** Called when this member has been removed from the cluster. */
   onRemoved(): void;
 }
 
-/** Another member as its traffic shows it. */
+/** The connection state of a peer, as observed from its traffic. */
 export interface MemberSight {
   readonly isConnected: boolean;
   readonly release: PeerRelease | undefined;
-  /** Way there and back; undefined while nobody has measured it. */
+  /** The round-trip time; undefined until it has been measured. */
   readonly roundTripMs: number | undefined;
 }
 
-/** Talks to the other members, and does for clients what takes more than one of them. */
+/** Communicates with peers, and runs the client operations that involve more than one member. */
 export class MemberCluster {
   readonly changes: MembershipChanges;
   readonly leases: LeaseCalls;
   readonly downgrades: Downgrades;
   readonly leadership: Leadership;
-  /** Remembers who led since when, and explains requests that timed out. */
+  /** Tracks leader changes and chooses the error for timed-out requests. */
   readonly leaders: LeaderHistory;
   readonly isolation: Isolation;
   readonly #parts: MemberClusterParts;
@@ -111,7 +111,13 @@ export class MemberCluster {
     const { memberId, membership, options } = member;
     const { heartbeatMs, electionMs, unknownDeadlines } = options;
     const shared = {
-      ...{ ...parts, ...parts.ports, memberId, membership, options, heartbeatMs, electionMs },
+      ...parts,
+      ...parts.ports,
+      memberId,
+      membership,
+      options,
+      heartbeatMs,
+      electionMs,
       leaderId: () => member.leaderId,
       isLeader: () => member.isLeader,
       linearizableRead: (done: ReadDone) => member.linearizableRead(done),
@@ -152,8 +158,7 @@ export class MemberCluster {
       ...shared,
       forgetLeader: () => void driver.run((core) => core.forgetLeader()),
     });
-    const mayStand = () => membership.voters.some(({ id }) => id === memberId);
-    this.#electionRetry = new ElectionRetry({ ...shared, mayStand });
+    this.#electionRetry = new ElectionRetry({ ...shared, mayStand: () => isVoter(member) });
     this.#firstElection = new FirstElection({
       ...shared,
       term: () => member.term,
@@ -161,19 +166,17 @@ export class MemberCluster {
     });
     this.#peers = new MemberPeers({
       ...shared,
-      ...{
-        version: options.version,
-        store: member.store,
-        v2: member.v2,
-        leases: this.leases,
-        changes: this.changes,
-        earlyElection: this.#earlyElection,
-      },
+      version: options.version,
+      store: member.store,
+      v2: member.v2,
+      leases: this.leases,
+      changes: this.changes,
+      earlyElection: this.#earlyElection,
       onRemoved: () => this.#removed("peers report that this member has been permanently removed from the cluster"),
     });
   }
 
-  /** Begins to talk to the members that are known. */
+  /** Connects to the known members, and starts the version monitor and the first election. */
   start(known: readonly ReadonlyMember[]): void {
     this.#known = known;
     this.#peers.start(known);
@@ -182,7 +185,7 @@ export class MemberCluster {
     if (this.#parts.member.options.forceNewCluster !== true) this.#leaveIfRemoved();
   }
 
-  /** Cancels everything that waits for its time; messages still arrive until the network is closed. */
+  /** Cancels the election, version and removal timers. Messages still arrive until the network is closed. */
   stop(): void {
     this.#firstElection.stop();
     this.#earlyElection.stop();
@@ -191,18 +194,18 @@ export class MemberCluster {
     this.#removal?.cancel();
   }
 
-  /** Takes up a leader's duties towards the others; to be called when this member has become leader. */
+  /** Resets heartbeat monitoring and checks the cluster version. Call it when this member becomes the leader. */
   lead(): void {
     this.#parts.heartbeats.reset();
     this.#versions.look();
   }
 
-  /** Begins the wait for a leader anew; to be called when the leader, this member's role or its term has changed. */
+  /** Restarts the election retry delay. Call it when the leader, this member's role or the term changes. */
   leaderChanged(): void {
     this.#electionRetry.changed();
   }
 
-  /** Brings the connections in step with the membership, which has changed from `before`, and tells of it in the log. */
+  /** Logs a membership change and updates the peer connections. `before` is the previous member list. */
   follow(before: readonly ReadonlyMember[]): void {
     const { member, ports } = this.#parts;
     const { clusterId, memberId, membership } = member;
@@ -211,24 +214,24 @@ export class MemberCluster {
     this.#leaveIfRemoved();
   }
 
-  /** Proposes membership changes anew that got lost; to be called when an entry without content was applied. */
+  /** Proposes lost membership changes again. Call it after an empty entry is applied. */
   proposeLostChanges(): void {
     this.#changeProposals.proposeLost();
   }
 
-  /** Returns what this member knows of another without asking it. */
+  /** Returns the locally known connection state of a peer, without sending a request. */
   sightOf(id: bigint): MemberSight {
     const { network } = this.#parts;
     const isConnected = network.activeSinceMs(id) !== undefined;
     return { isConnected, release: network.releaseOf(id), roundTripMs: network.roundTripMs?.(id) };
   }
 
-  /** Returns the last entry of the log that each member holds; empty unless this one leads. */
+  /** Returns each member's Raft match index. The map is empty unless this member is the leader. */
   heldIndexes(): ReadonlyMap<bigint, number> {
     return new Map([...this.#parts.node.status().progress].map(([id, { match }]) => [id, match]));
   }
 
-  /** Whether a member is known to run an etcd before this release; those of this make do not count. */
+  /** Returns whether any member is known to run a Go etcd older than `release`. Members running this implementation are ignored. */
   hasEtcdBefore(release: string): boolean {
     const { member, network } = this.#parts;
     return member.membership.members.some(({ id }) => {
@@ -237,13 +240,13 @@ export class MemberCluster {
     });
   }
 
-  /** Throws when this member is a founder that never served, and members of etcd began with more than the log tells. */
+  /** Throws if this member is bootstrapping and Go etcd members started with data that is not in the log, such as a restored snapshot. */
   async checkBootstrapData(): Promise<void> {
     const { member, network, ports } = this.#parts;
     const { store, membership, memberId } = member;
     const others = this.#known.filter(({ id }) => id !== memberId);
     const hasServed = (membership.member(memberId)?.clientUrls.length ?? 0) > 0;
-    // Who joins is sent all of it. Hashes are not to be asked for lightly: etcd reads its whole store for one.
+    // A joining member receives all data anyway. Avoid needless hash requests: etcd reads its whole store for each.
     if (hasServed || member.options.initialClusterState === "existing") return;
     if (others.every(({ id }) => network.releaseOf(id)?.isOurs === true)) return;
     await this.#caughtUp();
@@ -252,7 +255,7 @@ export class MemberCluster {
     await checkBootstrapData({ store, peers, catchUp: () => this.#caughtUp() });
   }
 
-  /** Resolves when everything is applied that was committed before this call, or this member has ended. */
+  /** Resolves when all entries committed before this call are applied, or when this member stops. */
   async #caughtUp(): Promise<void> {
     const { member, ports, lifetime } = this.#parts;
     while ((await catchUp(member)) !== undefined && !lifetime.isOver) {
@@ -260,7 +263,7 @@ export class MemberCluster {
     }
   }
 
-  /** Resolves when the cluster has agreed on a version, or this member has ended. */
+  /** Resolves when the cluster version is set, or when this member stops. */
   async versionDecided(): Promise<void> {
     const { member, ports, lifetime } = this.#parts;
     while (member.membership.clusterVersion === undefined && !lifetime.isOver) {
@@ -268,7 +271,7 @@ export class MemberCluster {
     }
   }
 
-  /** A linearizable read is answered on a leader only when the quorum confirmed it. */
+  /** Confirms leadership with a linearizable read, which succeeds only after a quorum has acknowledged the leader. */
   async #leadershipConfirmed(): Promise<boolean> {
     const { member } = this.#parts;
     return member.isLeader && (await catchUp(member)) === undefined && member.isLeader;
@@ -287,4 +290,8 @@ export class MemberCluster {
     ports.log.warn(reason, { "data-dir": member.options.dataDir, advice: "remove the data directory" });
     this.#removal = ports.clock.setTimer(removalDelayMs, onRemoved);
   }
+}
+
+function isVoter({ membership, memberId }: ClusterMember): boolean {
+  return membership.voters.some(({ id }) => id === memberId);
 }

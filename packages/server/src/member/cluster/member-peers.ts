@@ -1,6 +1,6 @@
 /**
- * Hands what arrives from other members to the parts of this one: messages to the consensus core, questions to whoever
- * answers them. It also keeps the network's peers in step with the membership.
+ * Dispatches incoming peer traffic: Raft messages to the Raft core, and requests to their handlers. Also keeps the network's peer
+ * list in sync with the membership.
  */
 import type { Message } from "@etcd-ts/raft";
 import type { Membership, ReadonlyMember } from "../../membership/index.ts";
@@ -11,7 +11,7 @@ import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { answerSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
 import { answerPeer, type PeerAnswerParts } from "./peer-requests.ts";
 
-/** Collaborators of `MemberPeers`: the network, and the parts of this member that take what arrives. */
+/** Dependencies of `MemberPeers`: the peer network, and the components that handle incoming traffic. */
 export interface MemberPeersParts extends PeerAnswerParts {
   readonly memberId: bigint;
   readonly network: PeerNetwork;
@@ -19,11 +19,11 @@ export interface MemberPeersParts extends PeerAnswerParts {
   readonly driver: Pick<RaftDriver, "run" | "step">;
   readonly snapshots: Pick<SnapshotExchange, "receive" | "sent" | "send" | "isSendingTo">;
   readonly earlyElection: Pick<EarlyElection, "gone">;
-  /** Other members say that this one was removed. */
+  /** Called when a peer reports that this member was removed. */
   onRemoved(): void;
 }
 
-/** Takes what the network delivers. */
+/** Receives messages, snapshots, requests and events from the peer network. */
 export class MemberPeers implements PeerReceiver {
   readonly #parts: MemberPeersParts;
 
@@ -31,13 +31,13 @@ export class MemberPeers implements PeerReceiver {
     this.#parts = parts;
   }
 
-  /** Makes the members known and lets the network deliver. */
+  /** Adds the members as peers and starts the network. */
   start(members: readonly ReadonlyMember[]): void {
     for (const { id, peerUrls } of members) this.#parts.network.addPeer(id, peerUrls);
     this.#parts.network.start(this);
   }
 
-  /** Brings the peers in step with the membership, which has changed from `before`. */
+  /** Updates the network's peers after a membership change. `before` is the previous member list. */
   follow(before: readonly ReadonlyMember[]): void {
     const { network, membership, memberId } = this.#parts;
     for (const { id, peerUrls } of membership.members) if (id !== memberId) network.addPeer(id, peerUrls);

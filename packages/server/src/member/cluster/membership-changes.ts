@@ -1,7 +1,7 @@
 /**
- * Changes of the membership as operators ask for them: checked against what is known here, proposed, and answered with the
- * members that follow. The checks protect the quorum (`--strict-reconfig-check`) and only refuse; whether a change still
- * holds is decided again, alike on every member, when it is applied.
+ * Handles membership change requests: validates them against local state, proposes them, and returns the resulting member list.
+ * The checks protect the quorum (`--strict-reconfig-check`) and can only reject a request. Every member validates the change
+ * again, deterministically, when it applies it.
  */
 import { type EtcdError, type EtcdErrorCode, errorCodeOfText, etcdError } from "@etcd-ts/proto";
 import { type ConfChange, ConfChangeType, noBytes, type Status } from "@etcd-ts/raft";
@@ -23,16 +23,16 @@ import {
 import type { Clock, Logger, PeerAnswer, PeerNetwork } from "../../ports/index.ts";
 import type { MemberCounters } from "../member-metrics.ts";
 
-/** A peer counts as connected when it has been for this long. */
+/** Minimum connection age for a peer to count as healthy. */
 const healthIntervalMs = 5_000;
-/** A learner is in sync when it holds this share of the leader's log. */
+/** A learner is in sync when its match index reaches this fraction of the leader's. */
 const readyShare = 0.9;
 const promoteRetryMs = 100;
 
-/** The members after the change, or why there was none. */
+/** The member list after a change, or the error that prevented it. */
 export type ChangeOutcome = readonly ReadonlyMember[] | Error;
 
-/** Collaborators of `MembershipChanges`: the membership, the connections, and the proposal of a change. */
+/** Dependencies of `MembershipChanges`: the membership, peer connection state, and a way to propose a change. */
 export interface MembershipChangesParts {
   readonly memberId: bigint;
   readonly membership: Pick<Membership, "member" | "members" | "voters">;
@@ -44,13 +44,13 @@ export interface MembershipChangesParts {
   readonly timeoutMs: number;
   status(): Status;
   leaderId(): bigint;
-  /** Sees to it that a member that is to be removed does not lead; resolves whether or not that worked. */
+  /** Moves leadership away from a member that is about to be removed. Resolves even if the transfer fails. */
   releaseLeadership(id: bigint): Promise<void>;
-  /** Proposes the change and waits until it was applied or given up. */
+  /** Proposes the change and waits until it is applied or fails. */
   configure(change: Omit<ConfChange, "id">): Promise<ChangeOutcome>;
 }
 
-/** Adds, removes, moves and promotes members, after checks that protect the quorum. */
+/** Adds, removes, updates and promotes members, after checks that protect the quorum. */
 export class MembershipChanges {
   readonly #parts: MembershipChangesParts;
 
@@ -76,7 +76,7 @@ export class MembershipChanges {
     return members instanceof Error ? members : { member, members };
   }
 
-  /** Removes a member for good. */
+  /** Removes a member from the cluster permanently. */
   async remove(id: bigint): Promise<ChangeOutcome> {
     const refusal = this.#mayRemove(id);
     if (refusal !== undefined) return this.#refuse("rejecting member remove request", refusal);
@@ -84,16 +84,16 @@ export class MembershipChanges {
     return this.#parts.configure({ type: ConfChangeType.removeNode, nodeId: id, context: noBytes });
   }
 
-  /** Changes where a member is reached. */
+  /** Updates the peer URLs of a member. */
   async update(id: bigint, peerUrls: readonly string[]): Promise<ChangeOutcome> {
     const urls = parseUrls(peerUrls);
     if (!urls.ok || !urls.value.every(canConnectTo)) return etcdError("memberBadUrls");
-    // What is stored is what was checked: without blanks around it.
+    // Store the URLs as they were validated, without surrounding whitespace.
     const member = { id, name: "", peerUrls: peerUrls.map((url) => url.trim()), clientUrls: [], isLearner: false };
     return this.#parts.configure({ type: ConfChangeType.updateNode, nodeId: id, context: encodeMember(member) });
   }
 
-  /** Makes a learner a voter; only the leader knows whether it is ready, so another member asks it. */
+  /** Promotes a learner to a voter. Only the leader knows whether the learner is in sync, so other members forward the request. */
   async promote(id: bigint): Promise<ChangeOutcome> {
     const { clock, timeoutMs } = this.#parts;
     const deadlineMs = clock.nowMs() + timeoutMs;
@@ -107,7 +107,7 @@ export class MembershipChanges {
     return etcdError(this.#parts.leaderId() === 0n ? "noLeader" : "timeout");
   }
 
-  /** Makes a learner a voter if this member leads; fails with `notLeader` elsewhere. */
+  /** Promotes a learner if this member is the leader; otherwise fails with `notLeader`. */
   async promoteHere(id: bigint): Promise<ChangeOutcome> {
     const outcome = await this.#promoteHere(id);
     const { learnerPromoteSuccesses, learnerPromoteFailures } = this.#parts.counters;
@@ -131,7 +131,7 @@ export class MembershipChanges {
       const request = { method: "POST", path: `/members/promote/${id}`, body: noBytes } as const;
       return promotionOutcome(await network.request(leaderId(), request));
     } catch {
-      // No leader, or it cannot be reached: the next try may find another.
+      // There is no leader, or it is unreachable. The caller retries.
       return undefined;
     }
   }
@@ -141,7 +141,7 @@ export class MembershipChanges {
     if (!strict) return undefined;
     if (!member.isLearner && !canAddVoter(membership.members)) return etcdError("memberNotEnoughStarted");
     const voters = membership.voters.length;
-    // A cluster of one may always grow: nobody else could object.
+    // A single-voter cluster may always grow; it has no peers whose health could be checked.
     if (voters === 1 || this.#connectedCount() >= quorum(voters + 1)) return undefined;
     return etcdError("unhealthy");
   }
@@ -150,7 +150,7 @@ export class MembershipChanges {
     const { strict, membership, network, memberId } = this.#parts;
     if (!strict || membership.member(id)?.isLearner === true) return undefined;
     if (!canRemoveVoter(membership.members, id)) return etcdError("memberNotEnoughStarted");
-    // One that is down is no part of the active quorum.
+    // A member that is down is not part of the active quorum, so removing it is safe.
     if (id !== memberId && network.activeSinceMs(id) === undefined) return undefined;
     return this.#connectedCount() - 1 < quorum(membership.voters.length - 1) ? etcdError("unhealthy") : undefined;
   }
@@ -166,12 +166,12 @@ export class MembershipChanges {
     return strict && !canPromote(membership.members) ? etcdError("memberNotEnoughStarted") : undefined;
   }
 
-  /** Voters, this member included, that have been connected for long enough. */
+  /** Returns the number of voters, including this member, that have been connected for at least `healthIntervalMs`. */
   #connectedCount(): number {
     return this.#parts.membership.voters.length - this.#unconnected().length;
   }
 
-  /** Ids of the voters that have not been connected for long enough. */
+  /** Returns the IDs of the voters that have not been connected for `healthIntervalMs`. */
   #unconnected(): bigint[] {
     const { membership, memberId, network, clock } = this.#parts;
     const sinceMs = clock.nowMs() - healthIntervalMs;
@@ -179,7 +179,7 @@ export class MembershipChanges {
     return membership.voters.map(({ id }) => id).filter((id) => !isConnected(id));
   }
 
-  /** Logs the refusal, with the members that stand in the way and how long they are connected, and returns it. */
+  /** Logs a rejected request with the unhealthy voters and their connection ages, and returns the error. */
   #refuse(what: string, error: EtcdError): EtcdError {
     const { log, memberId, network, clock } = this.#parts;
     const connectedMs = (id: bigint) => {
@@ -205,7 +205,7 @@ const promotionErrors: Readonly<Record<string, EtcdErrorCode>> = {
   "membership: can only promote a learner member": "memberNotLearner",
 };
 
-/** Decodes the answer of the leader to a promotion; undefined when it has to be asked again. */
+/** Decodes the leader's response to a forwarded promotion. Returns undefined if the request should be retried. */
 function promotionOutcome({ status, body }: PeerAnswer): ChangeOutcome | undefined {
   const text = new TextDecoder().decode(body).trim();
   if (status === 200) {

@@ -1,6 +1,6 @@
 /**
- * Answers the one-off requests of other members: who belongs to the cluster, which versions are in use, what this one holds, and
- * what only the leader can say about leases and learners. Paths, statuses and texts are etcd's.
+ * Handles HTTP requests from peers: the member list, versions, key hashes, and the leader-only lease and learner promotion
+ * requests. Paths, status codes and messages match etcd's.
  */
 import { EtcdError, LeaseKeepAliveRequest, LeaseKeepAliveResponse, leasepb, type ResponseHeader } from "@etcd-ts/proto";
 import { encodeMembers, type Membership } from "../../membership/index.ts";
@@ -14,10 +14,10 @@ import { holdsV2Path } from "../snapshot/missing-v2.ts";
 import type { LeaseCalls } from "./lease-calls.ts";
 import type { MembershipChanges } from "./membership-changes.ts";
 
-/** State and calls that the answers are made from. */
+/** The state and operations that the peer request handlers use. */
 export interface PeerAnswerParts {
   readonly membership: Pick<Membership, "members" | "clusterVersion" | "downgrade">;
-  /** The release of this member. */
+  /** The version that this member reports. */
   readonly version: string;
   readonly store: Pick<MvccStore, "hashKv">;
   readonly v2: Pick<V2Store, "hasKeys">;
@@ -29,7 +29,7 @@ export interface PeerAnswerParts {
 const promotePrefix = "/members/promote/";
 const noHeader: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
 
-/** Answers one request of another member; what no path is for gets status 404. */
+/** Handles one request from a peer. An unknown path returns status 404. */
 export async function answerPeer(parts: PeerAnswerParts, request: PeerRequest): Promise<PeerAnswer> {
   const { method, path, body } = request;
   const { membership, version } = parts;
@@ -40,10 +40,10 @@ export async function answerPeer(parts: PeerAnswerParts, request: PeerRequest): 
       return json(200, JSON.stringify({ etcdserver: version, etcdcluster: cluster, storage: cluster }));
     }
     if (path === "/downgrade/enabled") {
-      // A member of the older release joins or not by this word, so it must not be an old one.
+      // Use a linearizable read: a member of the older release decides from this value whether it may join.
       const failure = await catchUp(parts);
       if (failure !== undefined) return text(500, `failed linearized read: ${failure.message}`);
-      // Without a line end: members of etcd read nothing but the word.
+      // No trailing newline: etcd parses the whole body as a boolean.
       const word = new TextEncoder().encode(String(membership.downgrade.enabled));
       return { status: 200, headers: { "Content-Type": "text/plain" }, body: word };
     }
@@ -91,7 +91,7 @@ const promoteStatuses: Readonly<Record<string, number>> = {
   "etcdserver: request timed out": 408,
 };
 
-/** Members among themselves use membership's own words. */
+/** Peer responses use the messages of etcd's membership package instead of the client-facing ones. */
 const promoteTexts: Readonly<Record<string, string>> = {
   "etcdserver: member not found": "membership: ID not found",
   "etcdserver: can only promote a learner member": "membership: can only promote a learner member",

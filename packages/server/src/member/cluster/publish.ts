@@ -1,7 +1,7 @@
 /**
- * Writes into the log what members say of themselves and of the cluster: a started member's name and client URLs, and the version that
- * the leader found all members to be fit for. Until both are applied a member serves no clients, so whatever it answers is from a
- * joined, caught-up state. Members that know other forms of these requests get them in theirs (`apply/entry-forms.ts`).
+ * Proposes a started member's attributes (name and client URLs) and the cluster version that the leader decided. A member is not
+ * ready until both are applied, which ensures that it has joined the cluster and caught up. Peers that expect these requests in
+ * another form receive them converted (`apply/entry-forms.ts`).
  */
 import { membershippb } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";
@@ -9,7 +9,7 @@ import type { Clock } from "../../ports/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import type { Propose } from "../requests/proposer.ts";
 
-/** The part of a member that publishing uses. */
+/** The subset of `Member` that publishing uses. */
 export interface PublishingMember {
   readonly memberId: bigint;
   readonly options: Pick<MemberOptions, "name" | "heartbeatMs" | "electionMs">;
@@ -20,11 +20,13 @@ export interface PublishingMember {
 }
 
 /**
- * Resolves when the cluster has a version and the member's attributes are applied; tries until the member stops, a heartbeat after
- * each failure. Without that pause a member that knows no leader would never hear of one: a proposal is refused at once then. One
- * without an answer is repeated after two heartbeats, then after twice that time, up to an election timeout: those made before the
- * leader's streams are open get lost, and a member that is started again would not serve until their time is up. It does no harm when
- * both are applied.
+ * Publishes the member's attributes. Resolves when the cluster version is set and the attributes are applied; retries until the
+ * member stops.
+ *
+ * Retries wait one heartbeat interval; a proposal that fails synchronously would otherwise starve the event loop, and the member
+ * would never learn of a leader. An attempt times out after two heartbeat intervals, doubling up to an election timeout.
+ * Proposals sent before the leader's streams are open are lost, and a restarted member would otherwise not serve until the full
+ * request timeout. Applying a duplicate is harmless.
  */
 export async function publishSelf(
   member: PublishingMember,
@@ -37,12 +39,12 @@ export async function publishSelf(
     memberAttributes: { name, clientUrls: [...clientUrls] },
   });
   let isPublished = false;
-  for (let patienceMs = 2 * heartbeatMs; member.failure === undefined && !member.stopping; patienceMs *= 2) {
+  for (let timeoutMs = 2 * heartbeatMs; member.failure === undefined && !member.stopping; timeoutMs *= 2) {
     await new Promise<void>((resolve) => {
-      const patience = clock.setTimer(Math.min(patienceMs, electionMs), resolve);
+      const timer = clock.setTimer(Math.min(timeoutMs, electionMs), resolve);
       member.propose("clusterMemberAttrSet", request, (error) => {
         isPublished ||= error === undefined;
-        patience.cancel();
+        timer.cancel();
         resolve();
       });
     });
@@ -52,7 +54,7 @@ export async function publishSelf(
   throw member.failure ?? new Error("the member stopped before it was published");
 }
 
-/** Writes down a version of the cluster; resolves when that was applied or given up. */
+/** Proposes a cluster version. Resolves when the proposal is applied or fails. */
 export async function proposeVersion(member: Pick<PublishingMember, "propose">, version: string): Promise<void> {
   const request = membershippb.ClusterVersionSetRequest.encode({ ver: version });
   await new Promise<void>((resolve) => member.propose("clusterVersionSet", request, () => resolve()));

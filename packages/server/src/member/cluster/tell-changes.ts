@@ -1,15 +1,15 @@
-/** Tells in the log how the members of the cluster have changed, in etcd's words: operators' alerts read them. */
+/** Logs membership changes with etcd's messages, which operators' alerts match on. */
 import { formatId, type ReadonlyMember } from "../../membership/index.ts";
 import type { Logger } from "../../ports/index.ts";
 
-/** The member that tells, and where. */
+/** The logger, and the IDs to include in each log line. */
 export interface Teller {
   readonly log: Pick<Logger, "info">;
   readonly clusterId: bigint;
   readonly memberId: bigint;
 }
 
-/** Logs a line for every member that was added, promoted, given other addresses or removed. */
+/** Logs one line for each member that was added, promoted, updated or removed. */
 export function tellChanges(
   { log, clusterId, memberId }: Teller,
   { before, now }: { readonly before: readonly ReadonlyMember[]; readonly now: readonly ReadonlyMember[] },

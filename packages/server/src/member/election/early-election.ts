@@ -1,32 +1,33 @@
 /**
- * A leader whose process has ended need not be waited for. Where its machine answers that nobody listens any more, a follower
- * forgets it, so that it may vote for others, and stands for election itself after a short random time.
+ * Speeds up failover when the leader's process exits. If the leader's host refuses connections, a follower forgets the leader, so
+ * that it can vote for others, and campaigns after a short random delay instead of a full election timeout.
  *
- * That the leader is gone is a guess. If it is wrong, pre-vote keeps the peace: members that still hear the leader refuse,
- * and a message of the leader within the random time calls the election off. Without pre-vote nothing is done early.
+ * A refused connection does not prove that the leader is down. Pre-vote makes a false positive harmless: members that still
+ * receive the leader's messages reject the pre-vote, and a message from the leader during the delay cancels the campaign. This
+ * feature is disabled without pre-vote.
  */
 
 import { formatId } from "../../membership/index.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 
-/** Part of an election timeout within which the survivors stand, each at its own time so that votes do not split. */
+/** Maximum random delay before campaigning, as a fraction of the election timeout. The jitter avoids split votes. */
 const spreadPerElection = 0.1;
 
-/** Collaborators of `EarlyElection`: a clock, randomness, and the consensus core that stands. */
+/** Dependencies of `EarlyElection`: a clock, randomness, and operations on the Raft core. */
 export interface EarlyElectionParts {
   readonly memberId: bigint;
   readonly clock: Pick<Clock, "setTimer">;
   readonly random: Pick<Random, "below">;
   readonly log: Logger;
   readonly options: Pick<MemberOptions, "electionMs" | "preVote">;
-  /** 0n while there is none. */
+  /** Returns the leader's ID, or 0n if there is no leader. */
   leaderId(): bigint;
   forgetLeader(): void;
   campaign(): void;
 }
 
-/** Lets this member stand for election as soon as the process of the leader has ended. */
+/** Starts an election early when the leader's process appears to have exited. */
 export class EarlyElection {
   readonly #parts: EarlyElectionParts;
   #timer: Timer | undefined;
@@ -35,7 +36,7 @@ export class EarlyElection {
     this.#parts = parts;
   }
 
-  /** Stands for election soon if this peer led; to be called when its process seems to have ended. */
+  /** Schedules a campaign if this peer is the leader. Call it when the peer's process appears to have exited. */
   gone(id: bigint): void {
     const { memberId, leaderId, options, clock, random, log, forgetLeader, campaign } = this.#parts;
     if (id !== leaderId() || id === memberId || !options.preVote || this.#timer !== undefined) return;

@@ -1,11 +1,12 @@
 /**
- * `--initial-election-tick-advance`: a member that starts and finds others, but no leader, need not wait a whole election timeout before
- * it stands. Once it is connected with a quorum it asks the others by pre-vote: whoever hears a leader refuses, so that a member that
- * comes back to a working cluster disturbs nobody. Members that start together stand one after the other, by their ids, so that votes
- * do not split; a term that began meanwhile means that an election is under way.
+ * Implements `--initial-election-tick-advance`: a starting member that finds peers but no leader campaigns before the first
+ * election timeout. Once connected to a quorum, it starts a pre-vote. Members that have a leader reject it, so rejoining a
+ * healthy cluster is not disruptive. Members that start together campaign in ID order to avoid split votes, and skip their turn
+ * if the term has changed, which means that an election is in progress.
  *
- * Without pre-vote standing would depose a leader. There the timeout is moved forward as in etcd, to two ticks before its end, once two
- * peers are connected: time for a leader to make itself heard. A member that finds nobody for five seconds waits as usual.
+ * Without pre-vote, a campaign would depose the leader. In that case, as in etcd, the election timer is advanced to two ticks
+ * before it expires once two peers are connected, which leaves time for a heartbeat to arrive. A member that has too few peers
+ * after five seconds waits for the normal timeout.
  */
 import type { Membership } from "../../membership/index.ts";
 import type { Clock, Logger, PeerNetwork, Timer } from "../../ports/index.ts";
@@ -13,13 +14,13 @@ import { electionTicks, type MemberOptions } from "../member-options.ts";
 
 const lookEveryMs = 10;
 const looksMax = 500;
-/** Part of an election timeout that each member leaves to those before it: a quick election takes less. */
+/** Delay between the campaigns of successive members, as a fraction of the election timeout. A fast election finishes within it. */
 const turnPerElection = 0.05;
-/** Peers whose connection says, without pre-vote, that a leader could be heard. */
+/** Connected peers required, without pre-vote, to assume that a leader's heartbeats would arrive. */
 const peersMin = 2;
 const ticksLeft = 2;
 
-/** Collaborators of `FirstElection`: the connections, and the consensus core that stands. */
+/** Dependencies of `FirstElection`: peer connection state and operations on the Raft core. */
 export interface FirstElectionParts {
   readonly memberId: bigint;
   readonly membership: Pick<Membership, "voters">;
@@ -29,12 +30,12 @@ export interface FirstElectionParts {
   readonly options: Pick<MemberOptions, "initialElectionTickAdvance" | "electionMs" | "heartbeatMs" | "preVote">;
   leaderId(): bigint;
   term(): number;
-  /** Lets a tick of raft's time pass. */
+  /** Advances the Raft clock by one tick. */
   tick(): void;
   campaign(): void;
 }
 
-/** Brings forward the first election of a member that finds others, but no leader. */
+/** Starts the first election early on a member that finds peers but no leader. */
 export class FirstElection {
   readonly #parts: FirstElectionParts;
   #timer: Timer | undefined;
@@ -44,7 +45,7 @@ export class FirstElection {
     this.#parts = parts;
   }
 
-  /** Begins to look for peers; called once. */
+  /** Starts polling for connected peers. Call it once. */
   start(): void {
     if (this.#parts.options.initialElectionTickAdvance === true) this.#lookLater();
   }

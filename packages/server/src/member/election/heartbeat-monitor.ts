@@ -1,12 +1,12 @@
 /**
- * Notices heartbeats that leave late: a leader that takes longer than two heartbeat intervals between two to the same member is
- * overloaded, as a rule by its disk. Counted and logged as in etcd.
+ * Detects late heartbeats. A gap of more than two heartbeat intervals between heartbeats to the same member means that the leader
+ * is overloaded, usually by a slow disk. Late heartbeats are counted and logged as in etcd.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import { formatId } from "../../membership/index.ts";
 import type { Clock, Counter, Logger } from "../../ports/index.ts";
 
-/** The clock that heartbeats are timed by, and where late ones are counted and logged. */
+/** The clock that times heartbeats, and the counter and logger for late ones. */
 export interface HeartbeatMonitorParts {
   readonly clock: Pick<Clock, "nowMs">;
   readonly log: Logger;
@@ -14,7 +14,7 @@ export interface HeartbeatMonitorParts {
   readonly failures: Counter;
 }
 
-/** Counts and logs heartbeats that leave late. */
+/** Counts and logs heartbeats that are sent late. */
 export class HeartbeatMonitor {
   readonly #parts: HeartbeatMonitorParts;
   readonly #sentMs = new Map<bigint, number>();
@@ -23,7 +23,7 @@ export class HeartbeatMonitor {
     this.#parts = parts;
   }
 
-  /** Checks the time if the message is a heartbeat; to be called for each that leaves. */
+  /** Checks whether a heartbeat is late, and ignores other message types. Call it for each outgoing message. */
   sending({ type, to }: Message): void {
     if (type !== MessageType.heartbeat) return;
     const { clock, log, heartbeatMs, failures } = this.#parts;
@@ -40,7 +40,7 @@ export class HeartbeatMonitor {
     });
   }
 
-  /** Forgets earlier heartbeats; to be called when leadership begins or ends. */
+  /** Clears the recorded send times. Call it when leadership is gained or lost. */
   reset(): void {
     this.#sentMs.clear();
   }

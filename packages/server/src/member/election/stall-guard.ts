@@ -1,29 +1,29 @@
 /**
- * Detects a stalled leader: its disk has not finished an fsync, or its event loop has not run, for longer than
- * an election timeout. Its connections stay healthy, so no follower would start an election; the leader transfers leadership itself.
+ * Detects a stalled leader: one whose disk has not completed a WAL append, or whose event loop has not run, for longer than an
+ * election timeout. Its connections stay healthy, so no follower would start an election; the leader transfers leadership itself.
  *
- * Invariants: one attempt an election timeout; after a stalled event loop only when a tick later this member still leads, for
- * what arrived meanwhile may have deposed it already.
+ * Invariants: at most one attempt per election timeout. After an event loop stall, the transfer starts only if this member is
+ * still the leader one tick later, because messages received during the stall may already have deposed it.
  */
 import type { Clock, Logger } from "../../ports/index.ts";
 
-/** The clock that stalls are measured by, and the way to hand leadership over. */
+/** Dependencies of `StallGuard`: a clock, the leadership state and the transfer operation. */
 export interface StallGuardParts {
   readonly clock: Pick<Clock, "nowMs">;
   readonly log: Logger;
   readonly electionMs: number;
   isLeader(): boolean;
-  /** Whether there is another voter to lead. */
+  /** Returns whether there is another voter to transfer leadership to. */
   hasSuccessor(): boolean;
-  /** Hands leadership to another member; the outcome shows by itself. */
+  /** Starts a leadership transfer without waiting for the result. */
   giveAway(): void;
 }
 
-/** Gives leadership away when the disk or the event loop of this leader stalls. */
+/** Transfers leadership when the leader's disk or event loop stalls. */
 export class StallGuard {
   readonly #parts: StallGuardParts;
   #lastTickMs: number;
-  /** Appends that the disk has not finished, and since when it has finished none of them. */
+  /** The number of in-flight WAL appends, and the time since which none has completed. */
   #appends = 0;
   #appendsSinceMs = 0;
   #loopStalled = false;
@@ -34,25 +34,25 @@ export class StallGuard {
     this.#lastTickMs = parts.clock.nowMs();
   }
 
-  /** Notes that something is handed to the log. */
+  /** Records the start of a WAL append. */
   appendBegan(): void {
     if (this.#appends++ === 0) this.#appendsSinceMs = this.#parts.clock.nowMs();
   }
 
-  /** Notes that the log has finished an append, well or not. */
+  /** Records the completion of a WAL append, successful or not. */
   appendEnded(): void {
     this.#appends--;
     this.#appendsSinceMs = this.#parts.clock.nowMs();
   }
 
-  /** Looks for stalls; called with every tick. */
+  /** Checks for a stall. Call it on every tick. */
   tick(): void {
     const { clock, electionMs } = this.#parts;
     const nowMs = clock.nowMs();
     const pausedMs = nowMs - this.#lastTickMs;
     this.#lastTickMs = nowMs;
     if (pausedMs > electionMs) {
-      // What the disk finished meanwhile has not been told yet either.
+      // Completions of disk writes could not be delivered during the pause, so restart the disk timer.
       this.#appendsSinceMs = nowMs;
       this.#loopStalled = true;
       return;

@@ -1,20 +1,21 @@
 /**
- * The check of a founder that begins with nothing while others were restored from a snapshot: what they began with stands in no log, so this
- * member would never have it. Members of etcd before 3.6 would let it serve other data, later ones let it wait for a version for ever.
+ * Detects a member that bootstraps empty while its peers were restored from a snapshot. The restored data is not in the Raft log,
+ * so this member would never receive it. With etcd peers before 3.6 it would serve different data; with later ones it would wait
+ * forever for a cluster version.
  */
 import { formatId } from "../../membership/index.ts";
 import type { MvccStore } from "../../mvcc/index.ts";
 import type { PeerHashes } from "./peer-hashes.ts";
 
-/** The member's own data, and the way to those of the others. */
+/** The local store, and access to the peers' revisions. */
 export interface BootstrapCheckParts {
   readonly store: Pick<MvccStore, "currentRevision">;
   readonly peers: Pick<PeerHashes, "at">;
-  /** Resolves when everything is applied that was committed before the call. */
+  /** Resolves when all entries committed before the call are applied. */
   catchUp(): Promise<void>;
 }
 
-/** Throws when another member holds later revisions than the log leads to. */
+/** Throws if a peer is at a higher revision than applying the Raft log produces. */
 export async function checkBootstrapData({ store, peers, catchUp }: BootstrapCheckParts): Promise<void> {
   const others = await peers.at(0);
   await catchUp();

@@ -1,6 +1,6 @@
 /**
- * The check that a leader makes of the hashes which members take when they compact (`CompactHashCheck`): it costs next to nothing,
- * because nobody hashes anything for it. A revision is checked when all members have its hash; until then the next older one is tried.
+ * The leader's comparison of the hashes that members compute during compaction (`CompactHashCheck`). It is cheap, because it
+ * needs no extra hashing. If some member has no hash for a revision, the next older revision is tried.
  */
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import { formatId } from "../../membership/index.ts";
@@ -9,18 +9,18 @@ import type { Logger } from "../../ports/index.ts";
 import { findOutvoted, type Vote } from "./outvoted.ts";
 import type { PeerHash, PeerHashes } from "./peer-hashes.ts";
 
-/** The hashes of the leader and of the others, and what it does about a difference. */
+/** Dependencies of `CompactHashCheck`: the local and peer hashes, and a way to raise the alarm. */
 export interface CompactHashCheckParts {
   readonly memberId: bigint;
   readonly store: Pick<MvccStore, "compactionHashes">;
   readonly peers: Pick<PeerHashes, "at">;
   readonly log: Logger;
   readonly timeoutMs: number;
-  /** Raises a CORRUPT alarm for a member, 0n for an unknown one. */
+  /** Raises a CORRUPT alarm for a member. ID 0n means that the corrupt member is unknown. */
   raise(memberId: bigint): void;
 }
 
-/** Compares the hashes of compactions, each revision until all members agreed on it. */
+/** Compares compaction hashes across members, skipping revisions on which all have already agreed. */
 export class CompactHashCheck {
   readonly #parts: CompactHashCheckParts;
   /** The newest revision that all members agreed on. */
@@ -30,7 +30,7 @@ export class CompactHashCheck {
     this.#parts = parts;
   }
 
-  /** Makes one check; a difference raises an alarm. */
+  /** Runs one check, and raises an alarm on a mismatch. */
   async run(): Promise<void> {
     const { memberId, store, peers, log, timeoutMs } = this.#parts;
     const timeout = formatGoDuration(timeoutMs);
@@ -45,7 +45,7 @@ export class CompactHashCheck {
     log.info("finished compaction hash check", { "number-of-hashes-checked": checkedCount });
   }
 
-  /** Returns whether the revision settles the matter: all members agree on it, or some were found to differ. */
+  /** Compares the hashes at one revision. Returns whether the result is conclusive: all members agree, or there is a mismatch. */
   #compare(own: HashKv, answers: readonly PeerHash[]): boolean {
     const { memberId, log } = this.#parts;
     const votes: Vote[] = [{ id: memberId, hash: own.hash }];

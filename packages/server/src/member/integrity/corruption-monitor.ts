@@ -1,7 +1,7 @@
 /**
- * Compares the members' data now and then while this member leads: everything they hold every `--corrupt-check-time`, the hashes of
- * compactions every `--compact-hash-check-time` when that check is on. A difference raises the CORRUPT alarm, which lets nobody write
- * until an operator has put it right.
+ * Runs the periodic corruption checks on the leader: a full hash comparison every `--corrupt-check-time` and, if enabled, a
+ * comparison of compaction hashes every `--compact-hash-check-time`. A mismatch raises the CORRUPT alarm, which blocks writes
+ * until an operator disarms it.
  */
 import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
 import type { Alarms } from "../../alarm/index.ts";
@@ -16,7 +16,7 @@ import { CompactHashCheck } from "./compact-hash-check.ts";
 import type { PeerHashes } from "./peer-hashes.ts";
 import { checkPeriodically } from "./periodic-check.ts";
 
-/** The part of a member that the checks use. */
+/** The subset of `Member` that the corruption checks use. */
 export interface CheckedMember {
   readonly memberId: bigint;
   readonly isLeader: boolean;
@@ -26,30 +26,30 @@ export interface CheckedMember {
   linearizableRead(done: ReadDone): void;
 }
 
-/** Collaborators of `CorruptionMonitor`, and how often it checks. */
+/** Dependencies of `CorruptionMonitor`, and its check intervals. */
 export interface CorruptionMonitorParts {
   readonly member: CheckedMember;
   readonly peers: PeerHashes;
   readonly clock: Clock;
   readonly log: Logger;
   readonly timeoutMs: number;
-  /** Pause between two comparisons of all data; 0 or absent: none. */
+  /** Interval between full hash comparisons. Absent or 0 disables them. */
   readonly corruptCheckMs?: number | undefined;
-  /** Pause between two comparisons of compaction hashes; 0 or absent: none. */
+  /** Interval between comparisons of compaction hashes. Absent or 0 disables them. */
   readonly compactHashCheckMs?: number | undefined;
 }
 
-/** Runs the checks of a leader. */
+/** Runs the periodic corruption checks while this member is the leader. */
 export class CorruptionMonitor {
   readonly #parts: CorruptionMonitorParts;
-  /** The timer of each check, by its pause. */
+  /** The pending timer of each check, keyed by the check function. */
   readonly #timers = new Map<() => Promise<void>, Timer>();
 
   constructor(parts: CorruptionMonitorParts) {
     this.#parts = parts;
   }
 
-  /** Begins to keep time; called once. */
+  /** Starts the timers of the enabled checks. Call it once. */
   start(): void {
     const { member, log, corruptCheckMs = 0, compactHashCheckMs = 0 } = this.#parts;
     const { memberId, store } = member;
@@ -65,12 +65,12 @@ export class CorruptionMonitor {
     }
   }
 
-  /** Ends it; a check under way comes to nothing. */
+  /** Cancels the timers. A check in progress is not interrupted. */
   stop(): void {
     for (const timer of this.#timers.values()) timer.cancel();
   }
 
-  /** Checks at a steady pace, one check at a time, and only while this member leads. */
+  /** Runs `check` at a fixed interval while this member is the leader, skipping a run if the previous one has not finished. */
   #every(pauseMs: number, check: () => Promise<void>): void {
     const { clock, member, log } = this.#parts;
     let isChecking = false;
@@ -94,7 +94,7 @@ export class CorruptionMonitor {
     return ended((done) => this.#parts.member.linearizableRead(done));
   }
 
-  /** Once is enough: the alarm stands until an operator disarms it. */
+  /** Proposes the CORRUPT alarm unless it is already active. It stays active until an operator disarms it. */
   #raise(memberId: bigint): void {
     const { member } = this.#parts;
     const alarm = AlarmType.CORRUPT;

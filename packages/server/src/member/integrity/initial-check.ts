@@ -1,6 +1,6 @@
 /**
- * The check of a member's data before it serves anybody (`InitialCorruptCheck`): what it holds on its disk is compared with what
- * the others held at the same revision.
+ * The corruption check that runs before a member serves clients (`InitialCorruptCheck`). It compares the hash of the local store
+ * with the peers' hashes at the same revision.
  */
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import { formatId } from "../../membership/index.ts";
@@ -8,7 +8,7 @@ import { isFailure, type MvccStore } from "../../mvcc/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import type { PeerHash, PeerHashes, PeerHashFailure } from "./peer-hashes.ts";
 
-/** The member's own data, and the way to those of the others. */
+/** The local store, and access to the peers' hashes. */
 export interface InitialCheckParts {
   readonly memberId: bigint;
   readonly store: Pick<MvccStore, "hashKv">;
@@ -17,7 +17,7 @@ export interface InitialCheckParts {
   readonly timeoutMs: number;
 }
 
-/** Throws when another member held something else at the same revision and after the same compaction. */
+/** Throws if a peer has a different hash at the same revision and compact revision. */
 export async function checkBeforeServing({ memberId, store, peers, log, timeoutMs }: InitialCheckParts): Promise<void> {
   const self = { "local-member-id": formatId(memberId) };
   log.info("starting initial corruption check", { ...self, timeout: formatGoDuration(timeoutMs) });

@@ -1,14 +1,14 @@
-/** Tells who is wrong when members hold different data: those who differ from what most members hold. */
+/** Identifies corrupt members by majority: those whose hash differs from that of most members. */
 
-/** A member and the hash of what it holds. */
+/** A member's ID and the hash of its data. */
 export interface Vote {
   readonly id: bigint;
   readonly hash: number;
 }
 
 /**
- * Returns the members whose hash is not that of most members, of whom there are `memberCount` with those that gave none. Undefined
- * when no hash has a majority: then nobody can tell who is wrong.
+ * Returns the members whose hash differs from the majority's. `memberCount` includes members that reported no hash. Returns
+ * undefined if no hash has a majority, so that the corrupt members cannot be identified.
  */
 export function findOutvoted(votes: readonly Vote[], memberCount: number): readonly bigint[] | undefined {
   const counts = new Map<number, number>();

@@ -37,10 +37,16 @@ test("whoever does not answer with a hash has a reason, which is told apart wher
   };
   const asked: PeerRequest[] = [];
   const members = ["1", ...Object.keys(answers)].map((id) => ({
-    ...{ id: BigInt(id), name: id, peerUrls: [`http://m${id}:2380`], clientUrls: [], isLearner: false },
+    id: BigInt(id),
+    name: id,
+    peerUrls: [`http://m${id}:2380`],
+    clientUrls: [],
+    isLearner: false,
   }));
   const peers = new PeerHashes({
-    ...{ memberId: 1n, membership: { members }, log: silentLogger },
+    memberId: 1n,
+    membership: { members },
+    log: silentLogger,
     network: {
       request: async (id, request) => {
         asked.push(request);

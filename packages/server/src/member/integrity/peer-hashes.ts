@@ -1,18 +1,18 @@
 /**
- * Asks the other members for the hash of their keys at a revision, and answers them, by the path and in the JSON of etcd: members of
- * both makes check each other. A member that does not answer, or cannot, is no evidence of anything.
+ * Requests and serves key-value hashes at a revision. It uses etcd's peer endpoint and JSON format, so that this implementation
+ * and Go etcd can check each other. A missing or failed response is not evidence of corruption.
  */
 import { formatId, type Membership } from "../../membership/index.ts";
 import { type Failure, type HashKv, isFailure, type MvccStore } from "../../mvcc/index.ts";
 import type { Logger, PeerAnswer, PeerNetwork } from "../../ports/index.ts";
 
-/** Where members ask each other for hashes. */
+/** The peer endpoint that serves key-value hashes. */
 export const hashKvPath = "/members/hashkv";
 
-/** The hash of a member's keys; `currentRevision` is the newest revision it had when it answered. */
+/** The hash of a member's keys. `currentRevision` is the member's latest revision when it responded. */
 export type MemberHash = Pick<HashKv, "hash" | "compactRevision" | "currentRevision">;
 
-/** The answer of one other member, or why there is none. */
+/** One peer's hash, or the reason why the request failed. */
 export interface PeerHash {
   readonly id: bigint;
   readonly urls: readonly string[];
@@ -20,16 +20,16 @@ export interface PeerHash {
   readonly failure: PeerHashFailure | undefined;
 }
 
-/** The reasons that members give for having no hash, and any other. */
+/** The reasons why a hash request can fail. "unreachable" covers all unrecognized errors. */
 export type PeerHashFailure = "compacted" | "futureRevision" | "otherCluster" | "unreachable";
 
-/** Texts by which members of both makes tell each other why there is no hash. */
+/** Error messages of the hash endpoint, identical to those of Go etcd. */
 const failureTexts = {
   compacted: "mvcc: required revision has been compacted",
   futureRevision: "mvcc: required revision is a future revision",
 } as const;
 
-/** Collaborators of `PeerHashes`: the members, the way to ask them, and the log. */
+/** Dependencies of `PeerHashes`: the membership, the peer network and a logger. */
 export interface PeerHashesParts {
   readonly memberId: bigint;
   readonly membership: Pick<Membership, "members">;
@@ -45,7 +45,7 @@ export class PeerHashes {
     this.#parts = parts;
   }
 
-  /** Asks all others at once; resolves when each has answered or failed, in the order of their ids. */
+  /** Requests the hash at a revision from all peers concurrently. Resolves with one result per peer, in ID order. */
   at(revision: number): Promise<PeerHash[]> {
     const { membership, memberId } = this.#parts;
     const others = membership.members.filter(({ id, peerUrls }) => id !== memberId && peerUrls.length > 0);
@@ -74,7 +74,7 @@ export class PeerHashes {
   }
 }
 
-/** Answers another member that asks for the hash at the revision in `body`. */
+/** Handles a peer's request for the hash at the revision given in `body`. */
 export async function answerHashKv(store: Pick<MvccStore, "hashKv">, body: Uint8Array): Promise<PeerAnswer> {
   const revision = parseRevision(body);
   if (revision === undefined) return refuse("error unmarshalling request");
@@ -83,7 +83,9 @@ export async function answerHashKv(store: Pick<MvccStore, "hashKv">, body: Uint8
   const { hash, currentRevision, compactRevision, hashRevision } = outcome;
   const answer = {
     header: { revision: currentRevision },
-    ...{ hash, compact_revision: compactRevision, hash_revision: hashRevision },
+    hash,
+    compact_revision: compactRevision,
+    hash_revision: hashRevision,
   };
   const headers = { "Content-Type": "application/json" };
   return { status: 200, headers, body: new TextEncoder().encode(JSON.stringify(answer)) };
@@ -100,7 +102,7 @@ function failureOf(status: number, text: string): PeerHashFailure {
   return text.includes(failureTexts.futureRevision) ? "futureRevision" : "unreachable";
 }
 
-/** Go leaves out what is zero: the current revision is asked for by an empty object. */
+/** Parses the requested revision. Go omits zero values, so an empty object means revision 0, the current revision. */
 function parseRevision(body: Uint8Array): number | undefined {
   const request = parseObject(body);
   if (request === undefined) return undefined;
@@ -108,7 +110,7 @@ function parseRevision(body: Uint8Array): number | undefined {
   return Number.isSafeInteger(revision) && (revision as number) >= 0 ? (revision as number) : undefined;
 }
 
-/** Reads what `answerHashKv` and etcd write; throws when it is something else. */
+/** Parses a hash response from `answerHashKv` or Go etcd. Throws if it is malformed. */
 function parseHash(body: Uint8Array): MemberHash {
   const { header, hash = 0, compact_revision: compactRevision = 0 } = parseObject(body) ?? {};
   const { revision: currentRevision } = (header ?? {}) as Record<string, unknown>;

@@ -1,6 +1,6 @@
 /**
- * The check that a leader makes every `--corrupt-check-time`: it hashes all it holds and compares that with what the others hold at
- * the same revision. Whoever differs from most members is named in a CORRUPT alarm; where nobody can tell who is wrong, member 0 is.
+ * The leader's check every `--corrupt-check-time`: it hashes its store and compares the result with the peers' hashes at the same
+ * revision. A CORRUPT alarm is raised for each member that differs from the majority, or for member 0 if there is no majority.
  */
 import { formatId } from "../../membership/index.ts";
 import { type HashKv, isFailure, type MvccStore } from "../../mvcc/index.ts";
@@ -8,27 +8,27 @@ import type { Logger } from "../../ports/index.ts";
 import { findOutvoted } from "./outvoted.ts";
 import type { MemberHash, PeerHash, PeerHashes } from "./peer-hashes.ts";
 
-/** The leader's own data, those of the others, and what it does about a difference. */
+/** Dependencies of the periodic check: the local store, the peers' hashes, and a way to raise the alarm. */
 export interface PeriodicCheckParts {
   readonly memberId: bigint;
   readonly store: Pick<MvccStore, "hashKv">;
   readonly peers: Pick<PeerHashes, "at">;
   readonly log: Logger;
-  /** Resolves when everything that was committed before is applied; rejects when that cannot be known. */
+  /** Resolves when all entries committed before the call are applied. Rejects if the linearizable read fails. */
   confirmRead(): Promise<void>;
-  /** Raises a CORRUPT alarm for a member, 0n for an unknown one. */
+  /** Raises a CORRUPT alarm for a member. ID 0n means that the corrupt member is unknown. */
   raise(memberId: bigint): void;
 }
 
 interface Comparison {
-  /** The leader's hash at the revision that the others were asked for, and a later one. */
+  /** The leader's hash at the revision requested from the peers. `later` is its hash after they responded. */
   readonly asked: HashKv;
   readonly later: HashKv;
   readonly answers: readonly (PeerHash & { readonly found: MemberHash })[];
   readonly memberCount: number;
 }
 
-/** Makes one check; rejects when this member could not find out what it holds itself. */
+/** Runs one check. Rejects if hashing the local store or the linearizable read fails. */
 export async function checkPeriodically(parts: PeriodicCheckParts): Promise<void> {
   const { store, peers, log, memberId, confirmRead, raise } = parts;
   const asked = await hashOf(store);
@@ -57,13 +57,20 @@ function changedUnasked(log: Logger, { asked, later }: Comparison): boolean {
   const isSame = asked.hashRevision === later.hashRevision && asked.compactRevision === later.compactRevision;
   if (!isSame || asked.hash === later.hash) return false;
   log.warn("found hash mismatch", {
-    ...{ "revision-1": asked.hashRevision, "compact-revision-1": asked.compactRevision, "hash-1": asked.hash },
-    ...{ "revision-2": later.hashRevision, "compact-revision-2": later.compactRevision, "hash-2": later.hash },
+    "revision-1": asked.hashRevision,
+    "compact-revision-1": asked.compactRevision,
+    "hash-1": asked.hash,
+    "revision-2": later.hashRevision,
+    "compact-revision-2": later.compactRevision,
+    "hash-2": later.hash,
   });
   return true;
 }
 
-/** Returns those who hold revisions, or a compaction, that the leader does not know; when most do, it is the leader who lacks them. */
+/**
+ * Returns the followers whose revision or compact revision is ahead of the leader's. If a majority is ahead, returns the leader
+ * instead.
+ */
 function findAhead({ log, memberId }: PeriodicCheckParts, { later, answers, memberCount }: Comparison): bigint[] {
   const ahead: bigint[] = [];
   for (const { id, found } of answers) {
@@ -71,20 +78,23 @@ function findAhead({ log, memberId }: PeriodicCheckParts, { later, answers, memb
     const isAhead = found.currentRevision > later.currentRevision;
     if (isAhead)
       log.warn("revision from follower must be less than or equal to leader's", {
-        ...{ "leader-revision": later.currentRevision, "follower-revision": found.currentRevision, ...follower },
+        "leader-revision": later.currentRevision,
+        "follower-revision": found.currentRevision,
+        ...follower,
       });
     const isCompacted = found.compactRevision > later.compactRevision;
     if (isCompacted)
       log.warn("compact revision from follower must be less than or equal to leader's", {
         "leader-compact-revision": later.compactRevision,
-        ...{ "follower-compact-revision": found.compactRevision, ...follower },
+        "follower-compact-revision": found.compactRevision,
+        ...follower,
       });
     if (isAhead || isCompacted) ahead.push(id);
   }
   return ahead.length > memberCount / 2 ? [memberId] : ahead;
 }
 
-/** Returns those who hold something else than most members, or 0n when there is a difference and no majority. */
+/** Returns the members whose hash differs from the majority's, or `[0n]` if hashes differ and there is no majority. */
 function findDifferent(
   { log, memberId }: PeriodicCheckParts,
   { asked, answers, memberCount }: Comparison,
@@ -93,8 +103,10 @@ function findDifferent(
   const different = comparable.filter(({ found }) => found.hash !== asked.hash);
   for (const { id, found } of different)
     log.warn("same compact revision then hashes must match", {
-      ...{ "leader-compact-revision": asked.compactRevision, "leader-hash": asked.hash },
-      ...{ "follower-compact-revision": found.compactRevision, "follower-hash": found.hash },
+      "leader-compact-revision": asked.compactRevision,
+      "leader-hash": asked.hash,
+      "follower-compact-revision": found.compactRevision,
+      "follower-hash": found.hash,
       "follower-peer-id": formatId(id),
     });
   if (different.length === 0) return [];

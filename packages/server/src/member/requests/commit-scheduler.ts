@@ -1,40 +1,40 @@
 /**
- * Decides when the live store's staged writes go to disk. No answer waits for it (the log covers the difference), so it
- * batches: `intervalMs` after `worthwhileBytes` are staged, or when the oldest of them has waited for `delayMaxMs`; at
- * `stagedBytesMax` it commits at once. Little by little would cost more: each flush of the store makes the syncs of the
- * log beside it slower, and those do have answers waiting for them.
+ * Schedules backend commits of the live store's staged writes. Responses do not wait for them, because the WAL already makes the
+ * writes durable. So commits are batched: one starts `intervalMs` after `worthwhileBytes` are staged, when the oldest staged
+ * write is `delayMaxMs` old, or immediately at `stagedBytesMax`. Frequent small commits would cost more: each one slows down
+ * concurrent WAL fsyncs, which responses do wait for.
  *
- * Bounds: while twice `stagedBytesMax` is staged, `overloaded` is true and the member takes no new proposals, so a slow
- * disk cannot let the staged writes grow without end. A failed commit is fatal: the store can no longer be trusted to follow.
+ * Bounds: while twice `stagedBytesMax` is staged, `overloaded` is true and the member submits no new proposals, so staged writes
+ * stay bounded on a slow disk. A failed commit is fatal, because the store may no longer match the log.
  */
 import type { Backend, Clock, Histogram, Timer } from "../../ports/index.ts";
 
-/** The store that is committed, and who hears of it. */
+/** The backend to commit, and the callbacks for the outcome. */
 export interface CommitSchedulerParts {
   readonly backend: Pick<Backend, "commit" | "stagedBytes">;
   readonly clock: Clock;
   readonly durationSeconds: Histogram;
-  /** Called after each commit, when proposals may go on. */
+  /** Called after each commit, so that throttled proposals can resume. */
   onCommitted(): void;
   onFatal(error: Error): void;
 }
 
-/** Times and sizes at which the store is committed. */
+/** Time and size thresholds that trigger a backend commit. */
 export interface CommitSchedulerOptions {
-  /** How long staged writes that are worth a commit wait for company. */
+  /** Delay between reaching `worthwhileBytes` and the commit, to batch further writes. */
   readonly intervalMs: number;
-  /** Staged bytes that are worth a commit of their own. */
+  /** Staged bytes at which the delay drops from `delayMaxMs` to `intervalMs`. */
   readonly worthwhileBytes: number;
-  /** The longest that any staged write waits; what is lost of them with the process is read from the log again. */
+  /** Maximum time that a write stays staged. After a crash, uncommitted writes are replayed from the WAL. */
   readonly delayMaxMs: number;
-  /** Staged bytes that start a commit at once. */
+  /** Staged bytes that trigger an immediate commit. */
   readonly stagedBytesMax: number;
 }
 
 /**
- * A member's pace: etcd's interval, and sizes measured with one client, whose puts wait for every slow sync. `delayMaxMs` bounds what
- * `--force-new-cluster` may drop after a power cut: the log's commit index is not synced by itself, so entries behind the store's last
- * commit may no longer be known as committed.
+ * The production schedule: etcd's batch interval, and sizes measured with a single client, whose puts are delayed by every slow
+ * fsync. `delayMaxMs` bounds what `--force-new-cluster` may drop after a power loss: the WAL does not fsync a commit index on its
+ * own, so entries after the last backend commit may no longer be known to be committed.
  */
 export const commitSchedule: CommitSchedulerOptions = {
   intervalMs: 100,
@@ -43,12 +43,12 @@ export const commitSchedule: CommitSchedulerOptions = {
   stagedBytesMax: 32 * 1024 * 1024,
 };
 
-/** Commits the live store when enough is staged, or has waited long enough. */
+/** Commits the live store when its staged writes reach a size or age threshold. */
 export class CommitScheduler {
   readonly #parts: CommitSchedulerParts;
   readonly #options: CommitSchedulerOptions;
   #timer: Timer | undefined;
-  /** Whether the timer is that of a commit which is worth it. */
+  /** Whether the timer runs with the short delay, `intervalMs`. */
   #isWorthwhile = false;
   #stopped = false;
   #running: Promise<void> | undefined;
@@ -62,7 +62,7 @@ export class CommitScheduler {
     return this.#parts.backend.stagedBytes >= 2 * this.#options.stagedBytesMax;
   }
 
-  /** Starts or plans a commit; to be called when something was staged. */
+  /** Starts or schedules a commit. Call it after staging writes. */
   staged(): void {
     if (this.#running !== undefined || this.#stopped) return;
     const { stagedBytes } = this.#parts.backend;
@@ -76,12 +76,12 @@ export class CommitScheduler {
     }
   }
 
-  /** Nobody waits for the commit; that it failed is told by `onFatal`. */
+  /** Starts a commit in the background. `onFatal` reports a failure. */
   #begin(): void {
     this.commit().catch(() => {});
   }
 
-  /** Commits now; resolves when everything staged before the call is durable, rejects when it will never be. */
+  /** Commits now. Resolves when all writes staged before the call are durable; rejects if the commit fails. */
   async commit(): Promise<void> {
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -90,7 +90,7 @@ export class CommitScheduler {
     await this.#running;
   }
 
-  /** Starts no further commit by itself. */
+  /** Stops scheduling commits. Explicit calls of `commit` still work. */
   stop(): void {
     this.#timer?.cancel();
     this.#stopped = true;

@@ -1,10 +1,10 @@
 /**
- * Takes committed entries in index order and applies each: requests to the state machine, membership changes to the
- * membership and the consensus core, and the empty entry of a new leader to nothing but the applied index.
- * Whoever proposed an entry here is answered with its outcome.
+ * Applies committed entries in index order: requests go to the state machine, membership changes go to the membership and the
+ * Raft core, and a new leader's empty entry only advances the applied index. A request proposed on this member is completed with
+ * its outcome.
  *
- * Invariant: `appliedIndex` grows by one with every entry; entries the store already held when it was opened change only what
- * the store does not hold (the core's membership).
+ * Invariant: `appliedIndex` grows by one per entry. Replaying an entry that the store already contained at startup changes only
+ * state outside the store (the Raft core's membership).
  */
 import { EtcdError } from "@etcd-ts/proto";
 import {
@@ -30,7 +30,7 @@ import type { ReadQueue } from "./read-queue.ts";
 import { wasRefused, writeRefused } from "./refused-changes.ts";
 import type { RequestTimes } from "./request-times.ts";
 
-/** Collaborators of the applier: the state that entries change, and those that go on once it has changed. */
+/** Dependencies of `EntryApplier`: the state that entries modify, and the components to notify afterwards. */
 export interface EntryApplierParts {
   readonly machine: StateMachine;
   readonly store: MvccStore;
@@ -39,38 +39,38 @@ export interface EntryApplierParts {
   /** Entries that take longer to apply than `warningApplyMs` are logged and counted. */
   readonly warningApplyMs: number;
   readonly slowApplies: Counter;
-  /** Receives every request that was applied. */
+  /** Records the apply duration of every request. */
   readonly applyTimes: Pick<RequestTimes, "observe">;
-  /** Receives those that were proposed here, once they are answered. */
+  /** Records the latency from proposal to response, for requests proposed on this member. */
   readonly answerTimes: Pick<RequestTimes, "observe">;
   readonly node: Pick<RawNode, "applyConfChange">;
-  /** Where the membership of the consensus core is kept, and which changes of it were refused. */
+  /** Stores the Raft ConfState and the indexes of rejected membership changes. */
   readonly backend: Pick<Backend, "get" | "put">;
-  /** Proposals of this member, which wait for their entries. */
+  /** This member's proposals that are waiting to be applied. */
   readonly pending: Pick<PendingRequests, "requestOf" | "settle">;
   readonly membership: Pick<Membership, "members">;
   readonly watchHub: Pick<WatchHub, "flush">;
   readonly commitScheduler: Pick<CommitScheduler, "staged">;
   readonly reads: Pick<ReadQueue, "release">;
   readonly snapshotter: Pick<Snapshotter, "applied">;
-  /** Called when entries have changed the members, which were `before` until then. */
+  /** Called after entries changed the membership; `before` is the previous member list. */
   onMembersChanged(before: readonly ReadonlyMember[]): void;
-  /** An entry without content was applied: what was proposed before it, and is not applied by now, is lost. */
+  /** Called after an empty entry is applied. Any earlier proposal that has not been applied by then is lost. */
   onEmptyEntry(): void;
-  /** This entry cannot be applied, and so none behind it. */
+  /** Called when an entry cannot be applied, which also blocks all later entries. */
   onFatal(error: Error): void;
 }
 
 /** The outcome of an entry with a request, for the metrics. */
 interface AppliedEntry {
-  /** The field of v3, or the method of v2. */
+  /** The request's field name (v3) or method (v2). */
   readonly request: string;
   readonly isOk: boolean;
-  /** When it was proposed, if that was here. */
+  /** The time of the proposal, if this member proposed it. */
   readonly proposedMs: number | undefined;
 }
 
-/** Applies committed entries, and answers those who proposed them here. */
+/** Applies committed entries and completes the matching local proposals. */
 export class EntryApplier {
   readonly #parts: EntryApplierParts;
   #appliedIndex = 0;
@@ -85,20 +85,20 @@ export class EntryApplier {
     return this.#appliedIndex;
   }
 
-  /** The membership after the last applied entry, as snapshots carry it. */
+  /** The Raft ConfState after the last applied entry, as recorded in snapshots. */
   get confState(): ConfState {
     return this.#confState;
   }
 
-  /** Where the log begins: the snapshot's position and membership. */
+  /** Resets the applied index and ConfState to those of the snapshot that the log starts from. */
   startAt(index: number, confState: ConfState): void {
     this.#appliedIndex = index;
     this.#confState = confState;
   }
 
   /**
-   * Applies the next entries of the log. Then watchers get their events, the store may commit, reads that waited for these entries
-   * go on, and a snapshot of the log is begun when it is due.
+   * Applies the next committed entries. Then flushes watch events, schedules a backend commit, releases the reads that waited for
+   * these entries, and starts a Raft snapshot if one is due.
    */
   apply(entries: readonly Entry[]): void {
     const { machine, membership, watchHub, commitScheduler, reads, snapshotter, onMembersChanged } = this.#parts;
@@ -114,7 +114,7 @@ export class EntryApplier {
         ),
       );
     }
-    // A commit of the live store cannot begin before this turn ends, so once for all of them is soon enough.
+    // Staging once per batch is enough: a backend commit cannot start before this event-loop turn ends.
     machine.stage();
     if (membership.members !== before) onMembersChanged(before);
     watchHub.flush();
@@ -171,7 +171,7 @@ export class EntryApplier {
     const committed = decodeCommittedChange(entry);
     const outcome = held ? undefined : machine.applyChange(committed);
     if (outcome?.error !== undefined) writeRefused(backend, entry.index);
-    // A change that was refused must not reach the core either, and node id 0 tells it so.
+    // A rejected change must not take effect in the Raft core either. The core treats node ID 0 as a no-op.
     const isRefused = wasRefused(backend, entry.index) || removesOnlyVoter(committed.raft, this.#confState);
     this.#confState = node.applyConfChange(isRefused ? withoutNodes(committed.raft) : committed.raft);
     if (!held) writeConfState(backend, this.#confState);
@@ -179,14 +179,14 @@ export class EntryApplier {
   }
 }
 
-/** Asking for what is compacted counts as a success, as in etcd. */
+/** Returns whether the error is "compacted", which the metrics count as a success, as in etcd. */
 function isCompacted(error: Error): boolean {
   return error instanceof EtcdError && error.code === "compacted";
 }
 
 /**
- * A member may be told to leave though it is the last: it ends as any other that was removed. The core knows no cluster without
- * voters, and would not start again with this entry in its log.
+ * Returns whether the change removes the last voter. That member shuts down like any removed member, but the change must not
+ * reach the Raft core, which does not support a cluster without voters and could not restart with this entry in its log.
  */
 function removesOnlyVoter({ changes }: ConfChangeV2, { voters }: ConfState): boolean {
   if (voters.length !== 1) return false;

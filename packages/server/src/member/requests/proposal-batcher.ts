@@ -1,36 +1,37 @@
 /**
- * Lets a busy leader begin a batch only when the one before it is committed. Each batch costs every member a sync, messages and wake-ups,
- * however few entries it has; proposals that wait share them, and their entries take the commit index along. A few writers that
- * go on as soon as they are answered are waited for as well (`returning-writers.ts`).
+ * Batches proposals on a busy leader: the next batch starts only when the previous one is committed. Each batch costs every
+ * member an fsync, messages and wake-ups regardless of its size. Queued proposals share that cost, and their append also carries
+ * the new commit index. The batch also waits for a small number of closed-loop writers (`returning-writers.ts`).
  *
- * A leader with time to spare holds nothing back, because batches that overlap are answered sooner. Nor does a member that is alone.
- * Bound: nothing waits longer than `heldMsMax`, so neither far members nor lost ones hold proposals up. Each member's keep their order.
+ * A leader with idle time does not delay proposals, because pipelined batches have lower latency. Neither does a single-member
+ * cluster. Bound: the delay is at most `heldMsMax`, so distant or unreachable members cannot stall proposals. Each member's
+ * proposals stay in order.
  */
 import { type Message, MessageType, newMessage, payloadsSize, type RawNode } from "@etcd-ts/raft";
 import type { Clock, Timer } from "../../ports/index.ts";
 import { ReturningWriters } from "./returning-writers.ts";
 
 const heldMsMax = 5;
-/** Forwarded proposals are joined up to this size: beyond it, what a message costs is nothing beside its bytes. */
+/** Size limit for merging forwarded proposals into one message. Above it, the per-message overhead is negligible. */
 const joinedBytesMax = 64 * 1024;
 
-/** Collaborators: a clock, the consensus core, and whoever drives it. */
+/** Dependencies of `ProposalBatcher`: a clock, the Raft core, and a callback to its driver. */
 export interface ProposalBatcherParts {
   readonly clock: Pick<Clock, "nowMs" | "setTimer" | "isBusy">;
   readonly node: Pick<RawNode, "step" | "basicStatus">;
-  /** Proposals have waited long enough: `release` is to be called. */
+  /** Called when the queued proposals are due. The driver must then call `release`. */
   onDue(): void;
 }
 
-/** Keeps proposals, this member's and those that others forward, until their batch may begin. */
+/** Queues local and forwarded proposals until their batch can start. */
 export class ProposalBatcher {
   readonly #parts: ProposalBatcherParts;
   readonly #writers = new ReturningWriters();
   #waiting: (() => void)[] = [];
-  /** The last of the waiting messages, which later ones join. */
+  /** The last queued message, into which further forwarded proposals are merged. */
   #joined: Message | undefined;
   #joinedBytes = 0;
-  /** Index of the last entry whose commit is waited for; 0 while none is. */
+  /** Index of the last entry of the in-flight batch; 0 if no commit is awaited. */
   #awaitedIndex = 0;
   #timer: Timer | undefined;
 
@@ -38,7 +39,7 @@ export class ProposalBatcher {
     this.#parts = parts;
   }
 
-  /** Takes what proposes when it is called. */
+  /** Queues a callback that proposes entries when the next batch starts. */
   add(propose: () => void): void {
     this.#waiting.push(propose);
   }
@@ -50,7 +51,7 @@ export class ProposalBatcher {
     if (wereMissing && !this.#writers.areMissing) this.#parts.onDue();
   }
 
-  /** Takes the proposals of another member. The core answers each message with an append to every follower, so it gets few. */
+  /** Queues proposals forwarded by a peer. They are merged, because the Raft core sends every follower an append for each message. */
   forwarded(message: Message): void {
     const { entries } = message;
     const sizeBytes = payloadsSize(entries);
@@ -67,20 +68,20 @@ export class ProposalBatcher {
     for (let i = 0; i < entries.length; i++) this.#joined.entries.push(entries[i]!);
   }
 
-  /** Notes that entries up to this index have left for a follower. Committed ones, for one that catches up, are no batch. */
+  /** Records that entries up to this index were sent to a follower. Committed entries sent for catch-up do not count as a batch. */
   sent(lastIndex: number): void {
     const { clock, node } = this.#parts;
     if (lastIndex <= this.#awaitedIndex || !clock.isBusy()) return;
     if (lastIndex > node.basicStatus().commit) this.#awaitedIndex = lastIndex;
   }
 
-  /** Waits for no entry and no writer any more; to be called when the leader changes. */
+  /** Stops waiting for the in-flight batch and for expected writers. Call it when the leader changes. */
   forget(): void {
     this.#awaitedIndex = 0;
     this.#writers.giveUp(this.#parts.clock.nowMs());
   }
 
-  /** Runs what waits, unless the last batch or its writers are still waited for. */
+  /** Runs the queued proposals, unless the previous batch is uncommitted or expected writers are still missing. */
   release(): void {
     const { clock, node } = this.#parts;
     if (this.#awaitedIndex > 0 && node.basicStatus().commit >= this.#awaitedIndex) {
@@ -102,7 +103,7 @@ export class ProposalBatcher {
     for (let i = 0; i < waiting.length; i++) waiting[i]!();
   }
 
-  /** Drops all proposals that wait. */
+  /** Drops all queued proposals and cancels the timer. */
   clear(): void {
     this.#waiting = [];
     this.#joined = undefined;

@@ -19,7 +19,8 @@ function fixture({ countMax = 10, applyLag = 0, entryBytesMax = Number.POSITIVE_
   const givenUp: string[] = [];
   const proposer = new Proposer(
     {
-      ...{ clock, lifetime },
+      clock,
+      lifetime,
       driver: {
         applyLag,
         run: (input) => input({ proposeBatch } as RawNode),

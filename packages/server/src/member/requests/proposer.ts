@@ -1,10 +1,10 @@
 /**
- * Collects the proposals of one event-loop turn and hands them to the consensus core together: one log append and one sync
- * for all of them. While there is no leader, or the store's disk is behind, proposals wait here.
+ * Collects the proposals of one event-loop turn and submits them to the Raft core together, so that they share one WAL append and
+ * one fsync. Proposals stay queued while there is no leader or backend commits are lagging.
  *
- * Bounds: as many as may be pending, and `queuedBytesMax` of those not yet handed over; one that was given up is forgotten.
- * A follower sends each batch to its leader as one message, so a batch has at most `batchCountMax` entries and
- * `batchBytesMax`, or one entry that is larger.
+ * Bounds: at most `countMax` pending proposals, and `queuedBytesMax` not yet submitted; timed-out proposals leave the queue. A
+ * follower forwards each batch to the leader as one message, so a batch has at most `batchCountMax` entries and `batchBytesMax`
+ * bytes, or is a single larger entry.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { AppliedResponses, RequestField } from "../../apply/index.ts";
@@ -17,13 +17,16 @@ import { PendingRequests, type ProposalDone, type ProposedV2 } from "./pending-r
 import type { RaftDriver } from "./raft-driver.ts";
 import type { RequestTimes } from "./request-times.ts";
 
-/** Most bytes that leaders of etcd put into one message. */
+/** The message size limit that etcd leaders use. */
 const batchBytesMax = 1024 * 1024;
 const batchCountMax = 4_096;
 const queuedBytesMax = 256 * 1024 * 1024;
-/** Committed entries that may wait to be applied before proposals are refused; etcd's figure. */
+/** Maximum number of committed but unapplied entries before proposals are rejected, as in etcd. */
 const applyLagMax = 5_000;
-/** Requests that a member makes itself. They may take `ownBytesMax` whatever the limit: without them it would not start, nor expire leases. */
+/**
+ * Request types that the member proposes itself. They may be up to `ownBytesMax` regardless of `--max-request-bytes`, because the
+ * member could not start or expire leases without them.
+ */
 const ownFields: ReadonlySet<RequestField | undefined> = new Set<RequestField>([
   "clusterMemberAttrSet",
   "clusterVersionSet",
@@ -35,27 +38,27 @@ const ownFields: ReadonlySet<RequestField | undefined> = new Set<RequestField>([
 ]);
 const ownBytesMax = 64 * 1024;
 
-/** Called once with the outcome of a request: the error, or else the response, which is undefined for requests that have none. */
+/** Called once with the outcome of a request: an error or the response. The response is undefined for request types that have none. */
 export type RequestDone<Field extends RequestField> = (
   error: Error | undefined,
   response?: AppliedResponses[Field],
 ) => void;
 
-/** Puts an encoded request into the log, and calls `done` once it is applied or given up. */
+/** Proposes an encoded request, and calls `done` once when it is applied, is rejected or times out. */
 export type Propose = <Field extends RequestField>(field: Field, raw: Uint8Array, done: RequestDone<Field>) => void;
 
-/** Collaborators of the proposer: a clock, and the driver of the consensus core that takes the batches. */
+/** Dependencies of `Proposer`: the Raft driver that takes the batches, and the state that gates them. */
 export interface ProposerParts {
   readonly clock: Pick<Clock, "nowMs">;
   readonly driver: Pick<RaftDriver, "run" | "withNextBatch" | "countProposal" | "applyLag">;
   readonly lifetime: Pick<Lifetime, "isOver">;
   readonly leader: Pick<CurrentLeader, "id">;
   readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
-  /** Receives the requests of v3 that waited too long. */
+  /** Records the latency of v3 requests that time out. */
   readonly answerTimes: Pick<RequestTimes, "observe">;
 }
 
-/** Limits of what waits, and of one entry. */
+/** Limits on pending proposals and on the size of an entry. */
 export interface ProposerOptions {
   readonly timeoutMs: number;
   readonly countMax: number;
@@ -65,18 +68,18 @@ export interface ProposerOptions {
 /** A request to be proposed. */
 export interface Proposal {
   readonly id: bigint;
-  /** Of requests of v3: what they ask for. */
+  /** The request type; set only for v3 requests. */
   readonly field?: RequestField;
   readonly data: Uint8Array;
-  /** Asked when it is handed over: what is not wanted any more is given up. Absent: always wanted. */
+  /** Checked just before submission to Raft: if false, the proposal fails with "leader changed". Default: always submit. */
   readonly isWanted?: (() => boolean) | undefined;
-  /** Of v2, where reading `data` would give the same. */
+  /** The decoded v2 request; set only if decoding `data` would yield an equal value. */
   readonly request?: ProposedV2["request"] | undefined;
 }
 
-/** Queues requests for the log, hands them to the consensus core in batches, and keeps them until they are applied. */
+/** Queues proposals, submits them to the Raft core in batches, and tracks them until they are applied. */
 export class Proposer {
-  /** Requests that were taken and are not applied yet. */
+  /** Requests that were accepted but are not applied yet. */
   readonly pending: PendingRequests;
   readonly #parts: ProposerParts;
   readonly #entryBytesMax: number;
@@ -91,8 +94,8 @@ export class Proposer {
   }
 
   /**
-   * Queues a request for the end of this turn; `done` is called once, when it is applied or given up. It is refused at once when the
-   * member has ended, the entry is too large, or too much waits; also when applying lags far behind, which would only grow the lag.
+   * Queues a request for the end of this event-loop turn. `done` is called once, when the request is applied or fails. It fails
+   * immediately if the member has stopped, the entry is too large, the queue is full, or the apply lag exceeds `applyLagMax`.
    */
   add(proposal: Proposal, done: ProposalDone, entryBytesMax: number = this.#entryBytesMax): void {
     const { clock, driver, lifetime } = this.#parts;
@@ -112,14 +115,14 @@ export class Proposer {
     this.schedule();
   }
 
-  /** Hands over what is queued with the next batch, as a rule at the end of this turn, if the core can take it. */
+  /** Schedules the queued proposals for the next batch, normally at the end of this turn. They stay queued if Raft cannot accept them. */
   schedule(): void {
     if (this.#scheduled || this.#queue.length === 0) return;
     this.#scheduled = true;
     this.#parts.driver.withNextBatch(() => this.#flush());
   }
 
-  /** Fails the requests that waited too long, with the error that `errorOf` returns, and returns how many those were. */
+  /** Fails timed-out requests with the error from `errorOf`, and returns their count. */
   expire(errorOf: (request: TimedOutRequest) => Error): number {
     let queued: Set<bigint> | undefined;
     const nowMs = this.#parts.clock.nowMs();
@@ -128,7 +131,7 @@ export class Proposer {
       queued ??= new Set(this.#queue.map((waiting) => waiting.id));
       return errorOf({ startedMs, wasProposed: !queued.has(id) });
     });
-    // Without a leader nothing else takes them out of the queue, while their clients go on trying.
+    // Without a leader, nothing else drains the queue, and client retries would keep growing it.
     if (count > 0) this.#keep(this.#queue.filter(({ id }) => this.pending.has(id)));
     return count;
   }
@@ -144,7 +147,7 @@ export class Proposer {
     const { driver, leader, commitScheduler } = this.#parts;
     if (this.#queue.length === 0 || leader.id === 0n || commitScheduler.overloaded) return;
     const queue = this.#queue;
-    // Emptied first: whoever is given up may propose again at once.
+    // Clear the queue first: the callback of a failed proposal may propose again synchronously.
     this.#keep([]);
     const wanted = queue.filter((proposal) => this.#isWanted(proposal));
     for (let from = 0; from < wanted.length; ) {
@@ -165,7 +168,7 @@ export class Proposer {
   }
 }
 
-/** Returns the index behind the last proposal of the batch that begins at `from`. */
+/** Returns the exclusive end index of the batch that starts at `from`. */
 function endOfBatch(proposals: readonly Proposal[], from: number): number {
   let to = from + 1;
   let sizeBytes = proposals[from]!.data.length;

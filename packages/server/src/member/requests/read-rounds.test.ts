@@ -13,7 +13,9 @@ function fixture(nonce: bigint) {
   const readIndex = (context: Uint8Array) => void asked.push(context);
   const rounds = new ReadRounds(
     {
-      ...{ clock, nonce, lifetime: new Lifetime() },
+      clock,
+      nonce,
+      lifetime: new Lifetime(),
       driver: {
         run: (input) => input({ readIndex } as RawNode),
         atEndOfTurn: (run) => clock.endOfTurn(run),

@@ -1,7 +1,7 @@
 /**
- * Whether keys of v2 may be changed. Members of etcd 3.6 and later keep none: what is written beside them would be gone as soon
- * as the others have to go by a snapshot of theirs, and one that an etcd of 3.5 or before passes on ends them for good. Reads and
- * the end of times to live go on.
+ * Decides whether v2 writes are allowed in a mixed-version cluster. etcd 3.6 and later store no v2 keys. Keys written in such a
+ * cluster would be lost as soon as a member restores a snapshot from one of them, and a snapshot with v2 keys sent by etcd 3.5 or
+ * earlier stops them permanently. Reads and TTL expiry are always allowed.
  */
 import type { Request } from "@etcd-ts/proto";
 import { compareMinor } from "../../lib/compare-minor.ts";
@@ -9,13 +9,13 @@ import { formatId, type Membership, type ReadonlyMember } from "../../membership
 import type { PeerNetwork, PeerRelease } from "../../ports/index.ts";
 import { type V2Failure, type V2Store, v2Methods } from "../../v2/index.ts";
 
-/** `Root is read only`: status 400, so that clients show the cause instead of asking the next member. */
+/** The v2 error `Root is read only`. It maps to HTTP 400, so clients report the cause instead of retrying on the next member. */
 const readOnly = 107;
 const unheard =
   "has been unreachable since this member started, and may run an etcd without a v2 store: start it once, or remove it";
 const reads: ReadonlySet<string> = new Set([v2Methods.quorumGet, v2Methods.sync]);
 
-/** The cluster around this member, and what the others run. */
+/** The membership, the releases of the peers, and the v2 store. */
 export interface V2Surroundings {
   readonly memberId: bigint;
   readonly membership: Pick<Membership, "members">;
@@ -23,12 +23,12 @@ export interface V2Surroundings {
   readonly v2: Pick<V2Store, "index">;
 }
 
-/** Whether a member holds the keys of v2, as those of this make and etcd before 3.6 do. */
+/** Returns whether a peer stores v2 keys: true for this implementation and for etcd before 3.6. */
 export function keepsV2({ isOurs, version }: PeerRelease): boolean {
   return isOurs || compareMinor(version, "3.6.0") < 0;
 }
 
-/** Why a request of v2 must not be proposed now, in the form in which v2 refuses; `undefined` when it may be. */
+/** Returns the v2 error for a request that must not be proposed now, or `undefined` if it may be proposed. */
 export function refusalOfV2(request: Request, around: V2Surroundings): V2Failure | undefined {
   const { memberId, membership, network, v2 } = around;
   if (reads.has(request.method)) return undefined;
@@ -48,6 +48,6 @@ export function refusalOfV2(request: Request, around: V2Surroundings): V2Failure
     else if (!keepsV2(release)) return refuse(`runs etcd ${release.version}, which has no v2 store`, member);
     else hasOldEtcd ||= !release.isOurs;
   }
-  // A leader of this make sees to it that nobody gets what ends him; one of etcd does not.
+  // A leader running this implementation never sends v2 keys to a member that cannot load them. An etcd leader has no such check.
   return hasOldEtcd && silent !== undefined ? refuse(unheard, silent) : undefined;
 }

@@ -1,16 +1,16 @@
 /**
- * Keys of v2 in clusters with members of etcd 3.6 or later, whose snapshots have none. A member of this make that took one would lose its
- * keys, or begin without those that another one holds, and differ from it as soon as such keys can be changed again.
+ * Protects v2 keys in clusters with etcd 3.6 or later, whose snapshots contain none. A member that installed such a snapshot
+ * would lose its v2 keys, or lack those that a peer has, and would diverge once v2 writes are allowed again.
  */
 import type { Membership } from "../../membership/index.ts";
 import type { PeerNetwork } from "../../ports/index.ts";
 import type { V2Store } from "../../v2/index.ts";
 import { keepsV2 } from "../requests/v2-refusal.ts";
 
-/** Where members of this make ask each other whether they hold keys of v2. */
+/** The peer endpoint, specific to this implementation, that reports whether a member has v2 keys. */
 export const holdsV2Path = "/v2/held";
 
-/** This member's tree, and the others. */
+/** This member's v2 store, and the peers to check. */
 export interface MissingV2Parts {
   readonly memberId: bigint;
   readonly membership: Pick<Membership, "members">;
@@ -18,13 +18,13 @@ export interface MissingV2Parts {
   readonly v2: Pick<V2Store, "hasKeys">;
 }
 
-/** Throws when the snapshots of a member lack keys of v2 that somebody holds. */
+/** Throws if snapshots from the sender omit v2 keys and this member or a peer has, or may have, such keys. */
 export async function checkNoV2Missing(
   from: bigint,
   { memberId, membership, network, v2 }: MissingV2Parts,
 ): Promise<void> {
   const sender = network.releaseOf(from);
-  // The leader sends the snapshot again.
+  // The leader will retry the snapshot.
   if (sender === undefined) throw new Error("the release of the sender is not known yet");
   if (keepsV2(sender)) return;
   const refuse = (reason: string): never => {

@@ -1,10 +1,10 @@
 /**
- * Snapshots between members, both ways. Sending: the store is committed, a view of it is streamed while the member goes on, and
- * the message names the position that the view itself holds. Receiving: see `SnapshotInbox`; when the store has been replaced,
- * everything that was read from it is read anew.
+ * Sends and receives snapshots. To send, it commits the store and streams a view of it while the member keeps running; the
+ * message carries the view's own index and term. For receiving, see `SnapshotInbox`. After the store is replaced, all state is
+ * reloaded from it.
  *
- * A view keeps its space in the store until it is closed. The content closes it when it was read or given up; a content that
- * nobody began to read, because the peer cannot take it, is closed when its end is told.
+ * An open view prevents the store from reusing space. The content stream closes the view when it finishes or is aborted. If the
+ * stream is never read, because the peer cannot accept it, the view is closed when the transfer's end is reported.
  */
 import { type ConfState, type HardState, type Message, noBytes, type Snapshot } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
@@ -21,7 +21,7 @@ import { checkNoV2Missing } from "./missing-v2.ts";
 import { recordSnapshot, type SnapshotInbox } from "./snapshot-inbox.ts";
 import { encodeContent } from "./store-content.ts";
 
-/** The state that snapshots carry, and the way they take. */
+/** Dependencies of `SnapshotExchange`: the state, the storage, the peer network and callbacks. */
 export interface SnapshotExchangeParts {
   readonly state: MemberState;
   readonly storage: MemberStorage;
@@ -31,49 +31,49 @@ export interface SnapshotExchangeParts {
   readonly log: Logger;
   readonly clock: Pick<Clock, "nowMs" | "setTimer">;
   readonly counters: Pick<MemberCounters, "snapshotApplying" | "snapshotSendSeconds">;
-  /** The membership in force, for stores that were written before it was kept in them. */
+  /** Returns the current ConfState, as a fallback for older stores that do not record it. */
   confState(): ConfState;
-  /** The consensus core's turn: takes the message that announces a snapshot in safety. */
+  /** Passes a snapshot message to the Raft core, once its content is durable. */
   step(message: Message): void;
-  /** Ends what this member writes of the state that will be replaced. */
+  /** Aborts any local snapshot of the state that is about to be replaced. */
   beforeInstall(): Promise<void>;
-  /** Says that a snapshot was not even sent. */
+  /** Called when preparing a snapshot failed, so that nothing was sent. */
   onNotSent(to: bigint): void;
-  /** The state is that of the snapshot now; `before` are the members until then. */
+  /** Called after a snapshot has replaced the state; `before` is the previous member list. */
   onInstalled(snapshot: Snapshot, before: readonly ReadonlyMember[]): void;
 }
 
-/** A snapshot on its way to another member. */
+/** An outgoing snapshot transfer that is in progress. */
 interface Sending {
   readonly to: bigint;
   view: BackendView | undefined;
-  /** Whether its content is being read, which closes the view by itself. */
+  /** Whether reading of the content stream has started. The stream then closes the view. */
   isBegun: boolean;
 }
 
-/** Sends the state to members that the log no longer reaches, and installs what a leader sends. */
+/** Sends snapshots to members that are behind the compacted log, and installs snapshots from the leader. */
 export class SnapshotExchange {
   readonly #parts: SnapshotExchangeParts;
-  /** Snapshots under way, the oldest first. */
+  /** Outgoing transfers in progress, oldest first. */
   readonly #sending: Sending[] = [];
-  /** The last entry in the newest content that may still lie there; 0 when there is none. */
+  /** Index of the newest received snapshot whose content file may still exist; 0 if there is none. */
   #receivedIndex = 0;
 
   constructor(parts: SnapshotExchangeParts) {
     this.#parts = parts;
   }
 
-  /** Whether a snapshot is on its way to another member. */
+  /** Whether any outgoing snapshot transfer is in progress. */
   get isSending(): boolean {
     return this.#sending.length > 0;
   }
 
-  /** Returns whether a snapshot is on its way to this member. */
+  /** Returns whether a snapshot is being sent to the member with this ID. */
   isSendingTo(id: bigint): boolean {
     return this.#sending.some(({ to }) => to === id);
   }
 
-  /** Sends the present state to a member that the log no longer reaches. */
+  /** Starts sending a snapshot of the current state to the message's recipient. */
   send(message: Message): void {
     const sending: Sending = { to: message.to, view: undefined, isBegun: false };
     this.#sending.push(sending);
@@ -87,7 +87,7 @@ export class SnapshotExchange {
     });
   }
 
-  /** A snapshot arrived at a member, or will never. */
+  /** Records that a transfer to this peer has finished, successfully or not. */
   sent(to: bigint): void {
     const sending = this.#sending.find((one) => one.to === to);
     assert(sending !== undefined, "a snapshot was reported sent twice");
@@ -99,7 +99,7 @@ export class SnapshotExchange {
     if (!sending.isBegun) sending.view?.close();
   }
 
-  /** Takes a snapshot from the leader into safety, then tells the consensus core of it. */
+  /** Stores a snapshot from the leader durably, then passes its message to the Raft core. */
   async receive(message: Message, content: AsyncIterable<Uint8Array>, form = { isDatabase: false }): Promise<void> {
     const { snapshot } = message;
     if (snapshot === undefined) throw new Error("a snapshot message without a snapshot");
@@ -108,15 +108,15 @@ export class SnapshotExchange {
       const { memberId } = storage.identity;
       await checkNoV2Missing(message.from, { ...state, memberId, network });
     }
-    // Each is as large as the store, and one that the core had no use for is never installed.
+    // Remove obsolete content files first. Each is as large as the store, and one that the Raft core ignored is never installed.
     await inbox.forgetUpTo(state.store.appliedIndex);
     await inbox.receive(snapshot, content, form);
     this.#receivedIndex = Math.max(this.#receivedIndex, snapshot.metadata.index);
-    // What is in the data is in the store, too.
+    // Drop the snapshot's data: the stored content already includes it.
     step({ ...message, snapshot: { ...snapshot, data: noBytes } });
   }
 
-  /** Removes what was received and never installed, because the log was quicker; to be called when the store was committed. */
+  /** Removes received snapshots that were never installed because the log caught up first. Call it after each backend commit. */
   storeCommitted(): void {
     const { inbox, state, log } = this.#parts;
     const { appliedIndex } = state.store;
@@ -127,7 +127,7 @@ export class SnapshotExchange {
       .catch((error) => log.warn("failed to remove the content of a snapshot", { error: String(error) }));
   }
 
-  /** Makes a snapshot that the core has taken this member's state. */
+  /** Installs a snapshot that the Raft core has accepted, replacing this member's state. */
   async install(snapshot: Snapshot, hardState: HardState): Promise<void> {
     const { state, storage, inbox, counters, beforeInstall, onInstalled } = this.#parts;
     counters.snapshotApplying.inc();
@@ -135,7 +135,7 @@ export class SnapshotExchange {
       await beforeInstall();
       const before = state.membership.members;
       await recordSnapshot({ wal: storage.wal, files: storage.snapshots }, snapshot, hardState);
-      // No turn may pass between: the old index does not go with the new records.
+      // Reload in the same event-loop turn as the replacement: the old in-memory index does not match the new records.
       await inbox.install(snapshot, state.backend, () => reloadState(state));
       assert(state.store.appliedIndex === snapshot.metadata.index, "the installed store is not that of the snapshot");
       onInstalled(snapshot, before);

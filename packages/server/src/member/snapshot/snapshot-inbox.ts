@@ -1,11 +1,14 @@
 /**
- * Snapshots that other members send, brought into safety and installed. The content of the store comes as a stream and becomes
- * a file of its own; the file counts from the moment the log knows the snapshot. Order, each step durable before the next:
+ * Stores and installs snapshots received from peers. The store's content arrives as a stream and is saved to a content file,
+ * which takes effect once the snapshot is recorded in the WAL. Each step is durable before the next:
  *
- *   content file → consensus core takes it → .snap file → snapshot record in the log → hard state in the log
- *   → store replaced, atomically → content file removed
+ * 1. Write the content file, and pass the snapshot to the Raft core.
+ * 2. Once the core accepts it, write the `.snap` file.
+ * 3. Append the snapshot record to the WAL, then the HardState.
+ * 4. Replace the store atomically.
+ * 5. Remove the content file.
  *
- * A crash before the hard state leaves the member as it was; a crash after it is completed at the next start.
+ * A crash before the HardState is written leaves the member unchanged. After a later crash, the next start completes the install.
  */
 import type { HardState, Snapshot } from "@etcd-ts/raft";
 import { ended } from "../../lib/ended.ts";
@@ -18,20 +21,20 @@ import { decodeContent, encodePairs } from "./store-content.ts";
 
 const readBytes = 1024 * 1024;
 const suffix = ".store";
-/** Name of a whole content file: term, and index. */
+/** Matches the name of a complete content file, `<term>-<index>.store`, and captures the index. */
 const pattern = /^[0-9a-f]{16}-([0-9a-f]{16})\.store$/;
 
-/** Where arriving snapshots are kept. */
+/** Dependencies of `SnapshotInbox`, and the directory for received snapshots. */
 export interface SnapshotInboxParts {
   readonly disk: Disk;
   readonly log: Logger;
   readonly clock: Pick<Clock, "nowMs">;
   readonly metrics: Metrics;
-  /** The folder of snapshot files. */
+  /** The directory that contains the snapshot files. */
   readonly dir: string;
 }
 
-/** Stores snapshots that arrive, and puts them in the place of the live store. */
+/** Stores received snapshots and installs them in the live store. */
 export class SnapshotInbox {
   readonly #parts: SnapshotInboxParts;
   readonly #fsyncSeconds: Histogram;
@@ -53,8 +56,8 @@ export class SnapshotInbox {
   }
 
   /**
-   * Stores the content of a snapshot, checked and durable: pairs, or etcd's database file if the snapshot has data or `isDatabase` is
-   * set. Rejects when it is not whole; nothing is left of it then.
+   * Validates a snapshot's content and stores it durably. The content is a stream of key-value pairs, or a bbolt database if the
+   * snapshot has data or `isDatabase` is set. Rejects if it is incomplete or corrupt, and removes the partial file.
    */
   async receive(snapshot: Snapshot, content: AsyncIterable<Uint8Array>, form = { isDatabase: false }): Promise<void> {
     const { disk, dir, clock } = this.#parts;
@@ -67,7 +70,7 @@ export class SnapshotInbox {
     try {
       const file = await disk.open(partial, "create");
       try {
-        // Decoding is what checks the content on its way to the file.
+        // Decode the stream only to validate it while it is written.
         for await (const _ of decodeContent(writtenTo(file, pairs)));
         const writtenMs = clock.nowMs();
         await file.sync();
@@ -85,8 +88,8 @@ export class SnapshotInbox {
   }
 
   /**
-   * Replaces the store's content by that of a snapshot whose record is in the log, and removes the file and older ones. A
-   * newer one stays: it may have arrived meanwhile, and the core may have taken it already. `onReplaced` is the backend's.
+   * Replaces the store's content with a snapshot that is recorded in the WAL, then removes its content file and older ones. Newer
+   * files are kept, because the Raft core may already have accepted them. `onReplaced` is passed to `Backend.replace`.
    */
   async install(snapshot: Snapshot, backend: Backend, onReplaced?: () => void): Promise<void> {
     const { disk, log } = this.#parts;
@@ -103,7 +106,7 @@ export class SnapshotInbox {
     await this.forgetUpTo(snapshot.metadata.index);
   }
 
-  /** Completes an installation that a crash cut short: the log begins at a snapshot that the store has not reached. */
+  /** Completes an install that a crash interrupted, which is the case when the log starts at a snapshot that is ahead of the store. */
   async complete(snapshot: Snapshot | undefined, backend: Backend): Promise<void> {
     const { disk, log } = this.#parts;
     const isBehind = snapshot !== undefined && readAppliedIndex(backend) < snapshot.metadata.index;
@@ -114,7 +117,7 @@ export class SnapshotInbox {
     await this.clean();
   }
 
-  /** Removes what is left of snapshots that were received. */
+  /** Removes all content files of received snapshots, including partial ones. */
   async clean(): Promise<void> {
     const { disk, dir } = this.#parts;
     for (const name of await disk.readdir(dir)) {
@@ -122,7 +125,7 @@ export class SnapshotInbox {
     }
   }
 
-  /** Removes the content of snapshots that the store has reached: the core takes none of these any more. */
+  /** Removes the content files of snapshots up to `index`, which the Raft core will no longer accept. */
   async forgetUpTo(index: number): Promise<void> {
     const { disk, dir } = this.#parts;
     for (const name of await disk.readdir(dir)) {
@@ -131,7 +134,10 @@ export class SnapshotInbox {
     }
   }
 
-  /** Streams the pairs of a Go member's snapshot. Its file can be read once it is whole, and goes when it was. */
+  /**
+   * Converts a Go etcd snapshot to a stream of pairs. The database is spooled to a temporary file, because it cannot be read
+   * until complete.
+   */
   async *#converted(
     snapshot: Snapshot,
     { database, content }: { readonly database: string; readonly content: AsyncIterable<Uint8Array> },
@@ -153,7 +159,7 @@ export class SnapshotInbox {
   }
 }
 
-/** Makes a snapshot and the hard state that goes with it durable in the log, in the order given above. */
+/** Durably writes the `.snap` file, the WAL's snapshot record and the HardState, in that order. */
 export async function recordSnapshot(
   { wal, files }: { readonly wal: Pick<Wal, "append" | "saveSnapshot">; readonly files: Pick<SnapshotFiles, "save"> },
   snapshot: Snapshot,
@@ -164,7 +170,7 @@ export async function recordSnapshot(
   await ended((done) => wal.append({ hardState, entries: [], mustSync: true }, done));
 }
 
-/** Passes chunks on when they are in the file. */
+/** Writes each chunk to the file, then yields it. */
 async function* writtenTo(file: DiskFile, content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let position = 0;
   for await (const chunk of content) {

@@ -1,17 +1,17 @@
 /**
- * The peer request by which a member that rebuilds its store asks another for a snapshot. The snapshot is not in the response: it is sent
- * like any other, to the peer URL in the membership, so the request reveals nothing to whoever makes it.
+ * The peer request that a member sends to get a snapshot for rebuilding its store. The snapshot is not in the response. It is
+ * sent like any other snapshot, to the peer URL in the membership, so the request discloses no data to its sender.
  */
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import { formatId, type Membership, parseId } from "../../membership/index.ts";
 import type { PeerAnswer, PeerRequest } from "../../ports/index.ts";
 
-/** The path of the request, up to the id of the member that needs the snapshot. */
+/** The request's path prefix, which is followed by the ID of the member that needs the snapshot. */
 export const snapshotRequestPrefix = "/raft/rebuild/";
-/** The status that says that a snapshot is being sent. */
+/** The HTTP status that indicates that a snapshot is being sent. */
 export const snapshotOnItsWay = 202;
 
-/** The member that answers, and how it sends snapshots. */
+/** The responding member, and its snapshot sender. */
 export interface SnapshotRequestParts {
   readonly memberId: bigint;
   readonly membership: Pick<Membership, "member">;
@@ -32,7 +32,7 @@ export function answerSnapshotRequest(
   if (to === undefined || to === memberId || membership.member(to) === undefined) {
     return { status: 404, headers: {}, body: new TextEncoder().encode("member not found in cluster\n") };
   }
-  // Term 1 precedes every election, so a member whose raft is running does not take the sender for its leader.
+  // Term 1 precedes every election, so a recipient with a running Raft core does not mistake the sender for its leader.
   if (!snapshots.isSendingTo(to)) snapshots.send({ ...newMessage(MessageType.snap, to), from: memberId, term: 1 });
   return { status: snapshotOnItsWay, headers: {}, body: new Uint8Array(0) };
 }

@@ -37,7 +37,12 @@ function fixture(
   const reader = { open: async () => commitScheduler.commit().then(() => reading), committed: () => reading };
   const snapshotter = new Snapshotter(
     {
-      ...{ raftLog, clock, durationSeconds, log: silentLogger, onFatal, reader },
+      raftLog,
+      clock,
+      durationSeconds,
+      log: silentLogger,
+      onFatal,
+      reader,
       storeIndex: () => 10,
       wal: {
         saveSnapshot: async () => void seen.push("recorded"),

@@ -1,12 +1,13 @@
 /**
- * Writes a raft snapshot every `snapshotCount` applied entries, less often where the v2 tree is large, and lets go of the log before
- * it. The state itself lives in the store, which is what a member starts from; the `.snap` file holds a position, a term, the
- * membership, and the v2 tree as it was there, because tools of etcd 2 and 3 look for it there.
+ * Takes a Raft snapshot every `snapshotCount` applied entries (less often if the v2 tree is large), and compacts the log before
+ * it. A member recovers its state from the store, not from the `.snap` file. That file holds the index, the term, the membership
+ * and the v2 tree, which etcd 2 and 3 tools expect there.
  *
- * Order, each step durable before the next: store commit, `.snap` file, snapshot record in the log, release of old segments.
- * `snapshotCatchupEntries` entries before the snapshot stay in memory for followers that are a little behind.
+ * Order, each step durable before the next: backend commit, `.snap` file, snapshot record in the WAL, release of old segments.
+ * The last `snapshotCatchupEntries` entries before the snapshot stay in memory for slow followers.
  *
- * Without disk space, descriptors or memory for the file, the snapshot is put off and the member goes on: the WAL still has everything.
+ * If disk space, file descriptors or memory run out, the snapshot is postponed and the member continues: the WAL still has every
+ * entry.
  */
 import { type ConfState, type MemoryStorage, noBytes, type Snapshot } from "@etcd-ts/raft";
 import { messageWithShortage, shortageOf } from "../../lib/shortage.ts";
@@ -14,7 +15,7 @@ import type { Clock, Histogram, Logger } from "../../ports/index.ts";
 import type { SnapshotFiles, Wal } from "../../wal/index.ts";
 import type { StateReader, StateReading } from "./state-reader.ts";
 
-/** Collaborators of `Snapshotter`: the log in memory and on disk, and the state as it is committed. */
+/** Dependencies of `Snapshotter`: the in-memory log, the WAL, the snapshot files and a reader of the committed state. */
 export interface SnapshotterParts {
   readonly raftLog: MemoryStorage;
   readonly wal: Pick<Wal, "saveSnapshot" | "release">;
@@ -23,36 +24,39 @@ export interface SnapshotterParts {
   readonly clock: Clock;
   readonly durationSeconds: Histogram;
   readonly log: Logger;
-  /** Index of the last entry that the store holds: ahead of what is applied while a start goes over the log again. */
+  /** Returns the store's applied index, which is ahead of the applier's while the log is replayed at startup. */
   storeIndex(): number;
-  /** Whether a snapshot is on its way to another member, which will need the entries behind it. */
+  /** Returns whether a snapshot is being sent to a peer, which will need the entries that follow it. */
   isSending(): boolean;
   onFatal(error: Error): void;
 }
 
-/** How often, and how much of the log stays. */
+/** Snapshot frequency and retention settings. */
 export interface SnapshotterOptions {
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
-  /** 0: all files are kept. */
+  /** Number of snapshot files to retain; 0 means unlimited. */
   readonly maxSnapshots: number;
 }
 
-/** Longer trees are left out: nothing of ours could read them again. */
+/** Maximum size of the v2 tree in a snapshot file. A larger tree is omitted, because this server could not read it back. */
 export const treeBytesMax: number = 512 * 1024 * 1024;
 
-/** Each tree puts the next ones off by this many times as long as it took: what they cost stays below a hundredth. */
+/** Serializing the v2 tree delays later snapshots by this multiple of the time it took, which limits its cost to 1% of the time. */
 const treeRest = 100;
-/** So far ahead of that they may be: small trees follow each other at once, the first one too, which takes long for V8 to compile. */
+/**
+ * Burst allowance for that rate limit, so that small trees are not delayed, even after a first run that is slow because V8 is
+ * still compiling.
+ */
 const treeAheadMs = 5_000;
-/** The log does not grow beyond so many times `snapshotCount` for that. */
+/** The rate limit is ignored once this multiple of `snapshotCount` entries has accumulated. */
 const waitFactorMax = 10;
 /** Backoff after a snapshot failed for lack of a resource. */
 const retryMs = 1_000;
 
 type Metadata = Snapshot["metadata"];
 
-/** Why writing a file was given up. */
+/** Thrown to abort writing a snapshot file after `giveUp`. */
 class GivenUpError extends Error {
   override readonly name = "GivenUpError";
 }
@@ -60,14 +64,14 @@ class TooLargeError extends Error {
   override readonly name = "TooLargeError";
 }
 
-/** Writes raft snapshots when they are due, and shortens the log behind them. */
+/** Takes Raft snapshots when they are due, and compacts the log. */
 export class Snapshotter {
   readonly #parts: SnapshotterParts;
   readonly #options: SnapshotterOptions;
   #lastIndex: number;
   #running: Promise<void> | undefined;
   #isGivenUp = false;
-  /** When what trees have cost so far will be below a hundredth of the time. */
+  /** The time at which the cost of past v2 tree serializations will be back within the 1% budget. */
   #paidMs = Number.NEGATIVE_INFINITY;
   #retryAtMs = Number.NEGATIVE_INFINITY;
 
@@ -77,7 +81,7 @@ export class Snapshotter {
     this.#lastIndex = parts.raftLog.firstIndex() - 1;
   }
 
-  /** Begins a snapshot when one is due; to be called with the index that is applied, and the membership there. */
+  /** Starts a snapshot if one is due. Call it after applying entries, with the applied index and its ConfState. */
   applied(index: number, confState: () => ConfState): void {
     const { snapshotCount } = this.#options;
     const entries = index - this.#lastIndex;
@@ -88,7 +92,10 @@ export class Snapshotter {
     this.#run(() => this.#snapshot(known));
   }
 
-  /** A snapshot of another member has taken the place of the log, and of the store: its file gets the tree now. */
+  /**
+   * Rewrites the `.snap` file of a peer's snapshot to include the v2 tree. Call it after that snapshot has replaced the log and
+   * the store.
+   */
   installed(index: number, confState: ConfState): void {
     this.#lastIndex = index;
     const reading = this.#parts.reader.committed();
@@ -99,12 +106,15 @@ export class Snapshotter {
     });
   }
 
-  /** Waits for a snapshot under way. */
+  /** Resolves when the snapshot in progress, if any, has finished. */
   async idle(): Promise<void> {
     await this.#running;
   }
 
-  /** Ends a snapshot that is not far yet, and waits for its end: its file is left out, and the log stays as it is. */
+  /**
+   * Aborts a snapshot that is still serializing the v2 tree, and waits for it to end. An aborted one writes no file and compacts
+   * nothing.
+   */
   async giveUp(): Promise<void> {
     this.#isGivenUp = true;
     await this.#running;
@@ -147,7 +157,7 @@ export class Snapshotter {
     if (maxSnapshots > 0) await this.#optional(files.prune(maxSnapshots));
   }
 
-  /** Awaits a step that a later snapshot makes up for; returns false if it failed for lack of a resource, and passes on other errors. */
+  /** Awaits a step that a later snapshot can redo. Returns false if it failed from resource exhaustion, and rethrows other errors. */
   async #optional(step: Promise<unknown>): Promise<boolean> {
     try {
       await step;
@@ -160,7 +170,7 @@ export class Snapshotter {
     }
   }
 
-  /** Writes the file and closes the reading. */
+  /** Writes the snapshot file and closes `reading`. */
   async #saveFile(reading: StateReading, metadata: Metadata): Promise<void> {
     const { files, log } = this.#parts;
     const checkWanted = () => {

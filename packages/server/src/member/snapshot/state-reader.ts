@@ -1,9 +1,9 @@
 /**
- * Reads the replicated state as it stands at one index, while the member goes on: the store is committed, and a view of it says
- * which index that is. Work is done in slices, with pauses as long as the slices between them: a large tree takes its time, and
- * nobody waits for it.
+ * Reads a consistent view of the replicated state while the member keeps running: it commits the store and opens a view, which
+ * records its own applied index. Reading is throttled to short time slices with equally long pauses, so a large v2 tree does not
+ * block requests.
  *
- * A view keeps its space in the store until it is closed, so whoever opens one closes it.
+ * An open view prevents the store from reusing space, so the caller must close it.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { ConfState } from "@etcd-ts/raft";
@@ -15,32 +15,32 @@ import { storedKeysPieces, storedSnapshotPieces, type V2Store } from "../../v2/i
 import type { CommitScheduler } from "../requests/commit-scheduler.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
 
-/** The state, and when to read it. */
+/** Dependencies of `StateReader`: the backend, its commit scheduler and a clock. */
 export interface StateReaderParts {
   readonly backend: Pick<Backend, "view">;
   readonly commitScheduler: Pick<CommitScheduler, "commit">;
   readonly v2: Pick<V2Store, "stats">;
   readonly clock: Pick<Clock, "nowMs" | "setTimer">;
-  /** Counts how long clients take for a snapshot of the store. */
+  /** Records how long clients take to download a snapshot of the store. */
   readonly snapshotSeconds: Histogram;
 }
 
-/** The state at one index. */
+/** A consistent view of the state at one log index. */
 export interface StateReading {
   readonly index: number;
   readonly term: number;
-  /** Undefined in stores that were written before it was kept in them. */
+  /** The Raft ConfState; undefined in older stores that do not record it. */
   readonly confState: ConfState | undefined;
-  /** The v2 tree in etcd's form, in pieces. `afterPause` may throw to end it. */
+  /** Streams the v2 tree in etcd's format. `afterPause` may throw to abort. */
   tree(afterPause: () => void): AsyncGenerator<Uint8Array>;
-  /** Milliseconds that reading the tree has taken so far, pauses left out. */
+  /** Time spent reading the v2 tree so far, excluding pauses. */
   readonly workedMs: number;
   close(): void;
 }
 
-/** A slice ends once it took this long; one step of it takes well below a millisecond. */
+/** Length of a time slice. A single step takes well under a millisecond. */
 const sliceMs = 3;
-/** Each download of the keys holds one of the backend's few read transactions for as long as its client takes. */
+/** Limits concurrent v2 key downloads. Each holds one of the backend's few read transactions until its client finishes. */
 const downloadLimits = { runningMax: 8, waitingMax: 256, tooMany: () => etcdError("requestTooManyRequests") };
 
 /** Opens the committed state for reading, for snapshots and backups, without stopping the member. */
@@ -52,13 +52,13 @@ export class StateReader {
     this.#parts = parts;
   }
 
-  /** Commits the store and opens what it holds then. */
+  /** Commits the store and opens a view of the result. */
   async open(): Promise<StateReading> {
     await this.#parts.commitScheduler.commit();
     return this.committed();
   }
 
-  /** Opens what the last commit made durable. */
+  /** Opens a view of the last backend commit, without committing. */
   committed(): StateReading {
     const { backend, v2, clock } = this.#parts;
     const view = backend.view();
@@ -91,7 +91,7 @@ export class StateReader {
     return { ...view, close };
   }
 
-  /** The keys of v2's clients as 0.4 wrote them, in pieces. */
+  /** Streams the v2 client keys in the format of etcd 0.4. */
   async *keys(): AsyncGenerator<Uint8Array> {
     await this.#downloads.acquire();
     try {
@@ -119,7 +119,7 @@ interface Throttle {
   onWorked(ms: number): void;
 }
 
-/** Draws the pieces in slices; empty ones are left out. Returns what the generator does. */
+/** Runs a generator in time slices with pauses between them. Yields its non-empty chunks and returns its return value. */
 export async function* throttled<Result>(
   pieces: Generator<Uint8Array | undefined, Result>,
   { clock, afterPause, onWorked }: Throttle,

@@ -1,12 +1,12 @@
 /**
- * The live store's content as a stream, for a member that fell behind further than the log reaches. A record per pair,
- * numbers big endian, then an end that tells a whole stream from a cut one:
+ * Encodes the live store's content as a stream, for a member that is behind the compacted log. There is one record per key-value
+ * pair, with big-endian integers, followed by a trailer that detects truncation and corruption:
  *
  *   | 1 byte length of the bucket's name | name | 4 bytes length | key | 4 bytes length | value |
  *   | 0 | 4 bytes CRC-32C of everything before this byte |
  *
- * Members of this server send each other nothing else: it has the whole v2 tree, and is written as it is read. What a Go member
- * sends (`etcd-snapshot.ts`) is kept in this form, too.
+ * Members running this implementation exchange snapshots only in this format. It includes the whole v2 tree and can be streamed
+ * while the store is read. Snapshots from Go etcd (`etcd-snapshot.ts`) are converted to it before they are stored.
  */
 import { joined } from "../../lib/bytes.ts";
 import { FrameBuffer } from "../../lib/frame-buffer.ts";
@@ -22,19 +22,19 @@ import {
 } from "../../ports/index.ts";
 import { updateCrc32c } from "../../wal/index.ts";
 
-/** Entries read at a time, fewer when they are large: a slice of a millisecond or two. */
+/** Maximum entries per read (fewer if they are large), which takes a millisecond or two. */
 const sliceEntries = 500;
 const pieceBytes = 256 * 1024;
-/** A key or value beyond this is no part of any store. */
+/** Maximum size of a key or value. A larger length indicates a corrupt stream. */
 const fieldBytesMax = 512 * 1024 * 1024;
 const endBytes = 5;
 
-/** A stream that is not whole or not what it should be. */
+/** Thrown when a content stream is truncated or corrupt. */
 export class StoreContentError extends Error {
   override readonly name = "StoreContentError";
 }
 
-/** Streams a view's pairs; closes the view when done or given up. */
+/** Encodes all pairs of a view as a stream. Closes the view when the stream finishes or is aborted. */
 export async function* encodeContent(view: BackendView): AsyncGenerator<Uint8Array> {
   const writer = new ContentWriter();
   try {
@@ -48,7 +48,7 @@ export async function* encodeContent(view: BackendView): AsyncGenerator<Uint8Arr
   }
 }
 
-/** Streams pairs that come from elsewhere than a view. */
+/** Encodes pairs from any source as a content stream. */
 export async function* encodePairs(source: AsyncIterable<BackendPair>): AsyncGenerator<Uint8Array> {
   const writer = new ContentWriter();
   for await (const pair of source) {
@@ -58,13 +58,13 @@ export async function* encodePairs(source: AsyncIterable<BackendPair>): AsyncGen
   yield writer.finish();
 }
 
-/** Gathers records into pieces, and their checksum. */
+/** Buffers records into chunks and computes their running checksum. */
 class ContentWriter {
   #records: Uint8Array[] = [];
   #size = 0;
   #crc = 0;
 
-  /** Takes a pair; returns a piece whenever there is enough for one. */
+  /** Adds a pair. Returns a chunk once `pieceBytes` are buffered. */
   add(pair: BackendPair): Uint8Array | undefined {
     const record = encodeRecord(pair);
     this.#records.push(record);
@@ -72,7 +72,7 @@ class ContentWriter {
     return this.#size < pieceBytes ? undefined : this.#piece();
   }
 
-  /** Returns the rest with the end behind it. */
+  /** Returns the remaining records followed by the trailer. */
   finish(): Uint8Array {
     const rest = this.#piece();
     const end = new Uint8Array(endBytes);
@@ -117,7 +117,7 @@ function encodeRecord({ bucket, key, value }: BackendPair): Uint8Array {
   return record;
 }
 
-/** Reads the pairs of a stream, in its order. Throws StoreContentError when it is not whole. */
+/** Decodes the pairs of a stream, in order. Iteration throws `StoreContentError` if the stream is truncated or corrupt. */
 export function decodeContent(content: AsyncIterable<Uint8Array>): SlicedPairs {
   return new SlicedPairs(decodeSlices(content));
 }
@@ -128,7 +128,7 @@ async function* decodeSlices(content: AsyncIterable<Uint8Array>): AsyncGenerator
   reader.finish();
 }
 
-/** The record that is being read, as far as it has arrived. */
+/** The fields received so far of the record being decoded. */
 interface PartialRecord {
   readonly nameLength: number;
   bucket: Bucket | undefined;

@@ -41,7 +41,10 @@ export async function alignLog(opened: OpenedMember): Promise<void> {
   raftLog.setHardState(hardState);
 }
 
-/** Replaces the log by a snapshot of the store. It counts once its hard state is synced; until then a start finds the old log. */
+/**
+ * Replaces the log with a snapshot of the store. The change takes effect when its HardState is fsynced; until then a restart sees
+ * the old log.
+ */
 async function continueFromStore({ ports, storage, state }: OpenedMember): Promise<void> {
   const { raftLog, wal, snapshots: files, identity } = storage;
   const { members } = state.membership;

@@ -22,7 +22,9 @@ const { dataDir } = baseOptions;
 const [store, snap] = [`${dataDir}/member/store`, `${dataDir}/member/snap`];
 /** Releases up to 3.5 keep v2 keys, so an export does too. */
 const settings = {
-  ...{ version: "3.4.23", snapshotCount: 5, snapshotCatchupEntries: 1 },
+  version: "3.4.23",
+  snapshotCount: 5,
+  snapshotCatchupEntries: 1,
   walTuning: { segmentSizeBytes: 8192 },
 };
 
@@ -37,7 +39,11 @@ const emptyDisk = () => new FakeDisk({ random: new SeededRandom(1) });
 /** Returns a copy of a disk, and turns the original off. */
 const copyOf = (disk: FakeDisk) => disk.cutPower({ survival: "all", fault: () => undefined });
 const portsOf = ({ clock, disk, log, random, openBackend }: FakeHost) => ({
-  ...{ clock, disk, log, random, openBackend },
+  clock,
+  disk,
+  log,
+  random,
+  openBackend,
   metrics: new RecordedMetrics(),
 });
 

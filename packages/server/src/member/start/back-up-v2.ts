@@ -1,6 +1,7 @@
 /**
- * Copies what a stopped member has of API 2, as `etcdctl backup` does: the newest snapshot file, and of the log behind it the requests of
- * API 2. The copy gets ids of its own and is started with `--force-new-cluster`, which makes it a cluster of one.
+ * Backs up the v2 data of a stopped member, as `etcdctl backup` does: the newest snapshot file and the committed v2 requests
+ * after it. The copy gets new member and cluster IDs and must be started with `--force-new-cluster`, which makes it a
+ * single-member cluster.
  */
 import { encodeFile } from "@etcd-ts/bbolt";
 import { etcdserverpb } from "@etcd-ts/proto";
@@ -20,7 +21,7 @@ interface Backup {
 
 type BackupPorts = StoragePorts & { readonly random: Random };
 
-/** Writes the copy, all or nothing, and returns its last index. Rejects if the member runs or the target holds a member. */
+/** Writes the backup atomically and returns its last index. Rejects if the member is running or the target already contains a member. */
 export async function backUpV2(ports: BackupPorts, { from, to }: Backup): Promise<number> {
   const { disk } = ports;
   const source = memberPaths(from);

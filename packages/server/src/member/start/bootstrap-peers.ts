@@ -1,8 +1,11 @@
-/** The first entries of a new cluster's log: its founders, as every one of them writes them into its own log. */
+/** Builds the first log entries of a new cluster, which add its initial members. Each of those members writes them to its own log. */
 import type { BootstrapPeer } from "@etcd-ts/raft";
 import { encodeBootstrapMember, type ReadonlyMember } from "../../membership/index.ts";
 
-/** Returns the members that the consensus core begins with. The entries must be equal everywhere, so only a lone founder may found as before 2.0. */
+/**
+ * Returns the peers to bootstrap the Raft core with. The entries must be identical on all members, so the legacy (pre-2.0) form
+ * is used only for a single-member cluster.
+ */
 export function bootstrapPeers(
   bootstrapMembers: readonly ReadonlyMember[],
   { bootstrapsLegacy = false }: { readonly bootstrapsLegacy?: boolean },

@@ -1,12 +1,15 @@
 /**
- * The way back to Go's etcd: makes it start on the directory of a member that does not run. Log and snapshot files are in etcd's form
- * already; what it cannot read is the live store. Each step is durable before the next:
+ * Converts a stopped member's data directory so that Go etcd can start on it. The WAL and snapshot files already use etcd's
+ * format; only the live store needs converting. Each step is durable before the next:
  *
- *   .snap file at the store's last entry → the entries behind it, as the release reads them → record of the snapshot in the log
- *   → the store as etcd's database, beside an older one → renamed over it
+ * 1. Write a `.snap` file at the store's applied index.
+ * 2. Rewrite the later entries in the form that the target release reads.
+ * 3. Record the snapshot in the WAL.
+ * 4. Write the store as a bbolt database to a temporary file.
+ * 5. Rename it over any older database.
  *
- * The record makes etcd refuse the directory until the database is there, so it never goes on from an older one. The member itself loses
- * nothing at any step, and may be started again instead.
+ * The snapshot record makes etcd reject the directory until the new database exists, so etcd never starts from an older one. No
+ * step loses data, and this server can be restarted on the directory instead.
  */
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import { entriesForRelease, isV2Change } from "../../apply/index.ts";
@@ -23,27 +26,30 @@ import { readConfState } from "../requests/conf-state-record.ts";
 import { missingLog } from "./missing-log.ts";
 import type { StoragePorts } from "./open-storage.ts";
 
-/** The directories to export from, and whether keys of API 2 may be lost where the release has none. */
+/** The directories to export, and whether v2 keys may be dropped if the target release does not support them. */
 export interface ExportOptions extends Pick<MemberOptions, "dataDir" | "walDir"> {
   readonly dropsV2: boolean;
 }
 
-/** A database file that was written, and the version of the cluster: `3.7.0`, or undefined when it never had one. */
+/** The exported database file and the cluster version (such as `3.7.0`; undefined if it was never set). */
 export interface ExportedStore {
   readonly path: string;
   readonly clusterVersion: string | undefined;
 }
 
-/** Releases from this one on have no keys of API 2, and end when they find some. */
+/** The first etcd release without v2 keys. It and later releases exit if they find any. */
 const firstWithoutV2 = "3.6.0";
-/** Stands for a cluster that has not agreed on a version yet. */
+/** The target release if the cluster version has not been set yet. */
 const oldestRelease = "3.4.0";
-/** Etcd removes what begins with `tmp` at its start, this server what has `.store` in its name. */
+/**
+ * Name of the temporary file. At startup, etcd removes files that start with `tmp`, and this server removes those that contain
+ * `.store`.
+ */
 const partialName = "tmp.db.store";
 
 /**
- * Writes what etcd needs, in the release that the cluster's version names. Throws when it could not start, or would lose something.
- * The caller has locked the directory, and closes the backend.
+ * Exports the store for the etcd release that matches the cluster version. Throws if that release could not start or would lose
+ * data. The caller must hold the directory lock and close the backend.
  */
 export async function exportStore(
   ports: StoragePorts,
@@ -74,11 +80,11 @@ interface LogReader {
   readonly options: ExportOptions;
   readonly view: BackendView;
   readonly release: string;
-  /** Whether what would be lost of API 2 is refused. */
+  /** Whether to fail instead of dropping v2 data. */
   readonly guardsV2: boolean;
 }
 
-/** Makes the log begin behind the last entry of the store, for a reader of this release. */
+/** Snapshots the log at the store's applied index, and rewrites the later entries for the target release. */
 async function shortenLog(ports: StoragePorts, { options, view, release, guardsV2 }: LogReader): Promise<void> {
   const { wal: dir, snapshots } = memberPaths(options);
   const [index, term, confState] = [readAppliedIndex(view), readAppliedTerm(view), readConfState(view)];
@@ -98,7 +104,7 @@ async function shortenLog(ports: StoragePorts, { options, view, release, guardsV
     }
     const metadata = { index, term, confState };
     await files.saveStream(metadata, piecesOf(storedSnapshotPieces(view, { release })));
-    // A snapshot counts only when the log says that what it covers is committed.
+    // A snapshot is valid only if the WAL's commit index covers it.
     const committed = { ...hardState, commit: Math.max(hardState.commit, index) };
     const readable = entriesForRelease(rest, release) ?? rest;
     await append({ hardState: committed, entries: readable === rest ? [] : readable });
@@ -116,7 +122,7 @@ async function* piecesOf(pieces: Iterable<Uint8Array>): AsyncGenerator<Uint8Arra
   yield* pieces;
 }
 
-/** Writes a whole file beside the one it takes the place of. */
+/** Replaces the database atomically: writes a temporary file, fsyncs it and renames it to `path`. */
 async function replaceDatabase(
   { disk }: Pick<StoragePorts, "disk">,
   path: string,

@@ -1,6 +1,7 @@
 /**
- * Gets a snapshot from another member while this one's Raft is not running. The membership was lost with the store, so the first peer
- * is whoever sends this member a message; it names the others. Any member can send the snapshot, with or without a leader.
+ * Fetches a snapshot from another member before this member's Raft core starts. The membership was lost with the store, so the
+ * first peer to send this member a message is asked for the member list. Any member can send the snapshot, with or without a
+ * leader.
  */
 import type { Message, Snapshot } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
@@ -9,7 +10,7 @@ import type { Clock, Logger, PeerNetwork, PeerReceiver } from "../../ports/index
 import type { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
 import { snapshotOnItsWay, snapshotRequest } from "../snapshot/snapshot-request.ts";
 
-/** The member that needs a snapshot, and where it is put. */
+/** The member that needs a snapshot, and the inbox that stores it. */
 export interface FetchParts {
   readonly memberId: bigint;
   readonly clock: Clock;
@@ -50,7 +51,7 @@ class SnapshotFetcher implements PeerReceiver {
   snapshot: Snapshot | undefined;
   wasRemoved = false;
   readonly #parts: FetchParts;
-  /** Members to ask, the next one first. */
+  /** The peers to request a snapshot from, in order. */
   readonly #peers = new Set<bigint>();
   #isReceiving = false;
 
@@ -58,7 +59,7 @@ class SnapshotFetcher implements PeerReceiver {
     this.#parts = parts;
   }
 
-  /** Asks the next peer unless a snapshot is arriving; returns whether one is on its way. */
+  /** Requests a snapshot from the next peer, unless one is being received. Returns whether a transfer is in progress. */
   async ask(): Promise<boolean> {
     const { network, memberId } = this.#parts;
     if (this.#isReceiving) return true;

@@ -1,23 +1,23 @@
 /**
- * Finds the place of a member that joins a running cluster among what the others answered. Whoever answers may be behind,
- * and still know a former member at the same address: taking that one's id with an empty log would give it votes that it
- * has given before. So the place must never have been started, and all that know such a place must mean the same.
+ * Identifies a joining member in the member lists that its peers returned. A lagging peer may still list a former member at the
+ * same URL. Taking that member's ID with an empty log could make it vote twice in a term. So the matching member must never have
+ * been started, and all peers that list such a member must agree on its ID.
  */
 import { findSelf, formatId, type OwnView, type Parsed, type ReadonlyMember } from "../../membership/index.ts";
 
-/** A cluster as one of its members knows it. */
+/** The cluster ID and member list, as reported by one member. */
 export interface RunningCluster {
   readonly clusterId: bigint;
   readonly members: readonly ReadonlyMember[];
 }
 
-/** A place in a cluster. */
+/** The joining member's entry, and the cluster that lists it. */
 export interface Place {
   readonly self: ReadonlyMember;
   readonly running: RunningCluster;
 }
 
-/** Finds the place that waits for a member; `answers` holds at least one. */
+/** Finds the unstarted member entry that matches this member. `answers` must not be empty. */
 export function findPlace(answers: readonly RunningCluster[], view: OwnView): Parsed<Place> {
   const places: Place[] = [];
   const refusals: string[] = [];

@@ -1,14 +1,15 @@
 /**
- * `--force-new-cluster`: the way back when the quorum is lost for good. The log is continued with membership changes that take
- * everybody else out, as if they had been committed; the core, the store and the membership then follow the log as always.
- * Data, member id and cluster id stay. A log that does not know this member is a backup, which `etcdctl` gave another
- * identity: the member is added first, without addresses, because those it takes over may still be another's.
+ * Implements `--force-new-cluster`, the disaster recovery from permanent quorum loss. It appends membership changes that remove
+ * all other members and marks them committed; the Raft core, the store and the membership then apply them as usual. The data,
+ * member ID and cluster ID are preserved. A log that does not contain this member is a backup to which `etcdctl` gave a new
+ * identity. The member is then added first, without peer URLs, because another member may still have those URLs.
  *
- * What nobody can know to be committed is dropped, as in etcd; what the store holds or a snapshot covers is known to be, even when
- * the commit index in the log lags behind it. In a log that is this member's alone everything is committed.
+ * As in etcd, entries not known to be committed are discarded. Entries in the store or covered by a snapshot are known to be
+ * committed, even if the WAL's commit index lags behind them. While this member is the only voter, all entries count as
+ * committed.
  *
- * Crash safety: one synced append is all that is written. Torn, it leaves a tail that is not committed, and the next try
- * begins anew; whole, it leaves a cluster of one, and the next try finds nothing to do.
+ * Crash safety: the only write is one fsynced append. A torn write leaves an uncommitted tail, and the next attempt starts over.
+ * A complete write leaves a single-member cluster, and the next attempt has nothing to do.
  */
 import {
   type ConfChange,
@@ -31,18 +32,18 @@ import {
 import type { Logger } from "../../ports/index.ts";
 import type { MemberStorage } from "./open-storage.ts";
 
-/** The stored state that is to become a cluster of one. */
+/** The stored state to convert into a single-member cluster. */
 export interface ForcedStart {
   readonly storage: Pick<MemberStorage, "identity" | "raftLog" | "wal">;
-  /** Members that the store holds. */
+  /** The members recorded in the store. */
   readonly members: readonly ReadonlyMember[];
   readonly appliedIndex: number;
-  /** Where this member is reached, for a log that does not know it. */
+  /** This member's peer URLs; used only if the log does not contain the member. */
   readonly peerUrls: readonly string[];
   readonly log: Logger;
 }
 
-/** Makes a cluster of one of what is on disk; throws, with nothing written, when this member is none of the cluster's. */
+/** Converts the stored state into a single-member cluster. Throws without writing anything if this member was removed from the cluster. */
 export async function forceNewCluster(start: ForcedStart): Promise<void> {
   const { raftLog, identity, wal } = start.storage;
   const known = committedGroup(start);
@@ -71,7 +72,7 @@ export async function forceNewCluster(start: ForcedStart): Promise<void> {
 
 type Standing = "voter" | "learner" | "removed";
 
-/** The last entry known to be committed, and who belonged to the group there. */
+/** The last index known to be committed, and the membership at that index. */
 interface CommittedGroup {
   readonly commit: number;
   readonly standings: ReadonlyMap<bigint, Standing>;
@@ -108,13 +109,13 @@ function follow(standings: Map<bigint, Standing>, entry: Entry): void {
   }
 }
 
-/** Whether this member is the only one that votes. */
+/** Returns whether this member is the only voter. */
 function isAlone(standings: ReadonlyMap<bigint, Standing>, self: bigint): boolean {
   const voters = [...standings].filter(([, standing]) => standing === "voter");
   return voters.length === 1 && voters[0]![0] === self;
 }
 
-/** This member must vote before the last of the others goes: a group is never without a voter. */
+/** Returns the changes that leave only this member. It becomes a voter first, because a Raft group must always have one. */
 function changesTo({ storage, members, peerUrls }: ForcedStart, { standings }: CommittedGroup): ConfChange[] {
   const self = storage.identity.memberId;
   const standing = standings.get(self);
@@ -134,7 +135,7 @@ function changesTo({ storage, members, peerUrls }: ForcedStart, { standings }: C
   return standing === "learner" ? [voting(self, { isPromote: true }), ...removals] : removals;
 }
 
-/** Makes a member a voter, which the log knows as a learner (`isPromote`) or not at all. */
+/** Returns a change that promotes a learner (`isPromote`) or adds an unknown member as a voter. */
 function voting(id: bigint, { isPromote }: { readonly isPromote: boolean }): ConfChange {
   const context = encodeConfigChangeContext({ member: unnamed(id, []), isPromote });
   return { id: 0n, type: ConfChangeType.addNode, nodeId: id, context };

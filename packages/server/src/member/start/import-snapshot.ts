@@ -1,10 +1,10 @@
 /**
- * Starts from a log and a snapshot file that another server left, without a live store: what `etcdctl backup` makes of a data
- * directory. The file's data is the v2 tree, in which the members and the version of the cluster stand too; the log goes on
- * from there. Everything is committed at once, so a start that is cut off begins anew.
+ * Starts from a WAL and a snapshot file without a live store, such as the output of `etcdctl backup`. The snapshot's data is the
+ * v2 tree, which also contains the members and the cluster version; the log continues from there. The import is a single backend
+ * commit, so an interrupted one starts over.
  *
- * A database beside it that fits the log was imported before (`import-database.ts`). One that does not, and holds anything of version 3, is
- * refused: it would be gone without a word.
+ * A database that matches the log has already been imported (`import-database.ts`). One that does not match and contains v3 data
+ * is an error, because that data would be lost silently.
  */
 import { Membership } from "../../membership/index.ts";
 import { readAppliedIndex, writeApplied } from "../../mvcc/index.ts";
@@ -16,7 +16,7 @@ import { takeMembers, versionPath } from "./members-in-tree.ts";
 import type { MemberStorage } from "./open-storage.ts";
 import { holdsV3State } from "./v3-database.ts";
 
-/** A directory as it was opened. */
+/** The opened data directory to import from. */
 export interface Import {
   readonly ports: Pick<MemberPorts, "disk" | "clock" | "log" | "metrics">;
   readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "maxLearners">;
@@ -25,8 +25,8 @@ export interface Import {
 }
 
 /**
- * Fills an empty live store from the snapshot file, if there is one with a tree; tells whether it did. The backend is of no use
- * then: whoever goes on opens it again.
+ * Fills an empty live store from the snapshot file, if it contains a v2 tree, and returns whether it did. After an import the
+ * backend is closed, and the caller must reopen it.
  */
 export async function importSnapshot({ ports, options, storage, backend }: Import): Promise<boolean> {
   const { snapshot, snapshots } = storage;
@@ -46,7 +46,10 @@ export async function importSnapshot({ ports, options, storage, backend }: Impor
   return true;
 }
 
-/** A directory of our own whose live store was lost looks alike, but has no bbolt file and is not of a release before 3.0. */
+/**
+ * Throws if the import could lose v3 data. A directory of this server that lost its live store resembles a v2 backup, but has no
+ * bbolt file and a cluster version of 3.0 or later.
+ */
 async function checkNoV3(v2: V2Store, { ports, options }: Pick<Import, "ports" | "options">): Promise<void> {
   const paths = memberPaths(options);
   const path = `${paths.snapshots}/db`;

@@ -1,6 +1,6 @@
 /**
- * Opens the replicated state from the live store: each part reads its own buckets, then the parts that refer to each
- * other are tied together (keys to their leases, writes to the watchers).
+ * Opens the replicated state from the live store. Each component loads its own buckets, and then the components are linked: keys
+ * to their leases, and writes to watchers.
  */
 
 import { KeyValue } from "@etcd-ts/proto";
@@ -25,24 +25,24 @@ export interface MemberState {
   readonly alarms: Alarms;
   readonly membership: Membership;
   readonly watchHub: WatchHub;
-  /** The key space of v2. */
+  /** The key space of the v2 API. */
   readonly v2: V2Store;
-  /** Users and roles of v3. */
+  /** The users and roles of the v3 API. */
   readonly auth: Auth;
   readonly machine: StateMachine;
 }
 
-/** The live store that the state is read from, and the identity for the headers of watch answers. */
+/** The live store to load the state from, and the values for watch response headers. */
 export interface StateSource {
   readonly backend: Backend;
   readonly identity: Identity;
-  /** The current raft term, for the headers of watch answers. */
+  /** Returns the current Raft term, for watch response headers. */
   term(): number;
-  /** The current leader, for the same headers; 0n while there is none. */
+  /** Returns the current leader for watch response headers, or 0n if there is none. */
   leaderId?(): bigint;
 }
 
-/** Opens every part; throws when stored state cannot be read. */
+/** Opens all components of the state. Throws if the stored state cannot be read. */
 export function openState(ports: MemberPorts, options: MemberOptions, source: StateSource): MemberState {
   const { backend } = source;
   const { clock, log, metrics } = ports;
@@ -60,7 +60,10 @@ export function openState(ports: MemberPorts, options: MemberOptions, source: St
   const { memberId, clusterId } = source.identity;
   const leaderHint = createLeaderHint(options.version);
   const watchHub = new WatchHub({
-    ...{ history: store, clock, log, metrics },
+    history: store,
+    clock,
+    log,
+    metrics,
     headers: {
       at: (revision) => {
         const leaderId = leaderHint(source.leaderId?.() ?? 0n);
@@ -77,7 +80,7 @@ export function openState(ports: MemberPorts, options: MemberOptions, source: St
   return { backend, store, lessor, alarms, membership, watchHub, v2, auth, machine };
 }
 
-/** Reads everything anew: a snapshot has replaced the live store's content. Watchers go on from where they were. */
+/** Reloads all state after a snapshot has replaced the live store's content. Watchers resume from their current revisions. */
 export function reloadState({ store, lessor, alarms, membership, v2, auth, watchHub }: MemberState): void {
   store.reload();
   lessor.reload();

@@ -1,14 +1,14 @@
-/** Reads the members and the version of the cluster where releases before 3.6 keep them, and all put them into snapshot files: in the v2 tree. */
+/** Reads the members and the cluster version from the v2 tree, where etcd before 3.6 stores them and where snapshot files carry them. */
 import { type Membership, parseId, type ReadonlyMember } from "../../membership/index.ts";
 import { nameOf, namespaces, type V2Store } from "../../v2/index.ts";
 
-/** Path of the version that the cluster has agreed on. */
+/** The path of the cluster version in the v2 tree. */
 export const versionPath = `${namespaces.members}/version`;
 
-/** A tree, or the part of one that it takes to look into it. */
+/** The read-only subset of the v2 store that is needed here. */
 type Peekable = Pick<V2Store, "peek">;
 
-/** Returns the members that the tree tells, and the ids of those that were removed. */
+/** Returns the members recorded in the v2 tree, and the IDs of removed members. */
 export function membersIn(tree: Peekable): { members: ReadonlyMember[]; removed: bigint[] } {
   const path = namespaces.members;
   const members = idsBelow(tree, `${path}/members`).map(({ id, at }) => {
@@ -20,7 +20,7 @@ export function membersIn(tree: Peekable): { members: ReadonlyMember[]; removed:
   return { members, removed: idsBelow(tree, `${path}/removed_members`).map(({ id }) => id) };
 }
 
-/** Takes members, removed ones and the version of the cluster from the tree into an empty membership. */
+/** Copies the members, removed members and cluster version from the v2 tree into an empty membership. */
 export function takeMembers(tree: Peekable, membership: Membership): void {
   const { members, removed } = membersIn(tree);
   for (const member of members) membership.apply({ type: "add", member });

@@ -2,7 +2,7 @@
 import { readAppliedIndex } from "../../mvcc/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 
-/** Returns the error for what was found at `path`, while there is no log in `wal`. */
+/** Returns the error for member data at `path` whose WAL is not in `wal`. */
 export function missingLog({ path, wal }: { readonly path: string; readonly wal: string }): Error {
   return new Error(
     `${path} belongs to a member whose WAL is not in ${wal}: set --wal-dir to its location. ` +
@@ -16,7 +16,7 @@ export async function refuseStoreWithoutLog(
   options: Pick<MemberOptions, "dataDir" | "walDir">,
 ): Promise<void> {
   const { member, store, wal } = memberPaths(options);
-  // Opening it would make one.
+  // Check first, because opening the backend would create the store.
   if ((await disk.stat(store)) === undefined) return;
   const backend = openBackend(store);
   const appliedIndex = readAppliedIndex(backend);

@@ -52,7 +52,7 @@ export async function buildDirectory(disk: Disk, target: NewDirectory, fill: () 
   }
 }
 
-/** The marker's lock excludes a second build. One that finished since the marker was opened has removed it. */
+/** Locks the marker to exclude concurrent builds. Also throws if another build has finished and removed the marker since it was opened. */
 async function own(disk: Disk, marker: DiskFile): Promise<void> {
   if (marker.tryLock() && (await disk.stat(marker.path)) !== undefined) return;
   throw new Error(`another restore is writing to this data directory (${marker.path} is locked): wait for it`);
@@ -100,7 +100,7 @@ async function whileLocked(disk: Disk, build: Build, fill: () => Promise<void>):
   await removeMarker().finally(() => lock.release());
 }
 
-/** Takes the lock that members take, and checks again: a member or another restore may have come first. */
+/** Takes the data directory lock and checks again that the directory is unused: a member or another restore may have won the race. */
 async function lockUnused(disk: Disk, build: Build): Promise<DirectoryLock> {
   const { target, isRetry } = build;
   const lock = await disk.lockDirectory(target.dataDir).catch((error) => {

@@ -1,9 +1,9 @@
 /**
- * Opens everything a member keeps on disk and checks that the parts belong together: the directory's lock, the log, the
- * newest raft snapshot the log knows, and the live store. Nothing is changed before the checks have passed.
+ * Opens a member's on-disk state and checks that it is consistent: the directory lock, the WAL, the newest Raft snapshot recorded
+ * in the WAL, and the live store. Nothing is modified until the checks have passed.
  *
- * Invariant: the live store is never ahead of the log. It commits behind the log, so a store that holds a later entry than the
- * log does means that log segments are missing, and going on would lose acknowledged writes.
+ * Invariant: the live store is never ahead of the log, because entries are committed to it only after they are in the WAL. A
+ * store that is ahead means that WAL segments are missing, and continuing would lose acknowledged writes.
  */
 import { etcdserverpb } from "@etcd-ts/proto";
 import { MemoryStorage, type Snapshot } from "@etcd-ts/raft";
@@ -12,7 +12,7 @@ import { type DirectoryLock, type Disk, DiskError, diskErrorCodes, StoreCorrupti
 import { type OpenedWal, SnapshotFiles, Wal, WalCorruptionError, type WalTuning } from "../../wal/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 
-/** Ids of this member and its cluster; written into the log when it is created and never changed. */
+/** The member ID and cluster ID. They are written to the WAL when it is created and never change. */
 export interface Identity {
   readonly memberId: bigint;
   readonly clusterId: bigint;
@@ -24,20 +24,20 @@ export type StoragePorts = Pick<MemberPorts, "disk" | "clock" | "log" | "metrics
 /** The settings that storage needs. */
 export type StorageOptions = Pick<MemberOptions, "dataDir" | "walDir" | "maxWals" | "walTuning" | "forceNewCluster">;
 
-/** The opened log and snapshot files of a member, and who it is. */
+/** A member's identity, directory lock, open WAL and snapshot files. */
 export interface MemberStorage {
   readonly identity: Identity;
   readonly lock: DirectoryLock;
   readonly wal: Wal;
   readonly snapshots: SnapshotFiles;
   readonly raftLog: MemoryStorage;
-  /** Where the log begins, when it begins at a snapshot. */
+  /** The snapshot that the log starts from, if any. */
   readonly snapshot: Snapshot | undefined;
-  /** True when the log holds nothing yet: the member has to be bootstrapped. */
+  /** Whether the log is still empty, so that the member must bootstrap or join a cluster. */
   readonly fresh: boolean;
 }
 
-/** Locks the data directory and opens its log, or creates one for the identity that `create` names. */
+/** Locks the data directory and opens its WAL. If there is none, creates one with the identity that `create` returns. */
 export async function openStorage(
   ports: StoragePorts,
   options: StorageOptions,
@@ -62,7 +62,7 @@ export async function openStorage(
       acceptsLostEnd: options.forceNewCluster,
       ...walTuning,
     };
-    // The Go etcd locks the log, not the directory.
+    // Go etcd locks the WAL files, not the directory, so wait for that lock too.
     if (await Wal.exists(disk, paths.wal))
       return await whenFree(ports, options.dataDir, () => reopen({ ports, paths, lock, snapshots, tuning }));
     const identity = await create();
@@ -76,18 +76,18 @@ export async function openStorage(
   }
 }
 
-/** A directory is durable only when those that hold it are synced: what is created here must not vanish in a power cut. */
+/** Fsyncs the new directories and their ancestors, so that they survive a power loss. */
 async function syncNewDirectories(disk: Disk, { member, wal }: ReturnType<typeof memberPaths>): Promise<void> {
   await disk.mkdir(parentOf(wal));
   const sync = (path: string) =>
     disk.syncDirectory(path).catch((error) => {
-      // A directory that this process may not open was not made by it either.
+      // Ignore a permission error: this process did not create a directory that it cannot open.
       if (!(error instanceof DiskError && error.code === diskErrorCodes.denied)) throw error;
     });
   await Promise.all([...new Set([member, ...parentsOf(member), ...parentsOf(wal)])].map(sync));
 }
 
-/** The directories above a path, up to the root or where the process stands. */
+/** Returns the ancestors of a path, up to the root or the working directory. */
 function parentsOf(path: string): string[] {
   const parent = parentOf(path);
   return parent === path || parent === "." ? [parent] : [parent, ...parentsOf(parent)];
@@ -98,10 +98,10 @@ function parentOf(path: string): string {
   return slash < 0 ? "." : path.slice(0, slash) || "/";
 }
 
-/** How often a lock is tried that another process has. */
+/** Retry interval for a lock that another process holds. */
 const lockPauseMs = 200;
 
-/** Tries until no other process has the lock: the one before may be on its way out. */
+/** Retries `attempt` while another process holds the lock, because the previous process may still be shutting down. */
 async function whenFree<T>({ clock, log }: StoragePorts, dataDir: string, attempt: () => Promise<T>): Promise<T> {
   for (let isTold = false; ; isTold = true) {
     try {
@@ -141,8 +141,8 @@ interface OpenedLog {
 }
 
 /**
- * Reads the log once, from the newest snapshot file on. `undefined` when it does not fit: a crash came between the file and
- * its record in the log, or something is damaged.
+ * Fast path: reads the WAL once, from the newest snapshot file. Returns `undefined` if the two do not match, because of
+ * corruption or a crash between writing the file and recording it in the WAL.
  */
 async function openAtNewest(reopening: Reopening): Promise<OpenedLog | undefined> {
   const snapshot = await reopening.snapshots.loadNewest();
@@ -157,7 +157,7 @@ async function openAtNewest(reopening: Reopening): Promise<OpenedLog | undefined
   }
 }
 
-/** Reads the whole log for the snapshots it knows, then from the newest of them that has its file; refuses what is damaged. */
+/** Scans the whole WAL for snapshot records, then opens it at the newest one whose file exists. Throws on corruption. */
 async function openAtKnown(reopening: Reopening): Promise<OpenedLog> {
   const { ports, paths, snapshots } = reopening;
   const known = await Wal.validSnapshots(ports, { dir: paths.wal });
@@ -178,7 +178,7 @@ function pointOf(snapshot: Snapshot | undefined): { index: number; term: number 
   return { index, term };
 }
 
-/** Refuses a live store that is ahead of its log (see the invariant above), or that ends before the log begins. */
+/** Throws if the live store is ahead of the log (see the file header), or ends before the log begins. */
 export function checkStoreBehindLog(raftLog: MemoryStorage, appliedIndex: number, storePath: string): void {
   const lastIndex = raftLog.lastIndex();
   if (appliedIndex > lastIndex) {

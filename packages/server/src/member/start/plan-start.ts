@@ -1,7 +1,7 @@
 /**
- * Decides what a member does that starts with an empty disk: it founds a cluster together with the others that
- * `--initial-cluster` names or discovery finds, or joins one that runs already and was told of it. Every refusal comes before
- * anything is written.
+ * Decides how a member with an empty data directory starts. It either bootstraps a new cluster with the members from
+ * `--initial-cluster` or discovery, or joins a running cluster to which it has been added. All checks run before anything is
+ * written.
  */
 import { compareMinor } from "../../lib/compare-minor.ts";
 import {
@@ -27,21 +27,21 @@ import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { findPlace, type RunningCluster } from "./find-place.ts";
 import type { Identity } from "./open-storage.ts";
 
-/** The identity of a new member, and the cluster that it founds or joins. */
+/** The identity of a new member, and the cluster that it bootstraps or joins. */
 export interface StartPlan {
   readonly identity: Identity;
-  /** The founders of a new cluster; empty when joining. */
+  /** The initial members of a new cluster; empty when joining. */
   readonly bootstrapMembers: readonly ReadonlyMember[];
-  /** Everybody known to belong to the cluster, this member included. */
+  /** All known members of the cluster, including this one. */
   readonly members: readonly ReadonlyMember[];
 }
 
-/** The world that starting needs. */
+/** The ports needed to plan a member's first start. */
 export type StartPorts = Pick<MemberPorts, "peerClient" | "clock" | "log" | "discovery" | "dns">;
 
 /**
- * Decides how to start; throws with one line that says what does not fit. `resuming`: this member has a log already, with its
- * identity and nothing else in it, because it was interrupted when it started first.
+ * Decides whether to bootstrap or join. Throws a one-line error if the configuration is invalid. `resuming` means that an
+ * interrupted first start left a WAL that contains only this member's identity.
  */
 export async function planStart(
   ports: StartPorts,
@@ -79,12 +79,16 @@ async function planBootstrap(ports: StartPorts, { options, cluster }: Planning):
   return { identity: { memberId: self.id, clusterId }, bootstrapMembers: members, members };
 }
 
-/** A member that has served before and lost its disk must not found again: it would forget what it has promised. */
+/**
+ * Throws if a peer reports that this member has served before. After losing its data it must not bootstrap again with the same
+ * ID, because it has forgotten its votes and acknowledged entries.
+ */
 async function checkNotBootstrapped(
   { peerClient, clock }: StartPorts,
   { others, memberId }: { readonly others: readonly string[]; readonly memberId: bigint },
 ): Promise<void> {
-  // Whoever runs answers at once; founders that are not there yet, or cannot be reached, are not waited for.
+  // Use a short timeout: running members respond at once, and bootstrap must not wait for those that are unreachable or not
+  // started.
   const impatient: PeerClient = { ask: (url, request) => inTime(clock, peerClient.ask(url, request)) };
   const [running] = await askMembers(impatient, others);
   const known = running?.members.find((member) => member.id === memberId);
@@ -93,7 +97,7 @@ async function checkNotBootstrapped(
   }
 }
 
-/** As long as etcd gives each of them. */
+/** Per-peer timeout of the bootstrap check, as in etcd. */
 const bootstrapTimeoutMs = 1_000;
 
 function inTime(clock: Clock, answer: Promise<PeerAnswer>): Promise<PeerAnswer> {
@@ -103,7 +107,10 @@ function inTime(clock: Clock, answer: Promise<PeerAnswer>): Promise<PeerAnswer> 
   });
 }
 
-/** This member as it stands in `--initial-cluster`: other names for the same addresses are let pass there. */
+/**
+ * Returns this member for comparison with `--initial-cluster`. URLs listed there are accepted if they resolve to the advertised
+ * addresses.
+ */
 async function comparedAddresses({ dns, clock }: StartPorts, { options, cluster }: Planning): Promise<LocalMember> {
   const { name, advertisePeerUrls } = options;
   const listed = cluster.get(name)?.map((url) => url.text);
@@ -117,7 +124,7 @@ interface Meeting {
   readonly resuming: boolean;
 }
 
-/** Founders that do not know each other yet; each knows itself, which is what its id is computed from. */
+/** Plans a bootstrap through a discovery service. Each member computes its ID from its own configuration before it learns of the others. */
 async function planMeeting(ports: StartPorts, options: MemberOptions, meeting: Meeting): Promise<StartPlan> {
   if (options.initialClusterState === "existing") {
     throw new Error("discovery URL should not be set when joining existing initial cluster");
@@ -159,7 +166,7 @@ async function planJoin(ports: StartPorts, { options, cluster }: Planning): Prom
   };
 }
 
-/** Look-ups may take long and fail: only where what others answered is not what stands in `--initial-cluster`. */
+/** Resolves the peer URLs, but only if those reported by peers differ from `--initial-cluster`: DNS lookups can be slow or fail. */
 async function resolvedAddresses(
   { dns, clock }: StartPorts,
   { answers, cluster }: { readonly answers: readonly RunningCluster[]; readonly cluster: InitialCluster },
@@ -177,7 +184,7 @@ function accepted<T>(parsed: Parsed<T>): T {
   return parsed.value;
 }
 
-/** Asks everybody at once; the answers in the order of the addresses. */
+/** Requests the member list from all URLs concurrently. Returns the valid responses in URL order. */
 async function askMembers(client: PeerClient, urls: readonly string[]): Promise<RunningCluster[]> {
   const running: RunningCluster[] = [];
   const answers = await Promise.all(urls.map((url) => askOrUndefined(client, url, "/members")));
@@ -190,7 +197,7 @@ async function askMembers(client: PeerClient, urls: readonly string[]): Promise<
   return running;
 }
 
-/** A member older than its cluster could not read what the others write. */
+/** Throws if the cluster version is newer than this member, which could then not read the cluster's entries. */
 async function checkVersions(
   client: PeerClient,
   { urls, version }: { urls: readonly string[]; version: string },
@@ -212,12 +219,12 @@ async function askOrUndefined(client: PeerClient, url: string, path: string): Pr
   }
 }
 
-/** The cluster version that a `/version` answer tells; undefined while it is undecided. */
+/** Returns the cluster version from a `/version` response, or undefined if it is not decided yet. */
 export function clusterVersionIn(body: Uint8Array): string | undefined {
   return versionsIn(body)?.cluster;
 }
 
-/** Both versions of a `/version` answer; undefined when it is none. */
+/** Parses the server and cluster versions from a `/version` response. Returns undefined if the response is malformed. */
 export function versionsIn(body: Uint8Array): { server: string; cluster: string | undefined } | undefined {
   try {
     const { etcdserver: server, etcdcluster: cluster } = JSON.parse(new TextDecoder().decode(body)) as Record<

@@ -1,26 +1,26 @@
-/** How a member configures its consensus core; names and values follow etcd's. */
+/** Builds a member's Raft configuration. Names and values follow etcd's. */
 import type { RaftConfig } from "@etcd-ts/raft";
 import { electionTicks, type MemberOptions, type MemberPorts } from "../member-options.ts";
 import type { MemberStorage } from "./open-storage.ts";
 
-/** Uncommitted bytes in the leader's log beyond which it takes no more, as in etcd. */
+/** Limit on uncommitted bytes in the leader's log, above which it drops proposals, as in etcd. */
 const uncommittedBytesMax = 1024 ** 3;
 /**
- * Election timeouts differ by up to half of one: the first survivor stands within one and a half. A narrower spread splits more votes,
- * which costs little, because members do not wait a whole timeout to stand again (`election-retry.ts`).
+ * Limits election jitter to half an election timeout, so a follower campaigns within 1.5 timeouts of a leader failure. Less
+ * jitter causes more split votes, but those are cheap because failed elections are retried quickly (`election-retry.ts`).
  */
 const jitterDivisor = 2;
 const messageBytesMax = 512 * 1024;
 const inflightMessagesMax = 512;
 
-/** Settings and storage that the configuration is made from. */
+/** The settings and storage from which the Raft configuration is built. */
 export interface RaftConfigParts {
   readonly ports: Pick<MemberPorts, "random">;
   readonly options: MemberOptions;
   readonly storage: Pick<MemberStorage, "identity" | "raftLog">;
 }
 
-/** The configuration of a member's core, which goes on where its log ends. */
+/** Returns the configuration of a member's Raft core, which resumes from the member's log. */
 export function raftConfigOf({ ports, options, storage }: RaftConfigParts): RaftConfig {
   return {
     id: storage.identity.memberId,

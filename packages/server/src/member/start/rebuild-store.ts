@@ -38,7 +38,10 @@ export async function scheduleRebuild(disk: Disk, dataDir: string): Promise<void
   await disk.syncDirectory(member);
 }
 
-/** Rebuilds the store if that was scheduled, waiting for a peer as long as it takes. Returns the storage and network to go on with. */
+/**
+ * Rebuilds the store if that was scheduled, waiting indefinitely for a peer if necessary. Returns the storage and network to
+ * continue with.
+ */
 export async function rebuildStore(starting: StartingMember): Promise<Pick<StartingMember, "storage" | "network">> {
   const { ports, options, storage, backend } = starting;
   const damaged = damagedStorePath(options.dataDir);
@@ -83,7 +86,7 @@ async function installFromPeer(starting: StartingMember, neededIndex: number): R
   return { storage: { ...storage, snapshot }, network };
 }
 
-/** Returns whether the log knows of no other member. */
+/** Returns whether the log shows no sign of another member. */
 function isAlone(raftLog: MemoryStorage): boolean {
   const { voters, learners } = raftLog.initialState().confState;
   const entries = raftLog.entries(raftLog.firstIndex(), raftLog.lastIndex() + 1, Number.POSITIVE_INFINITY);
@@ -91,7 +94,10 @@ function isAlone(raftLog: MemoryStorage): boolean {
   return voters.length + learners.length <= 1 && !hasChanges;
 }
 
-/** Entries after the snapshot are kept when they continue it, because the leader may count on them. */
+/**
+ * Makes the log start at the snapshot. Later entries are kept if the log matches it, because the leader may have counted them
+ * toward a quorum.
+ */
 function beginLogAt(raftLog: MemoryStorage, snapshot: Snapshot): void {
   const { index, term, confState } = snapshot.metadata;
   if (raftLog.term(index) !== term) return void raftLog.applySnapshot(snapshot);

@@ -1,9 +1,9 @@
 /**
- * Makes the data directory of a member whose cluster begins with the content of a snapshot. Every founder restores the same file with the
- * same `initialCluster`; they find each other when they start. The founding is applied to the store already, and the log begins behind it,
- * at a snapshot: who joins later is sent the store. From entries alone it would get nothing of what was restored.
+ * Creates the data directory of a member of a new cluster from a snapshot. Every initial member must restore the same file with
+ * the same `initialCluster`. The bootstrap entries are already applied to the store, and the log starts after them, at a Raft
+ * snapshot. A member that joins later is therefore sent the store; the log alone would not give it the restored data.
  *
- * The directory is built all or nothing: see `new-directory.ts`.
+ * The directory is built atomically: see `new-directory.ts`.
  */
 import { etcdserverpb } from "@etcd-ts/proto";
 import {
@@ -38,15 +38,15 @@ import type { Identity, StoragePorts } from "./open-storage.ts";
 /** The ports that restoring needs. */
 export type RestorePorts = StoragePorts & Pick<MemberPorts, "openBackend">;
 
-/** The member to be, and how far its revisions jump. */
+/** The configuration of the restored member, and the revision bump. */
 export interface RestoreOptions
   extends Pick<
     MemberOptions,
     "name" | "dataDir" | "walDir" | "initialCluster" | "initialClusterToken" | "advertisePeerUrls"
   > {
   /**
-   * Added to the last revision, which counts as compacted then: clients that saw later revisions than the snapshot has are told so
-   * instead of being answered from a past they do not know. 0 leaves the revisions alone.
+   * Added to the latest revision, which is then marked compacted. Clients that saw revisions newer than the snapshot get a
+   * "compacted" error instead of stale data. 0 leaves the revisions unchanged.
    */
   readonly revisionBump: number;
   /** Checks the snapshot. Runs after the directory is marked as incomplete, because it can take minutes. */
@@ -100,13 +100,13 @@ interface StoreContent extends Pick<RestoreOptions, "revisionBump"> {
   readonly members: readonly ReadonlyMember[];
 }
 
-/** Makes the store and closes it; returns the snapshot of the log that it belongs to. */
+/** Fills the store and closes it. Returns the Raft snapshot that matches it. */
 async function fillStore(backend: Backend, { content, members, revisionBump }: StoreContent): Promise<Snapshot> {
   try {
     const newest = { revision: 0 };
     await backend.replace(revisionBump === 0 ? content : noting(content, newest));
-    if (revisionBump > 0) jump(backend, { from: newest.revision, revisionBump });
-    const snapshot = found(backend, members);
+    if (revisionBump > 0) bumpRevision(backend, { from: newest.revision, revisionBump });
+    const snapshot = stageBootstrap(backend, members);
     await backend.commit();
     return snapshot;
   } finally {
@@ -114,8 +114,8 @@ async function fillStore(backend: Backend, { content, members, revisionBump }: S
   }
 }
 
-/** Stages the founding of the cluster as if its entries were applied; returns the snapshot of the log that stands for them. */
-function found(backend: Backend, bootstrapMembers: readonly ReadonlyMember[]): Snapshot {
+/** Stages the state that applying the bootstrap entries would produce, and returns the Raft snapshot that replaces those entries. */
+function stageBootstrap(backend: Backend, bootstrapMembers: readonly ReadonlyMember[]): Snapshot {
   const term = 1;
   const v2 = V2Store.open({ backend });
   const membership = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
@@ -134,10 +134,10 @@ function found(backend: Backend, bootstrapMembers: readonly ReadonlyMember[]): S
 }
 
 /**
- * Makes a revision the last one, and compacted. An empty record stands there, as etcd's own tool leaves it: the hashes by which members
- * compare their keys cover it, and one of them may have been restored by that tool.
+ * Bumps the latest revision and marks it compacted. It writes an empty record at that revision, as etcd's own tool does:
+ * corruption checks hash that record, and another member may have been restored with that tool.
  */
-function jump(
+function bumpRevision(
   backend: Backend,
   { from, revisionBump }: { readonly from: number; readonly revisionBump: number },
 ): void {
@@ -151,7 +151,7 @@ function jump(
   writeScheduledCompaction(backend, revision);
 }
 
-/** Passes pairs on and notes the newest revision among them. */
+/** Passes the pairs through and records the highest revision in `newest`. */
 async function* noting(content: AsyncIterable<BackendPair>, newest: { revision: number }): AsyncGenerator<BackendPair> {
   for await (const pair of content) {
     if (pair.bucket === buckets.key) newest.revision = Math.max(newest.revision, decodeRevisionKey(pair.key).main);

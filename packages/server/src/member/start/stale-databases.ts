@@ -36,7 +36,7 @@ export async function removeStaleDatabases(opened: DatabaseImport): Promise<void
   }
 }
 
-/** Such a file was put there by hand and holds data that the member does not have. */
+/** Returns whether the database is ahead of the log. Such a file was placed there manually and has data that the member lacks. */
 async function isAheadOfLog(path: string, { ports, storage }: DatabaseImport): Promise<boolean> {
   const found = await openDatabase(ports.disk, path).catch(() => undefined);
   await found?.file.close();

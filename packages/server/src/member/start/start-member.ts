@@ -1,6 +1,6 @@
 /**
- * Brings a member to life: opens its disk, founds the cluster if the disk is empty, opens the replicated state, checks that all of it
- * belongs together, and lets the consensus core run. Whatever fails on the way closes what was opened.
+ * Starts a member: opens its storage, bootstraps or joins a cluster if the storage is empty, loads the replicated state, checks
+ * consistency, and starts the Raft core. On failure it closes what it opened.
  */
 import { formatId } from "../../membership/index.ts";
 import type { PeerNetwork } from "../../ports/index.ts";
@@ -22,16 +22,16 @@ import { planStart, type StartPlan } from "./plan-start.ts";
 import { rebuildStore } from "./rebuild-store.ts";
 import { removeStaleDatabases } from "./stale-databases.ts";
 
-/** Told when a started member cannot go on. */
+/** Callbacks for when a running member can no longer serve. */
 export interface MemberEvents {
   onFatal(error: Error): void;
-  /** The member was removed from its cluster; it has to be stopped. */
+  /** Called when the member was removed from the cluster. The caller must stop it. */
   onRemoved(): void;
 }
 
-/** Starts a member; resolves when it runs, which is before it has a leader (see `Member.published`). */
+/** Starts a member. Resolves once it is running, without waiting for a leader (see `Member.published`). */
 export async function startMember(ports: MemberPorts, options: MemberOptions, events: MemberEvents): Promise<Member> {
-  // A member that was started before knows its cluster from its disk and ignores the flags for starting, as etcd does.
+  // As in etcd, a restarted member reads its cluster from disk and ignores the bootstrap flags.
   let plan: StartPlan | undefined;
   await refuseIncomplete(ports.disk, options.dataDir);
   const storage = await openStorage(ports, options, async () => {
@@ -61,7 +61,7 @@ export async function startMember(ports: MemberPorts, options: MemberOptions, ev
 
 const ignoredDiscovery = "discovery token is ignored since cluster already initialized; valid logs are found";
 
-/** A first start that was interrupted goes on where it was, or its flags must be put right. */
+/** Resumes an interrupted first start. Throws if the flags now yield a different identity than the one in the WAL. */
 async function resumeStart(
   ports: MemberPorts,
   options: MemberOptions,
@@ -125,7 +125,7 @@ async function openMember(opening: Opening): Promise<Member> {
   return member;
 }
 
-/** Compares what this member holds with what the others do, where that is asked for; a forced member leaves them behind. */
+/** Runs the initial corruption check if it is enabled. It is skipped on a first start and with `--force-new-cluster`. */
 async function compareData({
   ports: { log },
   options,
@@ -143,7 +143,7 @@ async function compareData({
 async function force(storage: MemberStorage, { ports, options, state }: Forcing): Promise<void> {
   if (options.forceNewCluster !== true) return;
   const { log } = ports;
-  // As in etcd, where it says nothing: an operator who meant another data directory should see it.
+  // etcd ignores the flag silently here. Warn, because the operator may have meant another data directory.
   if (storage.fresh) return log.warn("--force-new-cluster is ignored: the data directory is empty");
   const { appliedIndex } = state.store;
   const { advertisePeerUrls: peerUrls } = options;

@@ -1,14 +1,14 @@
 /**
- * Looks into a bbolt file of etcd 3 for one thing: whether it holds what would be lost without it (keys, leases, users, roles,
- * alarms). What cannot be understood counts as held.
+ * Checks whether an etcd 3 bbolt file contains data that would be lost by ignoring it (keys, leases, users, roles, alarms). A
+ * corrupt file is assumed to contain such data.
  */
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
 import type { DiskFile } from "../../ports/index.ts";
 
-/** Places in the log, members, the revision of the users: what every file has. */
+/** Buckets that every database has, without user data: the applied index, the membership and the auth revision. */
 const harmless: ReadonlySet<string> = new Set(["meta", "auth", "cluster", "members", "members_removed"]);
 
-/** Whether the file holds state of version 3. */
+/** Returns whether the file contains v3 data. */
 export async function holdsV3State(file: DiskFile): Promise<boolean> {
   try {
     const { root } = await BoltFile.open(file);

@@ -74,8 +74,13 @@ interface Run {
 /** Starts the member, checks its data, writes, and stops it as `main.ts` does; returns the error that it would exit with. */
 async function run(host: Host, { puts, options, syncMode = "pool", atEnd }: Run): Promise<Error | undefined> {
   const ports = {
-    ...{ clock: new NodeClock(), disk: new NodeDisk(), random: new SeededRandom(1), log },
-    ...{ metrics: new RecordedMetrics(), peerClient: new LonelyNetwork(), openNetwork: () => new LonelyNetwork() },
+    clock: new NodeClock(),
+    disk: new NodeDisk(),
+    random: new SeededRandom(1),
+    log,
+    metrics: new RecordedMetrics(),
+    peerClient: new LonelyNetwork(),
+    openNetwork: () => new LonelyNetwork(),
     openBackend: () => new MemoryBackend({ disk: host.store }),
   };
   const small = { snapshotCount: 4, maxWals: 1, maxSnapshots: 2, walTuning: { segmentSizeBytes: 3072, syncMode } };

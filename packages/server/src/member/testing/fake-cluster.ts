@@ -1,6 +1,6 @@
 /**
- * A cluster of whole members on fakes, one process for all: each has a disk and a live store that survive it, and one clock and
- * one network are shared. Disks can be stuck, processes killed and started again. Time passes only while a test waits.
+ * A cluster of complete members on fakes, in one process. Each host has a disk and a live store that outlive its member; all
+ * share one clock and one network. Tests can stall disks, and kill and restart members. Time advances only while a test waits.
  */
 import assert from "node:assert/strict";
 import { type Clock, type Logger, silentLogger, type Timer } from "../../ports/index.ts";
@@ -20,7 +20,7 @@ import type { MemberOptions } from "../member-options.ts";
 import { startMember } from "../start/start-member.ts";
 import { baseOptions } from "./fake-host.ts";
 
-/** Longest chain of promises between two things that happen on fakes. */
+/** Microtask turns to run per time step: the longest promise chain between two fake events. */
 const hopsMax = 100;
 
 /** One host of the cluster. */
@@ -29,13 +29,13 @@ export interface ClusterHost {
   readonly url: string;
   disk: FakeDisk;
   readonly store: MemoryDisk;
-  /** Syncs of its log take for ever while this is set. */
+  /** While set, WAL fsyncs on this host hang. */
   isStuck: boolean;
-  /** Time as its process sees it. */
+  /** The clock of the host's current process. */
   clock: LifeClock;
-  /** Absent while its process does not run. */
+  /** The running member; undefined while the process is down. */
   member: Member | undefined;
-  /** Reasons that the process gave when it ended by itself. */
+  /** The reasons why the member stopped on its own: fatal errors or removal. */
   readonly ends: string[];
 }
 
@@ -45,7 +45,7 @@ export class FakeCluster {
   readonly random = new SeededRandom(13);
   readonly network = new MemoryNetwork({ clock: this.clock, random: this.random });
   readonly hosts: ClusterHost[] = [];
-  /** Gets what the members log that start from now on. */
+  /** The logger for members that start after it is set. */
   log: Logger = silentLogger;
   readonly #options: Partial<MemberOptions>;
 
@@ -53,12 +53,12 @@ export class FakeCluster {
     this.#options = options;
   }
 
-  /** Founds a cluster and waits until all serve and agree on a version. */
+  /** Bootstraps a cluster and waits until every member has a cluster version. */
   static start(count: number, options: Partial<MemberOptions> = {}): Promise<FakeCluster> {
     return new FakeCluster(options).found(count);
   }
 
-  /** Does the same with this cluster, which has no hosts yet. */
+  /** Like `start`, for this instance, which must not have hosts yet. */
   async found(count: number): Promise<this> {
     for (let i = 1; i <= count; i++) this.add(`m${i}`);
     await Promise.all(this.hosts.map((host) => this.run(host)));
@@ -66,7 +66,7 @@ export class FakeCluster {
     return this;
   }
 
-  /** A host more, which does not run yet. */
+  /** Adds a host without starting its member. */
   add(name: string): ClusterHost {
     const url = `http://${name}:2380`;
     const host: ClusterHost = {
@@ -124,7 +124,7 @@ export class FakeCluster {
     return member;
   }
 
-  /** Ends a host's process without warning; what it wrote stays. */
+  /** Kills a host's process, like SIGKILL. Data that it wrote survives, even without fsync. */
   async kill(host: ClusterHost): Promise<void> {
     host.clock.end();
     host.disk = host.disk.killProcess();
@@ -132,7 +132,7 @@ export class FakeCluster {
     host.member = undefined;
   }
 
-  /** Cuts a host's power, or makes the best of a cut that has happened: unsynced writes survive as told. */
+  /** Simulates a power loss, or recovers the disk after an injected one. `survival` selects which unsynced writes survive. */
   cutPower(host: ClusterHost, survival: Survival): void {
     host.clock.end();
     host.disk = host.disk.cutPower({ survival });
@@ -141,7 +141,7 @@ export class FakeCluster {
     host.ends.length = 0;
   }
 
-  /** The host whose member leads, by its own word and that of most. */
+  /** The host whose member considers itself the leader and is recognized by a majority. */
   get leader(): ClusterHost | undefined {
     const running = this.hosts.filter(({ member }) => member !== undefined);
     return running.find(
@@ -151,13 +151,16 @@ export class FakeCluster {
     );
   }
 
-  /** Lets time and pending work pass until the condition holds. */
+  /** Advances time and runs pending work until the condition holds. */
   async until(condition: () => boolean): Promise<void> {
     for (let round = 0; round < 5_000 && !condition(); round++) await this.pass(10);
     assert.ok(condition(), "waited in vain");
   }
 
-  /** Lets time pass until the promise settles, or never will: whoever waited on would make time pass faster for all. */
+  /**
+   * Advances time until the promise settles or `isInVain` returns true. Waiting any longer would speed up the shared clock for
+   * other waiters.
+   */
   async finish<T>(promise: Promise<T>, isInVain = () => false): Promise<T> {
     let isSettled = false;
     const watched = promise.finally(() => {
@@ -168,7 +171,7 @@ export class FakeCluster {
     return watched;
   }
 
-  /** Lets this much time, and what is pending, pass. */
+  /** Runs pending work and advances the clock by `byMs`. */
   async pass(byMs: number): Promise<void> {
     this.clock.runTurn();
     this.clock.advance(byMs);
@@ -176,18 +179,18 @@ export class FakeCluster {
   }
 }
 
-/** The clock of one process: what it asked for dies with it. */
+/** The clock of one simulated process. Its callbacks are dropped once the process ends. */
 export class LifeClock implements Clock {
   readonly #world: FakeClock;
   #isOver = false;
-  /** Callbacks that came due while the process was stopped, in order; undefined while it runs. */
+  /** Callbacks that became due while the process was paused, in order; undefined while it runs. */
   #held: (() => void)[] | undefined;
 
   constructor(world: FakeClock) {
     this.#world = world;
   }
 
-  /** From now on nothing runs any more. */
+  /** Ends the process: no further callbacks run. */
   end(): void {
     this.#isOver = true;
   }
@@ -196,7 +199,7 @@ export class LifeClock implements Clock {
     return this.#isOver;
   }
 
-  /** Stops the process as SIGSTOP does: it notices nothing of the time until `resume`. */
+  /** Pauses the process, like SIGSTOP. Callbacks are queued until `resume`. */
   pause(): void {
     this.#held ??= [];
   }

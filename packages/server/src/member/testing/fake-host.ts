@@ -1,6 +1,6 @@
 /**
- * A host on fakes for tests of one member: its disk, and what its live store has committed, survive the member. Time passes
- * only while a test waits for something.
+ * A fake host for single-member tests. Its disk and the committed content of its live store outlive the member. Time advances
+ * only while a test waits.
  */
 import assert from "node:assert/strict";
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
@@ -28,7 +28,7 @@ import type { RequestDone } from "../requests/proposer.ts";
 import { startMember } from "../start/start-member.ts";
 
 const url = "http://localhost:2380";
-/** A member that is alone; tests change what they are about. */
+/** Default options for a single-member cluster. Tests override what they need. */
 export const baseOptions = {
   name: "m1",
   dataDir: "m1.etcd",
@@ -58,24 +58,24 @@ export const baseOptions = {
   version: "3.7.1",
 } satisfies MemberOptions;
 
-/** Longest chain of promises between two things that happen on fakes. */
+/** Microtask turns to run per time step: the longest promise chain between two fake events. */
 const hopsMax = 100;
 
-/** A host on fakes, which keeps its disk when its member ends. */
+/** A fake host whose disk persists across member restarts. */
 export class FakeHost {
   readonly clock = new FakeClock();
   readonly random = new SeededRandom(7);
   disk = new FakeDisk({ random: this.random });
   store = new MemoryDisk();
   log: Logger = silentLogger;
-  /** Opens the live store; a test may lose it on the way. */
+  /** Opens the live store. Tests can replace it, for example to simulate a lost store. */
   openBackend = (): Backend => new MemoryBackend({ disk: this.store });
-  /** Asks other members for one that has no cluster yet. */
+  /** The client for peer requests before the member has joined a cluster. */
   peerClient: PeerClient = new LonelyNetwork();
   discovery: ClusterDiscovery | undefined;
-  /** Hashes passwords of entries that hold them in clear. */
+  /** Hashes passwords in entries that contain them in plain text. */
   passwords: Pick<Passwords, "hash"> | undefined;
-  /** The address of a host. */
+  /** Resolves a host name to an address. */
   addressOf = async (host: string): Promise<string> => host;
 
   /** Starts the member and waits until it serves. */
@@ -85,7 +85,7 @@ export class FakeHost {
     return member;
   }
 
-  /** Starts the member, which may have to wait for others. */
+  /** Starts the member without waiting until it serves. */
   begin(options: Partial<MemberOptions> = {}): Promise<Member> {
     const { clock, random, disk, log, peerClient, discovery, passwords, addressOf, openBackend } = this;
     const dns = { address: addressOf, services: async () => [] };
@@ -108,20 +108,20 @@ export class FakeHost {
     return startMember(ports, { ...baseOptions, ...options }, { onFatal, onRemoved() {} });
   }
 
-  /** Lets time and pending work pass until the condition holds. */
+  /** Advances time and runs pending work until the condition holds. */
   async until(condition: () => boolean): Promise<void> {
     for (let round = 0; round < 10_000 && !condition(); round++) await this.pass(10);
     assert.ok(condition(), "waited in vain");
   }
 
-  /** Lets this much time, and what is pending, pass. */
+  /** Runs pending work and advances the clock by `byMs`. */
   async pass(byMs: number): Promise<void> {
     this.clock.runTurn();
     this.clock.advance(byMs);
     for (let hop = 0; hop < hopsMax; hop++) await undefined;
   }
 
-  /** Starts something and waits for its end. */
+  /** Starts a callback-style operation and advances time until it completes. */
   async done<T>(start: (done: (error?: Error, value?: T) => void) => void): Promise<T | undefined> {
     const outcome: { error?: Error | undefined; value?: T | undefined; isDone?: boolean } = {};
     start((error, value) => Object.assign(outcome, { error, value, isDone: true }));
@@ -140,7 +140,7 @@ export function put(host: FakeHost, member: Member, key: string): Promise<unknow
   return host.done((done) => member.propose("put", request, done as RequestDone<"put">));
 }
 
-/** Keys in the member's store. */
+/** Returns the number of keys in the member's store. */
 export function countOf(member: Member): number {
   const all = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), countOnly: true });
   const result = member.store.range(all);

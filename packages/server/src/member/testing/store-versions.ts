@@ -1,6 +1,7 @@
 /**
- * A live store whose durability depends on a fake disk, so that a crash at any file operation also hits the store. The content stays in
- * memory; a file names the version that counts, and is replaced the way the real store replaces its directory.
+ * A live store whose durability depends on a fake disk, so that a crash at any file operation also affects the store. The content
+ * stays in memory. A file identifies the current version, and is replaced the same way that the real store replaces its
+ * directory.
  */
 import { type BackendPair, DiskError } from "../../ports/index.ts";
 import { type FakeDisk, MemoryBackend, MemoryDisk } from "../../testing/index.ts";

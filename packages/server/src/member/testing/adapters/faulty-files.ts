@@ -26,7 +26,7 @@ export class FaultyFiles {
   readonly #root: string;
   /** Paths of the watched descriptors. */
   readonly #paths = new Map<number, string>();
-  /** By inode, which a rename keeps. */
+  /** File states by inode number, which survives a rename. */
   readonly #states = new Map<number, FileState>();
 
   readonly #undo: (() => void)[] = [];
