@@ -9,17 +9,17 @@ interface Gate {
 }
 
 const gates: Readonly<Record<string, Gate>> = {
-  AllAlpha: { on: false, missed: "each feature has its own name" },
+  AllAlpha: { on: false, missed: "enable each feature gate by name" },
   AllBeta: { on: false },
   StopGRPCServiceOnDefrag: { on: false, missed: "clients stay connected while a member is defragmented" },
   InitialCorruptCheck: { on: false },
   CompactHashCheck: { on: false },
   TxnModeWriteWithSharedBuffer: { on: true },
-  LeaseCheckpoint: { on: false, missed: "a new leader gives every lease its whole time again" },
-  LeaseCheckpointPersist: { on: false, missed: "a new leader gives every lease its whole time again" },
+  LeaseCheckpoint: { on: false, missed: "a leader change resets every lease to its full TTL" },
+  LeaseCheckpointPersist: { on: false, missed: "a leader change resets every lease to its full TTL" },
   SetMemberLocalAddr: { on: false },
   FastLeaseKeepAlive: { on: true },
-  PriorityRequest: { on: false, missed: "all requests are equal" },
+  PriorityRequest: { on: false, missed: "requests are not prioritized" },
   NonBlockingDefrag: { on: true, missed: "the gate does not change how this server defragments" },
 };
 

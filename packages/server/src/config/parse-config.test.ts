@@ -285,8 +285,8 @@ test("a flag whose feature is not there starts the member, with one warning that
 test("feature gates add up, and those that are not there are told", () => {
   const gates = "--feature-gates=PriorityRequest=true --feature-gates=LeaseCheckpoint=true,FastLeaseKeepAlive=true";
   assert.deepEqual(warningsOf(`--name m1 --data-dir d ${gates}`), [
-    "feature gate PriorityRequest=true has no effect in this server: all requests are equal",
-    "feature gate LeaseCheckpoint=true has no effect in this server: a new leader gives every lease its whole time again",
+    "feature gate PriorityRequest=true has no effect in this server: requests are not prioritized",
+    "feature gate LeaseCheckpoint=true has no effect in this server: a leader change resets every lease to its full TTL",
   ]);
   const urls = "--initial-advertise-peer-urls http://127.0.0.1:1,http://localhost:1,http://10.0.0.7:1";
   assert.equal(accepted(`--feature-gates SetMemberLocalAddr=true ${urls}`).localPeerAddress, "10.0.0.7");

@@ -24,7 +24,7 @@ import { carriesTree, probeHeaders, snapshotFormat, snapshotFormatHeader } from 
 import { decodeMessage, frameBytesMax, StreamFormatError, takeUint64 } from "./stream-codec.ts";
 
 /** Why a snapshot is refused whose message does not go with its content; nothing more of it is read. */
-const unknownForm = "the snapshot is in no form that this member knows";
+const unknownForm = "unsupported snapshot format";
 /** Refusals remembered so that they are logged once. */
 const refusalsKept = 1_000;
 
@@ -204,7 +204,7 @@ export class RaftEndpoint implements PeerEndpoint {
     const key = `${from} ${status} ${text}`;
     if (!this.#logged.has(key) && this.#logged.size < refusalsKept) {
       this.#logged.add(key);
-      this.#parts.log.warn("refused a request of another member (told once)", {
+      this.#parts.log.warn("rejected a peer request (logged once)", {
         "remote-peer-id": from,
         "remote-addr": request.remoteAddress,
         "remote-peer-cluster-id": request.headers["x-etcd-cluster-id"] ?? "",
@@ -244,7 +244,7 @@ async function readAnnouncement(content: AsyncIterator<Uint8Array>): Promise<{ m
       return { message, rest: buffer.take(buffer.length)! };
     }
     const { value, done } = await content.next();
-    if (done === true) throw new StreamFormatError("the snapshot ends before its announcement does");
+    if (done === true) throw new StreamFormatError("the snapshot stream is truncated within its Raft message");
     buffer.push(value);
   }
 }

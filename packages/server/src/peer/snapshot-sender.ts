@@ -67,7 +67,7 @@ export async function takesPairs({
   try {
     const { status, headers } = await connector.request(url, { ...request, timeoutMs: probeTimeoutMs });
     if (status === 200) return headers[snapshotFormatHeader.toLowerCase()] === snapshotFormat;
-    throw new Error(`a probe was answered with status ${status}`);
+    throw new Error(`the snapshot format probe failed with status ${status}`);
   } catch (error) {
     urls.failed(url);
     throw error;
@@ -95,7 +95,7 @@ async function post(
       body,
       timeoutMs: answerTimeoutMs,
     });
-    return answer.status === 204 ? undefined : `refused with status ${answer.status}: ${textOf(answer)}`;
+    return answer.status === 204 ? undefined : `rejected with status ${answer.status}: ${textOf(answer)}`;
   } catch (error) {
     urls.failed(url);
     return error instanceof Error ? error.message : String(error);
