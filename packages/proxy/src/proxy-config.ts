@@ -2,7 +2,7 @@
  * The flags of `etcd grpc-proxy start`, with the names and defaults of etcd 3.7.
  */
 
-import { type FlagKind, parseFlagValue } from "@etcd-ts/server";
+import { type FlagKind, parseFlagValue, parseSubcommandLine } from "@etcd-ts/server";
 
 /** The type of each kind of flag once it is parsed; durations are milliseconds. */
 interface Values {
@@ -111,24 +111,19 @@ export function proxyUsage(): string {
 /** Parses the words after `etcd grpc-proxy`. Flags may precede the command, and a repeated list flag adds to the list, as in etcd. */
 export function parseProxyFlags(words: readonly string[]): ParsedFlags {
   const given: Record<string, unknown> = {};
-  let isStart = false;
-  for (let at = 0; at < words.length; at++) {
-    const word = words[at]!;
-    if (word === "--help" || word === "-h") return { help: proxyUsage() };
-    if (!isStart && !word.startsWith("-")) {
-      if (word !== "start") return { error: `unknown command "${word}" for "etcd grpc-proxy"` };
-      isStart = true;
-      continue;
-    }
-    const [, name = "", value] = /^--([^=]+)(?:=([\s\S]*))?$/.exec(word) ?? [];
-    if (!isFlagName(name)) return { error: `unknown flag: ${word}` };
-    const text = value ?? (table[name][0] === "switch" ? "true" : words[++at]);
-    if (text === undefined) return { error: `flag needs an argument: --${name}` };
-    const parsed = parseValue(name, text);
-    if (!parsed.ok) return { error: `invalid argument ${JSON.stringify(text)} for "--${name}" flag: ${parsed.error}` };
-    given[name] = Array.isArray(given[name]) ? [given[name], parsed.value].flat() : parsed.value;
-  }
-  if (!isStart) return { help: proxyUsage() };
+  const asked = parseSubcommandLine(words, {
+    command: "etcd grpc-proxy",
+    isFlag: isFlagName,
+    isSwitch: (name) => table[name][0] === "switch",
+    set(name, text) {
+      const parsed = parseValue(name, text);
+      if (!parsed.ok) return `invalid argument ${JSON.stringify(text)} for "--${name}" flag: ${parsed.error}`;
+      given[name] = Array.isArray(given[name]) ? [given[name], parsed.value].flat() : parsed.value;
+      return undefined;
+    },
+  });
+  if (!asked.ok) return { error: asked.error };
+  if (asked.value !== "start") return { help: proxyUsage() };
   const flags: ProxyFlags = { ...defaults, ...given };
   const problem = problemOf(flags);
   return problem === undefined ? { flags } : { error: problem };

@@ -33,7 +33,7 @@ export {
   type MemoryData,
   startEmbedded,
 } from "./composition/index.ts";
-export { type FlagKind, parseFlagValue } from "./config/index.ts";
+export { type FlagKind, parseFlagValue, parseSubcommandLine } from "./config/index.ts";
 export { Member, type MemberOptions, type MemberPorts, startMember } from "./member/index.ts";
 export {
   type Backend,

@@ -2,6 +2,7 @@
 import { parseGoDuration } from "../lib/go-duration.ts";
 import type { Parsed } from "../membership/index.ts";
 import { parseSwitch } from "./flag-value.ts";
+import { parseSubcommandLine } from "./subcommand-line.ts";
 
 /** Settings of a gateway, read from its command line. */
 export interface GatewayConfig {
@@ -39,33 +40,28 @@ const defaults = {
   "trusted-ca-file": "",
   "retry-delay": "1m0s",
 } as const;
+type FlagName = keyof typeof defaults;
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
 
 /** Parses the arguments after `etcd gateway`; returns "help" if help is requested. */
 export function parseGatewayCommand(words: readonly string[]): Parsed<GatewayConfig | "help"> {
   if (words.includes("--help") || words.includes("-h") || words.length === 0) return { ok: true, value: "help" };
-  // Flags may stand before the command, as in etcd.
-  const isValue = (at: number) => /^--[^=]+$/.test(words[at - 1] ?? "") && words[at - 1] !== "--insecure-discovery";
-  const at = words.findIndex((word, i) => !word.startsWith("-") && !isValue(i));
-  if (words[at] !== "start") return refuse(`unknown command "${words[at] ?? words[0]}" for "etcd gateway"`);
-  const texts = readFlags(words.toSpliced(at, 1));
-  return texts.ok ? readValues(texts.value) : texts;
+  const texts: Record<FlagName, string> = { ...defaults };
+  const asked = parseSubcommandLine(words, {
+    command: "etcd gateway",
+    isFlag: (name): name is FlagName => Object.hasOwn(defaults, name),
+    isSwitch: (name) => name === "insecure-discovery",
+    set(name, text) {
+      texts[name] = text;
+      return undefined;
+    },
+  });
+  if (!asked.ok) return asked;
+  return asked.value === "start" ? readValues(texts) : refuse(`unknown command "${words[0]}" for "etcd gateway"`);
 }
 
-function readFlags(words: readonly string[]): Parsed<Record<keyof typeof defaults, string>> {
-  const texts: Record<string, string> = { ...defaults };
-  for (let at = 0; at < words.length; at++) {
-    const [, name = "", value] = /^--([^=]+)(?:=([\s\S]*))?$/.exec(words[at]!) ?? [];
-    if (!Object.hasOwn(defaults, name)) return refuse(`unknown flag: ${words[at]}`);
-    const text = value ?? (name === "insecure-discovery" ? "true" : words[++at]);
-    if (text === undefined) return refuse(`flag needs an argument: --${name}`);
-    texts[name] = text;
-  }
-  return { ok: true, value: texts as Record<keyof typeof defaults, string> };
-}
-
-function readValues(texts: Record<keyof typeof defaults, string>): Parsed<GatewayConfig> {
+function readValues(texts: Record<FlagName, string>): Parsed<GatewayConfig> {
   const listenAddr = hostAndPort(texts["listen-addr"]);
   if (listenAddr === undefined) return refuse(`failed to validate listen address: ${texts["listen-addr"]}`);
   const endpoints = [];

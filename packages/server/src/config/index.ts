@@ -18,3 +18,4 @@ export type {
   LogConfig,
   ServerConfig,
 } from "./server-config.ts";
+export { parseSubcommandLine } from "./subcommand-line.ts";

@@ -1,0 +1,42 @@
+/**
+ * Splits the arguments of `etcd gateway` and `etcd grpc-proxy`, which use cobra's syntax: `--name value` or `--name=value`,
+ * before or after the command `start`. A boolean flag takes a value only after `=`. The server's own flags use the
+ * syntax of Go's `flag` package instead; see `command-line.ts`.
+ */
+import type { Parsed } from "../membership/index.ts";
+
+/** The flags of one subcommand. */
+export interface SubcommandFlags<Name extends string> {
+  /** The subcommand as error messages name it, such as `etcd gateway`. */
+  readonly command: string;
+  isFlag(name: string): name is Name;
+  isSwitch(name: Name): boolean;
+  /** Called for each flag in order. Returns an error message if the value is invalid. */
+  set(name: Name, text: string): string | undefined;
+}
+
+const refuse = (error: string) => ({ ok: false, error }) as const;
+
+/** Passes each flag to `flags.set` and returns what the arguments ask for. Stops at the first error or help flag. */
+export function parseSubcommandLine<Name extends string>(
+  words: readonly string[],
+  flags: SubcommandFlags<Name>,
+): Parsed<"start" | "help" | "no command"> {
+  let isStart = false;
+  for (let at = 0; at < words.length; at++) {
+    const word = words[at]!;
+    if (word === "--help" || word === "-h") return { ok: true, value: "help" };
+    if (!isStart && !word.startsWith("-")) {
+      if (word !== "start") return refuse(`unknown command "${word}" for "${flags.command}"`);
+      isStart = true;
+      continue;
+    }
+    const [, name = "", value] = /^--([^=]+)(?:=([\s\S]*))?$/.exec(word) ?? [];
+    if (!flags.isFlag(name)) return refuse(`unknown flag: ${word}`);
+    const text = value ?? (flags.isSwitch(name) ? "true" : words[++at]);
+    if (text === undefined) return refuse(`flag needs an argument: --${name}`);
+    const error = flags.set(name, text);
+    if (error !== undefined) return refuse(error);
+  }
+  return { ok: true, value: isStart ? "start" : "no command" };
+}
