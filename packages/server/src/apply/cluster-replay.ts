@@ -1,6 +1,6 @@
 /**
- * Applies entries to the v2 tree and to the membership alone: for a store that holds all the rest already. A database of etcd is such
- * a store: its keys, leases and users are as of a later entry than the tree beside it.
+ * Replays entries for the v2 tree and the membership only, when the store already has all other state. This is needed to import
+ * an etcd database, whose keys, leases and users are at a later index than the v2 tree in its snapshot file.
  */
 import { EtcdError, membershippb } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
@@ -8,7 +8,7 @@ import { readLogRequest } from "./log-request.ts";
 import { decodeCommittedChange } from "./membership-change.ts";
 import { V2Machine, type V2MachineParts } from "./v2-machine.ts";
 
-/** Repeats committed entries, in order, for the v2 tree and the membership. */
+/** Replays committed entries, in order, for the v2 tree and the membership. */
 export class ClusterReplay {
   readonly #parts: V2MachineParts;
   readonly #v2: V2Machine;
@@ -18,7 +18,7 @@ export class ClusterReplay {
     this.#v2 = new V2Machine(parts);
   }
 
-  /** Applies an entry; returns false for a membership change that no longer held and was refused. */
+  /** Applies an entry. Returns false if it is a membership change that is rejected as no longer valid. */
   apply(entry: Entry): boolean {
     if (entry.type !== EntryType.normal) return this.#change(entry);
     if (entry.data.length > 0) this.#request(entry);
@@ -41,7 +41,7 @@ export class ClusterReplay {
       try {
         this.#v2.apply(entry.request, index);
       } catch (error) {
-        // Refused when it was first applied, too.
+        // An `EtcdError` means that the request was also rejected when it was first applied.
         if (!(error instanceof EtcdError)) throw error;
       }
     } else if (entry.field === "clusterVersionSet") {

@@ -1,8 +1,9 @@
 /**
- * The replicated state machine: applies the request of one committed log entry to the folders that hold state.
- * Deterministic: the same entries give the same state on every member; time, randomness and this member's identity do not enter.
- * A request that is refused (no space, unknown lease, …) is refused alike everywhere and changes nothing;
- * only a transaction whose answer is too large fails with its changes made.
+ * The replicated state machine: applies the request in one committed log entry to the state.
+ *
+ * It is deterministic: the same entries produce the same state on every member, independent of time, randomness and member
+ * identity. A rejected request (no space, unknown lease, …) is rejected on every member and changes nothing. The exception is a
+ * transaction whose response is too large: it fails after its changes have been applied.
  */
 import {
   AlarmAction,
@@ -42,7 +43,7 @@ import { type Growth, refusalByAlarm, txnGrowth } from "./refusal-by-alarm.ts";
 import { UnknownRequestError } from "./unknown-request.ts";
 import { V2Machine } from "./v2-machine.ts";
 
-/** Collaborators of the machine: the state that entries change, and the watchers of it. */
+/** Dependencies of `StateMachine`: the state that entries modify, and the watch hub. */
 export interface StateMachineParts {
   readonly store: MvccStore;
   readonly lessor: Lessor;
@@ -55,7 +56,7 @@ export interface StateMachineParts {
   readonly watchHub: Pick<WatchHub, "notify">;
 }
 
-/** How each request that changes the state is applied, by its field of InternalRaftRequest. */
+/** The apply function for each v3 request, by InternalRaftRequest field. */
 type Appliers = {
   [Field in Exclude<RequestField, "v2">]: (raw: Uint8Array, from: EntryOrigin) => AppliedResponses[Field];
 };
@@ -63,13 +64,13 @@ type Appliers = {
 type KeyField = "put" | "deleteRange" | "txn" | "compaction" | "leaseGrant" | "leaseRevoke" | "leaseCheckpoint";
 type ClusterField = "alarm" | "clusterVersionSet" | "clusterMemberAttrSet" | "downgradeInfoSet";
 
-/** Every request that etcd has besides those that are applied: they change nothing. */
+/** The remaining request types that etcd defines. Applying them is a no-op. */
 const withoutEffect: Readonly<Record<Exclude<InternalRequestField, RequestField>, true>> = {
   range: true,
   downgradeVersionTest: true,
 };
 
-/** Applies committed entries to the replicated state, alike on every member. */
+/** Applies committed entries to the replicated state, deterministically. */
 export class StateMachine {
   readonly #parts: StateMachineParts;
   readonly #appliers: Appliers;
@@ -86,9 +87,8 @@ export class StateMachine {
   }
 
   /**
-   * Applies a normal entry; returns the id its proposer knows it by, what came of it, and what it asked for: the field of v3 or the
-   * method of v2. Throws `UnknownRequestError`, with nothing changed, when no applier is made for the request and `withoutEffect` does
-   * not list it.
+   * Applies a normal entry. Returns its request ID, its outcome, and its request type (the v3 field or v2 method). Throws
+   * `UnknownRequestError`, without changing anything, if the request has no apply function and is not in `withoutEffect`.
    */
   apply(
     { data, index }: Pick<Entry, "data" | "index">,
@@ -115,12 +115,12 @@ export class StateMachine {
     }
   }
 
-  /** Stages changes of the v2 tree; to be called after every batch of entries, before the live store may commit them as applied. */
+  /** Stages the changes to the v2 tree. Call it after every batch of entries, before the backend can commit their applied index. */
   stage(): void {
     this.#parts.v2.stage();
   }
 
-  /** Applies a membership change if it still holds; returns the members after it, or the error for who proposed it. */
+  /** Validates and applies a membership change. The outcome is the new member list, or the error for the proposer. */
   applyChange({ change, legacy }: CommittedChange): Outcome {
     if (change === undefined) return { error: undefined, response: undefined };
     const { membership, log } = this.#parts;
@@ -188,7 +188,7 @@ export class StateMachine {
     };
   }
 
-  /** Creates the appliers of requests about the cluster: alarms, its version, what members say of themselves. */
+  /** Creates the appliers of cluster requests: alarms, the cluster version, member attributes and downgrades. */
   #createClusterAppliers(): Pick<Appliers, ClusterField> {
     const { alarms, membership, log } = this.#parts;
     return {
@@ -219,7 +219,7 @@ export class StateMachine {
     };
   }
 
-  /** Passes the events of a write on; an outcome that is a failure becomes the entry's error. */
+  /** Notifies watchers of a write's events and returns its response. Throws if the write failed or the response is too large. */
   #written<Response>(outcome: Applied<Response> | Failure): Response {
     if (isFailure(outcome)) throw etcdError(outcome.error);
     const { changes } = outcome;
@@ -228,7 +228,7 @@ export class StateMachine {
     return outcome.response;
   }
 
-  /** Throws what refuses the request here, as on every member: a raised alarm, or `refusal`, which its requester has earned. */
+  /** Throws if an active alarm forbids the request, or if `refusal` reports that authorization failed. */
   #mustBeAllowed(growth: Growth, refusal?: AuthRefusal): void {
     const byAlarm = refusalByAlarm(this.#parts.alarms, growth);
     if (byAlarm !== undefined) throw byAlarm;
@@ -249,7 +249,7 @@ function readOrRefuse(data: Uint8Array, known: KnownRequests | undefined): LogRe
   }
 }
 
-/** Refusals are part of the protocol; anything else is a bug of ours, and this member must not go on differing from others. */
+/** Converts a protocol error into an outcome. Rethrows anything else: it is a bug, and continuing could make this member diverge. */
 function refused(error: unknown): Outcome {
   if (error instanceof EtcdError || error instanceof DecodeError) return { error, response: undefined };
   throw error;

@@ -1,6 +1,6 @@
 /**
- * Applies the v2 requests of the log to the v2 tree, and writes into it what the tree also holds of the cluster: members,
- * their attributes, the cluster's version. etcd's members do the same at the same entries, so indexes agree.
+ * Applies v2 requests to the v2 tree, and records cluster metadata in it: the members, their attributes and the cluster version.
+ * etcd makes the same writes at the same entries, so v2 indexes match in a mixed cluster.
  */
 import { etcdError, Request } from "@etcd-ts/proto";
 import { compareMinor } from "../lib/compare-minor.ts";
@@ -31,7 +31,7 @@ export interface V2MachineParts {
   readonly membership: Membership;
 }
 
-/** Applies requests of v2, and keeps in the tree what it holds of the cluster. */
+/** Applies v2 requests and maintains the cluster metadata in the v2 tree. */
 export class V2Machine {
   readonly #v2: V2Store;
   readonly #membership: Membership;
@@ -53,15 +53,15 @@ export class V2Machine {
         throw error;
       }
     }
-    // Members of 3.5 and before write these to the tree; nobody waits for the answer.
+    // etcd 3.5 and earlier propose cluster metadata as v2 writes. No client waits for the response.
     if (record.type === "version") this.setVersion(record.version);
     else this.setAttributes(record.id, record.attributes);
     return {};
   }
 
   /**
-   * Writes down a change of membership. A cluster founded as releases before 2.0 did has no members in the tree, and then
-   * their indexes are those that its clients expect: `legacy` says that a founder is of such a cluster.
+   * Records a membership change in the v2 tree. A cluster bootstrapped in the pre-2.0 way stores no members there, so that its v2
+   * indexes are those its clients expect. `legacy` marks the bootstrap entry of such a cluster.
    */
   recordChange(change: MembershipChange, { legacy }: { readonly legacy: boolean }): void {
     const isFirst = this.#v2.index === 0;
@@ -69,13 +69,13 @@ export class V2Machine {
     this.#record(requestsOf(change, this.#membership));
   }
 
-  /** Takes over what a member published about itself, and writes it down. */
+  /** Sets a member's published attributes in the membership and records them in the v2 tree. */
   setAttributes(id: bigint, attributes: MemberAttributes): void {
     this.#membership.setAttributes(id, attributes);
     if (this.#recordsMembers) this.#record([recordAttributes({ id, ...attributes })]);
   }
 
-  /** Takes over the version that the cluster has agreed on, and writes it down. */
+  /** Sets the cluster version in the membership and records it in the v2 tree. */
   setVersion(version: string): void {
     this.#membership.setClusterVersion(version);
     if (this.#recordsMembers) this.#record([recordClusterVersion(version)]);

@@ -1,9 +1,9 @@
 /**
- * One etcd member, as the APIs see it. Everything that changes state goes through `propose` and the log; everything that reads goes
- * through `linearizableRead` or straight to the state. `create-member.ts` makes the parts that do the work and connects them.
+ * One etcd member, as seen by the API layer. All writes go through `propose` and the Raft log. Reads either wait for
+ * `linearizableRead` or access the state directly. `create-member.ts` creates and wires the components.
  *
- * Invariants: an entry is applied once, in index order; an answer to a proposal is given only after its entry was committed and
- * applied; a linearizable read sees every write that was answered before it was asked for.
+ * Invariants: each entry is applied once, in index order; a proposal succeeds only after its entry is committed and applied; a
+ * linearizable read sees every write that was acknowledged before the read started.
  */
 import { etcdError, Request, type ResponseHeader, wrapInternalRequest } from "@etcd-ts/proto";
 import type { BasicStatus } from "@etcd-ts/raft";
@@ -31,7 +31,7 @@ import { refusalOfV2 } from "./requests/v2-refusal.ts";
 import type { StateReader } from "./snapshot/state-reader.ts";
 import { bootstrapPeers } from "./start/bootstrap-peers.ts";
 
-/** One member: takes proposals and reads, shows the replicated state, and ends in order. */
+/** A cluster member: accepts proposals and reads, exposes the replicated state, and shuts down gracefully. */
 export class Member {
   readonly options: MemberOptions;
   readonly store: MvccStore;
@@ -42,7 +42,7 @@ export class Member {
   readonly v2: V2Store;
   readonly auth: Auth;
   readonly quota: Quota;
-  /** Reads the state as of one index while the member goes on. */
+  /** Reads a consistent view of the state at one index while the member keeps applying entries. */
   readonly stateReader: StateReader;
   readonly #proposer: Proposer;
   readonly #surroundings: FirstReleaseSurroundings;
@@ -52,7 +52,7 @@ export class Member {
   readonly #outer: () => OuterParts;
   #ticker: Timer | undefined;
 
-  /** To be called by `createMember`, which connects the parts. */
+  /** Only `createMember`, which wires the components, should call this. */
   constructor(parts: InnerParts, outer: () => OuterParts) {
     const { options, state, quota, stateReader } = parts;
     this.#proposer = parts.proposer;
@@ -73,7 +73,7 @@ export class Member {
     this.stateReader = stateReader;
   }
 
-  /** This member's dealings with the others. */
+  /** Peer communication and cluster operations of this member. */
   get cluster(): MemberCluster {
     return this.#outer().cluster;
   }
@@ -86,12 +86,12 @@ export class Member {
     return this.#parts.storage.identity.clusterId;
   }
 
-  /** The leader's id, 0n while there is none. */
+  /** The leader's member ID, or 0n if there is no leader. */
   get leaderId(): bigint {
     return this.#parts.leader.id;
   }
 
-  /** When the present leader was first seen, in milliseconds since 1970; undefined while there is none. */
+  /** When the current leader was first seen, in Unix milliseconds; undefined if there is no leader. */
   get leaderSinceMs(): number | undefined {
     return this.#parts.leader.sinceMs;
   }
@@ -104,24 +104,24 @@ export class Member {
     return this.membership.member(this.memberId)?.isLearner ?? false;
   }
 
-  /** Why the member stopped serving, if it did. */
+  /** The fatal error that stopped the member, if any. */
   get failure(): Error | undefined {
     return this.#parts.lifetime.failure;
   }
 
-  /** Whether the member was told to stop. */
+  /** Whether a shutdown of the member has started. */
   get stopping(): boolean {
     return this.#parts.lifetime.isStopping;
   }
 
-  /** The raft term that this member is in. */
+  /** The current Raft term of this member. */
   get term(): number {
     return this.#parts.leader.term;
   }
 
   /**
-   * Starts ticking and, on a member that is alone, stands for election at once. `founders` are the first members of a
-   * cluster whose log is still empty, `known` are those to talk to.
+   * Starts the Raft ticker and background tasks, and campaigns immediately if this member is the only voter. `bootstrapMembers`
+   * are the initial members of a cluster whose log is still empty. `known` are the peers to connect to.
    */
   run(bootstrapMembers: readonly ReadonlyMember[], known: readonly ReadonlyMember[]): void {
     const { driver, node } = this.#parts;
@@ -139,23 +139,23 @@ export class Member {
   }
 
   /**
-   * Resolves when this member's name and client URLs are in the membership: it can serve. The URLs are those of its options, or these.
-   * Rejects when it lacks what other founders began with.
+   * Publishes this member's name and client URLs, and resolves once they are applied and the member can serve. Rejects if this
+   * member lacks the initial data that the other members were bootstrapped with.
    */
   async published(clientUrls = this.options.advertiseClientUrls): Promise<void> {
     await this.cluster.checkBootstrapData();
     await publishSelf(this, { clock: this.#parts.ports.clock, clientUrls });
   }
 
-  /** The header of an answer at a store revision; 0 leaves the revision out. */
+  /** Returns a response header for a store revision. Pass 0 to omit the revision. */
   header(revision: number): ResponseHeader {
     const leaderId = this.#leaderHint(this.leaderId);
     return { clusterId: this.clusterId, memberId: this.memberId, revision, raftTerm: this.term, leaderId };
   }
 
   /**
-   * Puts an encoded request into the log; `done` is called once, when it was applied or the wait was given up. Nobody is judged here: the
-   * entry names its requester, and every member refuses it, or does not, when it is applied (`auth/authoriser.ts`).
+   * Proposes an encoded request. `done` is called once, when the request is applied, is rejected or times out. Authorization is
+   * not checked here: the entry records the requester, and every member checks it at apply time (`auth/authoriser.ts`).
    */
   propose<Field extends RequestField>(
     field: Field,
@@ -170,7 +170,7 @@ export class Member {
     this.#proposer.add({ id, field, data }, done as ProposalDone);
   }
 
-  /** Proposes what follows from this member's view as leader: dropped, not passed on, when it is deposed before. */
+  /** Proposes a request that is valid only in this leader's term. If leadership is lost before submission, it is dropped, not forwarded. */
   proposeWhileLeading(field: RequestField, raw: Uint8Array): void {
     const { leader, ids } = this.#parts;
     const { term } = leader;
@@ -182,7 +182,10 @@ export class Member {
     this.#proposer.add({ id, field, data, isWanted }, () => {});
   }
 
-  /** Puts a request of v2 into the log, under an id of its own. It stands there without the wrapper that requests of v3 have. May be refused. */
+  /**
+   * Proposes a v2 request under a new ID, without the wrapper of v3 requests. Writes may be rejected in a mixed cluster
+   * (`v2-refusal.ts`).
+   */
   proposeV2(request: Request, done: RequestDone<"v2">): void {
     const { membership, memberId, v2 } = this;
     const failure = refusalOfV2(request, { membership, memberId, v2, network: this.#parts.network });
@@ -196,7 +199,7 @@ export class Member {
     const id = this.#parts.ids.next();
     const own = { ...request, id };
     const known = isReadAlike(own) ? own : undefined;
-    // The listener has limited the body already, as etcd does; the limit for entries of v3 is lower and does not count here.
+    // The listener has already limited the body size, as etcd does. The lower limit for v3 entries does not apply.
     this.#proposer.add(
       { id, data: Request.encode(own), request: known },
       done as ProposalDone,
@@ -204,27 +207,27 @@ export class Member {
     );
   }
 
-  /** Calls back when the state is at least as new as everything answered before this call. */
+  /** Calls `done` once the state reflects every write acknowledged before this call, or with an error. */
   linearizableRead(done: ReadDone): void {
     this.#parts.reads.add(done);
   }
 
-  /** A new lease id, which no lease has. */
+  /** Returns a random lease ID that is not in use. */
   chooseLeaseId(): bigint {
     return chooseLeaseId(this.#parts.ports.random, (id) => this.lessor.exists(id));
   }
 
-  /** Whether this member answers requests: it has a leader and its storage works. */
+  /** Whether this member can serve requests: it has a leader, has not failed and is not shutting down. */
   get serving(): boolean {
     return !this.#parts.lifetime.isOver && this.leaderId !== 0n;
   }
 
-  /** Runs at the end of the event-loop turn: for work cut into slices. */
+  /** Runs a callback at the end of the event-loop turn. Use it to split up long-running work. */
   endOfTurn(run: () => void): void {
     this.#parts.ports.clock.endOfTurn(run);
   }
 
-  /** Whether the quota has room for a request of this cost, before it is proposed; if not, the NOSPACE alarm is raised. */
+  /** Returns whether the quota admits a request of this cost. If it does not, raises the NOSPACE alarm. */
   admits(costBytes: number): boolean {
     if (this.quota.admits(costBytes)) return true;
     this.#outer().spaceAlarm.raise();
@@ -236,17 +239,17 @@ export class Member {
     return this.#parts.applier.appliedIndex;
   }
 
-  /** Proposals that wait for their outcome. */
+  /** The number of pending proposals of this member. */
   get pendingCount(): number {
     return this.#proposer.pending.count;
   }
 
-  /** The consensus core's state, for Status and metrics. */
+  /** Returns the Raft core's status, for the Status RPC and metrics. */
   raftStatus(): BasicStatus {
     return this.#parts.node.basicStatus();
   }
 
-  /** Gives free space of the store back; resolves when the smaller file is in its place. Commits wait meanwhile, nothing else does. */
+  /** Defragments the store, and resolves when the new file has replaced the old one. Only backend commits are blocked meanwhile. */
   async defragment(): Promise<void> {
     const { ports, state, commitScheduler, counters } = this.#parts;
     const startedMs = ports.clock.nowMs();
@@ -260,18 +263,18 @@ export class Member {
     }
   }
 
-  /** Size of the live store: in all, in use. */
+  /** The total and in-use size of the live store. */
   get sizes(): { sizeBytes: number; sizeInUseBytes: number } {
     const { sizeBytes, sizeInUseBytes } = this.#parts.state.backend;
     return { sizeBytes, sizeInUseBytes };
   }
 
-  /** Lets another member lead, where this one does and can: before it sends its clients away, so that they find a leader. */
+  /** Transfers leadership if this member is the leader. Call it before disconnecting clients, so that they find a leader elsewhere. */
   async handOver(): Promise<void> {
     if (this.failure === undefined) await this.cluster.leadership.giveAway();
   }
 
-  /** Stops: nothing new is taken, what is staged becomes durable, files are closed. */
+  /** Shuts down gracefully: transfers leadership, rejects new requests, commits staged writes and closes the files. */
   async stop(): Promise<void> {
     const { lifetime, driver, commitScheduler, snapshotter, network, storage, state } = this.#parts;
     if (lifetime.isStopping) return;
@@ -287,7 +290,7 @@ export class Member {
     this.#failWaiting();
     state.watchHub.close();
     state.store.close();
-    // What could not be committed is still in the log; the failure has been told.
+    // Ignore a failed commit: the writes are still in the WAL, and `onFatal` has reported the error.
     if (this.failure === undefined) await commitScheduler.commit().catch(() => {});
     commitScheduler.stop();
     await storage.wal.close();
@@ -295,7 +298,7 @@ export class Member {
     await storage.lock.release();
   }
 
-  /** Stops serving because of an error of the log or the store; only the first counts. Files stay open until `stop`. */
+  /** Stops serving after a WAL or store error. Only the first call has an effect. Files stay open until `stop`. */
   fail(error: Error): void {
     const { lifetime, ports, driver, onFatal } = this.#parts;
     if (lifetime.failure !== undefined) return;

@@ -1,7 +1,8 @@
 /**
- * Snapshots as members of the Go etcd send and take them: the announcing message carries the v2 tree, in which the members stand too,
- * and etcd's database file follows. The tree is what releases before 3.6 take the members from, and some of them kept the file's
- * own list of members badly, so it decides here as well. From 3.6 on the tree is generated, and 3.8 sends none: it is built from the file's members.
+ * Encodes and decodes snapshots in Go etcd's wire format: the Raft message carries the v2 tree, which includes the members, and a
+ * bbolt database follows. Releases before 3.6 read the members from the tree, and some did not maintain the database's member list
+ * correctly, so the tree takes precedence here too. From 3.6 on etcd generates the tree, and 3.8 sends none; it is then built from
+ * the database's members.
  *
  * Source: rafthttp/snapshot_sender.go and etcdserver/snapshot_merge.go of 3.4 to 3.8.
  */
@@ -27,36 +28,36 @@ import { clusterRequestsIn, clusterVersionIn } from "../start/members-in-databas
 import { membersIn } from "../start/members-in-tree.ts";
 import { throttled } from "./state-reader.ts";
 
-/** A message may be so long; what a tree has beyond it cannot be sent. */
+/** Maximum size of the v2 tree in a snapshot message. A larger tree cannot be sent. */
 const treeBytesMax = 500 * 1024 * 1024;
 
-/** A view of the store to send, and to whom. */
+/** The view of the store to send, and the versions that determine its encoding. */
 export interface SentState {
   readonly view: BackendView;
   readonly clock: Pick<Clock, "nowMs" | "setTimer">;
-  /** The receiver's release: it decides what stands in the tree. */
+  /** The receiver's release, which determines the content of the v2 tree. */
   readonly release: string;
   readonly clusterVersion: string | undefined;
 }
 
 /** The two parts of a snapshot. */
 export interface EtcdSnapshot {
-  /** The v2 tree, for the announcing message. */
+  /** The v2 tree, sent in the Raft snapshot message. */
   readonly data: Uint8Array;
-  /** The database file; closes the view when it was read or given up. */
+  /** The bbolt database. The view is closed when this generator finishes or is aborted. */
   readonly content: AsyncGenerator<Uint8Array>;
 }
 
 /**
- * Prepares a snapshot for a member of the Go etcd. All that takes long is done before the first byte is sent, for that member hangs up
- * on who is silent for five seconds. Rejects when the tree is too long for a message; the view stays open then.
+ * Prepares a snapshot for a Go etcd member. All slow work happens before the first byte is sent, because etcd closes a connection
+ * that is idle for five seconds. Rejects if the v2 tree is too large for a message; the view then stays open.
  */
 export async function encodeEtcdSnapshot(sent: SentState): Promise<EtcdSnapshot> {
   const { view, clock, release, clusterVersion } = sent;
   const throttle = { clock, afterPause() {}, onWorked() {} };
   const data = await collected(throttled(storedSnapshotPieces(view, { release }), throttle));
   const database = { view, storageVersion: storageVersionOf(clusterVersion) };
-  // Measuring yields nothing, so the first result is its end.
+  // The sizing pass yields no data, so the first result is its return value.
   const measured = await throttled(writeDatabase(database), throttle).next();
   assert(measured.done === true, "a database is measured without a byte of it");
   const pieces = databasePieces(database, measured.value);
@@ -83,8 +84,8 @@ async function* closing(view: BackendView, pieces: AsyncGenerator<Uint8Array>): 
 }
 
 /**
- * Yields what the live store will hold of a snapshot and its database file. Throws when either is damaged, or the file is not that of
- * the snapshot.
+ * Yields the live store's content for a Go etcd snapshot and its database file. Throws if either is corrupt, or if the database
+ * is ahead of the snapshot.
  */
 export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: DiskFile): AsyncGenerator<BackendPair> {
   const database = await BoltFile.open(file);
@@ -110,7 +111,7 @@ async function treeOf(data: Uint8Array, database: BoltFile): Promise<SnapshotRec
   return recordsOfRequests([...(await clusterRequestsIn(database)), recordIndexMarker("local")]);
 }
 
-/** Yields the members, and those that were removed, as the tree tells them. */
+/** Yields the records of the current and removed members in the v2 tree. */
 function* memberPairs(records: SnapshotRecords): Generator<BackendPair> {
   const encoder = new TextEncoder();
   const keyOf = (id: bigint) => encoder.encode(formatId(id));

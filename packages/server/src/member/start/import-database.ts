@@ -1,10 +1,12 @@
 /**
- * Takes over the data directory of a member of etcd 3.4 to 3.7. Its log and snapshot files are read as they are; what is imported is its
- * database, `member/snap/db`, into the live store. The parts are as of different entries of the log:
+ * Imports the data directory of an etcd 3.4 to 3.7 member. The WAL and snapshot files are used as they are; the database,
+ * `member/snap/db`, is imported into the live store. The `.snap` file and the database are at different log indexes:
  *
- *   .snap file (v2 tree, members) ──► entries in between: for the tree and the members alone ──► database ──► entries behind it: for all
+ * - The `.snap` file provides the v2 tree and the members.
+ * - Entries between it and the database's index are replayed for the v2 tree and the members only.
+ * - Entries after the database's index are applied normally.
  *
- * The database is only read. The store is replaced by all of it at once, so an interrupted import leaves an empty store and starts
+ * The database is never modified. The store is replaced atomically, so an interrupted import leaves an empty store and starts
  * over. `stale-databases.ts` removes the database once the store has been opened.
  */
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
@@ -34,7 +36,7 @@ import { takeMembers } from "./members-in-tree.ts";
 import { missingLog } from "./missing-log.ts";
 import type { MemberStorage } from "./open-storage.ts";
 
-/** A data directory as it was opened. */
+/** The opened data directory to import from. */
 export interface DatabaseImport {
   readonly ports: Pick<MemberPorts, "disk" | "log">;
   readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "maxLearners" | "version">;
@@ -42,7 +44,7 @@ export interface DatabaseImport {
   readonly backend: Backend;
 }
 
-/** An open database of Go's etcd, and the last log entry that it holds. */
+/** An open bbolt database of Go etcd, and its applied index. */
 export interface FoundDatabase {
   readonly path: string;
   readonly file: DiskFile;
@@ -50,13 +52,13 @@ export interface FoundDatabase {
   readonly appliedIndex: number;
 }
 
-/** Entries read from the store at once. */
+/** Page size for reading entries from the store or the log. */
 const pageEntries = 1000;
 
 /**
- * Fills the live store from etcd's database, if there is one; tells whether it did. The backend is closed then: whoever goes on opens it
- * again. A store from before the member was etcd's for a while is replaced; one that is as new as the database is left alone.
- * Throws, with nothing kept, when the database cannot be taken whole.
+ * Imports etcd's database into the live store, if there is one, and returns whether it did. After an import the backend is
+ * closed, and the caller must reopen it. A store that Go etcd has since overtaken is replaced; one that is as new as the database
+ * is kept. Throws, keeping no partial data, if the database cannot be imported completely.
  */
 export async function importDatabase({ ports, options, storage, backend }: DatabaseImport): Promise<boolean> {
   const storeIndex = readAppliedIndex(backend);
@@ -76,7 +78,7 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
         `${path} is at applied index ${appliedIndex} but the WAL ends at ${lastIndex}: log segments are missing`,
       );
     }
-    // What an import left that was cut off: it does not count without the place in the log, which comes last.
+    // Discard the remains of an interrupted import. They are not valid without the applied index, which is written last.
     await backend.replace(nothing());
     await replayCluster({ storage, options, backend, appliedIndex });
     await takeClusterRecords(database, backend);
@@ -94,8 +96,8 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
 }
 
 /**
- * Throws when a directory without a log has a database with something in it: a member that began anew there would not have what its
- * operator sees in the directory. The log is elsewhere, most likely.
+ * Throws if a directory without a WAL has a non-empty database. Bootstrapping a new member there would silently ignore that data.
+ * Most likely the WAL is in another directory.
  */
 export async function refuseDatabaseWithoutLog(
   { disk }: Pick<MemberPorts, "disk">,
@@ -109,8 +111,8 @@ export async function refuseDatabaseWithoutLog(
 }
 
 /**
- * Finds the database that fits the log. One that is older than the newest snapshot is what a member leaves that ended while it installed a
- * snapshot of its leader: the new one lies beside it, named after the snapshot.
+ * Finds the database that matches the log. If etcd crashed while installing a snapshot from its leader, `db` is older than the
+ * newest snapshot, and the right database is the `.snap.db` file named after that snapshot's index.
  */
 async function findDatabase(
   disk: MemberPorts["disk"],
@@ -122,7 +124,7 @@ async function findDatabase(
   const received = `${snapshotIndex.toString(16).padStart(16, "0")}.snap.db`;
   for (const name of ["db", received]) {
     const found = await openDatabase(disk, `${dir}/${name}`);
-    // Where nothing is applied, the log has everything.
+    // Skip a database with applied index 0: the log then contains everything.
     if (found !== undefined && found.appliedIndex >= Math.max(snapshotIndex, 1)) return found;
     await found?.file.close();
   }
@@ -174,7 +176,7 @@ async function appliedIndexOf(database: BoltFile): Promise<number> {
   return Number(new DataView(value.buffer, value.byteOffset, 8).getBigUint64(0));
 }
 
-/** A newer release may keep what this one knows nothing of. Those before 3.6 write no version. */
+/** Throws if the storage version is newer than this server, which might not understand the data. Releases before 3.6 write no version. */
 async function checkVersion({ path, database }: FoundDatabase, version: string): Promise<void> {
   const value = await (await database.bucket(buckets.meta))?.get(encodeText("storageVersion"));
   const stored = value && new TextDecoder().decode(value);
@@ -183,7 +185,7 @@ async function checkVersion({ path, database }: FoundDatabase, version: string):
   }
 }
 
-/** Stages the v2 tree and the members as they were at the last entry that the database holds. */
+/** Stages the v2 tree and the membership as of the database's applied index. */
 async function replayCluster({
   storage: { snapshot, snapshots, raftLog },
   options: { maxLearners },
@@ -202,7 +204,7 @@ async function replayCluster({
     if (!replay.apply(entry)) writeRefused(backend, entry.index);
     v2.stage();
   }
-  // Joint configurations are none of etcd's: who votes is who is a member and no learner.
+  // etcd does not use joint configurations, so every member that is not a learner is a voter.
   const idsOf = (members: readonly ReadonlyMember[]) => members.map(({ id }) => id);
   const [voters, learners] = [idsOf(membership.voters), idsOf(membership.members.filter((one) => one.isLearner))];
   writeConfState(backend, { ...emptyConfState(), voters, learners });
@@ -217,7 +219,7 @@ function* entriesUpTo(raftLog: MemoryStorage, lastIndex: number): Generator<Entr
   }
 }
 
-/** Stages what the tree does not tell, or does not any more: a downgrade under way, the version. */
+/** Stages the cluster version and downgrade state from the database, unless replaying the v2 tree already set them. */
 async function takeClusterRecords(database: BoltFile, backend: Backend): Promise<void> {
   const records = await database.bucket(buckets.cluster);
   for (const name of ["clusterVersion", "downgrade"].map(encodeText)) {
@@ -233,7 +235,7 @@ interface Replayed {
   readonly applied: { readonly index: number; readonly term: number };
 }
 
-/** The whole of the store: what was replayed, what the database holds besides, and the place in the log. */
+/** Yields the full content of the new store: the replayed state, the rest of the database, and finally the applied index. */
 async function* contentOf(database: BoltFile, { backend, applied }: Replayed): AsyncGenerator<PairSlice> {
   const { cluster, members, membersRemoved, meta, v2 } = buckets;
   for (const bucket of [cluster, members, membersRemoved, meta, v2]) yield* slicesIn(backend, bucket);
