@@ -14,10 +14,14 @@ export interface V2Response {
 /** Sends a request below `/v2/keys`; `ttl`, which depends on the time, is left out of the body. Rejects when no JSON arrives in time. */
 export async function requestV2(
   endpoint: string,
-  { method = "GET", path }: { readonly method?: string; readonly path: string },
+  {
+    method = "GET",
+    path,
+    timeoutMs = 10_000,
+  }: { readonly method?: string; readonly path: string; readonly timeoutMs?: number },
 ): Promise<V2Response> {
   const headers = { authorization: `Basic ${btoa(`root:${rootPassword}`)}` };
-  const signal = AbortSignal.timeout(5_000);
+  const signal = AbortSignal.timeout(timeoutMs);
   const response = await fetch(`http://${endpoint}/v2/keys${path}`, { method, headers, signal });
   const body = JSON.parse(await response.text(), (name, value) => (name === "ttl" ? undefined : value));
   return { status: response.status, index: response.headers.get("x-etcd-index"), body };

@@ -5,9 +5,17 @@ import { type ClusterMember, eventually, type Message } from "../harness/index.t
 import { requestV2 } from "./v2-requests.ts";
 
 const pauseMs = 20;
+/** A write that is forwarded during a leader change is dropped, so the timeout is short. It doubles with each failure, for slow machines. */
+const [timeoutMsMin, timeoutMsMax] = [500, 8_000];
 const writesMax = 200_000;
 /** gRPC codes of a member that is stopping, or has no leader: CANCELLED, UNKNOWN, DEADLINE_EXCEEDED, UNAVAILABLE. */
 const transientCodes: ReadonlySet<unknown> = new Set([1, 2, 4, 14]);
+
+/** The number of a write, which names its key, and its timeout. */
+interface Write {
+  readonly number: number;
+  readonly timeoutMs: number;
+}
 
 /** Writes through every member until it is stopped. A write may fail while a member restarts, but none may be rejected. */
 export class WriteLoad {
@@ -65,20 +73,23 @@ export class WriteLoad {
   }
 
   async #run(member: ClusterMember, api: "v2" | "v3"): Promise<void> {
+    let timeoutMs = timeoutMsMin;
     while (!this.#isStopped && this.#count < writesMax) {
       await sleep(pauseMs);
       if (member.process?.alive !== true) continue;
       const number = ++this.#count;
-      const isAcknowledged = await (api === "v2" ? this.#writeV2(member, number) : this.#writeV3(member, number));
+      const write: Write = { number, timeoutMs };
+      const isAcknowledged = await (api === "v2" ? this.#writeV2(member, write) : this.#writeV3(member, write));
+      timeoutMs = isAcknowledged ? timeoutMsMin : Math.min(2 * timeoutMs, timeoutMsMax);
       if (!isAcknowledged) continue;
       this.#acknowledged[api].add(`k${number}`);
       this.#latest.set(`${member.name} ${api}`, number);
     }
   }
 
-  async #writeV2({ name, process }: ClusterMember, number: number): Promise<boolean> {
+  async #writeV2({ name, process }: ClusterMember, { number, timeoutMs }: Write): Promise<boolean> {
     const send = (method: string, path: string) =>
-      requestV2(process!.endpoint, { method, path }).catch(() => undefined);
+      requestV2(process!.endpoint, { method, path, timeoutMs }).catch(() => undefined);
     // In-order keys are named after the v2 index, and expiry is proposed by the leader: both expose a member that skipped an entry.
     if (number % 5 === 0) await send("POST", "/queue?value=item");
     if (number % 7 === 0) await send("PUT", `/expiring/${number}?value=x&ttl=1`);
@@ -89,7 +100,7 @@ export class WriteLoad {
     return response?.status === 201;
   }
 
-  async #writeV3({ name, client }: ClusterMember, number: number): Promise<boolean> {
+  async #writeV3({ name, client }: ClusterMember, { number, timeoutMs }: Write): Promise<boolean> {
     const key = Buffer.from(`k${number}`);
     const put = { key, value: key, lease: number % 3 === 0 ? this.#lease : "0" };
     const scratch = { key: Buffer.from("scratch") };
@@ -99,7 +110,7 @@ export class WriteLoad {
       failure: [{ requestPut: put }, { requestPut: scratch }],
     };
     try {
-      await (number % 2 === 0 ? client.call("KV.Put", put, 5_000) : client.call("KV.Txn", txn, 5_000));
+      await (number % 2 === 0 ? client.call("KV.Put", put, timeoutMs) : client.call("KV.Txn", txn, timeoutMs));
       return true;
     } catch (error) {
       if (!transientCodes.has((error as { code?: number }).code)) this.#rejections.push(`${name} v3: ${String(error)}`);
