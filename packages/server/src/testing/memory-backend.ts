@@ -1,21 +1,23 @@
 /**
- * A backend without a disk: what is committed lives in a `MemoryDisk`, which outlives the backend and stands for the
- * file, so that a test can lose a process and open the same store again. Commits can be delayed or made to fail.
+ * A backend for tests and the simulation, with fault injection. Committed data lives in a `MemoryDisk`, which outlives the
+ * backend, so a test can crash the process and reopen the store. Commits can be delayed or made to fail.
+ *
+ * It stores data in `RamContent`, as the embedded `RamBackend` does. Unlike that backend, it stages writes in the
+ * `BackendOverlay` and invalidates borrowed buffers, as the LMDB backend does, so that tests exercise both.
  */
 
+import { RamContent } from "../adapters/memory/index.ts";
 import { BackendOverlay, CommitQueue, type Layer, stageLast } from "../backend/index.ts";
 import { assert } from "../lib/assert.ts";
-import { successor } from "../lib/bytes.ts";
-import { SortedBytesMap } from "../lib/sorted-bytes-map.ts";
-import {
-  type Backend,
-  type BackendEntry,
-  type BackendPair,
-  type BackendView,
-  type Bucket,
-  isCutSlice,
-  type SliceRange,
-  type VisitEntry,
+import type { SortedBytesMap } from "../lib/sorted-bytes-map.ts";
+import type {
+  Backend,
+  BackendEntry,
+  BackendPair,
+  BackendView,
+  Bucket,
+  SliceRange,
+  VisitEntry,
 } from "../ports/index.ts";
 
 /** Called when a commit has been cut and before it is durable; may wait, and may throw to fail it. */
@@ -23,68 +25,47 @@ export type BeforeCommit = () => Promise<void>;
 
 /** The durable part of a memory backend. */
 export class MemoryDisk {
-  #buckets = new Map<Bucket, SortedBytesMap<Uint8Array>>();
-  sizeBytes = 0;
+  content = new RamContent();
 
-  bucket(bucket: Bucket): SortedBytesMap<Uint8Array> {
-    let map = this.#buckets.get(bucket);
-    if (map === undefined) {
-      map = new SortedBytesMap();
-      this.#buckets.set(bucket, map);
-    }
-    return map;
+  get sizeBytes(): number {
+    return this.content.sizeBytes;
   }
 
-  /** The same content on a disk of its own. */
+  bucket(bucket: Bucket): SortedBytesMap<Uint8Array> {
+    return this.content.bucket(bucket);
+  }
+
+  /** Returns an independent disk with the same content. */
   copy(): MemoryDisk {
     const copy = new MemoryDisk();
-    for (const [name, map] of this.#buckets) {
-      map.scan({ start: new Uint8Array(0) }, (key, value) => {
-        copy.bucket(name).set(key, value);
-        return true;
-      });
-    }
-    copy.sizeBytes = this.sizeBytes;
+    copy.content = this.content.copy();
     return copy;
   }
 
   /** Takes over another disk's content. */
   take(other: MemoryDisk): void {
-    this.#buckets = other.#buckets;
-    this.sizeBytes = other.sizeBytes;
+    this.content = other.content;
   }
 
   apply(layer: Layer): void {
     for (const [bucket, writes] of layer) {
-      const map = this.bucket(bucket);
       writes.scan({ start: new Uint8Array(0) }, (key, value) => {
-        const previous = value === null ? map.delete(key) : map.set(key, value);
-        if (previous !== undefined) this.sizeBytes -= key.length + previous.length;
-        if (value !== null) this.sizeBytes += key.length + value.length;
+        if (value === null) this.content.delete(bucket, key);
+        else this.content.set(bucket, key, value);
         return true;
       });
     }
   }
 }
 
-function sliceOf(disk: MemoryDisk, bucket: Bucket, range: SliceRange): BackendEntry[] {
-  const entries: BackendEntry[] = [];
-  let bytesLeft = range.bytesMax ?? Number.POSITIVE_INFINITY;
-  disk.bucket(bucket).scan(range, (key, value) => {
-    bytesLeft -= value.length;
-    return entries.push({ key, value }) < range.limit && bytesLeft > 0;
-  });
-  return entries;
-}
-
-/** Lends copies that are overwritten afterwards, so that whoever keeps one notices. */
-function lendAll(entries: readonly BackendEntry[], visit: VisitEntry): void {
-  for (const { key, value } of entries) {
+/** Passes `visit` copies that are overwritten afterwards, which exposes a caller that keeps a borrowed buffer. */
+function lending(visit: VisitEntry): VisitEntry {
+  return (key, value) => {
     const lent = { key: key.slice(), value: value.slice() };
     visit(lent.key, lent.value);
     lent.key.fill(0xee);
     lent.value.fill(0xee);
-  }
+  };
 }
 
 /** The backend itself; several may follow each other on one disk, never at the same time. */
@@ -120,7 +101,7 @@ export class MemoryBackend implements Backend {
     this.#assertOpen();
     const staged = this.#overlay.get(bucket, key);
     if (staged !== undefined) return staged ?? undefined;
-    return this.#disk.bucket(bucket).get(key);
+    return this.#disk.content.get(bucket, key);
   }
 
   /** One array for all, so that who keeps what was only to be looked at finds it changed. */
@@ -132,11 +113,13 @@ export class MemoryBackend implements Backend {
 
   slice(bucket: Bucket, range: SliceRange): BackendEntry[] {
     this.#assertOpen();
-    return this.#overlay.slice(bucket, range, (wanted) => sliceOf(this.#disk, bucket, wanted));
+    return this.#overlay.slice(bucket, range, (wanted) => this.#disk.content.slice(bucket, wanted));
   }
 
   scan(bucket: Bucket, visit: VisitEntry): void {
-    lendAll(this.slice(bucket, { start: new Uint8Array(0), limit: Number.POSITIVE_INFINITY }), visit);
+    const lend = lending(visit);
+    const all = this.slice(bucket, { start: new Uint8Array(0), limit: Number.POSITIVE_INFINITY });
+    for (const { key, value } of all) lend(key, value);
   }
 
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
@@ -158,26 +141,14 @@ export class MemoryBackend implements Backend {
   }
 
   view(): BackendView {
-    const frozen = this.#disk.copy();
-    return {
-      get: (bucket, key) => frozen.bucket(bucket).get(key),
-      slice: (bucket, range) => sliceOf(frozen, bucket, range),
-      scan: (bucket, range, visit) => {
-        const entries = sliceOf(frozen, bucket, range);
-        lendAll(entries, visit);
-        return isCutSlice(entries, range) ? successor(entries.at(-1)!.key) : undefined;
-      },
-      close: () => {},
-    };
+    const view = this.#disk.content.copy().view();
+    return { ...view, scan: (bucket, range, visit) => view.scan(bucket, range, lending(visit)) };
   }
 
   async replace(content: AsyncIterable<BackendPair>, onReplaced?: () => void): Promise<void> {
     await this.#commits.exclusively(async () => {
       const fresh = new MemoryDisk();
-      for await (const { bucket, key, value } of content) {
-        fresh.bucket(bucket).set(key, value);
-        fresh.sizeBytes += key.length + value.length;
-      }
+      for await (const { bucket, key, value } of content) fresh.content.set(bucket, key, value);
       if (this.#closed) throw new Error("the process was lost before the replacement was durable");
       this.#disk.take(fresh);
       this.#overlay = new BackendOverlay();

@@ -33,13 +33,18 @@ export class RamContent {
     return this.#buckets.get(bucket)?.get(key);
   }
 
-  set(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
+  /** Returns the entries of a bucket, creating it if necessary. Direct changes to them do not update `sizeBytes`. */
+  bucket(bucket: Bucket): SortedBytesMap<Uint8Array> {
     let entries = this.#buckets.get(bucket);
     if (entries === undefined) {
       entries = new SortedBytesMap();
       this.#buckets.set(bucket, entries);
     }
-    const before = entries.set(key, value);
+    return entries;
+  }
+
+  set(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
+    const before = this.bucket(bucket).set(key, value);
     this.sizeBytes += value.length - (before === undefined ? -key.length : before.length);
   }
 
@@ -57,6 +62,20 @@ export class RamContent {
       return entries.push({ key, value }) < range.limit && bytesLeft > 0;
     });
     return entries;
+  }
+
+  /** Returns a view of this content, which must not be modified afterwards. */
+  view(): BackendView {
+    return {
+      get: (bucket, key) => this.get(bucket, key),
+      slice: (bucket, range) => this.slice(bucket, range),
+      scan: (bucket, range, visit) => {
+        const entries = this.slice(bucket, range);
+        for (const { key, value } of entries) visit(key, value);
+        return isCutSlice(entries, range) ? successor(entries.at(-1)!.key) : undefined;
+      },
+      close: () => {},
+    };
   }
 }
 
@@ -130,17 +149,7 @@ export class RamBackend implements Backend {
   }
 
   view(): BackendView {
-    const frozen = this.#durable;
-    return {
-      get: (bucket, key) => frozen.get(bucket, key),
-      slice: (bucket, range) => frozen.slice(bucket, range),
-      scan: (bucket, range, visit) => {
-        const entries = frozen.slice(bucket, range);
-        for (const { key, value } of entries) visit(key, value);
-        return isCutSlice(entries, range) ? successor(entries.at(-1)!.key) : undefined;
-      },
-      close: () => {},
-    };
+    return this.#durable.view();
   }
 
   async replace(content: AsyncIterable<BackendPair>, onReplaced?: () => void): Promise<void> {
