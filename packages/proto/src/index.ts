@@ -25,6 +25,7 @@ export {
   writeVarint,
   writeVarint32,
 } from "./codec/index.ts";
+export { formatGoDuration, type ParsedDuration, readGoDuration } from "./duration/index.ts";
 export {
   EtcdError,
   type EtcdErrorCode,

@@ -2,15 +2,8 @@
  * The values of a command's flags: presets at first, then what was typed or found in the environment. A value is read when it is
  * set, so that a command meets only values it can use.
  */
-import {
-  clampInteger,
-  formatDuration,
-  goQuote,
-  parseBoolean,
-  parseDuration,
-  parseInteger,
-  type Read,
-} from "../text/index.ts";
+import { formatGoDuration, readGoDuration } from "@etcd-ts/proto";
+import { clampInteger, goQuote, parseBoolean, parseInteger, type Read } from "../text/index.ts";
 import type { Flag, FlagKind } from "./command.ts";
 import { parseCsvLine } from "./csv-line.ts";
 
@@ -23,7 +16,7 @@ const readers: Readonly<Record<FlagKind, (text: string) => Read<Value>>> = {
   int: (text) => parseInteger(text, { base: 0, signed: true }),
   int64: (text) => parseInteger(text, { base: 0, signed: true }),
   uint: (text) => parseInteger(text, { base: 0, signed: false }),
-  duration: parseDuration,
+  duration: (text) => readGoDuration(text, goQuote),
   stringSlice: parseCsvLine,
 };
 
@@ -103,7 +96,7 @@ export class FlagValues {
   describe(name: string): string {
     const { kind } = this.#flags.get(name)!;
     const value = this.#value(name, kind);
-    if (kind === "duration") return formatDuration(value as number);
+    if (kind === "duration") return formatGoDuration(value as number);
     return Array.isArray(value) ? `[${value.join(",")}]` : String(value);
   }
 

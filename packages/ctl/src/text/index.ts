@@ -1,6 +1,5 @@
 export { bytesOf, isUtf8, joinBytes, textOf } from "./bytes-text.ts";
 export { fileErrorText } from "./file-error-text.ts";
-export { formatDuration, parseDuration } from "./go-duration.ts";
 export { clampInteger, type IntegerKind, parseBoolean, parseInteger, type Read } from "./go-numbers.ts";
 export { goQuote, readQuoted, type Unquoted } from "./go-quote.ts";
 export { trimSpace } from "./go-spaces.ts";

@@ -1,16 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { formatGoDuration, readGoDuration } from "@etcd-ts/proto";
 import fc from "fast-check";
-import {
-  bytesOf,
-  formatDuration,
-  goQuote,
-  parseDuration,
-  parseInteger,
-  prefixEnd,
-  readQuoted,
-  textOf,
-} from "./index.ts";
+import { bytesOf, goQuote, parseInteger, prefixEnd, readQuoted, textOf } from "./index.ts";
 
 test("textOf() and bytesOf() keep any bytes", () => {
   fc.assert(
@@ -78,7 +70,8 @@ for (const [text, ms] of [
   ["100ms", 100],
   ["2us", 0.002],
 ] as const) {
-  test(`parseDuration() reads ${text}`, () => assert.deepEqual(parseDuration(text), { ok: true, value: ms }));
+  test(`readGoDuration() reads ${text}`, () =>
+    assert.deepEqual(readGoDuration(text, goQuote), { ok: true, value: ms }));
 }
 
 for (const [text, error] of [
@@ -87,8 +80,8 @@ for (const [text, error] of [
   ["soon", 'time: invalid duration "soon"'],
   ["", 'time: invalid duration ""'],
 ] as const) {
-  test(`parseDuration() refuses ${JSON.stringify(text)} in Go's words`, () => {
-    assert.deepEqual(parseDuration(text), { ok: false, error });
+  test(`readGoDuration() refuses ${JSON.stringify(text)} in Go's words`, () => {
+    assert.deepEqual(readGoDuration(text, goQuote), { ok: false, error });
   });
 }
 
@@ -99,7 +92,7 @@ for (const [ms, text] of [
   [61_500, "1m1.5s"],
   [7_200_000, "2h0m0s"],
 ] as const) {
-  test(`formatDuration() writes ${text}`, () => assert.equal(formatDuration(ms), text));
+  test(`formatGoDuration() writes ${text}`, () => assert.equal(formatGoDuration(ms), text));
 }
 
 for (const [prefix, end] of [

@@ -1,10 +1,12 @@
 /** `etcdctl endpoint`: health, status and hashes of the members that the endpoints lead to. */
+
 import { EtcdError, services } from "@etcd-ts/client";
 import type { MethodInfo } from "@etcd-ts/proto";
+import { formatGoDuration } from "@etcd-ts/proto";
 import type { Command, Flag } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { type EndpointHealth, hashKvView, healthView, type OfEndpoint, statusView } from "../print/index.ts";
-import { bytesOf, formatDuration } from "../text/index.ts";
+import { bytesOf } from "../text/index.ts";
 import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
@@ -37,7 +39,7 @@ async function checkHealth(session: Session, endpoint: string): Promise<Endpoint
   const client = await session.client();
   const begin = session.shell.elapsedMs();
   const options = { endpoint, timeoutMs: session.timeoutMs };
-  const took = (): string => formatDuration(session.shell.elapsedMs() - begin);
+  const took = (): string => formatGoDuration(session.shell.elapsedMs() - begin);
   try {
     await client.call(services.KV.Range, { key: bytesOf("health") }, options);
   } catch (error) {

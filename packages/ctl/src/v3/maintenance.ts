@@ -1,10 +1,11 @@
 /** `etcdctl alarm`, `compaction`, `defrag`, `move-leader` and `downgrade`: care of a cluster. */
+
 import { services } from "@etcd-ts/client";
-import { AlarmAction, type AlarmMember, DowngradeAction } from "@etcd-ts/proto";
+import { AlarmAction, type AlarmMember, DowngradeAction, formatGoDuration } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { alarmView, downgradeView, moveLeaderView } from "../print/index.ts";
-import { clampInteger, formatDuration, parseInteger } from "../text/index.ts";
+import { clampInteger, parseInteger } from "../text/index.ts";
 import { clusterFlag, endpointsOf } from "./endpoint.ts";
 import { switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
@@ -79,7 +80,7 @@ export const defragCommand: Command<Session> = {
       const line = new ProgressLine(shell, { title: `defragmenting ${endpoint}, members done:` });
       line.update({ done, total: endpoints.length });
       const begin = shell.elapsedMs();
-      const took = (): string => formatDuration(shell.elapsedMs() - begin);
+      const took = (): string => formatGoDuration(shell.elapsedMs() - begin);
       try {
         await client.call(Maintenance.Defragment, {}, { endpoint, timeoutMs: session.timeoutMs });
         line.clear();
