@@ -28,13 +28,13 @@ import type {
   OuterParts,
   RequestParts,
 } from "./member-parts.ts";
+import { RaftDriver } from "./raft/raft-driver.ts";
 import { CommitScheduler, commitSchedule } from "./requests/commit-scheduler.ts";
 import { EntryApplier } from "./requests/entry-applier.ts";
 import { RequestIds } from "./requests/pending-requests.ts";
 import { Proposer } from "./requests/proposer.ts";
 import { Quota } from "./requests/quota.ts";
 import { QuotaUsage } from "./requests/quota-usage.ts";
-import { RaftDriver } from "./requests/raft-driver.ts";
 import { ReadRounds } from "./requests/read-rounds.ts";
 import { declareAnswerTimes, declareApplyTimes } from "./requests/request-times.ts";
 import { SpaceAlarm } from "./requests/space-alarm.ts";

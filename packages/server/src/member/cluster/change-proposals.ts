@@ -7,8 +7,8 @@ import type { ConfChange } from "@etcd-ts/raft";
 import type { ReadonlyMember } from "../../membership/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import type { Lifetime } from "../lifetime.ts";
+import type { RaftDriver } from "../raft/raft-driver.ts";
 import type { PendingRequests, RequestIds } from "../requests/pending-requests.ts";
-import type { RaftDriver } from "../requests/raft-driver.ts";
 import type { ChangeOutcome } from "./membership-changes.ts";
 
 /** Dependencies of `ChangeProposals`: the Raft driver and the table of pending requests. */

@@ -6,7 +6,7 @@ import type { Message } from "@etcd-ts/raft";
 import type { Membership, ReadonlyMember } from "../../membership/index.ts";
 import type { PeerAnswer, PeerNetwork, PeerReceiver, PeerRequest } from "../../ports/index.ts";
 import type { EarlyElection } from "../election/early-election.ts";
-import type { RaftDriver } from "../requests/raft-driver.ts";
+import type { RaftDriver } from "../raft/raft-driver.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { answerSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
 import { answerPeer, type PeerAnswerParts } from "./peer-requests.ts";

@@ -12,9 +12,9 @@ import type { Clock } from "../../ports/index.ts";
 import type { CurrentLeader } from "../election/current-leader.ts";
 import type { TimedOutRequest } from "../election/leader-history.ts";
 import type { Lifetime } from "../lifetime.ts";
+import type { RaftDriver } from "../raft/raft-driver.ts";
 import type { CommitScheduler } from "./commit-scheduler.ts";
 import { PendingRequests, type ProposalDone, type ProposedV2 } from "./pending-requests.ts";
-import type { RaftDriver } from "./raft-driver.ts";
 import type { RequestTimes } from "./request-times.ts";
 
 /** The message size limit that etcd leaders use. */

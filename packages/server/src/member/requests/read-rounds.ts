@@ -10,7 +10,7 @@ import type { ReadState } from "@etcd-ts/raft";
 import type { Clock } from "../../ports/index.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { MemberCounters } from "../member-metrics.ts";
-import type { RaftDriver } from "./raft-driver.ts";
+import type { RaftDriver } from "../raft/raft-driver.ts";
 import { type ReadDone, ReadQueue } from "./read-queue.ts";
 
 /** Retry interval for an unconfirmed read index request, as in etcd. */

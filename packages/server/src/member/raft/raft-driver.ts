@@ -4,7 +4,7 @@
  * batch accumulates meanwhile. This is safe because the core attaches every response that implies durability to the append it
  * depends on, and the driver delivers it only after the fsync.
  *
- * For each proposal the core asks the driver to write the entries (`#append`), to send them to the followers (`#send`) and, once
+ * For each proposal the core asks the driver to write the entries (`#append`), to send them to the followers (`outbox.ts`) and, once
  * a quorum has persisted them, to apply them (`applier`). A follower first forwards the proposal to the leader, which replicates
  * it back.
  *
@@ -28,10 +28,10 @@ import type { LogWriter, WalBatch } from "../../wal/index.ts";
 import type { CurrentLeader } from "../election/current-leader.ts";
 import type { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
 import type { StallGuard } from "../election/stall-guard.ts";
+import type { EntryApplier } from "../requests/entry-applier.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { ChangeCommits } from "./change-commits.ts";
-import { CommitNotices } from "./commit-notices.ts";
-import type { EntryApplier } from "./entry-applier.ts";
+import { isSuperseded, Outbox } from "./outbox.ts";
 import { ProposalBatcher } from "./proposal-batcher.ts";
 
 /** Dependencies of `RaftDriver`: the Raft core, the WAL, the peer network and the applier. */
@@ -62,19 +62,12 @@ export interface RaftDriverParts {
 /** Feeds inputs to the Raft core, then writes, sends and applies its output. */
 export class RaftDriver {
   readonly #parts: RaftDriverParts;
-  /** Sends outgoing peer messages, and may delay commit-only appends. */
-  readonly #notices: CommitNotices;
+  readonly #outbox: Outbox;
   readonly #batches: ProposalBatcher;
   readonly #changes: ChangeCommits;
   #pumping = false;
   /** Inputs to run against the Raft core together at the end of this event-loop turn. */
   #inputs: (() => void)[] = [];
-  /** The last append response that carried new information for the leader. */
-  #acknowledged: Pick<Message, "to" | "term" | "index"> = { to: 0n, term: 0, index: 0 };
-  /** Whether the leader has sent entries or a snapshot since `#acknowledged` was set. */
-  #owesAnswer = false;
-  /** A deferred redundant append response. It is sent with the next message to the leader, at the latest with a heartbeat response. */
-  #late: Message | undefined;
   #again = false;
   #stopped = false;
   /** Local append and apply messages queued, in order, during a snapshot install; undefined when no install is in progress. */
@@ -87,7 +80,13 @@ export class RaftDriver {
 
   constructor(parts: RaftDriverParts) {
     this.#parts = parts;
-    this.#notices = new CommitNotices(parts);
+    this.#outbox = new Outbox({
+      clock: parts.clock,
+      network: parts.network,
+      heartbeats: parts.heartbeats,
+      sendSnapshot: (message) => parts.snapshots().send(message),
+      onEntriesSent: (lastIndex) => this.#batches.sent(lastIndex),
+    });
     this.#batches = new ProposalBatcher({
       clock: parts.clock,
       node: parts.node,
@@ -150,9 +149,7 @@ export class RaftDriver {
       if (this.#stopped) return;
       for (let i = 0; i < messages.length; i++) {
         const message = messages[i]!;
-        if (message.type === MessageType.app ? message.entries.length > 0 : message.type === MessageType.snap)
-          this.#owesAnswer = true;
-        this.#notices.heard(message);
+        this.#outbox.received(message);
         if (message.type === MessageType.prop) this.#batches.forwarded(message);
         else node.step(message);
       }
@@ -176,7 +173,7 @@ export class RaftDriver {
   /** Stops the driver permanently. In-flight WAL appends still complete, but their responses are dropped. */
   stop(): void {
     this.#stopped = true;
-    this.#notices.stop();
+    this.#outbox.stop();
     this.#batches.clear();
   }
 
@@ -217,7 +214,7 @@ export class RaftDriver {
     const release = answersFirst ? this.#parts.wal.hold() : undefined;
     // A WAL failure during this loop stops the driver, and `onFatal` may have closed what the remaining messages need.
     for (let i = 0; i < messages.length && !this.#stopped; i++) {
-      if (!isRepeated(messages, i)) this.#dispatch(messages[i]!);
+      if (!isSuperseded(messages, i)) this.#dispatch(messages[i]!);
     }
     if (this.#afterSync.length > 0) this.#sendAfterSync();
     if (release !== undefined) this.#parts.clock.afterTurn(release);
@@ -230,22 +227,21 @@ export class RaftDriver {
     this.#write({ entries: [], mustSync: true }, (error) => {
       if (error !== undefined) return this.#fail(error);
       if (this.#stopped) return;
-      for (const message of messages) this.#send(message);
+      for (const message of messages) this.#outbox.send(message);
     });
   }
 
   /** Sends a message to a peer, or handles it locally if it is addressed to `appendThread` or `applyThread`. */
   #dispatch(message: Message): void {
-    const { applier, network } = this.#parts;
     if (message.to !== appendThread && message.to !== applyThread) {
       const committing = this.#changes.asCommitting(message);
-      return committing === undefined ? this.#send(message) : void this.#afterSync.push(committing);
+      return committing === undefined ? this.#outbox.send(message) : void this.#afterSync.push(committing);
     }
     if (this.#deferred !== undefined) return void this.#deferred.push(message);
     // Flush first, so that peers make progress while this member writes or applies.
-    network.flush();
+    this.#outbox.flush();
     if (message.to === applyThread) {
-      applier().apply(message.entries);
+      this.#parts.applier().apply(message.entries);
       this.#deliver(message.responses);
     } else if (message.snapshot === undefined) this.#append(message);
     else this.#install(message, message.snapshot);
@@ -301,37 +297,12 @@ export class RaftDriver {
 
   #deliver(responses: readonly Message[]): void {
     for (let i = 0; i < responses.length; i++) {
-      if (isRepeated(responses, i)) continue;
+      if (isSuperseded(responses, i)) continue;
       const response = responses[i]!;
       if (response.to === this.#parts.memberId) this.#parts.node.step(response);
-      else if (this.#isNews(response)) this.#send(response);
-      else this.#late = response;
+      else this.#outbox.respond(response);
     }
     this.#pump();
-  }
-
-  #send(message: Message): void {
-    const { network, heartbeats } = this.#parts;
-    const late = this.#late;
-    if (late?.to === message.to) {
-      this.#late = undefined;
-      if (message.type !== MessageType.appResp || message.reject) network.send(late);
-    }
-    if (message.type === MessageType.snap) return this.#parts.snapshots().send(message);
-    if (message.type === MessageType.app && message.entries.length > 0)
-      this.#batches.sent(message.index + message.entries.length);
-    heartbeats.sending(message);
-    this.#notices.send(message);
-  }
-
-  /** Returns whether a response carries new information for its recipient. The response to a commit-only append rarely does. */
-  #isNews({ type, reject, to, term, index }: Message): boolean {
-    if (type !== MessageType.appResp || reject) return true;
-    const known = this.#acknowledged;
-    if (!this.#owesAnswer && known.to === to && known.term === term && index <= known.index) return false;
-    this.#acknowledged = { to, term, index };
-    this.#owesAnswer = false;
-    return true;
   }
 
   #stateOf(message: Message): HardState | undefined {
@@ -350,20 +321,4 @@ export class RaftDriver {
     this.stop();
     this.#parts.onFatal(error);
   }
-}
-
-/**
- * Returns whether a later message to the same member supersedes the one at `at`. That applies to a commit-only append followed by
- * an append at the same log position, and to an append response followed by one with an equal or higher index.
- */
-function isRepeated(messages: readonly Message[], at: number): boolean {
-  const { type, to, term, index, logTerm, entries, reject } = messages[at]!;
-  if (type === MessageType.app ? entries.length > 0 : type !== MessageType.appResp || reject) return false;
-  for (let i = at + 1; i < messages.length; i++) {
-    const later = messages[i]!;
-    if (later.type !== type || later.to !== to) continue;
-    if (later.term !== term || later.reject) return false;
-    return type === MessageType.app ? later.index === index && later.logTerm === logTerm : later.index >= index;
-  }
-  return false;
 }

@@ -1,0 +1,105 @@
+/**
+ * Sends Raft messages to peers and coalesces them. Every rule that drops or delays an outgoing message is here:
+ *
+ * - A message that a later one in the same batch supersedes is dropped (`isSuperseded`).
+ * - An append response that tells the leader nothing new is deferred until the next message to the leader (`respond`).
+ * - An append that carries only a commit index may wait briefly for the next entries (`commit-notices.ts`).
+ *
+ * None of them affects safety: each is equivalent to a lost or delayed message, which Raft tolerates.
+ */
+import { type Message, MessageType } from "@etcd-ts/raft";
+import type { Clock, PeerNetwork } from "../../ports/index.ts";
+import type { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
+import { CommitNotices } from "./commit-notices.ts";
+
+/** Dependencies of `Outbox`: the peer network, and the observers of outgoing messages. */
+export interface OutboxParts {
+  readonly clock: Pick<Clock, "nowMs" | "setTimer">;
+  readonly network: Pick<PeerNetwork, "send" | "flush">;
+  readonly heartbeats: Pick<HeartbeatMonitor, "sending">;
+  /** Sends a snapshot message, which travels with its content on a separate connection. */
+  sendSnapshot(message: Message): void;
+  /** Called when entries up to `lastIndex` are sent to a follower. */
+  onEntriesSent(lastIndex: number): void;
+}
+
+/** The only path from the Raft driver to the peer network. */
+export class Outbox {
+  readonly #parts: OutboxParts;
+  readonly #notices: CommitNotices;
+  /** The last append response that carried new information for the leader. */
+  #acknowledged: Pick<Message, "to" | "term" | "index"> = { to: 0n, term: 0, index: 0 };
+  /** Whether the leader has sent entries or a snapshot since `#acknowledged` was set. */
+  #owesResponse = false;
+  /** A deferred redundant append response. It is sent with the next message to the leader, at the latest with a heartbeat response. */
+  #deferred: Message | undefined;
+
+  constructor(parts: OutboxParts) {
+    this.#parts = parts;
+    this.#notices = new CommitNotices(parts);
+  }
+
+  /** Records an incoming message, which determines what its sender is waiting for. Call it before the Raft core gets the message. */
+  received(message: Message): void {
+    if (message.type === MessageType.app ? message.entries.length > 0 : message.type === MessageType.snap)
+      this.#owesResponse = true;
+    this.#notices.heard(message);
+  }
+
+  /** Sends a message, after any deferred response to the same peer that it does not supersede. */
+  send(message: Message): void {
+    const { network, heartbeats } = this.#parts;
+    const deferred = this.#deferred;
+    if (deferred?.to === message.to) {
+      this.#deferred = undefined;
+      if (message.type !== MessageType.appResp || message.reject) network.send(deferred);
+    }
+    if (message.type === MessageType.snap) return this.#parts.sendSnapshot(message);
+    if (message.type === MessageType.app && message.entries.length > 0)
+      this.#parts.onEntriesSent(message.index + message.entries.length);
+    heartbeats.sending(message);
+    this.#notices.send(message);
+  }
+
+  /** Sends a response whose WAL append has completed, or defers it if it is redundant. */
+  respond(response: Message): void {
+    if (this.#isNews(response)) this.send(response);
+    else this.#deferred = response;
+  }
+
+  /** Makes the transport write the messages that it has buffered. Delayed messages stay delayed. */
+  flush(): void {
+    this.#parts.network.flush();
+  }
+
+  /** Cancels the timer of the delayed messages, which are never sent. */
+  stop(): void {
+    this.#notices.stop();
+  }
+
+  /** Returns whether a response carries new information for its recipient. The response to a commit-only append rarely does. */
+  #isNews({ type, reject, to, term, index }: Message): boolean {
+    if (type !== MessageType.appResp || reject) return true;
+    const known = this.#acknowledged;
+    if (!this.#owesResponse && known.to === to && known.term === term && index <= known.index) return false;
+    this.#acknowledged = { to, term, index };
+    this.#owesResponse = false;
+    return true;
+  }
+}
+
+/**
+ * Returns whether a later message to the same member supersedes the one at `at`. That applies to a commit-only append followed by
+ * an append at the same log position, and to an append response followed by one with an equal or higher index.
+ */
+export function isSuperseded(messages: readonly Message[], at: number): boolean {
+  const { type, to, term, index, logTerm, entries, reject } = messages[at]!;
+  if (type === MessageType.app ? entries.length > 0 : type !== MessageType.appResp || reject) return false;
+  for (let i = at + 1; i < messages.length; i++) {
+    const later = messages[i]!;
+    if (later.type !== type || later.to !== to) continue;
+    if (later.term !== term || later.reject) return false;
+    return type === MessageType.app ? later.index === index && later.logTerm === logTerm : later.index >= index;
+  }
+  return false;
+}
