@@ -59,8 +59,16 @@ const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "ut
 const { metafile } = await build({
   entryPoints: Object.fromEntries(entries.map((entry) => entry.split("="))),
   external: Object.keys(dependencies).filter((name) => !loadedAtOnce.includes(name)),
-  ...{ bundle: true, platform: "node", format: "cjs", target: "node20", logLevel: "warning" },
-  ...{ outdir: folder, outExtension: { ".js": ".cjs" }, metafile: true, plugins: [adapt], absWorkingDir: root },
+  bundle: true,
+  platform: "node",
+  format: "cjs",
+  target: "node20",
+  logLevel: "warning",
+  outdir: folder,
+  outExtension: { ".js": ".cjs" },
+  metafile: true,
+  plugins: [adapt],
+  absWorkingDir: root,
   banner: { js: banner },
   define: { "import.meta.url": "importMetaUrl" },
 });

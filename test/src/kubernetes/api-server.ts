@@ -40,17 +40,23 @@ export class ApiServer {
     writeFileSync(file("tokens.csv"), `${this.#token},admin,admin,system:masters\n`);
     const [cert, key] = [file("kube-apiserver.pem"), file("kube-apiserver-key.pem")];
     const flags = Object.entries({
-      ...{
-        "etcd-servers": etcdUrls.join(","),
-        "etcd-cafile": file("ca.pem"),
-        "etcd-certfile": cert,
-        "etcd-keyfile": key,
-      },
-      ...{ "bind-address": "127.0.0.1", "advertise-address": "127.0.0.1", "secure-port": this.#port },
-      ...{ "tls-cert-file": cert, "tls-private-key-file": key, "token-auth-file": file("tokens.csv") },
-      ...{ "service-account-key-file": file("accounts.pem"), "service-account-signing-key-file": file("accounts.pem") },
-      ...{ "service-account-issuer": "https://localhost", "service-cluster-ip-range": "10.0.0.0/24" },
-      ...{ "authorization-mode": "RBAC", "endpoint-reconciler-type": "none", "etcd-compaction-interval": "10s" },
+      "etcd-servers": etcdUrls.join(","),
+      "etcd-cafile": file("ca.pem"),
+      "etcd-certfile": cert,
+      "etcd-keyfile": key,
+      "bind-address": "127.0.0.1",
+      "advertise-address": "127.0.0.1",
+      "secure-port": this.#port,
+      "tls-cert-file": cert,
+      "tls-private-key-file": key,
+      "token-auth-file": file("tokens.csv"),
+      "service-account-key-file": file("accounts.pem"),
+      "service-account-signing-key-file": file("accounts.pem"),
+      "service-account-issuer": "https://localhost",
+      "service-cluster-ip-range": "10.0.0.0/24",
+      "authorization-mode": "RBAC",
+      "endpoint-reconciler-type": "none",
+      "etcd-compaction-interval": "10s",
     }).map(([name, value]) => `--${name}=${value}`);
     const child = spawn(process.env["KUBE_APISERVER"] ?? "kube-apiserver", flags, {
       stdio: ["ignore", "ignore", "pipe"],

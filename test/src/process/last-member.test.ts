@@ -17,12 +17,10 @@ test("without a quorum, a restarted member serves reads and snapshots to its use
   const spawn = async (n: number) => {
     const timing = ["--heartbeat-interval", "50", "--election-timeout", "400", "--bcrypt-cost", "4"];
     const server = await ServerProcess.spawn({
-      ...{
-        binary: bin("etcd"),
-        dataDir: join(folder, `m${n}`),
-        ports: [ports[n]!, ports[2 + n]!],
-        bootstrapsAlone: false,
-      },
+      binary: bin("etcd"),
+      dataDir: join(folder, `m${n}`),
+      ports: [ports[n]!, ports[2 + n]!],
+      bootstrapsAlone: false,
       flags: ["--name", `m${n}`, "--initial-cluster", cluster, ...timing],
     });
     t.after(() => server.kill());

@@ -86,7 +86,11 @@ export class KeyValues {
   async range(options: RangeOptions, call: Pick<Call, "signal"> = {}): Promise<RangeResult> {
     const { key, rangeEnd = "", revision = 0, limit = 0, form } = options;
     const body = {
-      ...{ key: btoa(key), range_end: btoa(rangeEnd), revision, limit, serializable: true },
+      key: btoa(key),
+      range_end: btoa(rangeEnd),
+      revision,
+      limit,
+      serializable: true,
       ...(form === undefined ? {} : { [`${form}_only`]: true }),
     };
     const {

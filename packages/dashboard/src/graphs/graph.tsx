@@ -34,7 +34,11 @@ export function Graph({ title, timesMs, lines, marksMs, format, isBinary = false
       </figcaption>
       <Canvas
         data={{ timesMs, values: lines.map(({ values }) => values), marksMs }}
-        {...{ lines, format, isBinary, heightPx, setPoint }}
+        lines={lines}
+        format={format}
+        isBinary={isBinary}
+        heightPx={heightPx}
+        setPoint={setPoint}
       />
       <ul class="legend">
         {lines.map(({ name, color, isDashed }, at) => (

@@ -131,7 +131,9 @@ export function GraphsView({ cluster, place }: { readonly cluster: ClusterAnswer
         {drawings.map(({ title, format, lines }) => (
           <Graph
             key={title}
-            {...{ title, format, marksMs }}
+            title={title}
+            format={format}
+            marksMs={marksMs}
             isBinary={format === formatBytes || format === perSecond}
             timesMs={window!.timesMs}
             lines={lines.map(([name, figure], at) => ({ name, color: colors[at]!, values: window!.sum([figure]) }))}

@@ -37,7 +37,7 @@ export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ..
       <h1 class="unseen">Keys</h1>
       <Tools space={space} {...others} />
       <PrefixField prefix={prefix} onType={(to) => onGo({ prefix: to })} />
-      {error !== undefined && <Refusal {...{ space, onV2Login, onGo, error }} />}
+      {error !== undefined && <Refusal space={space} onV2Login={onV2Login} onGo={onGo} error={error} />}
       {tree !== undefined && tree.rows === 0 && <p class="empty">No keys have this prefix.</p>}
       {tree !== undefined && <TreeView tree={tree} chosen={chosen} onChoose={(key) => onGo({ key })} />}
       <footer>

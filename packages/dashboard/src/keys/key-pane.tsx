@@ -58,7 +58,7 @@ export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
       {entry !== undefined && (
         <>
           <Facts entry={entry} />
-          {part !== "edit" && <Tools {...{ space, entry, part, setPart }} onDeleted={deleted} />}
+          {part !== "edit" && <Tools space={space} entry={entry} part={part} setPart={setPart} onDeleted={deleted} />}
           {part === "value" && <ValueView name={name} value={entry.value} />}
           {part === "history" && <HistoryView key={entry.revision} space={space} entry={entry} />}
           {part === "edit" && <ValueEditor space={space} entry={entry} onDone={saved} />}

@@ -23,7 +23,12 @@ function memberWith(answers: Answers) {
 }
 
 const seen: Entry = {
-  ...{ key: "/a", value: "old", revision: 7, createdRevision: 3, version: undefined, lease: undefined },
+  key: "/a",
+  value: "old",
+  revision: 7,
+  createdRevision: 3,
+  version: undefined,
+  lease: undefined,
   expiresMs: undefined,
 };
 

@@ -48,7 +48,10 @@ export function KeysView({ place }: { readonly place: Place }) {
   return (
     <div class={chosen ? "keys with-key" : "keys"}>
       <Finder
-        {...{ space, prefix, asked, tree }}
+        space={space}
+        prefix={prefix}
+        asked={asked}
+        tree={tree}
         onRefresh={again}
         onRemoveAll={() => setRemoving(asked.value)}
         chosen={chosen!}
@@ -60,7 +63,8 @@ export function KeysView({ place }: { readonly place: Place }) {
       {chosen ? (
         <KeyPane
           key={`${space.name} ${chosen}`}
-          {...{ space, onCount }}
+          space={space}
+          onCount={onCount}
           name={chosen}
           onClose={() => go({ key: "" })}
         />
@@ -68,7 +72,13 @@ export function KeysView({ place }: { readonly place: Place }) {
         <p class="empty pane">Select a key to see its value, history and time to live (TTL).</p>
       )}
       {removing !== undefined && (
-        <RemoveAll {...{ space, prefix }} extent={removing} onClose={() => setRemoving(undefined)} onRemoved={again} />
+        <RemoveAll
+          space={space}
+          prefix={prefix}
+          extent={removing}
+          onClose={() => setRemoving(undefined)}
+          onRemoved={again}
+        />
       )}
       {isAdding && <NewKey space={space} prefix={prefix} onClose={() => setAdding(false)} onCreated={created} />}
     </div>

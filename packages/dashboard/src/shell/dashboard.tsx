@@ -40,7 +40,12 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
   const view = place.view || "cluster";
   return (
     <appContext.Provider value={app}>
-      <TopBar {...{ view, isReadOnly, session }} judgement={trouble === undefined ? judgement : undefined} />
+      <TopBar
+        view={view}
+        isReadOnly={isReadOnly}
+        session={session}
+        judgement={trouble === undefined ? judgement : undefined}
+      />
       <main class={`view-${view}`}>
         {asksForLogin ? (
           <LoginView session={session} onDone={asked.again} />
@@ -54,7 +59,7 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
             ))}
             {cluster !== undefined && (
               <div class={trouble === undefined ? "view" : "view stale"}>
-                <View key={userName} {...{ view, place, cluster }} />
+                <View key={userName} view={view} place={place} cluster={cluster} />
               </div>
             )}
           </>

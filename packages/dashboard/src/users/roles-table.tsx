@@ -48,7 +48,7 @@ export function RolesTable({ users, rows, isReadOnly, onChange }: RolesTableOpti
         name === rootRole ? (
           "full access"
         ) : (
-          <PermissionList {...{ permissions }} {...(isReadOnly ? {} : { actions: revoke(name) })} />
+          <PermissionList permissions={permissions} {...(isReadOnly ? {} : { actions: revoke(name) })} />
         ),
     },
   ];
@@ -83,7 +83,9 @@ export function RolesTable({ users, rows, isReadOnly, onChange }: RolesTableOpti
           keyOf={({ name }) => name}
         />
       )}
-      {asking !== undefined && <RoleDialog {...{ users, asking, onChange }} onClose={() => setAsking(undefined)} />}
+      {asking !== undefined && (
+        <RoleDialog users={users} asking={asking} onChange={onChange} onClose={() => setAsking(undefined)} />
+      )}
     </section>
   );
 }

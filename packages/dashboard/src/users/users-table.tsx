@@ -25,7 +25,11 @@ export function UsersTable({ users, rows, roles, isReadOnly, onChange }: UsersTa
   const [asking, setAsking] = useState<Asking>();
   const columns: Column<UserRow>[] = [
     { name: "User", show: ({ name }) => <bdi>{name}</bdi> },
-    { name: "Roles", isWide: true, show: (row) => <Roles {...{ row, roles, users, isReadOnly, onChange }} /> },
+    {
+      name: "Roles",
+      isWide: true,
+      show: (row) => <Roles row={row} roles={roles} users={users} isReadOnly={isReadOnly} onChange={onChange} />,
+    },
   ];
   const change = ({ name }: UserRow) => (
     <>
@@ -56,7 +60,9 @@ export function UsersTable({ users, rows, roles, isReadOnly, onChange }: UsersTa
           keyOf={({ name }) => name}
         />
       )}
-      {asking !== undefined && <UserDialog {...{ users, asking, onChange }} onClose={() => setAsking(undefined)} />}
+      {asking !== undefined && (
+        <UserDialog users={users} asking={asking} onChange={onChange} onClose={() => setAsking(undefined)} />
+      )}
     </section>
   );
 }

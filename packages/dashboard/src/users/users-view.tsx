@@ -42,12 +42,13 @@ export function UsersView() {
             onChange={again}
           />
           <UsersTable
-            {...{ users, isReadOnly }}
+            users={users}
+            isReadOnly={isReadOnly}
             rows={value.users}
             roles={value.roles.map(({ name }) => name)}
             onChange={again}
           />
-          <RolesTable {...{ users, isReadOnly }} rows={value.roles} onChange={again} />
+          <RolesTable users={users} isReadOnly={isReadOnly} rows={value.roles} onChange={again} />
         </>
       )}
     </>

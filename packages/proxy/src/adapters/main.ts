@@ -61,7 +61,8 @@ async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
   const metrics = flags["metrics-addr"];
   const pages = metrics === "" ? undefined : await open(placeOfPages(metrics, flags), (stream) => stream.destroy());
   const stopSync = syncEndpoints(client, {
-    ...{ clock, log },
+    clock,
+    log,
     intervalMs: flags["endpoints-auto-sync-interval"],
   });
   const pause = (delayMs: number) => new Promise<void>((resolve) => void clock.setTimer(delayMs, resolve));

@@ -167,7 +167,9 @@ test("a peer whose calendar jumps away from ours is told of once, and again only
   }
   const drift = (time: string) => ({
     message: "prober found high clock drift",
-    ...{ "remote-peer-id": "2", "clock-drift": time, rtt: "0s" },
+    "remote-peer-id": "2",
+    "clock-drift": time,
+    rtt: "0s",
   });
   assert.deepEqual(told, [drift("1h0m0s"), drift("1m0s")]);
   await network.close();

@@ -18,16 +18,24 @@ const count = fc.oneof(
 );
 const maybe = fc.constantFrom(undefined, true, false);
 const request = fc.record({
-  ...{ id: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), method: text, path: text, val: text, prevValue: text },
-  ...{
-    dialect: fc.oneof(fc.constant(undefined), text),
-    prevIndex: count,
-    since: count,
-    expiration: whole,
-    time: whole,
-  },
-  ...{ dir: fc.boolean(), wait: fc.boolean(), recursive: fc.boolean(), sorted: fc.boolean(), quorum: fc.boolean() },
-  ...{ stream: fc.boolean(), prevExist: maybe, refresh: maybe },
+  id: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
+  method: text,
+  path: text,
+  val: text,
+  prevValue: text,
+  dialect: fc.oneof(fc.constant(undefined), text),
+  prevIndex: count,
+  since: count,
+  expiration: whole,
+  time: whole,
+  dir: fc.boolean(),
+  wait: fc.boolean(),
+  recursive: fc.boolean(),
+  sorted: fc.boolean(),
+  quorum: fc.boolean(),
+  stream: fc.boolean(),
+  prevExist: maybe,
+  refresh: maybe,
 });
 
 test("what is called read alike is read from the log as it was", () => {

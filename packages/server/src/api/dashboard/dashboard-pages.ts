@@ -45,7 +45,11 @@ export function createDashboardPages({ files, api, others }: DashboardPagesParts
 function moved(request: HttpRequest, path: string): HttpRequest {
   const { method, query, headers, body } = request;
   return {
-    ...{ method, path, query, headers, body },
+    method,
+    path,
+    query,
+    headers,
+    body,
     get tls() {
       return request.tls;
     },

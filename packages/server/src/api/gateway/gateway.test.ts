@@ -18,7 +18,13 @@ async function fixture(parts: Pick<GatewayParts, "dialect"> = {}) {
   const post = async (target: string, body: string, signal = new AbortController().signal): Promise<HttpResponse> => {
     const [path = "", query = ""] = target.split("?");
     const request: HttpRequest = {
-      ...{ method: "POST", path, query, headers: {}, tls: undefined, remoteAddress: "127.0.0.1:1", signal },
+      method: "POST",
+      path,
+      query,
+      headers: {},
+      tls: undefined,
+      remoteAddress: "127.0.0.1:1",
+      signal,
       body: new TextEncoder().encode(body),
     };
     const pending = Promise.resolve(gateway(request));

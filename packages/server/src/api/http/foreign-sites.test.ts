@@ -21,13 +21,20 @@ async function status({
 }: Asked): Promise<number> {
   const refused: string[] = [];
   const handler = withoutForeignSites(() => ({ status: 200, headers: {}, body: "" }), {
-    ...{ cors: [], takesAllHosts: false, ...flags },
+    cors: [],
+    takesAllHosts: false,
+    ...flags,
     isKnownHost: (host) => host === "m1.example.com",
     onRefused: (site) => refused.push(site),
   });
   const request: HttpRequest = {
-    ...{ method, path: "/v3/kv/put", query: "", headers: { host: "localhost:2379", ...headers } },
-    ...{ body: new Uint8Array(0), tls: tls ? { clientCommonName: "" } : undefined, remoteAddress: from },
+    method,
+    path: "/v3/kv/put",
+    query: "",
+    headers: { host: "localhost:2379", ...headers },
+    body: new Uint8Array(0),
+    tls: tls ? { clientCommonName: "" } : undefined,
+    remoteAddress: from,
     signal: new AbortController().signal,
   };
   const answer = await handler(request);

@@ -22,12 +22,25 @@ test("a serializable read reads: a store that cannot be read is told", async () 
 
 test("/debug/vars has etcd's variables", () => {
   const raftStatus = () => ({
-    ...{ id: 0x1an, term: 3, vote: 0x1an, commit: 9, applied: 8, leader: 0x1an, role: Role.leader, transferee: 0n },
+    id: 0x1an,
+    term: 3,
+    vote: 0x1an,
+    commit: 9,
+    applied: 8,
+    leader: 0x1an,
+    role: Role.leader,
+    transferee: 0n,
   });
   const vars = viewOf({ raftStatus }).debugVars();
   assert.deepEqual(Object.keys(vars).sort(), ["cmdline", "file_descriptor_limit", "memstats", "raft.status"]);
   assert.deepEqual(vars["raft.status"], {
-    ...{ id: "1a", term: 3, vote: "1a", commit: 9, applied: 8, lead: "1a", raftState: "StateLeader" },
+    id: "1a",
+    term: 3,
+    vote: "1a",
+    commit: 9,
+    applied: 8,
+    lead: "1a",
+    raftState: "StateLeader",
     leadtransferee: "0",
   });
   assert.ok((vars["memstats"] as { HeapAlloc: number }).HeapAlloc > 0);

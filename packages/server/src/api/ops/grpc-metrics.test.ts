@@ -34,7 +34,9 @@ test("calls are counted by outcome; a code gRPC does not know counts as Unknown"
 test("versions are labels of constant gauges, and a new cluster version replaces the old one", () => {
   const metrics = new RecordedMetrics();
   declareVersionMetrics(metrics, {
-    ...{ serverVersion: "3.7.1", runtimeVersion: "v20.19.0", memberId: 0xabcn },
+    serverVersion: "3.7.1",
+    runtimeVersion: "v20.19.0",
+    memberId: 0xabcn,
     features: [{ name: "SetMemberLocalAddr", stage: "ALPHA", isEnabled: true }],
   });
   assert.equal(metrics.value("etcd_server_feature_enabled", { name: "SetMemberLocalAddr", stage: "ALPHA" }), 1);

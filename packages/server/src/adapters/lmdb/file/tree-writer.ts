@@ -74,8 +74,12 @@ export class TreeWriter {
     if (this.#leaf.count > 0) this.#finishLeaf();
     const root = this.#branches.finish();
     return {
-      ...{ branchPages: this.#branchPages, leafPages: this.#leafPages, overflowPages: this.#overflowPages },
-      ...{ entries: this.#entries, depth: root?.depth ?? 0, rootPage: root?.page },
+      branchPages: this.#branchPages,
+      leafPages: this.#leafPages,
+      overflowPages: this.#overflowPages,
+      entries: this.#entries,
+      depth: root?.depth ?? 0,
+      rootPage: root?.page,
     };
   }
 
