@@ -1,5 +1,5 @@
 import { testSamples } from "./rule-samples.ts";
-import { fileSizeRule, functionSizeRule } from "./size-rules.ts";
+import { fileSizeRule, functionSizeRule, literalSpreadRule } from "./size-rules.ts";
 
 const path = "packages/raft/src/log.ts";
 const body = (lines: number): string => "  a();\n".repeat(lines - 2);
@@ -56,4 +56,9 @@ testSamples("fileSizeRule() accepts", fileSizeRule, [
   { name: "a file of 500 lines", path, text: "a();\n".repeat(500), expected: [] },
   { name: "a table", path, text: `// A table.\nexport const table = [\n${rows(900)}] as const;`, expected: [] },
   { name: "a generated file", path: "packages/proto/src/generated/rpc.ts", text: "a();\n".repeat(900), expected: [] },
+]);
+
+testSamples("literalSpreadRule()", literalSpreadRule, [
+  { name: "rejects a spread literal", path, text: "f({ a, ...{b} });", expected: ["1 write the properties out"] },
+  { name: "accepts other spreads", path, text: "f({ ...a, ...(b && { b }), ...(c ? { c } : {}) });", expected: [] },
 ]);

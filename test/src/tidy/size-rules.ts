@@ -37,6 +37,18 @@ export const fileSizeRule: Rule = (source) => {
   return [{ rule: "file size", path: source.path, line: 1, message: `${lines} lines, at most ${fileLinesMax}` }];
 };
 
+/** Rejects the spread of an object literal, which packs properties onto one line and so evades the formatter and these limits. */
+export const literalSpreadRule: Rule = (source) => {
+  const findings: Finding[] = [];
+  walkTree(source.tree, (node) => {
+    const isSpread = ts.isSpreadAssignment(node) || ts.isJsxSpreadAttribute(node);
+    if (!isSpread || !ts.isObjectLiteralExpression(node.expression)) return;
+    const message = "write the properties out instead of spreading an object literal";
+    findings.push(findingAt(source, node.getStart(source.tree), { rule: "literal spread", message }));
+  });
+  return findings;
+};
+
 function isFunction(node: ts.Node): node is ts.FunctionLikeDeclaration {
   return ts.isFunctionLike(node) && "body" in node && node.body !== undefined;
 }
