@@ -168,10 +168,12 @@ test("a power cut before each write and sync loses no acknowledged write, whiche
 /** A stopped member with snapshots and several segments, whose store lacks the last writes, as after a kill. */
 async function writtenHost(): Promise<{ host: Host; names: string[] }> {
   const written = newHost();
-  assert.equal(await run(written, { puts: 12, options: { maxSnapshots: 1 } }), undefined);
+  const namesIn = (dir: string) => readdirSync(join(written.dataDir, dir)).map((name) => `${dir}/${name}`);
+  // The snapshot file matters only once the first segment is released, and when a segment is cut depends on the disk's speed.
+  do assert.equal(await run(written, { puts: 12, options: { maxSnapshots: 1 } }), undefined);
+  while (namesIn("member/wal").some((name) => name.startsWith("member/wal/0000000000000000-")));
   const store = written.store.copy();
   assert.equal(await run(written, { puts: 7, options: { snapshotCount: 1000 } }), undefined);
-  const namesIn = (dir: string) => readdirSync(join(written.dataDir, dir)).map((name) => `${dir}/${name}`);
   return { host: { ...written, store }, names: [...namesIn("member/wal"), ...namesIn("member/snap")] };
 }
 
