@@ -1,12 +1,11 @@
 /**
- * Creates the components of a member and wires them together: the Raft core and its driver, the request path, backend commits and
- * snapshots, and peer communication.
+ * Creates the components of a member and wires them together: the replicated log, backend commits and snapshots, the request path,
+ * and peer communication.
  *
- * Circular dependencies go through `Later`. A callback may use a component that is created after it, because nothing runs before
- * `Member.run`.
+ * A component calls earlier components directly, and notifies later ones through `MemberEvents`. `subscribe` lists what each event
+ * does, and `consumerOf` where the output of the log goes. Nothing runs before `Member.run`.
  */
 import { CompactionRequest } from "@etcd-ts/proto";
-import { RawNode } from "@etcd-ts/raft";
 import { MemberCluster } from "./cluster/member-cluster.ts";
 import { CurrentLeader } from "./election/current-leader.ts";
 import { HeartbeatMonitor } from "./election/heartbeat-monitor.ts";
@@ -17,6 +16,7 @@ import { AutoCompactor } from "./leader/auto-compactor.ts";
 import { LeaderTasks } from "./leader/leader-tasks.ts";
 import { Lifetime } from "./lifetime.ts";
 import { Member } from "./member.ts";
+import { MemberEvents } from "./member-events.ts";
 import { createCounters, declareGauges } from "./member-metrics.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type {
@@ -28,7 +28,8 @@ import type {
   OuterParts,
   RequestParts,
 } from "./member-parts.ts";
-import { RaftDriver } from "./raft/raft-driver.ts";
+import { RaftReplica } from "./raft/raft-replica.ts";
+import type { LogConsumer } from "./replicated-log.ts";
 import { CommitScheduler, commitSchedule } from "./requests/commit-scheduler.ts";
 import { EntryApplier } from "./requests/entry-applier.ts";
 import { RequestIds } from "./requests/pending-requests.ts";
@@ -51,13 +52,6 @@ export function requestTimeoutMs({ electionMs }: Pick<MemberOptions, "electionMs
   return 5_000 + 2 * electionMs;
 }
 
-/** Forward references to components that are created later, for use in callbacks. */
-interface Later {
-  readonly inner: InnerParts;
-  readonly outer: OuterParts;
-  onFatal(error: Error): void;
-}
-
 /** Creates a member from its opened storage, state and network. Call `run` to start it. */
 export function createMember(given: MemberParts): Member {
   const { ports, options, storage, state } = given;
@@ -69,26 +63,59 @@ export function createMember(given: MemberParts): Member {
     lifetime: new Lifetime(),
     ids: new RequestIds({ memberId: storage.identity.memberId, wallMs: ports.clock.wallMs() }),
     quota: new Quota({ quotaBytes: options.quotaBackendBytes, usedBytes: () => usage.bytes }),
-    node: new RawNode(raftConfigOf(given)),
+    events: new MemberEvents(),
   };
-  const later: Later = {
-    get inner() {
-      return inner;
-    },
-    get outer() {
-      return outer;
-    },
-    onFatal: (error) => member.fail(error),
-  };
-  const core = createCore(basic, later);
-  const disk = createDisk({ ...basic, ...core }, later);
-  const requests = createRequests({ ...basic, ...core, ...disk }, later);
-  const inner: InnerParts = { ...basic, ...core, ...disk, ...requests };
+  const core = createCore(basic);
+  const disk = createDisk(basic, () => snapshots.isSending);
+  const requests = createRequests({ ...basic, ...core, ...disk });
+  const snapshots: SnapshotExchange = createSnapshotExchange({ ...basic, ...core, ...disk, ...requests });
+  const inner: InnerParts = { ...basic, ...core, ...disk, ...requests, snapshots };
   const member: Member = new Member(inner, () => outer);
   const outer: OuterParts = createOuter(member, inner);
+  core.replicatedLog.attach(consumerOf(inner));
+  subscribe(member, inner, outer);
   declareGauges(ports.metrics, member);
-  state.backend.onCorruption?.(later.onFatal);
+  state.backend.onCorruption?.(basic.events.failed.emit);
   return member;
+}
+
+/** Routes the output of the replicated log to the components that handle it. */
+function consumerOf({ applier, reads, snapshots, proposer }: InnerParts): LogConsumer {
+  return {
+    appliedIndex: () => applier.appliedIndex,
+    apply: (entries) => applier.apply(entries),
+    confirmReads: (states) => {
+      reads.confirm(states);
+      reads.release(applier.appliedIndex);
+    },
+    installSnapshot: (snapshot, hardState) => snapshots.install(snapshot, hardState),
+    hasPendingProposals: () => proposer.pending.count > 0,
+  };
+}
+
+/** Subscribes the components to the member's events. */
+function subscribe(member: Member, inner: InnerParts, { cluster, leaderTasks }: OuterParts): void {
+  const { events, leader, proposer, reads, snapshots } = inner;
+  events.leaderElected.subscribe(() => {
+    cluster.leaders.elected();
+    reads.leaderChanged();
+  });
+  events.leaderChanged.subscribe(() => {
+    cluster.leaderChanged();
+    if (leader.isSelf) leaderTasks.lead();
+    else leaderTasks.follow();
+    proposer.schedule();
+  });
+  events.termChanged.subscribe(() => cluster.leaderChanged());
+  events.leaderStalled.subscribe(() => void cluster.leadership.giveAway());
+  events.snapshotNeeded.subscribe((message) => snapshots.send(message));
+  events.backendCommitted.subscribe(() => {
+    proposer.schedule();
+    snapshots.storeCommitted();
+  });
+  events.emptyEntryApplied.subscribe(() => cluster.proposeLostChanges());
+  events.membersChanged.subscribe((before) => cluster.follow(before));
+  events.failed.subscribe((error) => member.fail(error));
 }
 
 /**
@@ -96,16 +123,14 @@ export function createMember(given: MemberParts): Member {
  * space alarm.
  */
 function createOuter(member: Member, inner: InnerParts): OuterParts {
-  const { ports, options, state, network, node, driver, heartbeats, ids, lifetime, snapshots, counters, proposer } =
-    inner;
+  const { ports, options, state, network, raft, heartbeats, ids, lifetime, snapshots, counters, proposer } = inner;
   const { clock, log } = ports;
   const timeoutMs = requestTimeoutMs(options);
   const cluster = new MemberCluster({
     member,
     ports,
     network,
-    node,
-    driver,
+    raft,
     heartbeats,
     pending: proposer.pending,
     ids,
@@ -143,9 +168,9 @@ function createOuter(member: Member, inner: InnerParts): OuterParts {
   };
 }
 
-/** Creates the Raft driver and the components that track and monitor leadership. */
-function createCore(basic: BasicParts, later: Later): CoreParts {
-  const { ports, options, storage, state, network, node, counters } = basic;
+/** Creates the replicated log and the components that track and monitor leadership. */
+function createCore(basic: BasicParts): CoreParts {
+  const { ports, options, storage, state, network, counters, events } = basic;
   const { clock, log } = ports;
   const { raftLog, wal, identity } = storage;
   const { memberId } = identity;
@@ -156,18 +181,9 @@ function createCore(basic: BasicParts, later: Later): CoreParts {
     clock,
     log,
     changes: counters.leaderChanges,
-    onElected: () => {
-      later.outer.cluster.leaders.elected();
-      later.inner.reads.leaderChanged();
-    },
-    onChanged: () => {
-      later.outer.cluster.leaderChanged();
-      const { leaderTasks } = later.outer;
-      if (leader.isSelf) leaderTasks.lead();
-      else leaderTasks.follow();
-      later.inner.proposer.schedule();
-    },
-    onTerm: () => later.outer.cluster.leaderChanged(),
+    onElected: events.leaderElected.emit,
+    onChanged: events.leaderChanged.emit,
+    onTerm: events.termChanged.emit,
   });
   const stalls = new StallGuard({
     clock,
@@ -175,43 +191,36 @@ function createCore(basic: BasicParts, later: Later): CoreParts {
     electionMs: options.electionMs,
     isLeader: () => leader.isSelf,
     hasSuccessor: () => state.membership.voters.length > 1,
-    giveAway: () => void later.outer.cluster.leadership.giveAway(),
+    giveAway: events.leaderStalled.emit,
   });
   const { heartbeatMs } = options;
   const heartbeats = new HeartbeatMonitor({ clock, log, heartbeatMs, failures: counters.heartbeatSendFailures });
-  const driver = new RaftDriver({
-    node,
-    memberId,
-    raftLog,
-    wal,
-    network,
-    heartbeats,
-    clock,
-    leader,
-    stalls,
-    applier: () => later.inner.applier,
-    snapshots: () => later.inner.snapshots,
-    hasWaitingWriters: () => later.inner.proposer.pending.count > 0,
-    onReadStates: (states) => {
-      later.inner.reads.confirm(states);
-      later.inner.reads.release(later.inner.applier.appliedIndex);
+  const replica = new RaftReplica(
+    {
+      memberId,
+      raftLog,
+      wal,
+      network,
+      heartbeats,
+      clock,
+      leader,
+      stalls,
+      sendSnapshot: events.snapshotNeeded.emit,
+      onFatal: events.failed.emit,
     },
-    onFatal: later.onFatal,
-  });
-  return { leader, stalls, heartbeats, driver };
+    raftConfigOf(basic),
+  );
+  return { leader: replica.leader, stalls, heartbeats, replicatedLog: replica, raft: replica };
 }
 
-/** Creates the components for backend commits and for taking, sending and installing snapshots. */
-function createDisk(parts: BasicParts & CoreParts, later: Later): DiskParts {
-  const { ports, options, storage, state, network, inbox, counters, driver } = parts;
-  const { onFatal } = later;
+/** Creates the components for backend commits and local snapshots. `isSending` tells whether a snapshot is being sent to a peer. */
+function createDisk(parts: BasicParts, isSending: () => boolean): DiskParts {
+  const { ports, options, storage, state, counters, events } = parts;
   const { clock, log } = ports;
   const { backend, v2 } = state;
   const { raftLog, wal, snapshots: files } = storage;
-  const onCommitted = () => {
-    later.inner.proposer.schedule();
-    later.inner.snapshots.storeCommitted();
-  };
+  const onFatal = events.failed.emit;
+  const onCommitted = events.backendCommitted.emit;
   const commitScheduler = new CommitScheduler(
     { backend, clock, durationSeconds: counters.commitSeconds, onCommitted, onFatal },
     commitSchedule,
@@ -234,11 +243,19 @@ function createDisk(parts: BasicParts & CoreParts, later: Later): DiskParts {
       reader: stateReader,
       durationSeconds: counters.snapshotSaveSeconds,
       storeIndex: () => state.store.appliedIndex,
-      isSending: () => snapshots.isSending,
+      isSending,
     },
     options,
   );
-  const snapshots: SnapshotExchange = new SnapshotExchange({
+  return { commitScheduler, stateReader, snapshotter };
+}
+
+/** Creates the component that sends snapshots to peers and installs those from the leader. */
+function createSnapshotExchange(parts: Omit<InnerParts, "snapshots">): SnapshotExchange {
+  const { state, storage, network, inbox, counters, events, raft, commitScheduler, snapshotter, applier, reads } =
+    parts;
+  const { clock, log } = parts.ports;
+  return new SnapshotExchange({
     state,
     storage,
     network,
@@ -247,44 +264,43 @@ function createDisk(parts: BasicParts & CoreParts, later: Later): DiskParts {
     counters,
     clock,
     log,
-    confState: () => later.inner.applier.confState,
-    step: (message) => driver.step([message]),
+    confState: () => applier.confState,
+    step: (message) => raft.step([message]),
     beforeInstall: () => snapshotter.giveUp(),
-    onNotSent: (to) => void driver.run((core) => core.reportSnapshot(to, false)),
+    onNotSent: (to) => raft.reportSnapshot(to, false),
     onInstalled: ({ metadata: { index, confState } }, before) => {
-      later.inner.applier.startAt(index, confState);
+      applier.startAt(index, confState);
       parts.usage.reload();
       snapshotter.installed(index, confState);
-      later.outer.cluster.follow(before);
-      later.inner.reads.release(index);
+      events.membersChanged.emit(before);
+      reads.release(index);
     },
   });
-  return { commitScheduler, stateReader, snapshotter, snapshots };
 }
 
 /** Creates the request path: the proposer, the read index rounds and the applier of committed entries. */
-function createRequests(parts: BasicParts & CoreParts & DiskParts, later: Later): RequestParts {
-  const { ports, options, storage, state, counters, node, driver, lifetime, leader, commitScheduler, snapshotter } =
-    parts;
+function createRequests(parts: BasicParts & CoreParts & DiskParts): RequestParts {
+  const { ports, options, storage, state, counters, events, lifetime } = parts;
+  const { replicatedLog, raft, leader, commitScheduler, snapshotter } = parts;
   const { clock, log, random } = ports;
   const { machine, store, backend, membership, watchHub } = state;
   const limits = { timeoutMs: requestTimeoutMs(options), countMax: waitingMax };
   const answerTimes = declareAnswerTimes(ports.metrics);
   const proposer = new Proposer(
-    { clock, driver, lifetime, leader, commitScheduler, answerTimes },
+    { clock, replicatedLog, lifetime, leader, commitScheduler, answerTimes },
     { ...limits, entryBytesMax: options.maxRequestBytes },
   );
-  const reads = new ReadRounds({ clock, driver, lifetime, counters, nonce: random.uint64() }, limits);
+  const reads = new ReadRounds({ clock, replicatedLog, lifetime, counters, nonce: random.uint64() }, limits);
   const applier: EntryApplier = new EntryApplier({
     machine,
     store,
     backend,
     membership,
     watchHub,
-    node,
+    raft,
     clock,
     log,
-    onFatal: later.onFatal,
+    onFatal: events.failed.emit,
     pending: proposer.pending,
     reads,
     commitScheduler,
@@ -293,8 +309,8 @@ function createRequests(parts: BasicParts & CoreParts & DiskParts, later: Later)
     slowApplies: counters.slowApplies,
     applyTimes: declareApplyTimes(ports.metrics),
     answerTimes,
-    onEmptyEntry: () => later.outer.cluster.proposeLostChanges(),
-    onMembersChanged: (before) => later.outer.cluster.follow(before),
+    onEmptyEntry: events.emptyEntryApplied.emit,
+    onMembersChanged: events.membersChanged.emit,
   });
   const { raftLog } = storage;
   applier.startAt(raftLog.firstIndex() - 1, raftLog.initialState().confState);

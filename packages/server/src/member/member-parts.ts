@@ -1,17 +1,17 @@
 /** Types for the inputs of `createMember` and the groups of components that it creates. */
-import type { RawNode } from "@etcd-ts/raft";
 import type { PeerNetwork } from "../ports/index.ts";
 import type { MemberCluster } from "./cluster/member-cluster.ts";
-import type { CurrentLeader } from "./election/current-leader.ts";
 import type { HeartbeatMonitor } from "./election/heartbeat-monitor.ts";
 import type { StallGuard } from "./election/stall-guard.ts";
 import type { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
 import type { AutoCompactor } from "./leader/auto-compactor.ts";
 import type { LeaderTasks } from "./leader/leader-tasks.ts";
 import type { Lifetime } from "./lifetime.ts";
+import type { MemberEvents } from "./member-events.ts";
 import type { MemberCounters } from "./member-metrics.ts";
 import type { MemberOptions, MemberPorts } from "./member-options.ts";
-import type { RaftDriver } from "./raft/raft-driver.ts";
+import type { RaftControl } from "./raft/raft-control.ts";
+import type { LeaderView, ReplicatedLog } from "./replicated-log.ts";
 import type { CommitScheduler } from "./requests/commit-scheduler.ts";
 import type { EntryApplier } from "./requests/entry-applier.ts";
 import type { RequestIds } from "./requests/pending-requests.ts";
@@ -48,24 +48,23 @@ export interface BasicParts extends MemberParts {
   readonly ids: RequestIds;
   readonly quota: Quota;
   readonly usage: QuotaUsage;
-  /** The Raft core. Only `driver` may modify it. */
-  readonly node: RawNode;
+  readonly events: MemberEvents;
 }
 
-/** The Raft driver and the components that track and monitor leadership. */
+/** The replicated log and the components that track and monitor leadership. */
 export interface CoreParts {
-  readonly leader: CurrentLeader;
+  readonly leader: LeaderView;
   readonly stalls: StallGuard;
   readonly heartbeats: HeartbeatMonitor;
-  readonly driver: RaftDriver;
+  readonly replicatedLog: ReplicatedLog;
+  readonly raft: RaftControl;
 }
 
-/** The components for backend commits and snapshots. */
+/** The components for backend commits and local snapshots. */
 export interface DiskParts {
   readonly commitScheduler: CommitScheduler;
   readonly stateReader: StateReader;
   readonly snapshotter: Snapshotter;
-  readonly snapshots: SnapshotExchange;
 }
 
 /** The request path: proposals, linearizable reads and the applier. */
@@ -76,7 +75,9 @@ export interface RequestParts {
 }
 
 /** All components that do not depend on `Member`. */
-export interface InnerParts extends BasicParts, CoreParts, DiskParts, RequestParts {}
+export interface InnerParts extends BasicParts, CoreParts, DiskParts, RequestParts {
+  readonly snapshots: SnapshotExchange;
+}
 
 /** The components that depend on `Member`. */
 export interface OuterParts {

@@ -124,18 +124,15 @@ export class Member {
    * are the initial members of a cluster whose log is still empty. `known` are the peers to connect to.
    */
   run(bootstrapMembers: readonly ReadonlyMember[], known: readonly ReadonlyMember[]): void {
-    const { driver, node } = this.#parts;
+    const { raft } = this.#parts;
     const { autoCompactor, corruptionMonitor } = this.#outer();
     this.cluster.start(known);
-    const peers = bootstrapPeers(bootstrapMembers, this.options);
-    driver.run((core) => {
-      if (peers.length > 0) core.bootstrap(peers);
-    });
+    raft.start(bootstrapPeers(bootstrapMembers, this.options));
     this.#tickLater();
     autoCompactor.start();
     corruptionMonitor.start();
-    const { voters } = node.status().confState;
-    if (voters.length === 1 && voters[0] === this.memberId) driver.run((core) => core.campaign());
+    const { voters } = raft.status().confState;
+    if (voters.length === 1 && voters[0] === this.memberId) raft.campaign();
   }
 
   /**
@@ -246,7 +243,7 @@ export class Member {
 
   /** Returns the Raft core's status, for the Status RPC and metrics. */
   raftStatus(): BasicStatus {
-    return this.#parts.node.basicStatus();
+    return this.#parts.raft.basicStatus();
   }
 
   /** Defragments the store, and resolves when the new file has replaced the old one. Only backend commits are blocked meanwhile. */
@@ -276,7 +273,7 @@ export class Member {
 
   /** Shuts down gracefully: transfers leadership, rejects new requests, commits staged writes and closes the files. */
   async stop(): Promise<void> {
-    const { lifetime, driver, commitScheduler, snapshotter, network, storage, state } = this.#parts;
+    const { lifetime, replicatedLog, commitScheduler, snapshotter, network, storage, state } = this.#parts;
     if (lifetime.isStopping) return;
     await this.handOver();
     lifetime.isStopping = true;
@@ -285,7 +282,7 @@ export class Member {
     const { autoCompactor, corruptionMonitor, leaderTasks } = this.#outer();
     for (const part of [autoCompactor, corruptionMonitor, leaderTasks]) part.stop();
     await snapshotter.giveUp();
-    driver.stop();
+    replicatedLog.stop();
     await network.close();
     this.#failWaiting();
     state.watchHub.close();
@@ -300,11 +297,11 @@ export class Member {
 
   /** Stops serving after a WAL or store error. Only the first call has an effect. Files stay open until `stop`. */
   fail(error: Error): void {
-    const { lifetime, ports, driver, onFatal } = this.#parts;
+    const { lifetime, ports, replicatedLog, onFatal } = this.#parts;
     if (lifetime.failure !== undefined) return;
     lifetime.failure = error;
     ports.log.error("member stopped serving", { error: error.message });
-    driver.stop();
+    replicatedLog.stop();
     this.#failWaiting();
     onFatal(error);
   }
@@ -315,11 +312,11 @@ export class Member {
   }
 
   #tickLater(): void {
-    const { ports, driver, reads, stalls, counters } = this.#parts;
+    const { ports, replicatedLog, reads, stalls, counters } = this.#parts;
     const { leaders } = this.cluster;
     this.#ticker = ports.clock.setTimer(this.options.heartbeatMs, () => {
       this.#tickLater();
-      driver.tick();
+      replicatedLog.tick();
       reads.tick();
       leaders.tick();
       stalls.tick();

@@ -7,13 +7,13 @@ import type { ConfChange } from "@etcd-ts/raft";
 import type { ReadonlyMember } from "../../membership/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { RaftDriver } from "../raft/raft-driver.ts";
+import type { RaftControl } from "../raft/raft-control.ts";
 import type { PendingRequests, RequestIds } from "../requests/pending-requests.ts";
 import type { ChangeOutcome } from "./membership-changes.ts";
 
-/** Dependencies of `ChangeProposals`: the Raft driver and the table of pending requests. */
+/** Dependencies of `ChangeProposals`: Raft and the table of pending requests. */
 export interface ChangeProposalsParts {
-  readonly driver: Pick<RaftDriver, "run">;
+  readonly raft: Pick<RaftControl, "proposeConfChange">;
   readonly pending: Pick<PendingRequests, "add" | "has">;
   readonly ids: Pick<RequestIds, "next">;
   readonly lifetime: Pick<Lifetime, "isOver">;
@@ -65,11 +65,11 @@ export class ChangeProposals {
 
   /** Retries the proposal until the Raft core accepts it or the request times out. */
   #propose(change: ConfChange): void {
-    const { driver, pending, clock, heartbeatMs } = this.#parts;
+    const { raft, pending, clock, heartbeatMs } = this.#parts;
     if (!pending.has(change.id)) return;
     // Register first: a single-member cluster may apply the change during the call.
     this.#underWay.set(change.id, change);
-    if (driver.run((node) => node.proposeConfChange(change)) === "accepted") return;
+    if (raft.proposeConfChange(change) === "accepted") return;
     this.#underWay.delete(change.id);
     clock.setTimer(heartbeatMs, () => this.#propose(change));
   }

@@ -2,7 +2,6 @@
  * The operations of a member that involve its peers: incoming messages and requests, membership changes, lease forwarding,
  * leadership transfer and the cluster version. The replicated state itself belongs to `Member`.
  */
-import type { RawNode } from "@etcd-ts/raft";
 import type { Lessor } from "../../lease/index.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { waitMs } from "../../lib/wait.ts";
@@ -22,7 +21,7 @@ import { VersionMonitor } from "../leader/version-monitor.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { MemberCounters } from "../member-metrics.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
-import type { RaftDriver } from "../raft/raft-driver.ts";
+import type { RaftControl } from "../raft/raft-control.ts";
 import { catchUp } from "../requests/catch-up.ts";
 import type { PendingRequests, RequestIds } from "../requests/pending-requests.ts";
 import type { Propose } from "../requests/proposer.ts";
@@ -58,14 +57,13 @@ export interface ClusterMember {
   linearizableRead(done: ReadDone): void;
 }
 
-/** Dependencies of `MemberCluster`: the member, the peer network, and the Raft core and its driver. */
+/** Dependencies of `MemberCluster`: the member, the peer network, and Raft. */
 export interface MemberClusterParts {
   readonly member: ClusterMember;
   readonly ports: Pick<MemberPorts, "clock" | "random" | "log">;
   readonly network: PeerNetwork;
-  readonly node: Pick<RawNode, "status">;
   readonly raftLog: IsolationParts["raftLog"];
-  readonly driver: RaftDriver;
+  readonly raft: RaftControl;
   readonly heartbeats: Pick<HeartbeatMonitor, "reset">;
   readonly pending: PendingRequests;
   readonly ids: RequestIds;
@@ -107,7 +105,7 @@ export class MemberCluster {
 
   constructor(parts: MemberClusterParts) {
     this.#parts = parts;
-    const { member, driver, node } = parts;
+    const { member, raft } = parts;
     const { memberId, membership, options } = member;
     const { heartbeatMs, electionMs, unknownDeadlines } = options;
     const shared = {
@@ -121,8 +119,8 @@ export class MemberCluster {
       leaderId: () => member.leaderId,
       isLeader: () => member.isLeader,
       linearizableRead: (done: ReadDone) => member.linearizableRead(done),
-      status: () => node.status(),
-      campaign: () => void driver.run((core) => core.campaign()),
+      status: () => raft.status(),
+      campaign: () => raft.campaign(),
     };
     this.isolation = new Isolation({ ...shared, appliedIndex: () => member.appliedIndex });
     this.#changeProposals = new ChangeProposals(shared);
@@ -144,7 +142,7 @@ export class MemberCluster {
     });
     this.leadership = new Leadership({
       ...shared,
-      transfer: (target) => void driver.run((core) => core.transferLeader(target)),
+      transfer: (target) => raft.transferLeader(target),
     });
     this.leaders = new LeaderHistory({ ...shared, unknownDeadlines });
     this.#versions = new VersionMonitor({
@@ -156,13 +154,13 @@ export class MemberCluster {
     });
     this.#earlyElection = new EarlyElection({
       ...shared,
-      forgetLeader: () => void driver.run((core) => core.forgetLeader()),
+      forgetLeader: () => raft.forgetLeader(),
     });
     this.#electionRetry = new ElectionRetry({ ...shared, mayStand: () => isVoter(member) });
     this.#firstElection = new FirstElection({
       ...shared,
       term: () => member.term,
-      tick: () => void driver.run((core) => core.tick()),
+      tick: () => raft.advanceTick(),
     });
     this.#peers = new MemberPeers({
       ...shared,
@@ -228,7 +226,7 @@ export class MemberCluster {
 
   /** Returns each member's Raft match index. The map is empty unless this member is the leader. */
   heldIndexes(): ReadonlyMap<bigint, number> {
-    return new Map([...this.#parts.node.status().progress].map(([id, { match }]) => [id, match]));
+    return new Map([...this.#parts.raft.status().progress].map(([id, { match }]) => [id, match]));
   }
 
   /** Returns whether any member is known to run a Go etcd older than `release`. Members running this implementation are ignored. */

@@ -6,7 +6,7 @@ import type { Message } from "@etcd-ts/raft";
 import type { Membership, ReadonlyMember } from "../../membership/index.ts";
 import type { PeerAnswer, PeerNetwork, PeerReceiver, PeerRequest } from "../../ports/index.ts";
 import type { EarlyElection } from "../election/early-election.ts";
-import type { RaftDriver } from "../raft/raft-driver.ts";
+import type { RaftControl } from "../raft/raft-control.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { answerSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
 import { answerPeer, type PeerAnswerParts } from "./peer-requests.ts";
@@ -16,7 +16,7 @@ export interface MemberPeersParts extends PeerAnswerParts {
   readonly memberId: bigint;
   readonly network: PeerNetwork;
   readonly membership: Membership;
-  readonly driver: Pick<RaftDriver, "run" | "step">;
+  readonly raft: Pick<RaftControl, "step" | "reportUnreachable" | "reportSnapshot">;
   readonly snapshots: Pick<SnapshotExchange, "receive" | "sent" | "send" | "isSendingTo">;
   readonly earlyElection: Pick<EarlyElection, "gone">;
   /** Called when a peer reports that this member was removed. */
@@ -45,7 +45,7 @@ export class MemberPeers implements PeerReceiver {
   }
 
   onMessages(messages: readonly Message[]): void {
-    this.#parts.driver.step(messages);
+    this.#parts.raft.step(messages);
   }
 
   onSnapshot(
@@ -57,7 +57,7 @@ export class MemberPeers implements PeerReceiver {
   }
 
   onUnreachable(id: bigint): void {
-    this.#parts.driver.run((node) => node.reportUnreachable(id));
+    this.#parts.raft.reportUnreachable(id);
   }
 
   onGone(id: bigint): void {
@@ -66,7 +66,7 @@ export class MemberPeers implements PeerReceiver {
 
   onSnapshotSent(id: bigint, ok: boolean): void {
     this.#parts.snapshots.sent(id);
-    this.#parts.driver.run((node) => node.reportSnapshot(id, ok));
+    this.#parts.raft.reportSnapshot(id, ok);
   }
 
   onRequest(request: PeerRequest): Promise<PeerAnswer> {

@@ -10,6 +10,7 @@ import {
   RawNode,
 } from "@etcd-ts/raft";
 import { FakeClock } from "../../testing/index.ts";
+import type { LogConsumer } from "../replicated-log.ts";
 import { RaftDriver } from "./raft-driver.ts";
 
 /** The consensus core of member 1 among others, with its log. */
@@ -46,6 +47,16 @@ function leader(others: readonly bigint[] = []) {
   /** How an append ends; at once and well unless a test says otherwise. */
   const disk = { end: (done: (error?: Error) => void) => done() };
   const member = { hasWaitingWriters: true, steps: [] as string[] };
+  const consumer: LogConsumer = {
+    appliedIndex: () => 0,
+    apply: (entries) => {
+      member.steps.push("apply");
+      applied.push(...entries.map(({ index }) => index));
+    },
+    confirmReads() {},
+    installSnapshot: () => assert.fail("nobody sent a snapshot"),
+    hasPendingProposals: () => member.hasWaitingWriters,
+  };
   const driver = new RaftDriver({
     node,
     memberId: 1n,
@@ -67,17 +78,9 @@ function leader(others: readonly bigint[] = []) {
     network: { send: (message) => void sent.push(message), flush: () => void member.steps.push("flush") },
     heartbeats: { sending() {} },
     leader: { update() {}, updateTerm() {} },
-    applier: () => ({
-      apply: (entries) => {
-        member.steps.push("apply");
-        applied.push(...entries.map(({ index }) => index));
-      },
-      appliedIndex: 0,
-    }),
     stalls: { appendBegan() {}, appendEnded() {} },
-    snapshots: () => ({ send() {}, install: () => assert.fail("nobody sent a snapshot") }),
-    hasWaitingWriters: () => member.hasWaitingWriters,
-    onReadStates: () => {},
+    consumer: () => consumer,
+    sendSnapshot() {},
     onFatal: (error) => void failures.push(error.message),
   });
   driver.run((node) => node.campaign());

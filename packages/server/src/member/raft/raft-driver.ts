@@ -5,10 +5,10 @@
  * depends on, and the driver delivers it only after the fsync.
  *
  * For each proposal the core asks the driver to write the entries (`#append`), to send them to the followers (`outbox.ts`) and, once
- * a quorum has persisted them, to apply them (`applier`). A follower first forwards the proposal to the leader, which replicates
+ * a quorum has persisted them, to apply them (`consumer`). A follower first forwards the proposal to the leader, which replicates
  * it back.
  *
- * Invariants: the Ready loop is not reentrant (`#pumping`); entries reach the applier exactly once, in index order; a membership
+ * Invariants: the Ready loop is not reentrant (`#pumping`); entries reach the consumer exactly once, in index order; a membership
  * change takes effect only when its commit index is durable (`change-commits.ts`).
  * Source: Raft thesis, section 10.2.1 (writing to the leader's disk in parallel).
  */
@@ -20,7 +20,6 @@ import {
   type Message,
   MessageType,
   type RawNode,
-  type ReadState,
   type Snapshot,
 } from "@etcd-ts/raft";
 import type { Clock, PeerNetwork } from "../../ports/index.ts";
@@ -28,13 +27,12 @@ import type { LogWriter, WalBatch } from "../../wal/index.ts";
 import type { CurrentLeader } from "../election/current-leader.ts";
 import type { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
 import type { StallGuard } from "../election/stall-guard.ts";
-import type { EntryApplier } from "../requests/entry-applier.ts";
-import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
+import type { LogConsumer } from "../replicated-log.ts";
 import { ChangeCommits } from "./change-commits.ts";
 import { isSuperseded, Outbox } from "./outbox.ts";
 import { ProposalBatcher } from "./proposal-batcher.ts";
 
-/** Dependencies of `RaftDriver`: the Raft core, the WAL, the peer network and the applier. */
+/** Dependencies of `RaftDriver`: the Raft core, the WAL, the peer network and the consumer of the log. */
 export interface RaftDriverParts {
   readonly node: RawNode;
   readonly memberId: bigint;
@@ -48,13 +46,10 @@ export interface RaftDriverParts {
   readonly leader: Pick<CurrentLeader, "update" | "updateTerm">;
   /** Notified of the start and end of every WAL append, to detect a stalled disk. */
   readonly stalls: Pick<StallGuard, "appendBegan" | "appendEnded">;
-  /** Returns the applier of committed entries. It is a function because the applier is created after the driver. */
-  applier(): Pick<EntryApplier, "apply" | "appliedIndex">;
-  /** Returns the component that sends snapshots and durably installs received ones in the WAL and the store. */
-  snapshots(): Pick<SnapshotExchange, "send" | "install">;
-  /** Returns whether this member has pending proposals. */
-  hasWaitingWriters(): boolean;
-  onReadStates(states: readonly ReadState[]): void;
+  /** Returns the consumer of the log. It is a function because the consumer is created after the driver. */
+  consumer(): LogConsumer;
+  /** Sends a snapshot to a follower that is behind the compacted log. */
+  sendSnapshot(message: Message): void;
   /** Called when a WAL write or snapshot install fails. The member must not acknowledge anything after that. */
   onFatal(error: Error): void;
 }
@@ -84,7 +79,7 @@ export class RaftDriver {
       clock: parts.clock,
       network: parts.network,
       heartbeats: parts.heartbeats,
-      sendSnapshot: (message) => parts.snapshots().send(message),
+      sendSnapshot: parts.sendSnapshot,
       onEntriesSent: (lastIndex) => this.#batches.sent(lastIndex),
     });
     this.#batches = new ProposalBatcher({
@@ -98,7 +93,7 @@ export class RaftDriver {
 
   /** The number of entries that are committed but not applied yet. */
   get applyLag(): number {
-    return this.#committedIndex - this.#parts.applier().appliedIndex;
+    return this.#committedIndex - this.#parts.consumer().appliedIndex();
   }
 
   /** Runs `input` against the Raft core and processes the resulting output. Does nothing and returns undefined after `stop`. */
@@ -205,12 +200,13 @@ export class RaftDriver {
       this.#batches.forget();
       leader.update(ready.softState);
     }
-    if (ready.readStates.length > 0) this.#parts.onReadStates(ready.readStates);
+    if (ready.readStates.length > 0) this.#parts.consumer().confirmReads(ready.readStates);
     const { messages, entries, committedEntries } = ready;
     this.#changes.appended(entries);
     // An fsync may block the event loop, so send the responses for committed entries first and let their clients continue. If
     // there are none, fsync first, because the leader is waiting for it.
-    const answersFirst = entries.length > 0 && committedEntries.length > 0 && this.#parts.hasWaitingWriters();
+    const answersFirst =
+      entries.length > 0 && committedEntries.length > 0 && this.#parts.consumer().hasPendingProposals();
     const release = answersFirst ? this.#parts.wal.hold() : undefined;
     // A WAL failure during this loop stops the driver, and `onFatal` may have closed what the remaining messages need.
     for (let i = 0; i < messages.length && !this.#stopped; i++) {
@@ -241,7 +237,7 @@ export class RaftDriver {
     // Flush first, so that peers make progress while this member writes or applies.
     this.#outbox.flush();
     if (message.to === applyThread) {
-      this.#parts.applier().apply(message.entries);
+      this.#parts.consumer().apply(message.entries);
       this.#deliver(message.responses);
     } else if (message.snapshot === undefined) this.#append(message);
     else this.#install(message, message.snapshot);
@@ -249,12 +245,12 @@ export class RaftDriver {
 
   /** Installs a snapshot from the leader. All other appends and applies are deferred until it is installed. */
   #install(message: Message, snapshot: Snapshot): void {
-    const { raftLog, snapshots } = this.#parts;
+    const { raftLog, consumer } = this.#parts;
     const hardState = this.#stateOf(message) ?? raftLog.initialState().hardState;
     const deferred: Message[] = [];
     this.#deferred = deferred;
-    snapshots()
-      .install(snapshot, hardState)
+    consumer()
+      .installSnapshot(snapshot, hardState)
       .then(
         () => {
           if (this.#stopped) return;

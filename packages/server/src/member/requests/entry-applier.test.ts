@@ -35,7 +35,7 @@ function applier(backend: MemoryBackend, { held, refuses }: { held: number; refu
     log: silentLogger,
     warningApplyMs: 100,
     slowApplies: new RecordedMetrics().counter({ name: "slow", help: "" }),
-    node: { applyConfChange },
+    raft: { applyConfChange },
     backend,
     applyTimes: { observe: () => {} },
     answerTimes: { observe: () => {} },

@@ -14,7 +14,6 @@ import {
   type Entry,
   EntryType,
   emptyConfState,
-  type RawNode,
 } from "@etcd-ts/raft";
 import { decodeCommittedChange, describeEntry, type StateMachine, UnknownRequestError } from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
@@ -22,6 +21,7 @@ import type { Membership, ReadonlyMember } from "../../membership/index.ts";
 import type { MvccStore } from "../../mvcc/index.ts";
 import type { WatchHub } from "../../mvcc/watch/index.ts";
 import type { Backend, Clock, Counter, Logger } from "../../ports/index.ts";
+import type { RaftControl } from "../raft/raft-control.ts";
 import type { Snapshotter } from "../snapshot/snapshotter.ts";
 import type { CommitScheduler } from "./commit-scheduler.ts";
 import { writeConfState } from "./conf-state-record.ts";
@@ -43,7 +43,7 @@ export interface EntryApplierParts {
   readonly applyTimes: Pick<RequestTimes, "observe">;
   /** Records the latency from proposal to response, for requests proposed on this member. */
   readonly answerTimes: Pick<RequestTimes, "observe">;
-  readonly node: Pick<RawNode, "applyConfChange">;
+  readonly raft: Pick<RaftControl, "applyConfChange">;
   /** Stores the Raft ConfState and the indexes of rejected membership changes. */
   readonly backend: Pick<Backend, "get" | "put">;
   /** This member's proposals that are waiting to be applied. */
@@ -167,13 +167,13 @@ export class EntryApplier {
   }
 
   #changeMembership(entry: Entry, held: boolean): void {
-    const { backend, machine, node, pending } = this.#parts;
+    const { backend, machine, raft, pending } = this.#parts;
     const committed = decodeCommittedChange(entry);
     const outcome = held ? undefined : machine.applyChange(committed);
     if (outcome?.error !== undefined) writeRefused(backend, entry.index);
     // A rejected change must not take effect in the Raft core either. The core treats node ID 0 as a no-op.
     const isRefused = wasRefused(backend, entry.index) || removesOnlyVoter(committed.raft, this.#confState);
-    this.#confState = node.applyConfChange(isRefused ? withoutNodes(committed.raft) : committed.raft);
+    this.#confState = raft.applyConfChange(isRefused ? withoutNodes(committed.raft) : committed.raft);
     if (!held) writeConfState(backend, this.#confState);
     if (outcome !== undefined) pending.settle(committed.id, outcome);
   }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { RawNode } from "@etcd-ts/raft";
 import { FakeClock } from "../../testing/index.ts";
 import { Lifetime } from "../lifetime.ts";
+import type { ReplicatedLog } from "../replicated-log.ts";
 import { Proposer } from "./proposer.ts";
 
 function fixture({ countMax = 10, applyLag = 0, entryBytesMax = Number.POSITIVE_INFINITY } = {}) {
@@ -10,7 +10,7 @@ function fixture({ countMax = 10, applyLag = 0, entryBytesMax = Number.POSITIVE_
   const batches: number[][] = [];
   const sizes: number[] = [];
   const state = { ready: true, result: "accepted" as "accepted" | "dropped", takenMax: Number.POSITIVE_INFINITY };
-  const proposeBatch: RawNode["proposeBatch"] = (entries) => {
+  const propose: ReplicatedLog["propose"] = (entries) => {
     batches.push(entries.map((entry) => entry[0]!));
     sizes.push(entries.reduce((sum, { length }) => sum + length, 0));
     return batches.length > state.takenMax ? "dropped" : state.result;
@@ -21,9 +21,9 @@ function fixture({ countMax = 10, applyLag = 0, entryBytesMax = Number.POSITIVE_
     {
       clock,
       lifetime,
-      driver: {
+      replicatedLog: {
         applyLag,
-        run: (input) => input({ proposeBatch } as RawNode),
+        propose,
         countProposal() {},
         withNextBatch: (run) => clock.endOfTurn(run),
       },

@@ -1,5 +1,5 @@
 /**
- * Collects the proposals of one event-loop turn and submits them to the Raft core together, so that they share one WAL append and
+ * Collects the proposals of one event-loop turn and submits them to the replicated log together, so that they share one WAL append and
  * one fsync. Proposals stay queued while there is no leader or backend commits are lagging.
  *
  * Bounds: at most `countMax` pending proposals, and `queuedBytesMax` not yet submitted; timed-out proposals leave the queue. A
@@ -9,10 +9,9 @@
 import { etcdError } from "@etcd-ts/proto";
 import type { AppliedResponses, RequestField } from "../../apply/index.ts";
 import type { Clock } from "../../ports/index.ts";
-import type { CurrentLeader } from "../election/current-leader.ts";
 import type { TimedOutRequest } from "../election/leader-history.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { RaftDriver } from "../raft/raft-driver.ts";
+import type { LeaderView, ReplicatedLog } from "../replicated-log.ts";
 import type { CommitScheduler } from "./commit-scheduler.ts";
 import { PendingRequests, type ProposalDone, type ProposedV2 } from "./pending-requests.ts";
 import type { RequestTimes } from "./request-times.ts";
@@ -47,12 +46,12 @@ export type RequestDone<Field extends RequestField> = (
 /** Proposes an encoded request, and calls `done` once when it is applied, is rejected or times out. */
 export type Propose = <Field extends RequestField>(field: Field, raw: Uint8Array, done: RequestDone<Field>) => void;
 
-/** Dependencies of `Proposer`: the Raft driver that takes the batches, and the state that gates them. */
+/** Dependencies of `Proposer`: the replicated log that takes the batches, and the state that gates them. */
 export interface ProposerParts {
   readonly clock: Pick<Clock, "nowMs">;
-  readonly driver: Pick<RaftDriver, "run" | "withNextBatch" | "countProposal" | "applyLag">;
+  readonly replicatedLog: Pick<ReplicatedLog, "propose" | "withNextBatch" | "countProposal" | "applyLag">;
   readonly lifetime: Pick<Lifetime, "isOver">;
-  readonly leader: Pick<CurrentLeader, "id">;
+  readonly leader: Pick<LeaderView, "id">;
   readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
   /** Records the latency of v3 requests that time out. */
   readonly answerTimes: Pick<RequestTimes, "observe">;
@@ -77,7 +76,7 @@ export interface Proposal {
   readonly request?: ProposedV2["request"] | undefined;
 }
 
-/** Queues proposals, submits them to the Raft core in batches, and tracks them until they are applied. */
+/** Queues proposals, submits them to the replicated log in batches, and tracks them until they are applied. */
 export class Proposer {
   /** Requests that were accepted but are not applied yet. */
   readonly pending: PendingRequests;
@@ -98,10 +97,10 @@ export class Proposer {
    * immediately if the member has stopped, the entry is too large, the queue is full, or the apply lag exceeds `applyLagMax`.
    */
   add(proposal: Proposal, done: ProposalDone, entryBytesMax: number = this.#entryBytesMax): void {
-    const { clock, driver, lifetime } = this.#parts;
+    const { clock, replicatedLog, lifetime } = this.#parts;
     const { id, field, data, request } = proposal;
     if (lifetime.isOver) return done(etcdError("stopped"), undefined);
-    if (driver.applyLag > applyLagMax) return done(etcdError("requestTooManyRequests"), undefined);
+    if (replicatedLog.applyLag > applyLagMax) return done(etcdError("requestTooManyRequests"), undefined);
     if (data.length > entryBytesMax && (data.length > ownBytesMax || !ownFields.has(field)))
       return done(etcdError("requestTooLarge"), undefined);
     if (this.pending.full || this.#queuedBytes + data.length > queuedBytesMax) {
@@ -111,7 +110,7 @@ export class Proposer {
     this.pending.add(id, { done, nowMs: clock.nowMs(), field, v2 });
     this.#queue.push(proposal);
     this.#queuedBytes += data.length;
-    driver.countProposal();
+    replicatedLog.countProposal();
     this.schedule();
   }
 
@@ -119,7 +118,7 @@ export class Proposer {
   schedule(): void {
     if (this.#scheduled || this.#queue.length === 0) return;
     this.#scheduled = true;
-    this.#parts.driver.withNextBatch(() => this.#flush());
+    this.#parts.replicatedLog.withNextBatch(() => this.#flush());
   }
 
   /** Fails timed-out requests with the error from `errorOf`, and returns their count. */
@@ -144,7 +143,7 @@ export class Proposer {
 
   #flush(): void {
     this.#scheduled = false;
-    const { driver, leader, commitScheduler } = this.#parts;
+    const { replicatedLog, leader, commitScheduler } = this.#parts;
     if (this.#queue.length === 0 || leader.id === 0n || commitScheduler.overloaded) return;
     const queue = this.#queue;
     // Clear the queue first: the callback of a failed proposal may propose again synchronously.
@@ -154,7 +153,7 @@ export class Proposer {
       const to = endOfBatch(wanted, from);
       const batch: Uint8Array[] = [];
       for (let i = from; i < to; i++) batch.push(wanted[i]!.data);
-      const result = driver.run((node) => node.proposeBatch(batch));
+      const result = replicatedLog.propose(batch);
       if (result !== "accepted") return this.#keep(wanted.slice(from).concat(this.#queue));
       from = to;
     }

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { RawNode } from "@etcd-ts/raft";
 import { FakeClock } from "../../testing/index.ts";
 import { Lifetime } from "../lifetime.ts";
 import { ReadRounds } from "./read-rounds.ts";
@@ -10,14 +9,14 @@ function fixture(nonce: bigint) {
   const asked: Uint8Array[] = [];
   const seen: string[] = [];
   const counted = { slow: 0, failed: 0 };
-  const readIndex = (context: Uint8Array) => void asked.push(context);
+  const requestReadIndex = (context: Uint8Array) => void asked.push(context);
   const rounds = new ReadRounds(
     {
       clock,
       nonce,
       lifetime: new Lifetime(),
-      driver: {
-        run: (input) => input({ readIndex } as RawNode),
+      replicatedLog: {
+        requestReadIndex,
         atEndOfTurn: (run) => clock.endOfTurn(run),
       },
       counters: {

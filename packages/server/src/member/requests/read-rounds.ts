@@ -1,5 +1,5 @@
 /**
- * Requests read indexes from the Raft core, one round for all reads of one or more event-loop turns. An unconfirmed request is
+ * Requests read indexes from the replicated log, one round for all reads of one or more event-loop turns. An unconfirmed request is
  * retried, because it can be lost, for example when the leader fails.
  *
  * A round costs messages and wake-ups regardless of how many reads it serves. So reads that arrive just after a request wait for
@@ -10,7 +10,7 @@ import type { ReadState } from "@etcd-ts/raft";
 import type { Clock } from "../../ports/index.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { MemberCounters } from "../member-metrics.ts";
-import type { RaftDriver } from "../raft/raft-driver.ts";
+import type { ReplicatedLog } from "../replicated-log.ts";
 import { type ReadDone, ReadQueue } from "./read-queue.ts";
 
 /** Retry interval for an unconfirmed read index request, as in etcd. */
@@ -24,10 +24,10 @@ const holdMsMax = 2;
 const scratch = new Uint8Array(16);
 const scratchView = new DataView(scratch.buffer);
 
-/** Dependencies of `ReadRounds`: a clock, the Raft driver and metrics. */
+/** Dependencies of `ReadRounds`: a clock, the replicated log and metrics. */
 export interface ReadRoundsParts {
   readonly clock: Pick<Clock, "nowMs">;
-  readonly driver: Pick<RaftDriver, "run" | "atEndOfTurn">;
+  readonly replicatedLog: Pick<ReplicatedLog, "requestReadIndex" | "atEndOfTurn">;
   readonly lifetime: Pick<Lifetime, "isOver">;
   /** Counters for rounds that timed out and for rounds that failed because the leader changed. */
   readonly counters: Pick<MemberCounters, "slowReadIndexes" | "readIndexesFailed">;
@@ -57,7 +57,7 @@ export class ReadRounds {
     this.#queue.add(done);
     if (this.#scheduled) return;
     this.#scheduled = true;
-    this.#parts.driver.atEndOfTurn(() => {
+    this.#parts.replicatedLog.atEndOfTurn(() => {
       this.#scheduled = false;
       this.#begin();
     });
@@ -71,7 +71,7 @@ export class ReadRounds {
     this.#ask(this.#queue.startRound(this.#collectingMs), nowMs);
   }
 
-  /** Records the read indexes that the Raft core has confirmed. */
+  /** Records the read indexes that the replicated log has confirmed. */
   confirm(states: readonly ReadState[]): void {
     for (const { context, index } of states) {
       if (context.length !== scratch.length) continue;
@@ -110,6 +110,6 @@ export class ReadRounds {
     scratchView.setBigUint64(0, this.#parts.nonce);
     scratchView.setFloat64(8, round);
     const context = new Uint8Array(scratch);
-    this.#parts.driver.run((node) => node.readIndex(context));
+    this.#parts.replicatedLog.requestReadIndex(context);
   }
 }

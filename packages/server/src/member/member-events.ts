@@ -1,0 +1,38 @@
+/** The events by which a component notifies components that are created after it. `create-member.ts` subscribes all listeners. */
+import type { Message } from "@etcd-ts/raft";
+import type { ReadonlyMember } from "../membership/index.ts";
+
+/** One kind of event. Listeners run synchronously, in the order in which they subscribed. */
+class MemberEvent<Value = void> {
+  readonly #listeners: ((value: Value) => void)[] = [];
+
+  /** Calls all listeners. It is bound, so it can be passed as a callback. */
+  readonly emit = (value: Value): void => {
+    for (let i = 0; i < this.#listeners.length; i++) this.#listeners[i]!(value);
+  };
+
+  subscribe(listener: (value: Value) => void): void {
+    this.#listeners.push(listener);
+  }
+}
+
+/** The events of one member. None is emitted before `Member.run`. */
+export class MemberEvents {
+  /** A new leader is known. `LeaderView` still shows the previous one. */
+  readonly leaderElected = new MemberEvent();
+  /** The leader or this member's role has changed. */
+  readonly leaderChanged = new MemberEvent();
+  readonly termChanged = new MemberEvent();
+  /** This member is the leader and has stalled, so it should transfer leadership. */
+  readonly leaderStalled = new MemberEvent();
+  /** A follower is behind the compacted log. The value is the snapshot message to send to it. */
+  readonly snapshotNeeded = new MemberEvent<Message>();
+  /** The backend has committed its staged writes. */
+  readonly backendCommitted = new MemberEvent();
+  /** An empty entry was applied, so earlier proposals that have not been applied are lost. */
+  readonly emptyEntryApplied = new MemberEvent();
+  /** Entries or a snapshot have updated the membership. The value is the previous member list. */
+  readonly membersChanged = new MemberEvent<readonly ReadonlyMember[]>();
+  /** The WAL, the backend or an entry has failed, and the member must stop serving. */
+  readonly failed = new MemberEvent<Error>();
+}

@@ -1,0 +1,39 @@
+/** The operations that exist only under Raft: membership changes, elections, peer traffic and status. */
+import type {
+  BasicStatus,
+  BootstrapPeer,
+  ConfChange,
+  ConfChangeV2,
+  ConfState,
+  Message,
+  ProposeResult,
+  Status,
+} from "@etcd-ts/raft";
+
+/** The Raft-specific complement of `ReplicatedLog`. Once the log has stopped, proposals, elections and peer traffic are ignored. */
+export interface RaftControl {
+  /** Applies the committed entries of the stored log. `peers` bootstraps a new cluster, and must be empty unless the log is. */
+  start(peers: readonly BootstrapPeer[]): void;
+  /** Proposes a membership change. While another is unapplied, the leader commits an empty entry in its place. */
+  proposeConfChange(change: ConfChange): ProposeResult;
+  /** Puts a committed membership change into effect, and returns the new membership. Call it only from `LogConsumer.apply`. */
+  applyConfChange(change: ConfChangeV2): ConfState;
+  /** Starts an election now, if this member is a voter. */
+  campaign(): void;
+  /** Advances the Raft clock by one extra tick, to shorten the wait for an election. */
+  advanceTick(): void;
+  /** Makes a follower forget its leader, so that it can vote for another member immediately. */
+  forgetLeader(): void;
+  /** Asks the leader to transfer leadership to a voter. */
+  transferLeader(target: bigint): void;
+  /** Queues messages from peers, which are processed at the end of this event-loop turn. */
+  step(messages: readonly Message[]): void;
+  /** Reports that messages to a peer are being lost. */
+  reportUnreachable(id: bigint): void;
+  /** Reports the outcome of a snapshot transfer. The peer receives no entries until this is called. */
+  reportSnapshot(id: bigint, ok: boolean): void;
+  /** Returns the full status, with the membership and each follower's progress. */
+  status(): Status;
+  /** Returns the part of the status that is cheap to compute. */
+  basicStatus(): BasicStatus;
+}

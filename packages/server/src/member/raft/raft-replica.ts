@@ -1,0 +1,130 @@
+/** Implements the replicated log with Raft. It owns the Raft core and its driver, which no code outside this folder accesses. */
+import {
+  type BasicStatus,
+  type BootstrapPeer,
+  type ConfChange,
+  type ConfChangeV2,
+  type ConfState,
+  type Message,
+  type ProposeResult,
+  type RaftConfig,
+  RawNode,
+  type Status,
+} from "@etcd-ts/raft";
+import { assert } from "../../lib/assert.ts";
+import type { LeaderView, LogConsumer, ReplicatedLog } from "../replicated-log.ts";
+import type { RaftControl } from "./raft-control.ts";
+import { RaftDriver, type RaftDriverParts } from "./raft-driver.ts";
+
+/** Dependencies of `RaftReplica`: those of the driver, except for the Raft core and the consumer. */
+export interface RaftReplicaParts extends Omit<RaftDriverParts, "node" | "consumer"> {
+  readonly leader: RaftDriverParts["leader"] & LeaderView;
+}
+
+/** This member's replica of the Raft log. The two interfaces document its methods. */
+export class RaftReplica implements ReplicatedLog, RaftControl {
+  readonly leader: LeaderView;
+  readonly #node: RawNode;
+  readonly #driver: RaftDriver;
+  #consumer: LogConsumer | undefined;
+
+  constructor(parts: RaftReplicaParts, config: RaftConfig) {
+    this.leader = parts.leader;
+    this.#node = new RawNode(config);
+    this.#driver = new RaftDriver({
+      ...parts,
+      node: this.#node,
+      consumer: () => {
+        assert(this.#consumer !== undefined, "a consumer is attached before the log is used");
+        return this.#consumer;
+      },
+    });
+  }
+
+  get applyLag(): number {
+    return this.#driver.applyLag;
+  }
+
+  attach(consumer: LogConsumer): void {
+    this.#consumer = consumer;
+  }
+
+  propose(batch: readonly Uint8Array[]): ProposeResult {
+    return this.#driver.run((node) => node.proposeBatch(batch)) ?? "dropped";
+  }
+
+  withNextBatch(propose: () => void): void {
+    this.#driver.withNextBatch(propose);
+  }
+
+  countProposal(): void {
+    this.#driver.countProposal();
+  }
+
+  requestReadIndex(context: Uint8Array): void {
+    this.#driver.run((node) => node.readIndex(context));
+  }
+
+  atEndOfTurn(input: () => void): void {
+    this.#driver.atEndOfTurn(input);
+  }
+
+  tick(): void {
+    this.#driver.tick();
+  }
+
+  stop(): void {
+    this.#driver.stop();
+  }
+
+  start(peers: readonly BootstrapPeer[]): void {
+    this.#driver.run((node) => {
+      if (peers.length > 0) node.bootstrap(peers);
+    });
+  }
+
+  proposeConfChange(change: ConfChange): ProposeResult {
+    return this.#driver.run((node) => node.proposeConfChange(change)) ?? "dropped";
+  }
+
+  applyConfChange(change: ConfChangeV2): ConfState {
+    // The driver is applying entries, and processes the resulting output when it has finished.
+    return this.#node.applyConfChange(change);
+  }
+
+  campaign(): void {
+    this.#driver.run((node) => node.campaign());
+  }
+
+  advanceTick(): void {
+    this.#driver.run((node) => node.tick());
+  }
+
+  forgetLeader(): void {
+    this.#driver.run((node) => node.forgetLeader());
+  }
+
+  transferLeader(target: bigint): void {
+    this.#driver.run((node) => node.transferLeader(target));
+  }
+
+  step(messages: readonly Message[]): void {
+    this.#driver.step(messages);
+  }
+
+  reportUnreachable(id: bigint): void {
+    this.#driver.run((node) => node.reportUnreachable(id));
+  }
+
+  reportSnapshot(id: bigint, ok: boolean): void {
+    this.#driver.run((node) => node.reportSnapshot(id, ok));
+  }
+
+  status(): Status {
+    return this.#node.status();
+  }
+
+  basicStatus(): BasicStatus {
+    return this.#node.basicStatus();
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * The replicated log, as the rest of the member sees it. The member proposes entries and requests read indexes through
+ * `ReplicatedLog`, and receives committed entries, read indexes and snapshots as a `LogConsumer`. `raft/raft-replica.ts` is the
+ * implementation; operations that exist only under Raft are in `raft/raft-control.ts`.
+ */
+import type { Entry, HardState, ProposeResult, ReadState, Snapshot } from "@etcd-ts/raft";
+
+/** The current leader and term. Changes are announced through `MemberEvents`. */
+export interface LeaderView {
+  /** The leader's member ID, or 0n if there is no leader. */
+  readonly id: bigint;
+  /** Whether this member is the leader. */
+  readonly isSelf: boolean;
+  readonly term: number;
+  /** When the current leader was first seen, in Unix milliseconds; undefined if there is no leader. */
+  readonly sinceMs: number | undefined;
+}
+
+/** Receives the output of the log. Any call to the log may call the consumer before it returns. */
+export interface LogConsumer {
+  /** Returns the index of the last entry that was applied or installed with a snapshot. */
+  appliedIndex(): number;
+  /** Applies committed entries. Each is delivered exactly once, in index order, unless an installed snapshot covers it. */
+  apply(entries: readonly Entry[]): void;
+  /** Receives the results of `ReplicatedLog.requestReadIndex`. */
+  confirmReads(states: readonly ReadState[]): void;
+  /** Durably replaces the state with a snapshot. No entries are delivered until it resolves; a rejection is fatal. */
+  installSnapshot(snapshot: Snapshot, hardState: HardState): Promise<void>;
+  /** Returns whether clients are waiting for proposals of this member. The log then applies entries before it blocks on an fsync. */
+  hasPendingProposals(): boolean;
+}
+
+/** A totally ordered, durable log that all members share. */
+export interface ReplicatedLog {
+  readonly leader: LeaderView;
+  /** The number of entries that are committed but not applied yet. */
+  readonly applyLag: number;
+  /** Sets the consumer. Call it once, before the log is used. */
+  attach(consumer: LogConsumer): void;
+  /**
+   * Proposes consecutive entries, all or none, and takes ownership of the buffers. An accepted proposal can still be lost, for
+   * example in a leader change: only `LogConsumer.apply` proves a commit.
+   */
+  propose(batch: readonly Uint8Array[]): ProposeResult;
+  /** Runs `propose` when the log is ready for its next batch, normally at the end of this event-loop turn. */
+  withNextBatch(propose: () => void): void;
+  /** Counts a proposal that a callback of `withNextBatch` will make. */
+  countProposal(): void;
+  /**
+   * Requests an index that covers every entry committed before this call. The result reaches `LogConsumer.confirmReads` with the
+   * same `context`. The request can be lost, so the caller must retry.
+   */
+  requestReadIndex(context: Uint8Array): void;
+  /** Runs `input` at the end of this event-loop turn. The requests that all such inputs make share their I/O. */
+  atEndOfTurn(input: () => void): void;
+  /** Advances the log's timers. Call it once per heartbeat interval. */
+  tick(): void;
+  /** Stops the log permanently. Later proposals are dropped, and nothing more is delivered. */
+  stop(): void;
+}
