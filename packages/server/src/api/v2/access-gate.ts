@@ -27,6 +27,7 @@ export interface V3Login {
 
 /** The two authentication states, and a log for rejected requests. */
 export interface AccessGateParts {
+  readonly clusterId: bigint;
   readonly v3: V3Login;
   readonly v2: Pick<V2AuthGuard, "isEnabled" | "hasAnyAccess">;
   readonly barrier: Pick<AuthBarrier, "isNeeded" | "catchUp">;
@@ -96,7 +97,14 @@ export class AccessGate {
 
   async #changeWhenCaughtUp(gated: Gated, handler: HttpHandler): Promise<HttpResponse> {
     const error = await this.#parts.barrier.catchUp();
-    return this.#ifAllowed(gated, error === undefined ? handler : () => unavailable(gated.route, error));
+    return this.#ifAllowed(gated, error === undefined ? handler : () => this.#unavailable(gated.route, error));
+  }
+
+  /** Returns what the handler would have responded had its proposal failed with this error. */
+  #unavailable(route: RouteRule, error: Error): HttpResponse {
+    const headers = { "X-Etcd-Cluster-Id": this.#parts.clusterId.toString(16) };
+    if (route.hasErrorCodes) return failureAnswer({ code: 300, cause: error.message, index: 0 }, headers);
+    return messageAnswer(500, "Internal Server Error", headers);
   }
 
   #read(gated: Gated, handler: HttpHandler): Answer {
@@ -148,10 +156,4 @@ export class AccessGate {
 
 function isStream(body: HttpResponse["body"]): body is AsyncIterable<Uint8Array> {
   return typeof body !== "string" && !(body instanceof Uint8Array);
-}
-
-/** Returns what the handler would have answered had its proposal failed with this error. */
-function unavailable(route: RouteRule, error: Error): HttpResponse {
-  if (route.hasErrorCodes) return failureAnswer({ code: 300, cause: error.message, index: 0 }, {});
-  return messageAnswer(500, "Internal Server Error");
 }

@@ -54,7 +54,7 @@ export class HttpAccess {
       hasRootUser: () => v3.hasRootUser,
       linearizableRead: (done) => member.linearizableRead(done),
     });
-    this.#gate = new AccessGate({ v3, v2: v2Auth.guard, barrier, clock, log });
+    this.#gate = new AccessGate({ clusterId: member.clusterId, v3, v2: v2Auth.guard, barrier, clock, log });
     // Clients poll again when a watch ends, and are then authorized.
     if (!parts.config.unsafeAuthV3Only) member.auth.store.onEnabled(() => member.v2.endWatches());
   }
