@@ -17,6 +17,8 @@ const damagedDirectories = ["/data/member/wal", "/data/member/snap"];
 /** The drives of one host. */
 export class Drives {
   readonly #random: SeededRandom;
+  /** Half of the hosts have a disk so slow that the WAL soon moves its fsyncs to the thread pool and leaves them there. */
+  readonly #syncMsMin: number;
   #disk: FakeDisk;
   #store = new MemoryDisk();
   #backend: MemoryBackend | undefined;
@@ -25,6 +27,7 @@ export class Drives {
 
   constructor(random: SeededRandom) {
     this.#random = random;
+    this.#syncMsMin = random.below(2) === 0 ? 0.25 : 2;
     this.#disk = new FakeDisk({ random, traced: false });
   }
 
@@ -50,6 +53,11 @@ export class Drives {
       },
     });
     return this.#disk;
+  }
+
+  /** Draws the duration of an fsync. */
+  syncMs(): number {
+    return this.#delayMs({ kind: "datasync" });
   }
 
   /** Opens the live store for that process. */
@@ -109,8 +117,9 @@ export class Drives {
   }
 
   #delayMs({ kind }: Pick<DiskOperation, "kind">): number {
-    const base = kind === "datasync" || kind === "sync" ? 200 + this.#random.below(1500) : this.#random.below(200);
-    return base / 1024 + (this.#slowMs === 0 ? 0 : this.#random.below(this.#slowMs));
+    const isSync = kind === "datasync" || kind === "sync";
+    const baseMs = isSync ? this.#syncMsMin + this.#random.below(1500) / 1024 : this.#random.below(200) / 1024;
+    return baseMs + (this.#slowMs === 0 ? 0 : this.#random.below(this.#slowMs));
   }
 
   #commitDelay({ clock, onTrouble }: DriveUser): Promise<void> {

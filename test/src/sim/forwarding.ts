@@ -1,4 +1,5 @@
 /** Stands between a member and its ports: changes what some methods do, private fields of the original notwithstanding. */
+import type { Disk, DiskFile, MemberPorts } from "@etcd-ts/server";
 
 /** An object that does what another does, but for what is overridden. */
 export function forwarding<T extends object>(target: T, overrides: Partial<T>): T {
@@ -9,4 +10,13 @@ export function forwarding<T extends object>(target: T, overrides: Partial<T>): 
       return typeof value === "function" ? (value.bind(target) as unknown) : value;
     },
   });
+}
+
+/** Returns the ports with methods overridden in every file that the member opens. */
+export function withFiles(ports: MemberPorts, wrap: (file: DiskFile) => Partial<DiskFile>): MemberPorts {
+  const open: Disk["open"] = async (path, mode) => {
+    const file = await ports.disk.open(path, mode);
+    return forwarding(file, wrap(file));
+  };
+  return { ...ports, disk: forwarding(ports.disk, { open }) };
 }

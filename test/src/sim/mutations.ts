@@ -3,17 +3,9 @@
  * on the way to the clients, as a bug in the member would.
  */
 import type { RangeRequest, RangeResponse, WatchResponse } from "@etcd-ts/proto";
-import {
-  type Backend,
-  buckets,
-  type Clock,
-  type Disk,
-  type DiskFile,
-  type MemberPorts,
-  type Random,
-} from "@etcd-ts/server";
+import { type Backend, buckets, type Clock, type MemberPorts, type Random } from "@etcd-ts/server";
 import type { MemoryDisk } from "@etcd-ts/server/testing";
-import { forwarding } from "./forwarding.ts";
+import { forwarding, withFiles } from "./forwarding.ts";
 import { show } from "./model/answers.ts";
 import { acknowledgedBySending, votingForAll, withNetwork } from "./raft-mutations.ts";
 import type { Mutation } from "./simulated-host.ts";
@@ -47,7 +39,7 @@ export const mutations: readonly NamedMutation[] = [
   {
     name: "the log is never synced",
     hosts: 1,
-    ports: (ports) => withFiles(ports, () => ({ datasync: (done) => done() })),
+    ports: (ports) => withFiles(ports, () => ({ datasync: (done) => done(), datasyncNow: () => {} })),
   },
   {
     name: "writes are answered before the log is synced",
@@ -58,6 +50,7 @@ export const mutations: readonly NamedMutation[] = [
           file.datasync(() => {});
           done();
         },
+        datasyncNow: () => file.datasync(() => {}),
       })),
   },
   {
@@ -142,7 +135,7 @@ export const mutations: readonly NamedMutation[] = [
   {
     name: "followers never sync their logs",
     hosts: 3,
-    ports: (ports) => withFiles(ports, () => ({ datasync: (done) => done() })),
+    ports: (ports) => withFiles(ports, () => ({ datasync: (done) => done(), datasyncNow: () => {} })),
   },
   {
     name: "a leader answers before an entry is committed",
@@ -180,14 +173,6 @@ export const endless: NamedMutation = {
     void work();
   },
 };
-
-function withFiles(ports: MemberPorts, wrap: (file: DiskFile) => Partial<DiskFile>): MemberPorts {
-  const open: Disk["open"] = async (path, mode) => {
-    const file = await ports.disk.open(path, mode);
-    return forwarding(file, wrap(file));
-  };
-  return { ...ports, disk: forwarding(ports.disk, { open }) };
-}
 
 function withBackend(ports: MemberPorts, wrap: (backend: Backend) => Partial<Backend>): MemberPorts {
   return {

@@ -11,8 +11,11 @@ export class ProcessClock implements Clock {
   readonly #onPowerCut: () => void;
   #wallOffsetMs = 0;
   #dead = false;
-  /** Calls that came due during a pause; undefined while the process runs. */
-  #held: (() => void)[] | undefined;
+  #isPaused = false;
+  /** End of the blocking call that the process is in, if any. */
+  #blockedUntilMs: number | undefined;
+  /** Calls that came due while the process was paused or blocked. */
+  #held: (() => void)[] = [];
 
   /** `onPowerCut` is told when the process ran into a disk without power. */
   constructor(world: FakeClock, onPowerCut: () => void) {
@@ -25,7 +28,7 @@ export class ProcessClock implements Clock {
   }
 
   nowMs(): number {
-    return this.#world.nowMs();
+    return Math.max(this.#world.nowMs(), this.#blockedUntilMs ?? 0);
   }
 
   wallMs(): number {
@@ -43,7 +46,8 @@ export class ProcessClock implements Clock {
   }
 
   setTimer(delayMs: number, run: () => void): Timer {
-    return this.#world.setTimer(delayMs, () => this.enter(run));
+    const aheadMs = this.nowMs() - this.#world.nowMs();
+    return this.#world.setTimer(aheadMs + delayMs, () => this.enter(run));
   }
 
   endOfTurn(run: () => void): void {
@@ -57,7 +61,7 @@ export class ProcessClock implements Clock {
   /** Runs something inside the process: now, when it resumes, or never. */
   enter(run: () => void): void {
     if (this.#dead) return;
-    if (this.#held !== undefined) {
+    if (this.#isPaused || this.#blockedUntilMs !== undefined) {
       this.#held.push(run);
       return;
     }
@@ -72,16 +76,33 @@ export class ProcessClock implements Clock {
   /** Ends the process: nothing of it runs any more. */
   kill(): void {
     this.#dead = true;
-    this.#held = undefined;
+    this.#held = [];
   }
 
   pause(): void {
-    this.#held ??= [];
+    this.#isPaused = true;
   }
 
   resume(): void {
-    const held = this.#held ?? [];
-    this.#held = undefined;
-    for (const run of held) this.enter(run);
+    this.#isPaused = false;
+    this.#runHeld();
+  }
+
+  /**
+   * Simulates a blocking system call: `nowMs` advances at once, and no new event enters the process until the world's clock has
+   * caught up. The current event runs to its end first, so the messages it sends leave up to `forMs` early.
+   */
+  block(forMs: number): void {
+    const untilMs = this.nowMs() + forMs;
+    this.#blockedUntilMs = untilMs;
+    this.#world.setTimer(untilMs - this.#world.nowMs(), () => {
+      if (this.#blockedUntilMs !== untilMs) return;
+      this.#blockedUntilMs = undefined;
+      this.#runHeld();
+    });
+  }
+
+  #runHeld(): void {
+    for (const run of this.#held.splice(0)) this.enter(run);
   }
 }

@@ -352,7 +352,7 @@ function memberOptions({ bootstrapMembers, snapshotCount, tickAdvance, preVote }
     maxWals: 2,
     autoCompaction: { mode: "off" },
     warningApplyMs: 100,
-    walTuning: { segmentSizeBytes: 16 * 1024, syncMode: "pool" },
+    walTuning: { segmentSizeBytes: 16 * 1024 },
     version: "3.7.1",
   };
 }

@@ -15,6 +15,7 @@ import {
 } from "@etcd-ts/server";
 import { type MemoryDisk, RecordedMetrics, SeededRandom } from "@etcd-ts/server/testing";
 import { Drives, type DriveUser } from "./drives.ts";
+import { withFiles } from "./forwarding.ts";
 import { LocalCalls, type Tampering } from "./local-calls.ts";
 import type { Network } from "./network.ts";
 import { ProcessClock } from "./process-clock.ts";
@@ -234,7 +235,14 @@ export class SimulatedHost {
       openNetwork: (self) => this.#parts.network.open(this.#parts.index, life, self),
       peerClient: this.#parts.network.clientOf(this.#parts.index, life),
     };
-    return this.#parts.mutation?.ports?.(ports, this.#drives.store) ?? ports;
+    // An fsync on the event loop takes time too, so the adaptive sync policy switches modes as it does on a real disk.
+    const timed = withFiles(ports, (file) => ({
+      datasyncNow: () => {
+        file.datasyncNow();
+        life.clock.block(this.#drives.syncMs());
+      },
+    }));
+    return this.#parts.mutation?.ports?.(timed, this.#drives.store) ?? timed;
   }
 
   #started(life: Life, member: Member): void {
