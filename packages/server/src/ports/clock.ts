@@ -8,8 +8,6 @@ export interface Clock {
   nowMs(): number;
   /** Wall-clock time in milliseconds since the Unix epoch. */
   wallMs(): number;
-  /** Total idle time of the event loop, in milliseconds; absent if time is simulated. */
-  idleMs?(): number;
   /** Whether event loop utilization has recently been high enough that a short batching delay pays off. */
   isBusy(): boolean;
   /** Calls `run` once after at least `delayMs`; the returned handle cancels it. */

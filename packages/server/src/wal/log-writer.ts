@@ -397,8 +397,6 @@ export class LogWriter {
   }
 
   #observeSync(tookMs: number): void {
-    const { clock } = this.#deps;
-    if (clock.idleMs !== undefined) this.#policy.watchIdle(() => clock.idleMs!(), clock.nowMs());
     this.#deps.metrics.fsyncSeconds.observe(tookMs / 1000);
     if (tookMs > slowSyncMs) {
       this.#deps.log.warn("slow fdatasync", { took: `${tookMs}ms`, "expected-duration": `${slowSyncMs}ms` });

@@ -41,26 +41,6 @@ test("a pool that is slow itself gives no reason to try", () => {
   assert.equal(policy.choosesDirect(1000, 0), false);
 });
 
-test("a loop that does little else waits for a slow disk itself, until it is busy", () => {
-  const policy = new SyncPolicy("adaptive");
-  let [nowMs, idleMs] = [0, 0];
-  /** Turns of 4 ms, each with a sync of 1.2 ms and so much other work. */
-  const passTurns = (count: number, { workMs }: { workMs: number }): void => {
-    for (let turn = 0; turn < count; turn++) {
-      const isDirect = policy.choosesDirect(1000, 0);
-      nowMs += 4;
-      idleMs += 4 - workMs - (isDirect ? 1.2 : 0);
-      policy.watchIdle(() => idleMs, nowMs);
-      if (isDirect) policy.tookDirect(1.2, nowMs);
-      else policy.tookPool(1.5, nowMs);
-    }
-  };
-  passTurns(200, { workMs: 1 });
-  assert.equal(policy.choosesDirect(1000, 0), true);
-  passTurns(200, { workMs: 2.5 });
-  assert.equal(policy.choosesDirect(1000, 0), false);
-});
-
 test("fixed modes never change", () => {
   const direct = new SyncPolicy("direct");
   direct.tookDirect(1000, 0);

@@ -7,11 +7,9 @@
  * times the stall's duration, so stalls block the loop for at most a tenth of the time. Latencies measured in the pool
  * include waiting for the loop and so do not prove that the disk is slow: after the backoff, one fast pool fsync
  * re-enables direct mode.
- *
- * The thresholds are higher for a mostly idle loop, which loses little by blocking in fsync.
  */
 
-/** The fsync modes: chosen by measured latency, or fixed, as simulations require. */
+/** The fsync modes: chosen by measured latency, or fixed for tests. */
 export const syncModes = ["adaptive", "direct", "pool"] as const;
 export type SyncMode = (typeof syncModes)[number];
 
@@ -20,18 +18,12 @@ export type SyncMode = (typeof syncModes)[number];
  * CPU contention): direct mode makes puts 5 to 10 % faster and as much cheaper.
  */
 const directAverageMsMax = 1;
-/** The threshold for a quiet loop: one that spends less than `quietShareMax` of its time on work other than fsync. */
-const quietAverageMsMax = 2;
-const quietShareMax = 0.4;
-/** Length of the window over which the loop is classified as quiet or busy. */
-const watchMs = 100;
 /** A direct fsync slower than this counts as a stall. */
 const stallMs = 5;
 const pauseMsMin = 50;
 const pausePerStall = 10;
 /** A pool fsync at least this fast re-enables direct mode. */
 const poolMsPromising = 1;
-const quietPoolMsPromising = 3;
 /** Larger writes always use the pool: they are slow to sync regardless of the average. */
 const directBytesMax = 512 * 1024;
 /** Maximum number of consecutive direct fsyncs without yielding to the event loop. */
@@ -44,9 +36,6 @@ export class SyncPolicy {
   #averageMs = 0;
   #direct = true;
   #pausedUntilMs = 0;
-  #isQuiet = false;
-  /** Start time and idle counter of the current window, and the time spent in direct fsyncs since. */
-  #watch = { startMs: 0, idleMs: 0, syncMs: 0 };
 
   constructor(mode: SyncMode) {
     this.#mode = mode;
@@ -65,33 +54,18 @@ export class SyncPolicy {
     return this.#direct && bytes <= directBytesMax && run < directRunMax;
   }
 
-  /**
-   * Reclassifies the loop as quiet or busy, at most once per window. `idleOf` returns the loop's total idle time and is
-   * expensive.
-   */
-  watchIdle(idleOf: () => number, nowMs: number): void {
-    const { startMs, syncMs, idleMs: before } = this.#watch;
-    const watchedMs = nowMs - startMs;
-    if (watchedMs < watchMs) return;
-    const idleMs = idleOf();
-    this.#isQuiet = watchedMs - (idleMs - before) - syncMs < quietShareMax * watchedMs;
-    this.#watch = { startMs: nowMs, idleMs, syncMs: 0 };
-  }
-
   /** Records a direct fsync that ended at `nowMs`. */
   tookDirect(durationMs: number, nowMs: number): void {
     this.#averageMs += (durationMs - this.#averageMs) * weight;
-    this.#watch.syncMs += durationMs;
     const stalled = durationMs > stallMs;
-    if (!stalled && this.#averageMs <= (this.#isQuiet ? quietAverageMsMax : directAverageMsMax)) return;
+    if (!stalled && this.#averageMs <= directAverageMsMax) return;
     this.#direct = false;
     this.#pausedUntilMs = nowMs + Math.max(pauseMsMin, stalled ? pausePerStall * durationMs : 0);
   }
 
   /** Records a thread pool fsync that ended at `nowMs`. */
   tookPool(durationMs: number, nowMs: number): void {
-    const promisingMs = this.#isQuiet ? quietPoolMsPromising : poolMsPromising;
-    if (this.#direct || nowMs < this.#pausedUntilMs || durationMs > promisingMs) return;
+    if (this.#direct || nowMs < this.#pausedUntilMs || durationMs > poolMsPromising) return;
     // Lower the stale average, which would otherwise end the trial immediately.
     this.#averageMs = Math.min(this.#averageMs, directAverageMsMax / 2);
     this.#direct = true;
