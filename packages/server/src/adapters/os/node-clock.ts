@@ -8,7 +8,6 @@ import { performance } from "node:perf_hooks";
 import type { Clock, Timer } from "../../ports/index.ts";
 import { LoopLoad } from "./loop-load.ts";
 import { starvedMs } from "./starved-thread.ts";
-import { WakefulLoop } from "./wakeful-loop.ts";
 
 /** Node fires a longer timeout immediately, so longer delays are split into several timers. */
 const delayMsMax = 2 ** 31 - 1;
@@ -20,8 +19,7 @@ export class NodeClock implements Clock {
   #isScheduled = false;
   /** True while the `endOfTurn` callbacks, and the promises they settle, are running. */
   #isEnding = false;
-  readonly #loop: WakefulLoop;
-  readonly #load = new LoopLoad({ nowMs: () => this.nowMs(), idleMs: () => this.idleMs(), starvedMs });
+  readonly #load = new LoopLoad({ nowMs: () => this.nowMs(), idleMs: () => performance.eventLoopUtilization().idle, starvedMs });
   readonly #end = (): void => {
     this.#isScheduled = false;
     this.#isEnding = true;
@@ -34,17 +32,7 @@ export class NodeClock implements Clock {
     const last = this.#last;
     this.#last = [];
     runAll(last, (run) => this.afterTurn(run));
-    if (!this.#isScheduled) this.#loop.turnEnded();
   };
-
-  /** `staysAwake: false` disables busy polling between requests, which leaves the CPU to other code in this process. */
-  constructor({ staysAwake }: { readonly staysAwake: boolean } = { staysAwake: true }) {
-    this.#loop = new WakefulLoop({
-      nowMs: () => performance.now(),
-      inNextRound: setImmediate,
-      starvedMs: staysAwake ? starvedMs : () => undefined,
-    });
-  }
 
   nowMs(): number {
     return performance.now();
@@ -52,10 +40,6 @@ export class NodeClock implements Clock {
 
   wallMs(): number {
     return Date.now();
-  }
-
-  idleMs(): number {
-    return performance.eventLoopUtilization().idle + this.#loop.awakeMs;
   }
 
   isBusy(): boolean {
@@ -79,7 +63,6 @@ export class NodeClock implements Clock {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    if (!this.#isEnding) this.#loop.turnBegan();
     // Both run in the same event loop iteration, and Node drains all ticks and promises between them.
     setImmediate(this.#end);
     setImmediate(this.#finish);

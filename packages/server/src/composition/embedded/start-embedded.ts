@@ -32,7 +32,7 @@ const lookEveryMs = 1;
 /** The clock and network shared by a group of embedded members. */
 export class EmbeddedWorld {
   /** Real-time clock for connections, so that a `leap` does not trigger their timeouts. */
-  readonly connectionClock = new NodeClock({ staysAwake: false });
+  readonly connectionClock = new NodeClock();
   readonly clock = new LeapingClock(this.connectionClock);
   readonly random = new NodeRandom();
   readonly network = new MemoryNetwork({
