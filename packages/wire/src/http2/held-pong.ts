@@ -7,9 +7,6 @@
 
 /** Delays with no stream open: the ack may join other output after `ripeMs`, and is sent alone after `delayMs`. */
 const betweenCalls = { ripeMs: 100, delayMs: 200 };
-/** Longer delays for grpc-go's BDP ping, whose ack is not used to detect a dead connection. */
-const betweenGoCalls = { ripeMs: 1000, delayMs: 2000 };
-const goPayload = [2, 4, 16, 16, 9, 14, 7, 7];
 const besideStreams = { ripeMs: 0, delayMs: 20 };
 /** Amount of output that triggers the ack regardless of its age. */
 const muchBytes = 16_384;
@@ -24,8 +21,7 @@ export class HeldPong {
   /** Holds the ack of a PING received at `nowMs` with `streamCount` streams open. Take the previous ack first. */
   hold(payload: Uint8Array, { nowMs, streamCount }: { readonly nowMs: number; readonly streamCount: number }): void {
     this.#payload = payload;
-    if (streamCount > 0) this.#ages = besideStreams;
-    else this.#ages = goPayload.every((byte, at) => payload[at] === byte) ? betweenGoCalls : betweenCalls;
+    this.#ages = streamCount > 0 ? besideStreams : betweenCalls;
     this.#sinceMs = nowMs;
     this.#sentBytes = 0;
   }

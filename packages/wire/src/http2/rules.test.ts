@@ -361,27 +361,6 @@ describe("A ping", () => {
     );
   });
 
-  it("by which Go measures the connection waits up to two seconds, and makes no other wait as long", () => {
-    const link = RawLink.greeted();
-    const measure = (id: number) => {
-      call(link, id);
-      link.peer.frame(ping, 0, 0, Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7));
-    };
-    measure(1);
-    link.advance(1800);
-    assert.equal(pongs(link).length, 0);
-    link.advance(200);
-    assert.equal(pongs(link).length, 1);
-    measure(3);
-    call(link, 5);
-    link.peer.frame(ping, 0, 0, zeros(8).fill(1));
-    link.advance(200);
-    assert.deepEqual(
-      pongs(link).map(({ first }) => first),
-      [2, 2, 1],
-    );
-  });
-
   it("is answered with the next output while a stream is open", () => {
     const link = RawLink.greeted();
     call(link, 1);
