@@ -23,15 +23,11 @@ module.exports = function launch(name, { endsSoon = false } = {}) {
   require(bundle);
 };
 
-/** Sets V8 up for a process that runs the same code for a long time. What each flag is worth stands in `bench/README.md`. */
+/** Tunes garbage collection for a long-running server. docs/adr/0017-optimizations-must-earn-their-place.md has the measurements. */
 function tuneForServing() {
-  // A server keeps every entry of its log for a while, so its old objects come and go. V8 would look through all of them whenever there are a
-  // third more; four times as many cost some 50 MB.
+  // A server keeps each log entry in memory for a while, so its old generation has a high turnover. By default, V8 runs a full
+  // collection whenever that has grown by a third. Letting it grow fourfold costs about 50 MB.
   setFlagsFromString("--heap-growing-percent=300");
-  // A request passes hundreds of short functions, each once: calls are much of their cost, and they are slow to count as hot.
-  setFlagsFromString("--max-inlined-bytecode-size-small=120");
-  // Half of the default. Later releases count calls instead, and complain of this flag.
-  if (process.versions.node.startsWith("20.")) setFlagsFromString("--interrupt-budget=35000");
 }
 
 /** Gives the process the name by which `pgrep`, `killall` and checks of the host look for a server: it would be `node`. */
