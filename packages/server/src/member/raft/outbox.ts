@@ -3,18 +3,15 @@
  *
  * - A message that a later one in the same batch supersedes is dropped (`isSuperseded`).
  * - An append response that tells the leader nothing new is deferred until the next message to the leader (`respond`).
- * - An append that carries only a commit index may wait briefly for the next entries (`commit-notices.ts`).
  *
- * None of them affects safety: each is equivalent to a lost or delayed message, which Raft tolerates.
+ * Neither affects safety: each is equivalent to a lost or delayed message, which Raft tolerates.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
-import type { Clock, PeerNetwork } from "../../ports/index.ts";
+import type { PeerNetwork } from "../../ports/index.ts";
 import type { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
-import { CommitNotices } from "./commit-notices.ts";
 
 /** Dependencies of `Outbox`: the peer network, and the observers of outgoing messages. */
 export interface OutboxParts {
-  readonly clock: Pick<Clock, "nowMs" | "setTimer">;
   readonly network: Pick<PeerNetwork, "send" | "flush">;
   readonly heartbeats: Pick<HeartbeatMonitor, "sending">;
   /** Sends a snapshot message, which travels with its content on a separate connection. */
@@ -26,7 +23,6 @@ export interface OutboxParts {
 /** The only path from the Raft driver to the peer network. */
 export class Outbox {
   readonly #parts: OutboxParts;
-  readonly #notices: CommitNotices;
   /** The last append response that carried new information for the leader. */
   #acknowledged: Pick<Message, "to" | "term" | "index"> = { to: 0n, term: 0, index: 0 };
   /** Whether the leader has sent entries or a snapshot since `#acknowledged` was set. */
@@ -36,14 +32,12 @@ export class Outbox {
 
   constructor(parts: OutboxParts) {
     this.#parts = parts;
-    this.#notices = new CommitNotices(parts);
   }
 
   /** Records an incoming message, which determines what its sender is waiting for. Call it before the Raft core gets the message. */
   received(message: Message): void {
     if (message.type === MessageType.app ? message.entries.length > 0 : message.type === MessageType.snap)
       this.#owesResponse = true;
-    this.#notices.heard(message);
   }
 
   /** Sends a message, after any deferred response to the same peer that it does not supersede. */
@@ -58,7 +52,7 @@ export class Outbox {
     if (message.type === MessageType.app && message.entries.length > 0)
       this.#parts.onEntriesSent(message.index + message.entries.length);
     heartbeats.sending(message);
-    this.#notices.send(message);
+    network.send(message);
   }
 
   /** Sends a response whose WAL append has completed, or defers it if it is redundant. */
@@ -67,14 +61,9 @@ export class Outbox {
     else this.#deferred = response;
   }
 
-  /** Makes the transport write the messages that it has buffered. Delayed messages stay delayed. */
+  /** Makes the transport write the messages that it has buffered. A deferred response stays deferred. */
   flush(): void {
     this.#parts.network.flush();
-  }
-
-  /** Cancels the timer of the delayed messages, which are never sent. */
-  stop(): void {
-    this.#notices.stop();
   }
 
   /** Returns whether a response carries new information for its recipient. The response to a commit-only append rarely does. */

@@ -76,7 +76,6 @@ export class RaftDriver {
   constructor(parts: RaftDriverParts) {
     this.#parts = parts;
     this.#outbox = new Outbox({
-      clock: parts.clock,
       network: parts.network,
       heartbeats: parts.heartbeats,
       sendSnapshot: parts.sendSnapshot,
@@ -168,7 +167,6 @@ export class RaftDriver {
   /** Stops the driver permanently. In-flight WAL appends still complete, but their responses are dropped. */
   stop(): void {
     this.#stopped = true;
-    this.#outbox.stop();
     this.#batches.clear();
   }
 

@@ -13,8 +13,8 @@ const put: Call = (member, done) => {
 };
 const read: Call = (member, done) => member.linearizableRead(() => done());
 
-/** Messages for each call of so many clients, that each call again when they were answered: the next member each, or all the leader. */
-async function messagesPerCall(call: Call, clients: number, { atLeader = false } = {}) {
+/** Messages for each call of so many clients, that each call again when they were answered, spread over the members. */
+async function messagesPerCall(call: Call, clients: number) {
   const cluster = await FakeCluster.start(3);
   // What the members ask each other at their start is forgotten by then.
   await cluster.pass(200);
@@ -35,9 +35,7 @@ async function messagesPerCall(call: Call, clients: number, { atLeader = false }
       }),
     );
   };
-  const { leaderId } = cluster.hosts[0]!.member!;
-  const leader = cluster.hosts.find(({ member }) => member!.memberId === leaderId)!.member!;
-  for (let i = 0; i < clients; i++) callAgain(atLeader ? leader : cluster.hosts[i % 3]!.member!);
+  for (let i = 0; i < clients; i++) callAgain(cluster.hosts[i % 3]!.member!);
   while (calls < 60 + 10 * clients) await cluster.pass(0.02);
   return messages / calls;
 }
@@ -45,11 +43,6 @@ async function messagesPerCall(call: Call, clients: number, { atLeader = false }
 test("a put by itself takes each follower its entry, an acknowledgement and the commit index", async () => {
   const messages = await messagesPerCall(put, 1);
   assert.ok(messages < 7.5, `${messages} messages for a put`);
-});
-
-test("the commit index travels with the next put of a client that goes on at once", async () => {
-  const messages = await messagesPerCall(put, 1, { atLeader: true });
-  assert.ok(messages < 4.5, `${messages} messages for a put`);
 });
 
 test("reads of many clients share a question, whose answer needs nobody but the leader and who asks", async () => {
