@@ -117,3 +117,20 @@ test("nothing is written for a closed socket, whose descriptor others may have",
   const heard = await Promise.all([ours, theirs].map((end) => end.end("own").toArray()));
   assert.deepEqual(heard.map(String), ["own", "own"]);
 });
+
+test("a socket whose handle lacks the expected internals is read and written through the stream", async (t) => {
+  const { ours, theirs } = await connected(t, "TCP");
+  const { _handle: handle } = ours as unknown as { _handle: object };
+  Object.defineProperties(handle, { fd: { value: undefined }, useUserBuffer: { value: undefined } });
+  const { chunks, next } = reading(ours);
+  let streamed = 0;
+  ours.on("data", () => streamed++);
+  for (const text of ["a", "b", "c"]) {
+    theirs.write(text);
+    await next();
+  }
+  assert.deepEqual([String(Buffer.concat(chunks)), streamed], ["abc", 3]);
+  new DirectWriter(ours).write(Buffer.from("word"));
+  assert.equal(String(await once(theirs, "data")), "word");
+  assert.equal(ours.bytesWritten, 4);
+});
