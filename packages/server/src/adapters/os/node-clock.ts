@@ -19,7 +19,11 @@ export class NodeClock implements Clock {
   #isScheduled = false;
   /** True while the `endOfTurn` callbacks, and the promises they settle, are running. */
   #isEnding = false;
-  readonly #load = new LoopLoad({ nowMs: () => this.nowMs(), idleMs: () => performance.eventLoopUtilization().idle, starvedMs });
+  readonly #load = new LoopLoad({
+    nowMs: () => this.nowMs(),
+    idleMs: () => performance.eventLoopUtilization().idle,
+    starvedMs,
+  });
   readonly #end = (): void => {
     this.#isScheduled = false;
     this.#isEnding = true;

@@ -24,7 +24,6 @@ function fixture({ countMax = 10, applyLag = 0, entryBytesMax = Number.POSITIVE_
       replicatedLog: {
         applyLag,
         propose,
-        countProposal() {},
         withNextBatch: (run) => clock.endOfTurn(run),
       },
       answerTimes: { observe: (field, isOk, tookMs) => void givenUp.push(`${field} ${isOk} ${tookMs}`) },
