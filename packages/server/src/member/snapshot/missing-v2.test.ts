@@ -28,7 +28,7 @@ test("a snapshot without keys of v2 is taken where nobody holds any", async () =
   await check({ sender, isHolding: false, third: false });
   await assert.rejects(
     check({ sender, isHolding: true }),
-    /of etcd 3\.7\.1 have no keys of version 2, and this member holds some/,
+    /of etcd 3\.7\.1 have no v2 keys, and this member holds some/,
   );
   await assert.rejects(check({ sender, isHolding: false, third: true }), /and m3 holds some/);
 });

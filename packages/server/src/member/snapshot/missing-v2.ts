@@ -29,7 +29,7 @@ export async function checkNoV2Missing(
   if (keepsV2(sender)) return;
   const refuse = (reason: string): never => {
     throw new Error(
-      `snapshots of etcd ${sender.version} have no keys of version 2, and ${reason}: let a member of its make lead`,
+      `snapshots of etcd ${sender.version} have no v2 keys, and ${reason}: move leadership to an etcd-ts member`,
     );
   };
   if (v2.hasKeys) refuse("this member holds some");

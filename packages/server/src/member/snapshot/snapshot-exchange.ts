@@ -164,7 +164,7 @@ export class SnapshotExchange {
       return network.sendSnapshot({ ...message, snapshot: { data: noBytes, metadata } }, content);
     }
     const release = peer?.version;
-    if (release === undefined) throw new Error("the member has not told its release yet");
+    if (release === undefined) throw new Error("the release of the member is not known yet");
     const { clusterVersion } = state.membership;
     const { data, content } = await encodeEtcdSnapshot({ view, clock, release, clusterVersion });
     network.sendSnapshot({ ...message, snapshot: { data, metadata } }, this.#content(content, sending));
