@@ -36,8 +36,9 @@ const serverLevels: readonly (readonly string[])[] = [
   ["ports"],
   ["backend", "wal", "bolt"],
   ["mvcc"],
-  ["lease", "auth", "membership", "alarm", "v2"],
+  ["lease", "auth", "membership", "alarm", "v2", "quota"],
   ["apply", "discovery"],
+  ["archive", "journal"],
   ["member"],
   ["peer"],
   ["api"],
@@ -62,6 +63,9 @@ const libraries: Readonly<Record<string, readonly string[]>> = {
   yaml: ["adapters", "config"],
   "@node-rs/bcrypt": ["adapters"],
   jose: ["adapters"],
+  "@aws-sdk/client-s3": ["adapters"],
+  pg: ["adapters"],
+  "lz4-napi": ["adapters"],
   "@node-rs/crc32": [""],
 };
 
