@@ -1,5 +1,6 @@
 export { EtcdClient, type Message, type Stream } from "./etcd-client.ts";
 export { freePorts } from "./free-ports.ts";
+export { encodeNodeLease, encodePod, nodeLeaseKey, podKey } from "./kubernetes-objects.ts";
 export { NameServer, type Service } from "./name-server.ts";
 export { numberOption, type Options, parseOptions, textOption } from "./options.ts";
 export { printedId } from "./printed-id.ts";

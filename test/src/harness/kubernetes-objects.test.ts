@@ -1,0 +1,20 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { deflateRawSync } from "node:zlib";
+import { encodePod, podKey } from "./kubernetes-objects.ts";
+
+test("pods have distinct keys, and the size and redundancy of real ones", () => {
+  const numbers = Array.from({ length: 2000 }, (_, pod) => pod);
+  assert.equal(new Set(numbers.map((pod) => Buffer.from(podKey(pod)).toString())).size, numbers.length);
+  for (const pod of numbers.filter((pod) => pod % 20 === 0)) {
+    const value = encodePod(pod);
+    assert.ok(value.length > 2048 && value.length < 22 * 1024, `${value.length} bytes`);
+    const ratio = value.length / deflateRawSync(value).length;
+    assert.ok(ratio > 1.8 && ratio < 6, `compresses ${ratio} times`);
+  }
+});
+
+test("a pod depends only on its number and version", () => {
+  assert.deepEqual(encodePod(7, 1), encodePod(7, 1));
+  assert.notDeepEqual(encodePod(7, 1), encodePod(7, 2));
+});
