@@ -6,7 +6,7 @@
 
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { PeerAnswer, PeerClient, PeerIdentity, PeerNetwork, PeerReceiver, PeerRequest } from "@etcd-ts/server";
-import { SeededRandom, WireLinks } from "@etcd-ts/server/testing";
+import { extensionKinds, SeededRandom, WireLinks } from "@etcd-ts/server/testing";
 import type { ProcessClock } from "./process-clock.ts";
 import type { World } from "./world.ts";
 
@@ -114,7 +114,7 @@ export class Network {
       request: (id, request) => this.#ask(station, indexes.get(id), request),
       ask: (url, request) => this.#ask(station, Network.indexOf(url), request),
       activeSinceMs: (id) => this.#activeSinceMs(station, indexes.get(id)),
-      releaseOf: () => ({ version: identity.version, isOurs: true }),
+      releaseOf: () => ({ version: identity.version, isOurs: true, extensions: extensionKinds }),
       close: async () => {
         if (this.#stations.get(index) === station) this.#stations.delete(index);
       },

@@ -6,6 +6,8 @@ import { type GrpcCode, gatewayStatusOf, grpcCodeNames } from "./grpc-codes.ts";
 export interface EtcdErrorOptions {
   /** Overrides the gRPC code from the table. Lock and Election send every error as Unknown. */
   readonly grpc?: GrpcCode;
+  /** Appended to the message after a colon. Only for errors that clients do not recognize by their exact message. */
+  readonly detail?: string;
   /** The underlying error, which is never sent to clients. */
   readonly cause?: unknown;
 }
@@ -19,7 +21,8 @@ export class EtcdError extends Error {
   readonly text: string;
 
   constructor(code: EtcdErrorCode, options: EtcdErrorOptions = {}) {
-    const { grpc, text } = wireErrors[code];
+    const { grpc, text: fixed } = wireErrors[code];
+    const text = options.detail === undefined ? fixed : `${fixed}: ${options.detail}`;
     super(text, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.grpc = options.grpc ?? grpc;

@@ -4936,6 +4936,7 @@ export interface InternalRaftRequest {
   clusterMemberAttrSet: membershippb.ClusterMemberAttrSetRequest | undefined;
   downgradeInfoSet: membershippb.DowngradeInfoSetRequest | undefined;
   downgradeVersionTest: DowngradeVersionTestRequest | undefined;
+  extension: ExtensionRequest | undefined;
   /** Fields of later releases, as they were encoded. */
   unknownFields?: Uint8Array | undefined;
 }
@@ -4975,6 +4976,7 @@ export function createInternalRaftRequest(init: Partial<InternalRaftRequest> = {
     clusterMemberAttrSet: init.clusterMemberAttrSet,
     downgradeInfoSet: init.downgradeInfoSet,
     downgradeVersionTest: init.downgradeVersionTest,
+    extension: init.extension,
     unknownFields: init.unknownFields,
   };
 }
@@ -5014,6 +5016,7 @@ export function sizeInternalRaftRequest(message: InternalRaftRequest): number {
   { const v = message.clusterMemberAttrSet; if (v !== undefined) { const n = membershippb.sizeClusterMemberAttrSetRequest(v); size += 2 + sizeOfVarint32(n) + n; } }
   { const v = message.downgradeInfoSet; if (v !== undefined) { const n = membershippb.sizeDowngradeInfoSetRequest(v); size += 2 + sizeOfVarint32(n) + n; } }
   { const v = message.downgradeVersionTest; if (v !== undefined) { const n = sizeDowngradeVersionTestRequest(v); size += 3 + sizeOfVarint32(n) + n; } }
+  { const v = message.extension; if (v !== undefined) { const n = sizeExtensionRequest(v); size += 3 + sizeOfVarint32(n) + n; } }
   if (message.unknownFields !== undefined) size += message.unknownFields.length;
   return size;
 }
@@ -5021,6 +5024,7 @@ export function sizeInternalRaftRequest(message: InternalRaftRequest): number {
 export function writeInternalRaftRequest(message: InternalRaftRequest, bytes: Uint8Array, end: number): number {
   let p = end;
   if (message.unknownFields !== undefined) p = writeRaw(bytes, p, message.unknownFields);
+  { const v = message.extension; if (v !== undefined) { const q = p; p = writeExtensionRequest(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 97; bytes[--p] = 212; bytes[--p] = 130; } }
   { const v = message.downgradeVersionTest; if (v !== undefined) { const q = p; p = writeDowngradeVersionTestRequest(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 4; bytes[--p] = 234; bytes[--p] = 226; } }
   { const v = message.downgradeInfoSet; if (v !== undefined) { const q = p; p = membershippb.writeDowngradeInfoSetRequest(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 81; bytes[--p] = 178; } }
   { const v = message.clusterMemberAttrSet; if (v !== undefined) { const q = p; p = membershippb.writeClusterMemberAttrSetRequest(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 81; bytes[--p] = 170; } }
@@ -5091,6 +5095,7 @@ export function readInternalRaftRequest(r: Reader, end: number): InternalRaftReq
   let clusterMemberAttrSet: membershippb.ClusterMemberAttrSetRequest | undefined = undefined;
   let downgradeInfoSet: membershippb.DowngradeInfoSetRequest | undefined = undefined;
   let downgradeVersionTest: DowngradeVersionTestRequest | undefined = undefined;
+  let extension: ExtensionRequest | undefined = undefined;
   let unknown: number[] | undefined;
   while (r.pos < end) {
     const start = r.pos;
@@ -5129,10 +5134,11 @@ export function readInternalRaftRequest(r: Reader, end: number): InternalRaftReq
       case 10410: clusterMemberAttrSet = membershippb.readClusterMemberAttrSetRequest(r, enter(r, end), clusterMemberAttrSet); leave(r); break;
       case 10418: downgradeInfoSet = membershippb.readDowngradeInfoSetRequest(r, enter(r, end), downgradeInfoSet); leave(r); break;
       case 79202: downgradeVersionTest = readDowngradeVersionTestRequest(r, enter(r, end), downgradeVersionTest); leave(r); break;
+      case 1600002: extension = readExtensionRequest(r, enter(r, end), extension); leave(r); break;
       default: skipField(r, tag, { end, type: InternalRaftRequest }); unknown = noteUnknown(r, start, unknown);
     }
   }
-  return { id, v2, range, put, deleteRange, txn, compaction, leaseGrant, leaseRevoke, alarm, leaseCheckpoint, header, authEnable, authDisable, authenticate, authStatus, authUserAdd, authUserDelete, authUserGet, authUserChangePassword, authUserGrantRole, authUserRevokeRole, authUserList, authRoleList, authRoleAdd, authRoleDelete, authRoleGet, authRoleGrantPermission, authRoleRevokePermission, clusterVersionSet, clusterMemberAttrSet, downgradeInfoSet, downgradeVersionTest, unknownFields: unknown === undefined ? undefined : joinUnknown(r, unknown, undefined), };
+  return { id, v2, range, put, deleteRange, txn, compaction, leaseGrant, leaseRevoke, alarm, leaseCheckpoint, header, authEnable, authDisable, authenticate, authStatus, authUserAdd, authUserDelete, authUserGet, authUserChangePassword, authUserGrantRole, authUserRevokeRole, authUserList, authRoleList, authRoleAdd, authRoleDelete, authRoleGet, authRoleGrantPermission, authRoleRevokePermission, clusterVersionSet, clusterMemberAttrSet, downgradeInfoSet, downgradeVersionTest, extension, unknownFields: unknown === undefined ? undefined : joinUnknown(r, unknown, undefined), };
 }
 
 /** Codec of etcdserverpb.InternalRaftRequest. */
@@ -5170,7 +5176,55 @@ export const InternalRaftRequest: Codec<InternalRaftRequest> = defineMessage<Int
   { number: 1301, protoName: "cluster_member_attr_set", localName: "clusterMemberAttrSet", goName: "ClusterMemberAttrSet", type: "message", repeated: false, packed: false, presence: "implicit", message: () => membershippb.ClusterMemberAttrSetRequest },
   { number: 1302, protoName: "downgrade_info_set", localName: "downgradeInfoSet", goName: "DowngradeInfoSet", type: "message", repeated: false, packed: false, presence: "implicit", message: () => membershippb.DowngradeInfoSetRequest },
   { number: 9900, protoName: "downgrade_version_test", localName: "downgradeVersionTest", goName: "DowngradeVersionTest", type: "message", repeated: false, packed: false, presence: "implicit", message: () => DowngradeVersionTestRequest },
+  { number: 200000, protoName: "extension", localName: "extension", goName: "Extension", type: "message", repeated: false, packed: false, presence: "implicit", message: () => ExtensionRequest },
 ], { create: createInternalRaftRequest, size: sizeInternalRaftRequest, write: writeInternalRaftRequest, read: readInternalRaftRequest });
+
+/** Message etcdserverpb.ExtensionRequest. */
+export interface ExtensionRequest {
+  kind: string;
+  payload: Uint8Array;
+}
+
+export function createExtensionRequest(init: Partial<ExtensionRequest> = {}): ExtensionRequest {
+  return {
+    kind: init.kind ?? "",
+    payload: init.payload ?? emptyBytes,
+  };
+}
+
+export function sizeExtensionRequest(message: ExtensionRequest): number {
+  let size = 0;
+  { const v = message.kind; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.payload; if (v.length > 0) { const n = v.length; size += 1 + sizeOfVarint32(n) + n; } }
+  return size;
+}
+
+export function writeExtensionRequest(message: ExtensionRequest, bytes: Uint8Array, end: number): number {
+  let p = end;
+  { const v = message.payload; if (v.length > 0) { p = writeBytes(bytes, p, v); bytes[--p] = 18; } }
+  { const v = message.kind; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
+  return p;
+}
+
+export function readExtensionRequest(r: Reader, end: number, base?: ExtensionRequest): ExtensionRequest {
+  let kind: string = base === undefined ? "" : base.kind;
+  let payload: Uint8Array = base === undefined ? emptyBytes : base.payload;
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 10: kind = readString(r, end); break;
+      case 18: payload = readBytes(r, end); break;
+      default: skipField(r, tag, { end, type: ExtensionRequest });
+    }
+  }
+  return { kind, payload, };
+}
+
+/** Codec of etcdserverpb.ExtensionRequest. */
+export const ExtensionRequest: Codec<ExtensionRequest> = defineMessage<ExtensionRequest>("etcdserverpb.ExtensionRequest", [
+  { number: 1, protoName: "kind", localName: "kind", goName: "Kind", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 2, protoName: "payload", localName: "payload", goName: "Payload", type: "bytes", repeated: false, packed: false, presence: "implicit" },
+], { create: createExtensionRequest, size: sizeExtensionRequest, write: writeExtensionRequest, read: readExtensionRequest });
 
 /** Message etcdserverpb.EmptyResponse. */
 export interface EmptyResponse {

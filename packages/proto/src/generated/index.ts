@@ -67,6 +67,7 @@ export {
   DowngradeResponse,
   DowngradeVersionTestRequest,
   EmptyResponse,
+  ExtensionRequest,
   FilterType,
   HashKVRequest,
   HashKVResponse,

@@ -119,6 +119,7 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   etcdserverpb.RangeStreamResponse,
   etcdserverpb.RequestHeader,
   etcdserverpb.InternalRaftRequest,
+  etcdserverpb.ExtensionRequest,
   etcdserverpb.EmptyResponse,
   etcdserverpb.InternalAuthenticateRequest,
   etcdserverpb.Request,

@@ -25,6 +25,8 @@ export interface AppliedResponses extends AuthResponses {
   clusterVersionSet: undefined;
   clusterMemberAttrSet: undefined;
   downgradeInfoSet: undefined;
+  /** The response depends on the kind; see `extension.ts`. */
+  extension: unknown;
   /** A v2 request, which is stored in the log without an InternalRaftRequest wrapper. */
   v2: V2Result;
 }

@@ -14,11 +14,14 @@
  *
  * The exception is this server's first release (commit 0d187ec). It skips carried requests and those about auth and downgrades, and would
  * diverge. It is sent the former unwrapped, and the latter not at all.
+ *
+ * An extension request (`extension.ts`) has no form for a member that does not advertise its kind, so replication to it pauses there.
  */
 import {
   AuthUserAddRequest,
   AuthUserChangePasswordRequest,
   DecodeError,
+  ExtensionRequest,
   membershippb,
   Request,
   wrapInternalRequest,
@@ -83,6 +86,19 @@ export function entriesForFirstRelease(entries: Entry[]): Entry[] | undefined {
 /** Returns whether a request changes state and this server's first release would skip it. */
 export function isSkippedByFirstRelease(field: LogRequest["field"]): boolean {
   return skippedByFirstRelease.has(field);
+}
+
+/** Returns the kind of the first extension request among the entries that is not in `supported`; undefined if there is none. */
+export function unsupportedExtensionIn(entries: Entry[], supported: readonly string[]): string | undefined {
+  let unsupported: string | undefined;
+  rewriteEntries(entries, (request, data) => {
+    if (request.field !== "extension") return data;
+    const { kind } = ExtensionRequest.decode(request.raw);
+    if (supported.includes(kind)) return data;
+    unsupported = kind;
+    return undefined;
+  });
+  return unsupported;
 }
 
 /** Applies `rewrite` to the data of each entry that may need conversion. Returns undefined if `rewrite` does so for any entry. */

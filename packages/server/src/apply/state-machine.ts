@@ -14,6 +14,7 @@ import {
   EMPTY_BYTES,
   EtcdError,
   type EtcdErrorCode,
+  ExtensionRequest,
   etcdError,
   type InternalRequestField,
   LeaseCheckpointRequest,
@@ -37,6 +38,7 @@ import type { Logger } from "../ports/index.ts";
 import type { V2Store } from "../v2/index.ts";
 import type { AppliedResponses, Outcome, RequestField } from "./applied-request.ts";
 import { createAuthAppliers, type EntryOrigin } from "./auth-machine.ts";
+import type { ExtensionApplier, ExtensionKind } from "./extension.ts";
 import { type KnownRequests, type LogRequest, readLogRequest } from "./log-request.ts";
 import type { CommittedChange } from "./membership-change.ts";
 import { type Growth, refusalByAlarm, txnGrowth } from "./refusal-by-alarm.ts";
@@ -58,7 +60,7 @@ export interface StateMachineParts {
 
 /** The apply function for each v3 request, by InternalRaftRequest field. */
 type Appliers = {
-  [Field in Exclude<RequestField, "v2">]: (raw: Uint8Array, from: EntryOrigin) => AppliedResponses[Field];
+  [Field in Exclude<RequestField, "v2" | "extension">]: (raw: Uint8Array, from: EntryOrigin) => AppliedResponses[Field];
 };
 
 type KeyField = "put" | "deleteRange" | "txn" | "compaction" | "leaseGrant" | "leaseRevoke" | "leaseCheckpoint";
@@ -75,6 +77,7 @@ export class StateMachine {
   readonly #parts: StateMachineParts;
   readonly #appliers: Appliers;
   readonly #v2: V2Machine;
+  readonly #extensions = new Map<string, ExtensionApplier>();
 
   constructor(parts: StateMachineParts) {
     this.#parts = parts;
@@ -84,6 +87,11 @@ export class StateMachine {
       ...this.#createClusterAppliers(),
       ...createAuthAppliers(parts.auth, { log: parts.log, header: () => this.#header() }),
     };
+  }
+
+  /** Registers the applier of a kind of entry that only etcd-ts knows. Call it before any entry is applied. */
+  extend(kind: ExtensionKind, applier: ExtensionApplier): void {
+    this.#extensions.set(kind, applier);
   }
 
   /**
@@ -100,11 +108,22 @@ export class StateMachine {
     if (field === undefined) throw new UnknownRequestError(data);
     if (field in withoutEffect) return [id, { error: undefined, response: undefined }, field];
     try {
-      const response = this.#appliers[field as keyof Appliers](raw, { username, authRevision, index });
+      const from = { username, authRevision, index };
+      const response =
+        field === "extension"
+          ? this.#applyExtension(raw, from, data)
+          : this.#appliers[field as keyof Appliers](raw, from);
       return [id, { error: undefined, response }, field];
     } catch (error) {
       return [id, refused(error), field];
     }
+  }
+
+  #applyExtension(raw: Uint8Array, from: EntryOrigin, data: Uint8Array): unknown {
+    const { kind, payload } = ExtensionRequest.decode(raw);
+    const applier = this.#extensions.get(kind);
+    if (applier === undefined) throw new UnknownRequestError(data);
+    return applier(payload, from);
   }
 
   #applyV2(request: Request, index: number): Outcome {

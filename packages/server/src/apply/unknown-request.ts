@@ -16,7 +16,8 @@ export class UnknownRequestError extends Error {
 
 function kindOf(data: Uint8Array): string {
   try {
-    const tag = InternalRaftRequest.decode(data).unknownFields;
+    const { unknownFields: tag, extension } = InternalRaftRequest.decode(data);
+    if (extension !== undefined) return `extension request ${JSON.stringify(extension.kind)}`;
     return tag === undefined ? "no request" : `request ${numberIn(tag)} of InternalRaftRequest`;
   } catch (error) {
     if (error instanceof DecodeError) return "no request";

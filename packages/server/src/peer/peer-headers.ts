@@ -2,6 +2,7 @@
  * The headers by which members identify themselves to each other, and the checks that decide whether two may talk:
  * same cluster, versions that can live together. Texts and status codes are etcd's, because Go members act on them.
  */
+import { extensionKinds } from "../apply/index.ts";
 import { compareMinor } from "../lib/compare-minor.ts";
 import { formatId } from "../membership/index.ts";
 import {
@@ -16,6 +17,10 @@ import {
 export const minClusterVersion = "3.0.0";
 /** Version of a member that does not send one. */
 const oldestVersion = "2.0.0";
+
+/** Lists the kinds of extension requests that a member can apply. */
+const extensionsHeader = "x-server-extensions";
+const ownExtensions = { [extensionsHeader]: extensionKinds.join(",") };
 
 /** Texts that Go members compare with. */
 export const refusals = {
@@ -34,6 +39,7 @@ export function requestHeaders(self: PeerIdentity): Record<string, string> {
     "X-Server-From": formatId(self.memberId),
     "X-Server-Version": self.version,
     [releaseHeader]: self.version,
+    ...ownExtensions,
     "X-Min-Cluster-Version": minClusterVersion,
     "X-Etcd-Cluster-ID": formatId(self.clusterId),
     "X-PeerURLs": self.advertisePeerUrls.join(","),
@@ -43,13 +49,14 @@ export function requestHeaders(self: PeerIdentity): Record<string, string> {
 /** The headers of every answer. */
 export function answerHeaders(self: PeerIdentity): Record<string, string> {
   const version = { "X-Server-Version": self.version, [releaseHeader]: self.version };
-  return { "X-Etcd-Cluster-ID": formatId(self.clusterId), ...version };
+  return { "X-Etcd-Cluster-ID": formatId(self.clusterId), ...version, ...ownExtensions };
 }
 
 /** Reads from the headers of a request or an answer what a member runs; undefined when it does not say. */
 export function releaseIn(headers: LinkHeaders): PeerRelease | undefined {
   const ours = headers[releaseHeader];
-  if (ours !== undefined) return { version: ours, isOurs: true };
+  const extensions = headers[extensionsHeader]?.split(",");
+  if (ours !== undefined) return { version: ours, isOurs: true, ...(extensions && { extensions }) };
   const version = headers["x-server-version"];
   return version === undefined ? undefined : { version, isOurs: false };
 }

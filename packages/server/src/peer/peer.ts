@@ -4,7 +4,7 @@
  * that the reading side decides by which connection it wants to be reached.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
-import { entriesForFirstRelease, entriesForRelease } from "../apply/index.ts";
+import { entriesForFirstRelease, entriesForRelease, unsupportedExtensionIn } from "../apply/index.ts";
 import { formatGoDuration } from "../lib/go-duration.ts";
 import { formatId } from "../membership/index.ts";
 import {
@@ -153,20 +153,25 @@ export class Peer {
   #readable(message: Message): Message | undefined {
     // One that went away may come back as another release.
     const release = this.#release.connected;
+    const unsupported = unsupportedExtensionIn(message.entries, release?.extensions ?? []);
+    if (unsupported !== undefined) {
+      if (release !== undefined) this.#warnOfWithholding(unsupported);
+      return undefined;
+    }
     const isFirstRelease = release?.isFirstRelease === true;
     if (release?.isOurs === true && !isFirstRelease) return message;
     const entries = isFirstRelease
       ? entriesForFirstRelease(message.entries)
       : entriesForRelease(message.entries, release?.version);
     if (entries === message.entries) return message;
-    if (entries === undefined && isFirstRelease) this.#warnOfWithholding();
+    if (entries === undefined && isFirstRelease) this.#warnOfWithholding("auth or downgrade");
     return entries && { ...message, entries };
   }
 
-  #warnOfWithholding(): void {
+  #warnOfWithholding(kind: string): void {
     if (this.#hasWarnedOfWithholding) return;
     this.#hasWarnedOfWithholding = true;
-    this.#parts.log.warn("paused replication to a member whose release cannot apply auth or downgrade requests", {
+    this.#parts.log.warn(`paused replication to a member whose release cannot apply ${kind} requests`, {
       "remote-peer-id": formatId(this.#parts.remote),
       advice: "upgrade that member",
     });

@@ -124,7 +124,9 @@ export const peerNetworkContract: readonly PeerNetworkCase[] = [
     async run({ one, two, until }, assert) {
       two.network.send({ ...numbered(1), from: 2n, to: 1n });
       await until(() => one.messages.length === 1);
-      assert.deepEqual(one.network.releaseOf(2n), { version: "3.7.1", isOurs: true });
+      const { extensions, ...release } = one.network.releaseOf(2n) ?? {};
+      assert.deepEqual(release, { version: "3.7.1", isOurs: true });
+      assert.equal(extensions?.includes("quota"), true);
       assert.equal(one.network.releaseOf(9n), undefined);
     },
   },

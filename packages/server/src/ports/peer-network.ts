@@ -82,6 +82,8 @@ export interface PeerRelease {
   readonly isOurs: boolean;
   /** Set for this server's first release (commit 0d187ec), which silently skips entries that it does not know: auth, downgrades, carried ones. */
   readonly isFirstRelease?: true;
+  /** The kinds of extension requests that the peer can apply (`apply/extension.ts`); absent if it advertises none. */
+  readonly extensions?: readonly string[];
 }
 
 /** Sends requests by URL, including to members that are not peers yet. */

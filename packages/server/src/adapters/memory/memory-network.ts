@@ -5,6 +5,7 @@
  * modified once sent.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
+import { extensionKinds } from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
 import type {
   Clock,
@@ -135,7 +136,7 @@ export class MemoryNetwork {
   /** Returns the release that this member runs, or last ran. */
   releaseOf(id: bigint): PeerRelease | undefined {
     const end = this.#ends.get(id);
-    return end && { version: end.self.version, isOurs: true };
+    return end && { version: end.self.version, isOurs: true, extensions: extensionKinds };
   }
 
   /** Returns the receiver of this member; undefined unless it is running. */

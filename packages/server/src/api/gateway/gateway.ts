@@ -7,7 +7,8 @@ import { EtcdError, grpcCodes, type MethodInfo, services } from "@etcd-ts/proto"
 import { type GrpcStatus, Metadata } from "@etcd-ts/wire";
 import { joined } from "../../lib/bytes.ts";
 import type { HttpRequest, HttpResponse, HttpRoute, Logger } from "../../ports/index.ts";
-import { type Caller, type CallObserver, LocalCallError, type LocalCalls } from "../v3/index.ts";
+import { retryAfterHeader } from "../http/index.ts";
+import { type Caller, type CallObserver, LocalCallError, type LocalCalls, retryDelayOf } from "../v3/index.ts";
 import { type GatewayDialect, gatewayOf37 } from "./gateway-dialect.ts";
 import { JsonFieldError } from "./json-reader.ts";
 import { JsonSyntaxError } from "./json-values.ts";
@@ -59,7 +60,8 @@ export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: G
       if (status === unforeseen) log.error("request failed unexpectedly", { path: request.path, error: String(error) });
       const { code, message } = status;
       const body = JSON.stringify({ error: message, message, code });
-      return { status: dialect.httpStatusOf(code), headers: jsonHeaders, body };
+      const headers = { ...jsonHeaders, ...retryAfterHeader(retryDelayOf(status)) };
+      return { status: dialect.httpStatusOf(code), headers, body };
     });
   };
 }
@@ -137,7 +139,7 @@ async function* lines(
 }
 
 /** Headers that become the call's metadata: the token, and whatever stands behind `Grpc-Metadata-`. */
-function callerOf({ headers, remoteAddress }: HttpRequest): Pick<Caller, "metadata" | "peer"> {
+function callerOf({ headers, remoteAddress, tls }: HttpRequest): Pick<Caller, "metadata" | "peer"> {
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(headers)) {
     if (value === undefined || !/^[\x20-\x7e]*$/.test(value)) continue;
@@ -145,7 +147,8 @@ function callerOf({ headers, remoteAddress }: HttpRequest): Pick<Caller, "metada
     else if (/^grpc-metadata-[0-9a-z_.-]+$/.test(name)) metadata.addWire(name.slice("grpc-metadata-".length), value);
   }
   // As in etcd, a certificate is no login here: only the token counts.
-  return { metadata: metadata.seal(), peer: { address: remoteAddress, tls: undefined } };
+  const gateway = { commonName: tls?.clientCommonName ?? "" };
+  return { metadata: metadata.seal(), peer: { address: remoteAddress, tls: undefined, gateway } };
 }
 
 const unforeseen: GrpcStatus = { code: grpcCodes.internal, message: "internal error" };

@@ -52,3 +52,8 @@ export function failureAnswer(failure: V2Failure, headers: Readonly<Record<strin
   const { message, http } = v2Errors[failure.code];
   return jsonAnswer(http, failureBody(failure, message), { ...headers, "X-Etcd-Index": String(failure.index) });
 }
+
+/** Returns the `Retry-After` header for a delay, rounded up to whole seconds; no header without a delay. */
+export function retryAfterHeader(delayMs: number | undefined): Record<string, string> {
+  return delayMs === undefined ? {} : { "Retry-After": String(Math.max(1, Math.ceil(delayMs / 1000))) };
+}

@@ -8,6 +8,7 @@ export {
   pageNotFound,
   plainError,
   refuseMethod,
+  retryAfterHeader,
 } from "./answers.ts";
 export { type BasicCredentials, parseBasicCredentials } from "./basic-credentials.ts";
 export type { CorsForm } from "./cors.ts";

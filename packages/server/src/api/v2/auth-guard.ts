@@ -55,6 +55,19 @@ export class V2AuthGuard {
     return (await this.#userOf(request)) !== undefined;
   }
 
+  /** Returns the user of a request if its credentials are known to be right without computing a hash, and otherwise "". */
+  knownUserOf(request: HttpRequest): string {
+    if (!this.#store.isEnabled) return "";
+    const header = request.headers["authorization"];
+    if (header === undefined) {
+      const name = this.#trustsCertificates ? (request.tls?.clientCommonName ?? "") : "";
+      return name !== "" && this.#store.user(name) !== undefined ? name : "";
+    }
+    const { name = "", password = "" } = parseBasicCredentials(header) ?? {};
+    const hash = name === "" ? undefined : this.#store.user(name)?.password;
+    return hash !== undefined && this.#remembered.has(`${hash}\n${password}`) ? name : "";
+  }
+
   async #mayAccess(request: HttpRequest, access: KeyAccess): Promise<boolean> {
     const writes = access.writes ?? (request.method !== "GET" && request.method !== "HEAD");
     const user = await this.#userOf(request);

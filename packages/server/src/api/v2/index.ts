@@ -6,6 +6,7 @@ export { V2AuthStore } from "./auth-store.ts";
 export { withBusyAnswer } from "./busy-answer.ts";
 export type { V2MemberParts } from "./create-v2-member.ts";
 export { createV2Member, v2MemberOf } from "./create-v2-member.ts";
+export { withAdmission } from "./http-admission.ts";
 export { asPagesOf23 } from "./pages-of-v2-3.ts";
 export { createPeerMembers } from "./peer-pages.ts";
 export { propose } from "./propose.ts";

@@ -1,12 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RangeRequest, services } from "@etcd-ts/proto";
+import { PutRequest, RangeRequest, RequestOp, services, TxnRequest } from "@etcd-ts/proto";
 import { Metadata, type StreamCall, type UnaryCall } from "@etcd-ts/wire";
+import { Admission } from "../../member/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { CallGate } from "./call-gate.ts";
 
 const { KV, Watch, Lease, Maintenance, Cluster } = services;
 const noBytes: Uint8Array = new Uint8Array(0);
+const client = { user: "", commonName: "", address: "10.0.0.1" };
 const required = Metadata.of([["hasleader", "true"]]);
 
 function fixture() {
@@ -21,11 +23,18 @@ function fixture() {
   const member = {
     isLearner: false,
     leaderId: 1n,
+    admission: new Admission(),
     auth: { store: { onEnabled() {}, user: () => undefined } },
     linearizableRead() {},
     cluster: { leaders },
   };
-  const callers = { isEnabled: false, learn: () => undefined, mustBeKnown() {}, mustBeRoot() {} };
+  const callers = {
+    isEnabled: false,
+    clientOf: () => client,
+    learn: () => undefined,
+    mustBeKnown() {},
+    mustBeRoot() {},
+  };
   const gate = new CallGate(
     { unary: (path, handler) => void unary.set(path, handler), stream: (path, run) => void streams.set(path, run) },
     { member, callers, log: silentLogger },
@@ -120,4 +129,20 @@ test("a member that stops ends the streams that would last, and lets the others 
   gate.endStreams();
   for (const { seen } of lasting) assert.deepEqual(seen, ["handled", "etcdserver: server stopped", "cancelled"]);
   for (const { seen } of finite) assert.deepEqual(seen, ["handled"]);
+});
+
+test("admission checks run before the handler, and observers see refusals", () => {
+  const { member, ask, open } = fixture();
+  const seen: string[] = [];
+  member.admission.addCheck(({ kind }) => (kind === "read" ? undefined : { code: 8, message: `no ${kind}` }));
+  member.admission.addObserver((request, { code }) => void seen.push(`${request.client.address} ${code}`));
+  const txn = (...ops: Partial<RequestOp>[]) => ({
+    message: TxnRequest.encode(TxnRequest.create({ success: ops.map((op) => RequestOp.create(op)) })),
+  });
+  const [read, write] = [{ requestRange: RangeRequest.create() }, { requestPut: PutRequest.create() }];
+  assert.equal(ask(KV.Txn.path, txn(read)), "handled");
+  assert.equal(ask(KV.Txn.path, txn(write)), "no write");
+  assert.equal(ask(KV.Txn.path, txn(read, write)), "no write");
+  assert.deepEqual(open(Lease.LeaseKeepAlive.path).seen, ["no keepAlive"]);
+  assert.deepEqual(seen, ["10.0.0.1 8", "10.0.0.1 8", "10.0.0.1 8"]);
 });

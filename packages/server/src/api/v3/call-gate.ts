@@ -5,6 +5,7 @@
  * - With `hasleader: true` metadata, a unary call is rejected while there is no leader, and a stream is ended after
  *   three election timeouts without one.
  * - method-rules.ts defines the authorization that each method requires.
+ * - The checks of `Admission` (rate limits, load shedding) run last, and its observers see the result of every call.
  *
  * There are two differences from etcd. A stream that is opened during an election waits, where etcd rejects it:
  * rejected clients stop watching permanently, and a graceful shutdown makes them reconnect exactly during an election.
@@ -15,11 +16,14 @@
 import { type EtcdError, etcdError, grpcCodes, RangeRequest, services } from "@etcd-ts/proto";
 import type { GrpcServer, ServerCall, StreamCall, UnaryCall } from "@etcd-ts/wire";
 import { PlacedList } from "../../lib/placed-list.ts";
+import type { Admission } from "../../member/index.ts";
 import type { Logger } from "../../ports/index.ts";
+import { type AdmittedCallParts, AdmittedStream, AdmittedUnary } from "./admitted-call.ts";
 import type { Callers } from "./callers.ts";
 import { EndableStream } from "./endable-stream.ts";
-import { failCall, statusOf } from "./fail-call.ts";
+import { failCall, statusOf, statusOfRefusal } from "./fail-call.ts";
 import { isProposedWithoutUser, type MethodRule, ruleOf } from "./method-rules.ts";
+import { kindOf, kindOfTxn } from "./request-kinds.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** The part of a gRPC server that registers method handlers. */
@@ -35,13 +39,14 @@ export interface V3Handlers {
 export interface GateMember {
   readonly isLearner: boolean;
   readonly leaderId: bigint;
+  readonly admission: Pick<Admission, "admit" | "finish">;
   readonly auth: { readonly store: Pick<V3Member["auth"]["store"], "onEnabled" | "user"> };
   linearizableRead(done: (error?: Error) => void): void;
   readonly cluster: { readonly leaders: Pick<V3Member["cluster"]["leaders"], "onMissing" | "isMissing"> };
 }
 
 /** The part of `Callers` that authorizes a call before its handler runs. */
-export type GateCallers = Pick<Callers, "isEnabled" | "learn" | "mustBeKnown" | "mustBeRoot">;
+export type GateCallers = Pick<Callers, "isEnabled" | "clientOf" | "learn" | "mustBeKnown" | "mustBeRoot">;
 
 /** Dependencies of the gate. The logger records unexpected exceptions from handlers. */
 export interface CallGateParts {
@@ -62,6 +67,7 @@ export class CallGate implements V3Methods {
   readonly #member: GateMember;
   readonly #callers: GateCallers;
   readonly #log: Logger;
+  readonly #reporting: AdmittedCallParts;
   readonly #unary = new Map<string, (call: UnaryCall) => void>();
   readonly #stream = new Map<string, (call: StreamCall) => void>();
   /** All registered handlers, for in-process calls. */
@@ -73,6 +79,7 @@ export class CallGate implements V3Methods {
     this.#member = member;
     this.#callers = callers;
     this.#log = log;
+    this.#reporting = { admission: member.admission, clientOf: (call) => callers.clientOf(call) };
     member.cluster.leaders.onMissing(() => {
       for (const stream of this.#streams.all()) if (needsLeader(stream)) stream.lose(statusOf(etcdError("noLeader")));
     });
@@ -83,7 +90,9 @@ export class CallGate implements V3Methods {
 
   /** Registers the handler of a method; what it throws becomes the call's error. */
   unary(path: string, handler: (call: UnaryCall) => void): void {
-    const guarded = (call: UnaryCall) => {
+    const guarded = (call: AdmittedUnary) => {
+      const refusal = this.#member.admission.admit(call);
+      if (refusal !== undefined) return call.fail(statusOfRefusal(refusal));
       try {
         handler(call);
       } catch (error) {
@@ -91,9 +100,11 @@ export class CallGate implements V3Methods {
       }
     };
     const refuse = (call: UnaryCall, status: { code: number; message: string }) => call.fail(status);
-    const route: Route<UnaryCall> = { rule: ruleOf(path), handler: guarded, refuse };
+    const route: Route<AdmittedUnary> = { rule: ruleOf(path), handler: guarded, refuse };
     const isUnnamed = isProposedWithoutUser(path);
-    const checked = (call: UnaryCall) => {
+    const [kind, isTxn] = [kindOf(path), path === services.KV.Txn.path];
+    const checked = (received: UnaryCall) => {
+      const call = new AdmittedUnary(received, isTxn ? kindOfTxn(received.message) : kind, this.#reporting);
       const isLeaderless = this.#member.leaderId === 0n;
       const refusal = this.#refusalOf(call, { isLeaderless, isForLearner: () => isForLearners(call) });
       if (refusal !== undefined) call.fail(statusOf(refusal));
@@ -107,13 +118,18 @@ export class CallGate implements V3Methods {
 
   /** Registers the handler of a streaming method. */
   stream(path: string, handler: (call: StreamCall) => void): void {
-    const tracked = (call: StreamCall) => handler(this.#track(call));
-    const route: Route<StreamCall> = {
+    const tracked = (call: AdmittedStream) => {
+      const refusal = this.#member.admission.admit(call);
+      if (refusal === undefined) handler(this.#track(call));
+      else call.end(statusOfRefusal(refusal));
+    };
+    const route: Route<AdmittedStream> = {
       rule: ruleOf(path),
       handler: tracked,
       refuse: (call, status) => call.end(status),
     };
-    const checked = (call: StreamCall) => {
+    const checked = (received: StreamCall) => {
+      const call = new AdmittedStream(received, kindOf(path), this.#reporting);
       const isLeaderless = this.#member.cluster.leaders.isMissing;
       const isForLearner = () => path === services.Maintenance.Snapshot.path;
       const refusal = this.#refusalOf(call, { isLeaderless, isForLearner });
@@ -154,7 +170,7 @@ export class CallGate implements V3Methods {
   }
 
   /** Once root exists, `auth enable` may be committed but not yet applied here, so wait for a read index before deciding. */
-  #authorizeCaughtUp(call: UnaryCall, route: Route<UnaryCall>): void {
+  #authorizeCaughtUp(call: AdmittedUnary, route: Route<AdmittedUnary>): void {
     this.#member.linearizableRead((error) => {
       if (error !== undefined) route.refuse(call, statusOf(error));
       else if (this.#callers.isEnabled) this.#authorize(call, route);

@@ -8,10 +8,18 @@ export interface CallObserver {
   readonly clock: Pick<Clock, "nowMs">;
 }
 
+/** The connection of a call, and how an in-process call came about. */
+export interface CallPeer extends PeerInfo {
+  /** Set for a call of the JSON gateway. There a certificate is no login, so it is given here and not in `tls`. */
+  readonly gateway?: { readonly commonName: string };
+  /** Set for a call that is a step of another call. */
+  readonly isNested?: true;
+}
+
 /** The identity and cancellation signal of an in-process call. */
 export interface Caller {
   readonly metadata: Metadata;
-  readonly peer: PeerInfo;
+  readonly peer: CallPeer;
   /** Aborted when the client no longer waits for the response. */
   readonly signal: ClientSignal;
   /** Records metrics for the calls; absent if they are part of an outer call that is already counted. */

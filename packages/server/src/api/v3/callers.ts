@@ -8,6 +8,8 @@
 import { etcdError, type TxnRequest } from "@etcd-ts/proto";
 import type { Metadata, ServerCall } from "@etcd-ts/wire";
 import { type Auth, type AuthRefusal, type NamedKeys, nobody, type Requester } from "../../auth/index.ts";
+import { type Client, clientAddressOf } from "../../member/index.ts";
+import type { CallPeer } from "./caller.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 import type { LocalLogins } from "./local-logins.ts";
 
@@ -27,6 +29,8 @@ export class Callers {
   readonly #tokens: CallerTokens;
   readonly #trustsCertificates: boolean;
   readonly #local: LocalLogins | undefined;
+  /** The client that each connection was last used by. */
+  readonly #clients = new WeakMap<CallPeer, Client>();
 
   constructor(auth: Auth, options: CallersOptions) {
     this.#local = options.local;
@@ -54,6 +58,26 @@ export class Callers {
     const requester = this.#tokens.requesterOf(token) ?? this.#local?.requesterOf(token, call.path);
     if (requester === undefined) throw etcdError("invalidAuthToken");
     return requester;
+  }
+
+  /** Returns who makes a call; its user is empty unless the credentials are valid. Successive calls of one client share the object. */
+  clientOf(call: Calling): Client {
+    const user = this.#userOf(call);
+    const peer: CallPeer = call.peer;
+    const known = this.#clients.get(peer);
+    if (known?.user === user) return known;
+    const certified = peer.tls?.isVerified === true ? peer.tls.certificate : peer.gateway;
+    const address = known?.address ?? clientAddressOf(peer.address);
+    const client = { user, commonName: certified?.commonName ?? "", address };
+    this.#clients.set(peer, client);
+    return client;
+  }
+
+  #userOf(call: Calling): string {
+    if (!this.#auth.store.isEnabled) return "";
+    const token = tokenIn(call.metadata);
+    if (token === undefined) return this.#certified(call).username;
+    return this.#tokens.requesterOf(token)?.username ?? this.#local?.userOf(token) ?? "";
   }
 
   /** Requires the caller to be an authenticated user. */

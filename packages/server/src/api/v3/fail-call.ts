@@ -6,7 +6,9 @@
  * returned as Internal without details.
  */
 import { DecodeError, EtcdError, grpcCodes } from "@etcd-ts/proto";
+import { type GrpcStatus, Metadata } from "@etcd-ts/wire";
 import { messageWithShortage, shortageOf } from "../../lib/shortage.ts";
+import type { Refusal } from "../../member/index.ts";
 import type { Logger } from "../../ports/index.ts";
 
 /** A call that can be failed. */
@@ -43,4 +45,19 @@ export function statusOf(error: unknown): { code: number; message: string } {
   }
   if (shortageOf(error) !== undefined) return { code: grpcCodes.unknown, message: messageWithShortage(error) };
   return { code: grpcCodes.internal, message: "internal error" };
+}
+
+/** The trailer in which a gRPC server tells clients how long to wait before a retry (gRFC A6). */
+const retryTrailer = "grpc-retry-pushback-ms";
+
+/** The gRPC status of a refusal, with its retry delay as a trailer. */
+export function statusOfRefusal({ code, message, retryAfterMs }: Refusal): GrpcStatus {
+  if (retryAfterMs === undefined) return { code, message };
+  return { code, message, metadata: Metadata.of([[retryTrailer, String(Math.ceil(retryAfterMs))]]) };
+}
+
+/** Returns the retry delay that `statusOfRefusal` put in a status, if any. */
+export function retryDelayOf({ metadata }: GrpcStatus): number | undefined {
+  const delay = metadata?.get(retryTrailer);
+  return delay === undefined ? undefined : Number(delay);
 }

@@ -1,4 +1,5 @@
 export type { Caller, CallObserver } from "./caller.ts";
+export { retryDelayOf } from "./fail-call.ts";
 export { LocalCallError, LocalCalls } from "./local-calls.ts";
 export { type LoginParts, registerV3, tokensOf, type V3Parts } from "./register-v3.ts";
 export { RootLogin, type RootLoginParts } from "./root-login.ts";

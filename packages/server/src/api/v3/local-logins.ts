@@ -50,10 +50,15 @@ export class LocalLogins {
     return token;
   }
 
+  /** Returns the name of the user of a valid local token, or undefined. */
+  userOf(token: string): string | undefined {
+    if (!this.isActive || this.#member.auth.store.revision !== this.#authRevision) return undefined;
+    return this.#tokens.use(token);
+  }
+
   /** Returns the user of a valid local token, or undefined. Throws "no leader" if the token does not cover the method. */
   requesterOf(token: string, path: string | undefined): Requester | undefined {
-    if (!this.isActive || this.#member.auth.store.revision !== this.#authRevision) return undefined;
-    const username = this.#tokens.use(token);
+    const username = this.userOf(token);
     if (username === undefined) return undefined;
     if (path === undefined || !allowedPaths.has(path)) throw etcdError("noLeader");
     return { username, authRevision: this.#authRevision };

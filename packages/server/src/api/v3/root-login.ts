@@ -23,6 +23,8 @@ const decoder = new TextDecoder();
 /** Authenticates HTTP requests as root. Reads only this member's local state and proposes nothing. */
 export class RootLogin {
   readonly #parts: RootLoginParts;
+  /** The password that was last verified for each user, with the hash that it matched. */
+  readonly #verified = new Map<string, { readonly hash: string; readonly password: string }>();
 
   constructor(parts: RootLoginParts) {
     this.#parts = parts;
@@ -54,6 +56,17 @@ export class RootLogin {
       : this.#isRootPassword(basic, request);
   }
 
+  /** Returns the user of a request if its credentials are known to be right without computing a hash, and otherwise "". */
+  knownUserOf(request: HttpRequest): string {
+    if (!this.isEnabled) return "";
+    const header = request.headers["authorization"];
+    if (header === undefined) return this.#parts.trustsCertificates ? (request.tls?.clientCommonName ?? "") : "";
+    const basic = parseBasicCredentials(header);
+    if (basic === undefined) return this.#parts.tokens.requesterOf(header.replace(/^Bearer /i, ""))?.username ?? "";
+    const verified = this.#verified.get(basic.name);
+    return verified?.password === basic.password && verified.hash === this.#rootHashOf(basic.name) ? basic.name : "";
+  }
+
   async #isRootToken(token: string): Promise<boolean> {
     const { tokens } = this.#parts;
     await tokens.learn(token);
@@ -69,7 +82,9 @@ export class RootLogin {
     const hash = this.#rootHashOf(name);
     if (hash === undefined) return false;
     const isWanted = () => !(request.connectionSignal ?? request.signal).aborted;
-    return (await passwords.matches(password, hash, isWanted)) && this.#rootHashOf(name) === hash;
+    const isRight = (await passwords.matches(password, hash, isWanted)) && this.#rootHashOf(name) === hash;
+    if (isRight) this.#verified.set(name, { hash, password });
+    return isRight;
   }
 
   /** Returns the password hash of a user who has the role `root` and a password. */

@@ -32,7 +32,7 @@ export function serveForCaller<Request, Response>(
 
 /** Returns the identity of a call for further in-process calls, which `signal` cancels. */
 export function callerOf({ metadata, peer }: ServerCall, signal: AbortSignal): Caller {
-  return { metadata, peer, signal };
+  return { metadata, peer: { ...peer, isNested: true }, signal };
 }
 
 /** Returns the gRPC status for the failure of an inner call. */

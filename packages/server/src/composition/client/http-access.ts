@@ -2,11 +2,11 @@
  * Assembles authentication for the HTTP APIs on all listeners of a member, and warns about APIs that stay unprotected.
  */
 import { PasswordChecks } from "../../adapters/index.ts";
-import { AccessGate, AuthBarrier, type GatedRoutes, type V2Auth } from "../../api/v2/index.ts";
+import { AccessGate, AuthBarrier, type GatedRoutes, type V2Auth, withAdmission } from "../../api/v2/index.ts";
 import { type LoginParts, RootLogin, type RootLoginParts } from "../../api/v3/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import type { Member } from "../../member/index.ts";
-import type { Clock, HttpHandler, Logger, Timer } from "../../ports/index.ts";
+import type { Clock, HttpHandler, HttpRequest, Logger, Timer } from "../../ports/index.ts";
 
 /** The member, its v2 and v3 authentication state, and dependencies. */
 export interface HttpAccessParts {
@@ -40,6 +40,7 @@ const warningTexts = {
 export class HttpAccess {
   readonly #parts: HttpAccessParts;
   readonly #gate: AccessGate;
+  readonly #userOf: (request: HttpRequest) => string;
   #logged: readonly string[] = [];
   #timer: Timer | undefined;
 
@@ -55,13 +56,16 @@ export class HttpAccess {
       linearizableRead: (done) => member.linearizableRead(done),
     });
     this.#gate = new AccessGate({ clusterId: member.clusterId, v3, v2: v2Auth.guard, barrier, clock, log });
+    this.#userOf = (request) => v2Auth.guard.knownUserOf(request) || v3.knownUserOf(request);
     // Clients poll again when a watch ends, and are then authorized.
     if (!parts.config.unsafeAuthV3Only) member.auth.store.onEnabled(() => member.v2.endWatches());
   }
 
-  /** Wraps a handler with the access rules of its routes, unless `--unsafe-auth-v3-only` is set. */
+  /** Wraps a handler with the member's admission checks and, unless `--unsafe-auth-v3-only` is set, the access rules of its routes. */
   protect(handler: HttpHandler, routes: GatedRoutes): HttpHandler {
-    return this.#parts.config.unsafeAuthV3Only ? handler : this.#gate.protect(handler, routes);
+    const { config, member } = this.#parts;
+    const gated = config.unsafeAuthV3Only ? handler : this.#gate.protect(handler, routes);
+    return withAdmission(gated, { admission: member.admission, rules: routes.rules, userOf: this.#userOf });
   }
 
   /** Calls `run` whenever v3 authentication is enabled and thereby closes a v2 API that was open. */

@@ -1,0 +1,202 @@
+/** Wrappers that present a v3 call to `Admission` as a `ClientRequest`, and report its result when the handler responds. */
+import { grpcCodes } from "@etcd-ts/proto";
+import type {
+  EncodeMessage,
+  GrpcStatus,
+  Metadata,
+  ReplyPieces,
+  ServerCall,
+  StreamCall,
+  UnaryCall,
+} from "@etcd-ts/wire";
+import type { Admission, Client, ClientRequest, RequestKind, RequestResult } from "../../member/index.ts";
+import type { CallPeer } from "./caller.ts";
+
+/** Where calls are reported, and how their clients are identified. */
+export interface AdmittedCallParts {
+  readonly admission: Pick<Admission, "finish">;
+  clientOf(call: ServerCall): Client;
+}
+
+const canceled: RequestResult = { code: grpcCodes.canceled, message: "context canceled", responseBytes: 0 };
+
+/** The part that unary and streaming calls share. */
+abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, ClientRequest {
+  readonly kind: RequestKind;
+  protected readonly call: Call;
+  readonly #parts: AdmittedCallParts;
+  #client: Client | undefined = undefined;
+  #isFinished = false;
+
+  constructor(call: Call, kind: RequestKind, parts: AdmittedCallParts) {
+    this.call = call;
+    this.kind = kind;
+    this.#parts = parts;
+  }
+
+  abstract get message(): Uint8Array | undefined;
+
+  abstract onCancel(run: () => void): void;
+
+  /** Identified on first use, which is after the gate has resolved the call's token. */
+  get client(): Client {
+    this.#client ??= this.#parts.clientOf(this.call);
+    return this.#client;
+  }
+
+  get api(): "grpc" | "json" {
+    return this.peer.gateway === undefined ? "grpc" : "json";
+  }
+
+  get isNested(): boolean {
+    return this.peer.isNested === true;
+  }
+
+  get http(): undefined {
+    return undefined;
+  }
+
+  get method(): string {
+    return this.call.path;
+  }
+
+  get path(): string {
+    return this.call.path;
+  }
+
+  get metadata(): Metadata {
+    return this.call.metadata;
+  }
+
+  get peer(): CallPeer {
+    return this.call.peer;
+  }
+
+  get deadlineMs(): number | undefined {
+    return this.call.deadlineMs;
+  }
+
+  get cancelled(): boolean {
+    return this.call.cancelled;
+  }
+
+  protected finish(result: RequestResult): void {
+    if (this.#isFinished) return;
+    this.#isFinished = true;
+    this.#parts.admission.finish(this, result);
+  }
+}
+
+/** A unary call whose response is reported to the observers. */
+export class AdmittedUnary extends AdmittedCall<UnaryCall> implements UnaryCall {
+  get message(): Uint8Array {
+    return this.call.message;
+  }
+
+  get observedAs(): string | undefined {
+    return this.call.observedAs;
+  }
+
+  set observedAs(label: string | undefined) {
+    this.call.observedAs = label;
+  }
+
+  onCancel(run: () => void): void {
+    this.call.onCancel(() => {
+      this.finish(canceled);
+      run();
+    });
+  }
+
+  reply(response: Uint8Array, trailers?: Metadata): void {
+    this.#succeed(response.length, response);
+    this.call.reply(response, trailers);
+  }
+
+  replyWith(sizeBytes: number, encode: EncodeMessage): void {
+    this.#succeed(sizeBytes, undefined);
+    this.call.replyWith(sizeBytes, encode);
+  }
+
+  replyInPieces(sizeBytes: number): ReplyPieces {
+    this.#succeed(sizeBytes, undefined);
+    return this.call.replyInPieces(sizeBytes);
+  }
+
+  fail(status: GrpcStatus): void {
+    this.finish({ code: status.code, message: status.message, responseBytes: 0 });
+    this.call.fail(status);
+  }
+
+  #succeed(responseBytes: number, response: Uint8Array | undefined): void {
+    this.finish({ code: grpcCodes.ok, message: "", responseBytes, response });
+  }
+}
+
+/** A streaming call whose end is reported to the observers. */
+export class AdmittedStream extends AdmittedCall<StreamCall> implements StreamCall {
+  #sentBytes = 0;
+
+  get message(): undefined {
+    return undefined;
+  }
+
+  onCancel(run: () => void): void {
+    this.call.onCancel(() => {
+      this.finish({ ...canceled, responseBytes: this.#sentBytes });
+      run();
+    });
+  }
+
+  end(status?: GrpcStatus): void {
+    this.finish({ code: status?.code ?? grpcCodes.ok, message: status?.message ?? "", responseBytes: this.#sentBytes });
+    this.call.end(status);
+  }
+
+  send(message: Uint8Array): boolean {
+    this.#sentBytes += message.length;
+    return this.call.send(message);
+  }
+
+  sendWith(sizeBytes: number, encode: EncodeMessage): boolean {
+    this.#sentBytes += sizeBytes;
+    return this.call.sendWith(sizeBytes, encode);
+  }
+
+  sendFramed(frames: Uint8Array, count: number): boolean {
+    this.#sentBytes += frames.length;
+    return this.call.sendFramed(frames, count);
+  }
+
+  onMessage(run: (message: Uint8Array) => void): void {
+    this.call.onMessage(run);
+  }
+
+  onHalfClose(run: () => void): void {
+    this.call.onHalfClose(run);
+  }
+
+  sendHeaders(metadata?: Metadata): void {
+    this.call.sendHeaders(metadata);
+  }
+
+  onWritable(run: () => void): void {
+    this.call.onWritable(run);
+  }
+
+  limitUnread(): void {
+    this.call.limitUnread();
+  }
+
+  limitStalls(): void {
+    this.call.limitStalls();
+  }
+
+  pauseReading(): void {
+    this.call.pauseReading();
+  }
+
+  resumeReading(): void {
+    this.call.resumeReading();
+  }
+}

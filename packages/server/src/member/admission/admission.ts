@@ -1,0 +1,105 @@
+/**
+ * The one point that every client request passes before its work is done, on every API. `api/v3/admitted-call.ts` brings the gRPC
+ * and JSON calls here, and `api/v2/http-admission.ts` the other HTTP requests. Features add checks, which may refuse a request,
+ * and observers, which see its result.
+ */
+import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
+
+/** Who sent a request. A part that does not apply is empty. */
+export interface Client {
+  /** The authenticated user. Never a name that is only claimed. */
+  readonly user: string;
+  /** The common name of the verified client certificate. */
+  readonly commonName: string;
+  /** The IP address, without port or brackets; `local` for a Unix socket or an in-process client. */
+  readonly address: string;
+}
+
+/**
+ * What a request does. `write`: changes keys or leases. `read`: reads keys or leases. `watch`: opens a watch stream or a long poll.
+ * `keepAlive`: renews leases. `login`: Authenticate. `health`: health, version and metrics. `status`: lists members or reports
+ * their status. `admin`: everything else, whether it reads or changes (auth, membership, maintenance, quotas).
+ */
+export type RequestKind = "write" | "read" | "watch" | "keepAlive" | "login" | "health" | "status" | "admin";
+
+/** A request that is about to be served. Checks and observers get the same object, so it can serve as a key. */
+export interface ClientRequest {
+  /** `http` stands for the v2 and 0.x APIs and the operational endpoints. */
+  readonly api: "grpc" | "json" | "http";
+  /** The path of a v3 method (`/etcdserverpb.KV/Put`), or an HTTP method and route (`PUT /v2/keys`). */
+  readonly method: string;
+  readonly kind: RequestKind;
+  readonly client: Client;
+  /** Whether the server makes this call itself, as a step of a Lock or Election call that was already admitted. */
+  readonly isNested: boolean;
+  /** The encoded request of a unary v3 call. */
+  readonly message: Uint8Array | undefined;
+  /** The request, if `api` is `http`. */
+  readonly http: HttpRequest | undefined;
+}
+
+/** Why a request is not served. The HTTP APIs derive their status from the gRPC code. */
+export interface Refusal {
+  readonly code: number;
+  readonly message: string;
+  /** How long the client should wait before it retries. Set it only if a retry can succeed. */
+  readonly retryAfterMs?: number;
+}
+
+/** How a request ended. */
+export interface RequestResult {
+  /** The gRPC status code. For `http` it is 0 unless a check refused the request; see `http.status`. */
+  readonly code: number;
+  /** The error message; empty on success. */
+  readonly message: string;
+  /** The size of the response, or of all messages of a v3 stream. */
+  readonly responseBytes: number;
+  /** The encoded response of a unary v3 call, unless it was written directly to the connection, as those of reads are. */
+  readonly response?: Uint8Array | undefined;
+  readonly http?: HttpResponse;
+}
+
+/** Returns a refusal, or undefined to let the request pass. It runs after authentication, and must not throw. */
+export type AdmissionCheck = (request: ClientRequest) => Refusal | undefined;
+
+/**
+ * Called at most once per request, just before the response is sent, also for requests that were denied or refused. A write is
+ * reported with its real result even if the client has gone. A read that its client abandoned may not be reported. A v3 stream is
+ * reported when it ends, and an HTTP stream when it starts.
+ */
+export type RequestObserver = (request: ClientRequest, result: RequestResult) => void;
+
+/** The checks and observers of one member. */
+export class Admission {
+  readonly #checks: AdmissionCheck[] = [];
+  readonly #observers: RequestObserver[] = [];
+
+  /** Adds a check. Checks run in the order in which they were added, until one refuses. */
+  addCheck(check: AdmissionCheck): void {
+    this.#checks.push(check);
+  }
+
+  addObserver(observer: RequestObserver): void {
+    this.#observers.push(observer);
+  }
+
+  /** Runs the checks, and returns the first refusal. */
+  admit(request: ClientRequest): Refusal | undefined {
+    for (let i = 0; i < this.#checks.length; i++) {
+      const refusal = this.#checks[i]!(request);
+      if (refusal !== undefined) return refusal;
+    }
+    return undefined;
+  }
+
+  /** Reports the result of a request to the observers. */
+  finish(request: ClientRequest, result: RequestResult): void {
+    for (let i = 0; i < this.#observers.length; i++) this.#observers[i]!(request, result);
+  }
+}
+
+/** Returns `Client.address` for the `address:port` of a connection. An IPv4-mapped IPv6 address becomes the IPv4 address. */
+export function clientAddressOf(remote: string): string {
+  const host = /^\[?(?:::ffff:(?=\d+\.))?([\d.]+|[\da-f]*:[\da-f:.]*(?:%[^\]]+)?)\]?:\d+$/i.exec(remote)?.[1];
+  return host ?? "local";
+}

@@ -1,0 +1,32 @@
+/** Checks that every member can apply a kind of log entry that only etcd-ts knows (`apply/extension.ts`). */
+import { type EtcdError, etcdError } from "@etcd-ts/proto";
+import type { ExtensionKind } from "../../apply/index.ts";
+import { formatId, type Membership } from "../../membership/index.ts";
+import type { PeerNetwork, PeerRelease } from "../../ports/index.ts";
+
+/** The members and their releases, as this member sees them. */
+export interface ClusterReleases {
+  readonly memberId: bigint;
+  readonly membership: Pick<Membership, "members">;
+  readonly network: Pick<PeerNetwork, "releaseOf">;
+}
+
+/** Returns an error that names the first member not known to apply entries of this kind; undefined if all are. */
+export function refusalOfExtension(kind: ExtensionKind, cluster: ClusterReleases): EtcdError | undefined {
+  for (const { id, name } of cluster.membership.members) {
+    if (id === cluster.memberId) continue;
+    const release = cluster.network.releaseOf(id);
+    if (release?.extensions?.includes(kind) === true) continue;
+    const member = name === "" ? formatId(id) : `${name} (${formatId(id)})`;
+    return etcdError("notCapable", { detail: `member ${member} ${reasonOf(release, kind)}` });
+  }
+  return undefined;
+}
+
+function reasonOf(release: PeerRelease | undefined, kind: ExtensionKind): string {
+  if (release === undefined) return "has not connected yet, so its release is unknown; start it or remove it";
+  const lack = `which cannot apply ${kind} entries`;
+  return release.isOurs
+    ? `runs an earlier release of etcd-ts, ${lack}; finish the rolling upgrade`
+    : `runs Go etcd ${release.version}, ${lack}; replace it with an etcd-ts member`;
+}
