@@ -2,7 +2,13 @@ export type { AppliedResponses, CompactionApplied, Outcome, RequestField } from 
 export type { AuthResponses } from "./auth-machine.ts";
 export { ClusterReplay } from "./cluster-replay.ts";
 export { describeEntry, describeRequest } from "./describe-request.ts";
-export { entriesForFirstRelease, entriesForRelease, isSkippedByFirstRelease } from "./entry-forms.ts";
+export {
+  entriesForFirstRelease,
+  entriesForRelease,
+  isSkippedByFirstRelease,
+  unsupportedExtensionIn,
+} from "./entry-forms.ts";
+export { type ExtensionApplier, type ExtensionKind, encodeExtension, extensionKinds } from "./extension.ts";
 export { readLogRequest } from "./log-request.ts";
 export { type CommittedChange, decodeCommittedChange } from "./membership-change.ts";
 export { StateMachine, type StateMachineParts } from "./state-machine.ts";

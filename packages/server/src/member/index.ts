@@ -1,4 +1,5 @@
 export type { LeaseTimeToLive } from "../lease/index.ts";
+export * from "./admission/index.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
 export { Member } from "./member.ts";
 export type { MemberOptions, MemberPorts } from "./member-options.ts";

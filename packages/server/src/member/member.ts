@@ -5,10 +5,10 @@
  * Invariants: each entry is applied once, in index order; a proposal succeeds only after its entry is committed and applied; a
  * linearizable read sees every write that was acknowledged before the read started.
  */
-import { etcdError, Request, type ResponseHeader, wrapInternalRequest } from "@etcd-ts/proto";
+import { type EtcdError, etcdError, Request, type ResponseHeader, wrapInternalRequest } from "@etcd-ts/proto";
 import type { BasicStatus } from "@etcd-ts/raft";
 import type { Alarms } from "../alarm/index.ts";
-import type { RequestField } from "../apply/index.ts";
+import type { ExtensionKind, RequestField } from "../apply/index.ts";
 import { type Auth, nobody, type Requester, rootName } from "../auth/index.ts";
 import { chooseLeaseId, type Lessor } from "../lease/index.ts";
 import type { Membership, ReadonlyMember } from "../membership/index.ts";
@@ -16,11 +16,13 @@ import type { MvccStore } from "../mvcc/index.ts";
 import type { WatchHub } from "../mvcc/watch/index.ts";
 import type { Timer } from "../ports/index.ts";
 import { isReadAlike, type V2Store } from "../v2/index.ts";
+import { Admission } from "./admission/index.ts";
 import type { MemberCluster } from "./cluster/member-cluster.ts";
 import { publishSelf } from "./cluster/publish.ts";
 import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { InnerParts, OuterParts } from "./member-parts.ts";
+import { refusalOfExtension } from "./requests/extension-refusal.ts";
 import { type FirstReleaseSurroundings, refusalForFirstRelease } from "./requests/first-release-refusal.ts";
 import { createIndexMarkerSharing } from "./requests/index-marker-sharing.ts";
 import type { ProposalDone } from "./requests/pending-requests.ts";
@@ -44,6 +46,8 @@ export class Member {
   readonly quota: Quota;
   /** Reads a consistent view of the state at one index while the member keeps applying entries. */
   readonly stateReader: StateReader;
+  /** The checks and observers that every client request passes, on every API. */
+  readonly admission = new Admission();
   readonly #proposer: Proposer;
   readonly #surroundings: FirstReleaseSurroundings;
   readonly #leaderHint: LeaderHint;
@@ -165,6 +169,11 @@ export class Member {
     const id = this.#parts.ids.next();
     const data = wrapInternalRequest({ headerId: id, username, authRevision, field, raw });
     this.#proposer.add({ id, field, data }, done as ProposalDone);
+  }
+
+  /** Returns an error that names a member which cannot apply extension requests of this kind; undefined if all can. */
+  refusalOfExtension(kind: ExtensionKind): EtcdError | undefined {
+    return refusalOfExtension(kind, { ...this.#surroundings, memberId: this.memberId });
   }
 
   /** Proposes a request that is valid only in this leader's term. If leadership is lost before submission, it is dropped, not forwarded. */

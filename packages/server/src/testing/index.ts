@@ -1,5 +1,6 @@
 export { MemoryNetwork, type NetworkFaults } from "../adapters/memory/index.ts";
 export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";
+export { extensionKinds } from "../apply/index.ts";
 export { type FlagRow, flagRows } from "../config/index.ts";
 export { DatagramReceiver } from "./datagram-receiver.ts";
 export type { DiskFault, DiskOperation } from "./disk-operation.ts";

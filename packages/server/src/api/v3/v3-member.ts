@@ -22,6 +22,8 @@ export type V3Member = Pick<
   | "auth"
   | "watchHub"
   // Requests.
+  | "admission"
+  | "refusalOfExtension"
   | "propose"
   | "admits"
   | "chooseLeaseId"
