@@ -78,3 +78,25 @@ test("a single member whose WAL was shortened names the restore, and keeps the d
   await assert.rejects(cluster.run(host), /no other member to copy from.*etcdutl snapshot restore/);
   assert.equal(await isPending(cluster, host), true);
 });
+
+test("a rebuild that loses power at any disk operation is completed by the next start", async () => {
+  const cluster = await FakeCluster.start(3, { snapshotCount: 10 });
+  await putSome(cluster, 25);
+  await cluster.pass(2_000);
+  const host = cluster.hosts.find((one) => one !== cluster.leader)!;
+  const hasAll = () => host.member !== undefined && !host.disk.isOff && countOf(host.member) === 25;
+  let interruptions = 0;
+  for (let isInterrupted = true; isInterrupted; interruptions++) {
+    assert.ok(interruptions < 200, "the rebuild never completed");
+    await loseStore(cluster, host);
+    host.disk.cutPowerAt(host.disk.operationCount + interruptions + 1);
+    void cluster.run(host).catch(() => {});
+    await cluster.until(() => host.disk.isOff || hasAll());
+    isInterrupted = host.disk.isOff;
+    cluster.cutPower(host, interruptions % 2 === 0 ? "none" : "all");
+    await cluster.run(host);
+    await cluster.until(hasAll);
+    assert.equal(await isPending(cluster, host), false);
+  }
+  assert.ok(interruptions > 10, `only ${interruptions} operations were interrupted`);
+});
