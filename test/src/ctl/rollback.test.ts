@@ -1,0 +1,128 @@
+/** `etcdctl rollback` from live history, against this server and against Go's etcd, both with small request limits. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { after, before, describe, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { EtcdClient, services } from "@etcd-ts/client";
+import { runInProcess } from "@etcd-ts/ctl/testing";
+import { WatchCreateRequest } from "@etcd-ts/proto";
+import { ServerProcess } from "../harness/index.ts";
+
+const hasEtcd = spawnSync("etcd", ["--version"]).status === 0;
+const requestBytesMax = 20_000;
+const flags = ["--max-txn-ops", "10", "--max-request-bytes", String(requestBytesMax)];
+const bytes = (text: string | Uint8Array) => (typeof text === "string" ? Buffer.from(text, "latin1") : text);
+
+async function startServer(binary: string) {
+  const server = await ServerProcess.start({ binary, flags });
+  const client = new EtcdClient({ endpoints: server.endpoint });
+  const rangeOf = (prefix: string) => ({ key: bytes(prefix), rangeEnd: bytes(`${prefix}\xff\xff`) });
+  return {
+    client,
+    put: async (key: string, value: string | Uint8Array, lease = 0n) =>
+      (await client.call(services.KV.Put, { key: bytes(key), value: bytes(value), lease })).header!.revision,
+    remove: (prefix: string) => client.call(services.KV.DeleteRange, rangeOf(prefix)),
+    contentOf: async (prefix: string) =>
+      (await client.call(services.KV.Range, rangeOf(prefix))).kvs.map(({ key, value, lease }) =>
+        [Buffer.from(key).toString("latin1"), Buffer.from(value).toString("latin1"), lease].join(" "),
+      ),
+    async rollback(...args: (string | number)[]) {
+      const words = ["--endpoints", server.endpoint, "--command-timeout=60s", "rollback", ...args.map(String)];
+      const { code, stdout, stderr } = await runInProcess({ args: words });
+      return { code, stdout: Buffer.from(stdout).toString(), stderr };
+    },
+    async stop() {
+      client.close();
+      await server.stop();
+    },
+  };
+}
+
+for (const binary of [fileURLToPath(new URL("../../../bin/etcd", import.meta.url)), "etcd"]) {
+  const skip = binary === "etcd" && !hasEtcd ? "etcd is not installed" : false;
+  describe(`rollback against ${binary === "etcd" ? "Go's etcd" : "this server"}`, { skip }, () => {
+    let etcd: Awaited<ReturnType<typeof startServer>>;
+    before(async () => {
+      etcd = await startServer(binary);
+    });
+    after(() => etcd.stop());
+
+    test("shows the difference with quoted bytes, and changes only the prefix, unless it is a dry run", async () => {
+      await etcd.put("a/same", "1");
+      await etcd.put("a/\xff\n", "\x1b[0m");
+      const revision = await etcd.put("a/changed", "old");
+      const wanted = await etcd.contentOf("a/");
+      await etcd.remove("a/\xff");
+      await etcd.put("a/changed", "new");
+      await etcd.put("a/added", "");
+      await etcd.put("a0", "outside");
+      const changed = await etcd.contentOf("a/");
+      const diff = '- "a/added" ""\n~ "a/changed" "new" -> "old"\n+ "a/\\xff\\n" "\\x1b[0m"\n';
+      assert.equal(
+        (await etcd.rollback("a/", "--to-revision", revision, "--dry-run")).stdout.split("Dry run")[0],
+        diff,
+      );
+      assert.deepEqual(await etcd.contentOf("a/"), changed);
+      const done = JSON.parse((await etcd.rollback("a/", "--to-revision", revision, "-w", "json")).stdout);
+      assert.equal(done.revision, done.from_revision + 1, "a small rollback is one transaction");
+      assert.deepEqual(await etcd.contentOf("a/"), wanted);
+      assert.deepEqual(await etcd.contentOf("a0"), ["a0 outside 0"]);
+      assert.match((await etcd.rollback("a/", "--to-revision", revision)).stdout, /^Nothing to roll back/);
+    });
+
+    test("restores more keys and bytes than a transaction takes, and a value that only fits a plain put", async () => {
+      await Promise.all(Array.from({ length: 150 }, (_, i) => etcd.put(`b/${i}`, "v".repeat(40 * i))));
+      const longKey = `b/${"k".repeat(200)}`;
+      const revision = await etcd.put(longKey, "x".repeat(requestBytesMax - longKey.length - 50));
+      const wanted = await etcd.contentOf("b/");
+      await etcd.remove("b/");
+      assert.match((await etcd.rollback("b/", "--to-revision", revision)).stdout, /: 151 created, 0 updated/);
+      assert.deepEqual(await etcd.contentOf("b/"), wanted);
+    });
+
+    test("attaches keys to their lease again, and skips those whose lease is gone unless asked", async () => {
+      for (const id of [1n, 2n]) await etcd.client.call(services.Lease.LeaseGrant, { id, ttl: 600 });
+      await etcd.put("c/alive", "1", 1n);
+      const revision = await etcd.put("c/gone", "2", 2n);
+      await etcd.remove("c/");
+      await etcd.client.call(services.Lease.LeaseRevoke, { id: 2n });
+      const { stdout } = await etcd.rollback("c/", "--to-revision", revision);
+      assert.match(stdout, /! "c\/gone" skipped: its lease 0000000000000002 no longer exists/);
+      assert.deepEqual(await etcd.contentOf("c/"), ["c/alive 1 1"]);
+      await etcd.rollback("c/", "--to-revision", revision, "--restore-expired");
+      assert.deepEqual(await etcd.contentOf("c/"), ["c/alive 1 1", "c/gone 2 0"]);
+    });
+
+    test("never overwrites a write that it has not read", async () => {
+      await Promise.all(Array.from({ length: 40 }, (_, i) => etcd.put(`d/${i}`, "old")));
+      const revision = await etcd.put("d/z", "old");
+      await etcd.remove("d/");
+      // The first write of the rollback triggers a write to the key that it restores last.
+      const watch = etcd.client.stream(services.Watch.Watch);
+      await watch.send({ createRequest: WatchCreateRequest.create({ key: bytes("d/0") }) });
+      const responses = watch[Symbol.asyncIterator]();
+      await responses.next();
+      const raced = responses.next().then(() => etcd.put("d/z", "concurrent"));
+      const { code, stdout } = await etcd.rollback("d/", "--to-revision", revision);
+      await raced;
+      await responses.return?.();
+      assert.deepEqual(await etcd.contentOf("d/z"), ["d/z concurrent 0"]);
+      assert.equal(code, stdout.includes('! "d/z" skipped: another client') ? 1 : 0);
+      assert.equal((await etcd.contentOf("d/")).length, 41);
+    });
+
+    test("explains a missing, future or compacted revision, and an empty prefix", async () => {
+      const revision = await etcd.put("e/1", "1");
+      await etcd.client.call(services.KV.Compact, { revision });
+      assert.match((await etcd.rollback("e/")).stderr, /needs --to-revision/);
+      assert.match(
+        (await etcd.rollback("e/", "--to-revision", revision + 9)).stderr,
+        /future revision: the cluster is at/,
+      );
+      assert.match((await etcd.rollback("e/", "--to-revision", 1)).stderr, /compacted: .* --from URL/);
+      assert.match((await etcd.rollback("", "--to-revision", revision)).stderr, /add --all/);
+      await etcd.remove("a");
+      assert.match((await etcd.rollback("", "--to-revision", revision, "--all")).stdout, /: 4 created/);
+    });
+  });
+}
