@@ -18,6 +18,7 @@ import { alarmCommand, compactionCommand, defragCommand, downgradeCommand, moveL
 import { makeMirrorCommand } from "./make-mirror.ts";
 import { memberCommand } from "./member.ts";
 import { putCommand } from "./put.ts";
+import { rollbackCommand } from "./rollback/rollback.ts";
 import { Session } from "./session.ts";
 import { snapshotCommand } from "./snapshot.ts";
 import { topCommand } from "./top.ts";
@@ -53,6 +54,7 @@ const rootCommand: Command<Session> = {
     roleCommand,
     checkCommand,
     historyCommand,
+    rollbackCommand,
     topCommand,
     completionCommand,
     downgradeCommand,
