@@ -40,8 +40,10 @@ export interface ReplicatedLog {
   /**
    * Proposes consecutive entries, all or none, and takes ownership of the buffers. An accepted proposal can still be lost, for
    * example in a leader change: only `LogConsumer.apply` proves a commit.
+   *
+   * `term` marks entries of a leader's task, proposed by the leader of that term. They never take effect after a later term has begun.
    */
-  propose(batch: readonly Uint8Array[]): ProposeResult;
+  propose(batch: readonly Uint8Array[], term?: number): ProposeResult;
   /** Runs `propose` when the log is ready for its next batch, normally at the end of this event-loop turn. */
   withNextBatch(propose: () => void): void;
   /**

@@ -15,13 +15,12 @@ export interface PublishingMember {
   readonly options: Pick<MemberOptions, "name" | "heartbeatMs" | "electionMs">;
   readonly failure: Error | undefined;
   readonly stopping: boolean;
-  readonly cluster: { versionDecided(): Promise<void> };
   readonly propose: Propose;
 }
 
 /**
- * Publishes the member's attributes. Resolves when the cluster version is set and the attributes are applied; retries until the
- * member stops.
+ * Publishes the member's attributes. Call it once the cluster version is set. Resolves when the attributes are applied; retries
+ * until the member stops.
  *
  * Retries wait one heartbeat interval; a proposal that fails synchronously would otherwise starve the event loop, and the member
  * would never learn of a leader. An attempt times out after two heartbeat intervals, doubling up to an election timeout.
@@ -32,7 +31,6 @@ export async function publishSelf(
   member: PublishingMember,
   { clock, clientUrls }: { readonly clock: Clock; readonly clientUrls: readonly string[] },
 ): Promise<void> {
-  await member.cluster.versionDecided();
   const { name, electionMs, heartbeatMs } = member.options;
   const request = membershippb.ClusterMemberAttrSetRequest.encode({
     memberId: member.memberId,

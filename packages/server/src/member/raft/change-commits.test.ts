@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
+import type { MemberCluster } from "../cluster/member-cluster.ts";
 import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
 import { text } from "../testing/fake-host.ts";
 
@@ -34,7 +35,7 @@ async function removeWithPowerCut({ removed, asked, operation }: Removal): Promi
   const leaver = cluster.hosts.find((host) => (host === cluster.leader) === (removed === "leader"))!;
   const survivor = cluster.hosts.find((host) => host !== leaver)!;
   const { memberId, membership } = leaver.member!;
-  const { changes, leadership } = (asked === "survivor" ? survivor : leaver).member!.cluster;
+  const { changes, leadership } = (asked === "survivor" ? survivor : leaver).member!.cluster as MemberCluster;
   // The leadership transfer before a removal may fail, and a Go member that is asked does not try one.
   mock.method(leadership, "release", async () => {});
   survivor.disk.cutPowerAt(survivor.disk.operationCount + operation);

@@ -9,6 +9,8 @@ import { checkBeforeServing } from "../integrity/initial-check.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
 import type { Member } from "../member.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
+import { raftReplication } from "../raft/raft-replication.ts";
+import { RequestIds } from "../requests/pending-requests.ts";
 import { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
 import { alignLog } from "./align-log.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
@@ -48,8 +50,8 @@ export async function startMember(ports: MemberPorts, options: MemberOptions, ev
     else if (ports.discovery?.kind === "join") ports.log.warn(ignoredDiscovery, { "data-dir": options.dataDir });
     const { version, advertisePeerUrls } = options;
     network = ports.openNetwork({ ...storage.identity, version, advertisePeerUrls });
-    const member = await openMember({ ports, options, events, storage, network });
-    member.run(plan?.bootstrapMembers ?? [], plan?.members ?? member.membership.members);
+    const member = await openMember({ ports, options, events, storage, network, plan });
+    member.run();
     return member;
   } catch (error) {
     await network?.close();
@@ -82,12 +84,14 @@ interface Opening {
   readonly events: MemberEvents;
   readonly storage: MemberStorage;
   readonly network: PeerNetwork;
+  /** Set on a member's first start. */
+  readonly plan: StartPlan | undefined;
 }
 
 type Forcing = Pick<Opening, "ports" | "options"> & { readonly state: MemberState };
 
 async function openMember(opening: Opening): Promise<Member> {
-  const { ports, options, events } = opening;
+  const { ports, options, events, plan } = opening;
   const { memberId, clusterId } = opening.storage.identity;
   const { store, snapshots: dir } = memberPaths(options);
   let backend = ports.openBackend(store);
@@ -121,7 +125,13 @@ async function openMember(opening: Opening): Promise<Member> {
     "applied-index": state.store.appliedIndex,
     "last-index": storage.raftLog.lastIndex(),
   });
-  member = createMember({ ports, options, storage, state, network, inbox, ...events });
+  const { identity, lock } = storage;
+  const ids = new RequestIds({ memberId, wallMs: ports.clock.wallMs() });
+  const members = { bootstrapMembers: plan?.bootstrapMembers ?? [], known: plan?.members ?? state.membership.members };
+  member = createMember(
+    { ports, options, identity, lock, state, ids, ...events },
+    raftReplication({ storage, network, inbox, ...members }),
+  );
   return member;
 }
 
@@ -132,7 +142,7 @@ async function compareData({
   storage,
   network,
   state: { membership, store },
-}: Omit<Opening, "events"> & { readonly state: MemberState }): Promise<void> {
+}: Omit<Opening, "events" | "plan"> & { readonly state: MemberState }): Promise<void> {
   if (options.initialCorruptCheck !== true || options.forceNewCluster === true || storage.fresh) return;
   const { memberId } = storage.identity;
   for (const { id, peerUrls } of membership.members) network.addPeer(id, peerUrls);

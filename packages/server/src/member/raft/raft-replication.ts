@@ -1,0 +1,202 @@
+/** Creates and wires the components of a member that exist only under Raft: the core, elections, snapshots and peers. */
+import type { ReadonlyMember } from "../../membership/index.ts";
+import type { PeerNetwork } from "../../ports/index.ts";
+import { MemberCluster } from "../cluster/member-cluster.ts";
+import { publishSelf } from "../cluster/publish.ts";
+import type { CreateReplication } from "../create-member.ts";
+import { requestTimeoutMs } from "../create-member.ts";
+import { CurrentLeader } from "../election/current-leader.ts";
+import { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
+import { StallGuard } from "../election/stall-guard.ts";
+import { PeerHashes } from "../integrity/peer-hashes.ts";
+import type { Member } from "../member.ts";
+import type { BasicParts, DiskParts, InnerParts } from "../member-parts.ts";
+import type { Replication } from "../replication.ts";
+import { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
+import type { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
+import { Snapshotter } from "../snapshot/snapshotter.ts";
+import { bootstrapPeers } from "../start/bootstrap-peers.ts";
+import type { MemberStorage } from "../start/open-storage.ts";
+import { raftConfigOf } from "../start/raft-config.ts";
+import { RaftReplica } from "./raft-replica.ts";
+
+/** The opened WAL, the peer network, and the members to start with. */
+export interface RaftResources {
+  readonly storage: MemberStorage;
+  readonly network: PeerNetwork;
+  readonly inbox: SnapshotInbox;
+  /** The initial members of a cluster whose log is still empty. */
+  readonly bootstrapMembers: readonly ReadonlyMember[];
+  /** The peers to connect to. */
+  readonly known: readonly ReadonlyMember[];
+}
+
+/** The Raft core and the components that monitor leadership. */
+interface RaftCore {
+  readonly raft: RaftReplica;
+  readonly stalls: StallGuard;
+  readonly heartbeats: HeartbeatMonitor;
+}
+
+type RaftParts = InnerParts & RaftResources & RaftCore & { readonly snapshotter: Snapshotter };
+
+/** Returns the replication of a Raft member, for `createMember`. */
+export function raftReplication(resources: RaftResources): CreateReplication {
+  return (basic) => {
+    const core = createCore({ ...basic, ...resources });
+    let snapshots: SnapshotExchange | undefined;
+    const snapshotter = createSnapshotter({ ...basic, ...resources }, () => snapshots?.isSending === true);
+    return {
+      replicatedLog: core.raft,
+      network: resources.network,
+      applyConfChange: (change) => core.raft.applyConfChange(change),
+      onApplied: (index, confState) => snapshotter.applied(index, confState),
+      connect: (member, inner) => {
+        const parts = { ...inner, ...resources, ...core, snapshotter };
+        const { raftLog } = resources.storage;
+        inner.applier.startAt(raftLog.firstIndex() - 1, raftLog.initialState().confState);
+        snapshots = createSnapshotExchange(parts);
+        return connect(member, { ...parts, snapshots });
+      },
+    };
+  };
+}
+
+function connect(member: Member, parts: RaftParts & { readonly snapshots: SnapshotExchange }): Replication {
+  const { ports, options, storage, network, events, raft, snapshots } = parts;
+  const { memberId, membership } = member;
+  const cluster = new MemberCluster({
+    ...parts,
+    member,
+    pending: parts.proposer.pending,
+    timeoutMs: requestTimeoutMs(options),
+    raftLog: storage.raftLog,
+  });
+  // The leader of the previous term will not confirm them.
+  events.leaderElected.subscribe(() => parts.reads.leaderChanged());
+  events.leaderChanged.subscribe(() => cluster.leaderChanged());
+  events.termChanged.subscribe(() => cluster.leaderChanged());
+  events.leaderStalled.subscribe(() => void cluster.leadership.giveAway());
+  events.snapshotNeeded.subscribe((message) => snapshots.send(message));
+  events.backendCommitted.subscribe(() => snapshots.storeCommitted());
+  events.emptyEntryApplied.subscribe(() => cluster.proposeLostChanges());
+  events.membersChanged.subscribe((before) => cluster.follow(before));
+  return {
+    cluster,
+    peerHashes: new PeerHashes({ memberId, membership, network, log: ports.log }),
+    installSnapshot: (snapshot, hardState) => snapshots.install(snapshot, hardState),
+    status: () => raft.basicStatus(),
+    start: () => {
+      cluster.start(parts.known);
+      raft.start(bootstrapPeers(parts.bootstrapMembers, options));
+      const { voters } = raft.status().confState;
+      if (voters.length === 1 && voters[0] === memberId) raft.campaign();
+    },
+    publish: async (clientUrls) => {
+      await cluster.checkBootstrapData();
+      await cluster.versionDecided();
+      await publishSelf(member, { clock: ports.clock, clientUrls });
+    },
+    tick: () => parts.stalls.tick(),
+    stop: async () => {
+      cluster.stop();
+      await parts.snapshotter.giveUp();
+      raft.stop();
+      await network.close();
+    },
+    close: () => storage.wal.close(),
+  };
+}
+
+function createCore(parts: BasicParts & RaftResources): RaftCore {
+  const { ports, options, storage, state, network, counters, events } = parts;
+  const { clock, log } = ports;
+  const { raftLog, wal, identity } = storage;
+  const { memberId } = identity;
+  const { term } = raftLog.initialState().hardState;
+  const leader = new CurrentLeader({
+    memberId,
+    term,
+    clock,
+    log,
+    changes: counters.leaderChanges,
+    onElected: events.leaderElected.emit,
+    onChanged: events.leaderChanged.emit,
+    onTerm: events.termChanged.emit,
+  });
+  const stalls = new StallGuard({
+    clock,
+    log,
+    electionMs: options.electionMs,
+    isLeader: () => leader.isSelf,
+    hasSuccessor: () => state.membership.voters.length > 1,
+    giveAway: events.leaderStalled.emit,
+  });
+  const { heartbeatMs } = options;
+  const heartbeats = new HeartbeatMonitor({ clock, log, heartbeatMs, failures: counters.heartbeatSendFailures });
+  const raft = new RaftReplica(
+    {
+      memberId,
+      raftLog,
+      wal,
+      network,
+      heartbeats,
+      clock,
+      leader,
+      stalls,
+      sendSnapshot: events.snapshotNeeded.emit,
+      onFatal: events.failed.emit,
+    },
+    raftConfigOf(parts),
+  );
+  return { stalls, heartbeats, raft };
+}
+
+/** Creates the component for local snapshots. `isSending` tells whether a snapshot is being sent to a peer. */
+function createSnapshotter(parts: BasicParts & DiskParts & RaftResources, isSending: () => boolean): Snapshotter {
+  const { ports, options, storage, state, counters, events } = parts;
+  const { raftLog, wal, snapshots: files } = storage;
+  return new Snapshotter(
+    {
+      raftLog,
+      wal,
+      files,
+      clock: ports.clock,
+      log: ports.log,
+      onFatal: events.failed.emit,
+      reader: parts.stateReader,
+      durationSeconds: counters.snapshotSaveSeconds,
+      storeIndex: () => state.store.appliedIndex,
+      isSending,
+    },
+    options,
+  );
+}
+
+/** Creates the component that sends snapshots to peers and installs those from the leader. */
+function createSnapshotExchange(parts: RaftParts): SnapshotExchange {
+  const { state, storage, network, inbox, counters, events, raft, commitScheduler, snapshotter, applier, reads } =
+    parts;
+  const { clock, log } = parts.ports;
+  return new SnapshotExchange({
+    state,
+    storage,
+    network,
+    commitScheduler,
+    inbox,
+    counters,
+    clock,
+    log,
+    confState: () => applier.confState,
+    step: (message) => raft.step([message]),
+    beforeInstall: () => snapshotter.giveUp(),
+    onNotSent: (to) => raft.reportSnapshot(to, false),
+    onInstalled: ({ metadata: { index, confState } }, before) => {
+      applier.startAt(index, confState);
+      parts.usage.reload();
+      snapshotter.installed(index, confState);
+      events.membersChanged.emit(before);
+      reads.release(index);
+    },
+  });
+}

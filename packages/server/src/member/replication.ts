@@ -1,0 +1,65 @@
+/**
+ * The parts of a member that depend on where its log is kept. `create-member.ts` builds everything else, and takes these from a
+ * `CreateReplication`: `raft/raft-replication.ts` is the default.
+ *
+ * Creation has two steps, because the request path needs the log, and the cluster operations need the request path.
+ */
+import type { BasicStatus, ConfChangeV2, ConfState } from "@etcd-ts/raft";
+import type { PeerNetwork } from "../ports/index.ts";
+import type { Downgrades } from "./cluster/downgrades.ts";
+import type { Isolation } from "./cluster/isolation.ts";
+import type { LeaseCalls } from "./cluster/lease-calls.ts";
+import type { MemberSight } from "./cluster/member-cluster.ts";
+import type { MembershipChanges } from "./cluster/membership-changes.ts";
+import type { LeaderHistory } from "./election/leader-history.ts";
+import type { Leadership } from "./election/leadership.ts";
+import type { PeerHashes } from "./integrity/peer-hashes.ts";
+import type { LogConsumer, ReplicatedLog } from "./replicated-log.ts";
+
+/** The log, and what the request path needs with it. */
+export interface LogParts {
+  readonly replicatedLog: ReplicatedLog;
+  /** The releases that the other members run. */
+  readonly network: Pick<PeerNetwork, "releaseOf">;
+  /** Puts a committed membership change into effect, and returns the new configuration. */
+  applyConfChange(change: ConfChangeV2): ConfState;
+  /** Called after each batch of entries is applied, so that a snapshot can start if one is due. */
+  onApplied(index: number, confState: () => ConfState): void;
+}
+
+/** The operations that involve other members, as the APIs use them. One that the log does not support resolves with an error. */
+export interface ClusterOperations {
+  readonly changes: Pick<MembershipChanges, "add" | "remove" | "update" | "promote">;
+  readonly leases: Pick<LeaseCalls, "renew" | "timeToLive">;
+  readonly downgrades: Pick<Downgrades, "validate" | "enable" | "cancel">;
+  readonly leadership: Pick<Leadership, "moveTo" | "giveAway">;
+  readonly leaders: LeaderHistory;
+  readonly isolation: Pick<Isolation, "isActive" | "begin" | "end" | "onEnd">;
+  /** Called when this member becomes the leader. */
+  lead(): void;
+  /** Returns the locally known state of another member, without sending a request. */
+  sightOf(id: bigint): MemberSight;
+  /** Returns the last log index that each member is known to have. The map may be empty unless this member is the leader. */
+  heldIndexes(): ReadonlyMap<bigint, number>;
+  /** Returns whether any member is known to run a Go etcd older than `release`. */
+  hasEtcdBefore(release: string): boolean;
+}
+
+/** The running replication of one member. `Member` calls the lifecycle methods in the order in which they are listed. */
+export interface Replication {
+  readonly cluster: ClusterOperations;
+  readonly peerHashes: PeerHashes;
+  readonly installSnapshot: LogConsumer["installSnapshot"];
+  /** Returns the leader, the term and the log indexes, in the form of the Status RPC. */
+  status(): BasicStatus;
+  /** Starts delivering entries and looking for a leader. */
+  start(): void;
+  /** Announces this member's client URLs. Resolves once the member has caught up and can serve. */
+  publish(clientUrls: readonly string[]): Promise<void>;
+  /** Advances timers. Called once per heartbeat interval. */
+  tick(): void;
+  /** Stops background work and the log, and closes the connections. No entry is delivered after it resolves. */
+  stop(): Promise<void>;
+  /** Closes the log's files, after the last backend commit. */
+  close(): Promise<void>;
+}
