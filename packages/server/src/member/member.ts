@@ -1,5 +1,5 @@
 /**
- * One etcd member, as seen by the API layer. All writes go through `propose` and the Raft log. Reads either wait for
+ * One etcd member, as seen by the API layer. All writes go through `propose` and the replicated log. Reads either wait for
  * `linearizableRead` or access the state directly. `create-member.ts` creates and wires the components.
  *
  * Invariants: each entry is applied once, in index order; a proposal succeeds only after its entry is committed and applied; a
@@ -11,17 +11,16 @@ import type { Alarms } from "../alarm/index.ts";
 import type { ExtensionKind, RequestField } from "../apply/index.ts";
 import { type Auth, nobody, type Requester, rootName } from "../auth/index.ts";
 import { chooseLeaseId, type Lessor } from "../lease/index.ts";
-import type { Membership, ReadonlyMember } from "../membership/index.ts";
+import type { Membership } from "../membership/index.ts";
 import type { MvccStore } from "../mvcc/index.ts";
 import type { WatchHub } from "../mvcc/watch/index.ts";
 import type { Timer } from "../ports/index.ts";
 import { isReadAlike, type V2Store } from "../v2/index.ts";
 import { Admission } from "./admission/index.ts";
-import type { MemberCluster } from "./cluster/member-cluster.ts";
-import { publishSelf } from "./cluster/publish.ts";
 import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { InnerParts, OuterParts } from "./member-parts.ts";
+import type { ClusterOperations } from "./replication.ts";
 import { refusalOfExtension } from "./requests/extension-refusal.ts";
 import { type FirstReleaseSurroundings, refusalForFirstRelease } from "./requests/first-release-refusal.ts";
 import { createIndexMarkerSharing } from "./requests/index-marker-sharing.ts";
@@ -31,7 +30,6 @@ import type { Quota } from "./requests/quota.ts";
 import type { ReadDone } from "./requests/read-queue.ts";
 import { refusalOfV2 } from "./requests/v2-refusal.ts";
 import type { StateReader } from "./snapshot/state-reader.ts";
-import { bootstrapPeers } from "./start/bootstrap-peers.ts";
 
 /** A cluster member: accepts proposals and reads, exposes the replicated state, and shuts down gracefully. */
 export class Member {
@@ -77,17 +75,17 @@ export class Member {
     this.stateReader = stateReader;
   }
 
-  /** Peer communication and cluster operations of this member. */
-  get cluster(): MemberCluster {
-    return this.#outer().cluster;
+  /** The operations that involve other members. */
+  get cluster(): ClusterOperations {
+    return this.#outer().replication.cluster;
   }
 
   get memberId(): bigint {
-    return this.#parts.storage.identity.memberId;
+    return this.#parts.identity.memberId;
   }
 
   get clusterId(): bigint {
-    return this.#parts.storage.identity.clusterId;
+    return this.#parts.identity.clusterId;
   }
 
   /** The leader's member ID, or 0n if there is no leader. */
@@ -123,20 +121,13 @@ export class Member {
     return this.#parts.leader.term;
   }
 
-  /**
-   * Starts the Raft ticker and background tasks, and campaigns immediately if this member is the only voter. `bootstrapMembers`
-   * are the initial members of a cluster whose log is still empty. `known` are the peers to connect to.
-   */
-  run(bootstrapMembers: readonly ReadonlyMember[], known: readonly ReadonlyMember[]): void {
-    const { raft } = this.#parts;
-    const { autoCompactor, corruptionMonitor } = this.#outer();
-    this.cluster.start(known);
-    raft.start(bootstrapPeers(bootstrapMembers, this.options));
+  /** Starts the log, the ticker and the background tasks. */
+  run(): void {
+    const { replication, autoCompactor, corruptionMonitor } = this.#outer();
+    replication.start();
     this.#tickLater();
     autoCompactor.start();
     corruptionMonitor.start();
-    const { voters } = raft.status().confState;
-    if (voters.length === 1 && voters[0] === this.memberId) raft.campaign();
   }
 
   /**
@@ -144,8 +135,7 @@ export class Member {
    * member lacks the initial data that the other members were bootstrapped with.
    */
   async published(clientUrls = this.options.advertiseClientUrls): Promise<void> {
-    await this.cluster.checkBootstrapData();
-    await publishSelf(this, { clock: this.#parts.ports.clock, clientUrls });
+    await this.#outer().replication.publish(clientUrls);
   }
 
   /** Returns a response header for a store revision. Pass 0 to omit the revision. */
@@ -177,7 +167,7 @@ export class Member {
   }
 
   /** Proposes a request that is valid only in this leader's term. If leadership is lost before submission, it is dropped, not forwarded. */
-  proposeWhileLeading(field: RequestField, raw: Uint8Array): void {
+  proposeWhileLeading(field: RequestField, raw: Uint8Array, done: (error: Error | undefined) => void = () => {}): void {
     const { leader, ids } = this.#parts;
     const { term } = leader;
     const isWanted = () => leader.isSelf && leader.term === term;
@@ -185,7 +175,7 @@ export class Member {
     const { isEnabled, revision } = this.auth.store;
     const by = isEnabled ? { username: rootName, authRevision: revision } : nobody;
     const data = wrapInternalRequest({ headerId: id, ...by, field, raw });
-    this.#proposer.add({ id, field, data, isWanted }, () => {});
+    this.#proposer.add({ id, field, data, isWanted }, done);
   }
 
   /**
@@ -250,9 +240,9 @@ export class Member {
     return this.#proposer.pending.count;
   }
 
-  /** Returns the Raft core's status, for the Status RPC and metrics. */
+  /** Returns the leader, the term and the log indexes, for the Status RPC and metrics. */
   raftStatus(): BasicStatus {
-    return this.#parts.raft.basicStatus();
+    return this.#outer().replication.status();
   }
 
   /** Defragments the store, and resolves when the new file has replaced the old one. Only backend commits are blocked meanwhile. */
@@ -282,26 +272,23 @@ export class Member {
 
   /** Shuts down gracefully: transfers leadership, rejects new requests, commits staged writes and closes the files. */
   async stop(): Promise<void> {
-    const { lifetime, replicatedLog, commitScheduler, snapshotter, network, storage, state } = this.#parts;
+    const { lifetime, commitScheduler, lock, state } = this.#parts;
     if (lifetime.isStopping) return;
     await this.handOver();
     lifetime.isStopping = true;
-    this.cluster.stop();
     this.#ticker?.cancel();
-    const { autoCompactor, corruptionMonitor, leaderTasks } = this.#outer();
+    const { replication, autoCompactor, corruptionMonitor, leaderTasks } = this.#outer();
     for (const part of [autoCompactor, corruptionMonitor, leaderTasks]) part.stop();
-    await snapshotter.giveUp();
-    replicatedLog.stop();
-    await network.close();
+    await replication.stop();
     this.#failWaiting();
     state.watchHub.close();
     state.store.close();
-    // Ignore a failed commit: the writes are still in the WAL, and `onFatal` has reported the error.
+    // Ignore a failed commit: the writes are still in the log, and `onFatal` has reported the error.
     if (this.failure === undefined) await commitScheduler.commit().catch(() => {});
     commitScheduler.stop();
-    await storage.wal.close();
+    await replication.close();
     await state.backend.close();
-    await storage.lock.release();
+    await lock.release();
   }
 
   /** Stops serving after a WAL or store error. Only the first call has an effect. Files stay open until `stop`. */
@@ -321,14 +308,15 @@ export class Member {
   }
 
   #tickLater(): void {
-    const { ports, replicatedLog, reads, stalls, counters } = this.#parts;
+    const { ports, replicatedLog, reads, counters } = this.#parts;
+    const { replication } = this.#outer();
     const { leaders } = this.cluster;
     this.#ticker = ports.clock.setTimer(this.options.heartbeatMs, () => {
       this.#tickLater();
       replicatedLog.tick();
       reads.tick();
       leaders.tick();
-      stalls.tick();
+      replication.tick();
       if (this.leaderId !== 0n) this.#shareIndexMarker();
       this.#proposer.schedule();
       counters.proposalsFailed.inc(this.#proposer.expire((request) => leaders.timeoutError(request)));
