@@ -22,3 +22,16 @@ export interface LoadClient {
   ): LoadStream;
   close(): void;
 }
+
+/** Makes a unary call and resolves to what `read` makes of the response, whose bytes it must not keep. Rejects if the call fails. */
+export function callUnary<T>(
+  client: LoadClient,
+  { path, request, read }: { path: string; request: Uint8Array; read: (response: Uint8Array) => T },
+): Promise<T> {
+  return new Promise((resolve, reject) => {
+    client.unary(path, request, (error, response) => {
+      if (error === undefined) resolve(read(response));
+      else reject(new Error(`${path} failed: ${error}`));
+    });
+  });
+}

@@ -1,6 +1,7 @@
 /**
  * `LoadClient` on packages/wire: a few microseconds a call, so that the generator leaves the processors to the server.
  */
+import type { ConnectionOptions } from "node:tls";
 import { AuthenticateRequest, AuthenticateResponse } from "@etcd-ts/proto";
 import { GrpcClient, Metadata } from "@etcd-ts/wire";
 import { connect, NodeClock } from "@etcd-ts/wire/node";
@@ -13,13 +14,15 @@ const gatheringClock = new NodeClock();
 const limits = { idleFrameBurst: Number.POSITIVE_INFINITY, idleFramesPerSecond: Number.POSITIVE_INFINITY };
 const empty = new Uint8Array(0);
 
+type WireOptions = Pick<Load, "isSecure" | "hasAuth" | "isGoLike"> & { readonly tls?: ConnectionOptions | undefined };
+
 /** Opens a connection; settles when it has answered a call, so that no load measures its beginning. */
 export async function connectWire(
   endpoint: string,
-  { isSecure, hasAuth, isGoLike }: Pick<Load, "isSecure" | "hasAuth" | "isGoLike"> = {},
+  { isSecure, hasAuth, isGoLike, tls = isSecure ? { rejectUnauthorized: false } : undefined }: WireOptions = {},
 ): Promise<LoadClient> {
   const [host = "", port = ""] = endpoint.split(":");
-  const socket = await connect({ host, port: Number(port), ...(isSecure && { tls: { rejectUnauthorized: false } }) });
+  const socket = await connect({ host, port: Number(port), ...(tls && { tls }) });
   const stream = isGoLike ? new PingingStream(socket) : socket;
   const clock = isGoLike ? hastyClock : gatheringClock;
   const client = new GrpcClient(stream, { clock, authority: endpoint, limits });

@@ -1,0 +1,97 @@
+/**
+ * `npm run bench:shapes`: both servers under the loads of production clusters, with mutual TLS, values of kilobytes and pages. Each round
+ * has fresh clusters, which take turns at every load. See bench/README.md.
+ */
+import { parseArgs } from "node:util";
+import { median } from "../median.ts";
+import { type Step, scenariosOf, stepsFor } from "./scenarios.ts";
+import { SecureCluster } from "./secure-cluster.ts";
+
+const columns = ["throughput", "p99Ms", "cpuUs", "anonymousMb"] as const;
+const tableHead = [
+  "| load | per second: ours / etcd | p99 ms | CPU µs per request | anonymous MB per member |",
+  "| --- | --- | --- | --- | --- |",
+].join("\n");
+
+type Figures = Partial<Record<(typeof columns)[number], number>>;
+/** The figures of all rounds of one row, for each server. */
+type Rounds = Figures[][];
+
+/** Runs the command and returns its exit code. `ours` is the default of `--exec`. */
+export async function main(args: string[], ours: string): Promise<number> {
+  try {
+    await compare(args, ours);
+    return 0;
+  } catch (error) {
+    console.error(error instanceof Error ? error.message : error);
+    return 1;
+  }
+}
+
+async function compare(args: string[], ours: string): Promise<void> {
+  const text = { type: "string" } as const;
+  const options = { etcd: text, exec: text, benchmark: text, only: text, rounds: text, scale: text };
+  const { values } = parseArgs({ args, options });
+  const binaries = [values.exec ?? ours, values.etcd ?? "etcd"];
+  const roundCount = positive("--rounds", values.rounds ?? "3");
+  const scenarios = scenariosOf({ tool: values.benchmark, scale: positive("--scale", values.scale ?? "1") });
+  const known = scenarios.flatMap(({ steps }) => steps.flatMap(({ row }) => row ?? []));
+  const rows = values.only?.split(",") ?? known;
+  const unknown = rows.find((row) => !known.includes(row));
+  if (unknown !== undefined) throw new Error(`unknown row "${unknown}" in --only; choose from ${known.join(",")}`);
+  console.log(tableHead);
+  for (const scenario of scenarios) {
+    const steps = stepsFor(scenario, rows);
+    const results = new Map<Step, Rounds>(steps.map((step) => [step, binaries.map(() => [])]));
+    for (let round = 0; round < roundCount && steps.length > 0; round++) {
+      await runRound(results, { binaries, members: scenario.members, isReversed: round % 2 === 1 });
+    }
+    for (const [{ row }, rounds] of results) if (row !== undefined) console.log(tableLine(row, rounds));
+  }
+}
+
+/** Runs each step on both servers and adds the figures to `results`. A cluster starts right before its first step. */
+async function runRound(
+  results: ReadonlyMap<Step, Rounds>,
+  { binaries, members, isReversed }: { binaries: readonly string[]; members: number; isReversed: boolean },
+): Promise<void> {
+  const clusters = new Map<number, SecureCluster>();
+  const sides = isReversed ? [1, 0] : [0, 1];
+  try {
+    for (const [step, rounds] of results) {
+      for (const side of sides) {
+        const cluster = clusters.get(side) ?? (await SecureCluster.start(binaries[side]!, members));
+        clusters.set(side, cluster);
+        rounds[side]!.push(await runStep(step, cluster));
+      }
+    }
+  } finally {
+    for (const cluster of clusters.values()) await cluster.stop();
+  }
+}
+
+async function runStep(step: Step, cluster: SecureCluster): Promise<Figures> {
+  const cpuBeforeUs = cluster.cpuUs;
+  const result = await step.run?.(cluster);
+  const { cpuUs, anonymousMb } = cluster;
+  if (result === undefined) return { anonymousMb };
+  return { ...result, cpuUs: (cpuUs - cpuBeforeUs) / result.operations, anonymousMb };
+}
+
+function tableLine(row: string, rounds: Rounds): string {
+  const cells = columns.map((column) => {
+    const [ours, etcd] = rounds.map((side) => median(side.flatMap((figures) => figures[column] ?? [])));
+    if (ours === undefined || etcd === undefined) return "";
+    return `${brief(ours)} / ${brief(etcd)} (${(ours / etcd).toFixed(2)})`;
+  });
+  return `| ${[row, ...cells].join(" | ")} |`;
+}
+
+function brief(value: number): string {
+  return value >= 100 ? Math.round(value).toLocaleString("en") : value.toPrecision(3);
+}
+
+function positive(option: string, text: string): number {
+  if (!(Number(text) > 0)) throw new Error(`${option} must be a positive number, not "${text}"`);
+  return Number(text);
+}

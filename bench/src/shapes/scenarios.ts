@@ -1,0 +1,74 @@
+/** The rows of `npm run bench:shapes`, as scenarios: sequences of steps on one fresh cluster. */
+import { KubernetesLoad } from "./kubernetes-load.ts";
+import type { SecureCluster } from "./secure-cluster.ts";
+import { type LoadResult, runClient, runTool, type SimpleLoad } from "./simple-load.ts";
+
+/** One load, or a reading of the members' memory if it has no `run`. */
+export interface Step {
+  /** Name of the row. A step without one is a warm-up. */
+  readonly row?: string;
+  /** Whether later rows depend on it, so that it runs even when its own row is not selected. */
+  readonly isRequired?: boolean;
+  run?(cluster: SecureCluster): Promise<LoadResult>;
+}
+
+/** Steps that run in order on one cluster. */
+export interface Scenario {
+  readonly members: number;
+  readonly steps: readonly Step[];
+}
+
+/** The load generator and the size of a run. */
+export interface ScenarioOptions {
+  /** Path of etcd's `benchmark`; without it, our own client sends all loads. */
+  readonly tool: string | undefined;
+  /** Factor on the number of requests of each load. */
+  readonly scale: number;
+}
+
+/** Returns all scenarios in the order of the table. */
+export function scenariosOf({ tool, scale }: ScenarioOptions): Scenario[] {
+  const scaled = (total: number) => Math.ceil(total * scale);
+  const simple = (load: SimpleLoad) => (cluster: SecureCluster) => {
+    const sized = { ...load, total: scaled(load.total) };
+    return tool === undefined ? runClient(cluster, sized) : runTool(cluster, { ...sized, tool });
+  };
+  const put = { kind: "put", valueBytes: 4096, keyCount: 5000 } as const;
+  const loads = new WeakMap<SecureCluster, KubernetesLoad>();
+  const kubernetes = (total: number) => (cluster: SecureCluster) => {
+    const load = loads.get(cluster) ?? new KubernetesLoad(cluster);
+    loads.set(cluster, load);
+    return load.run(scaled(total));
+  };
+  const threeMembers: Step[] = [
+    { row: "put-8-cold", isRequired: true, run: simple({ ...put, clients: 8, total: 2500 }) },
+    { isRequired: true, run: simple({ ...put, clients: 64, total: 6000 }) },
+    { row: "put-8", run: simple({ ...put, clients: 8, total: 4000 }) },
+    { row: "put-64", run: simple({ ...put, clients: 64, total: 8000 }) },
+    { row: "page-500", run: simple({ kind: "page", limit: 500, clients: 4, total: 600 }) },
+    { row: "put-256k", run: simple({ ...put, valueBytes: 256 * 1024, clients: 8, total: 400 }) },
+    { row: "memory-3" },
+  ];
+  const fill: Step[] = [
+    { row: "fill-1", run: simple({ ...put, keyCount: 2 ** 30, clients: 64, total: 50_000 }) },
+    { row: "memory-1" },
+  ];
+  const apiServers: Step[] = [
+    { isRequired: true, run: kubernetes(10_000) },
+    { row: "kubernetes", run: kubernetes(15_000) },
+    { row: "memory-kubernetes" },
+  ];
+  return [
+    { members: 3, steps: threeMembers },
+    { members: 1, steps: fill },
+    { members: 3, steps: apiServers },
+  ];
+}
+
+/** Returns the steps that these rows need. A memory row needs all loads before it. */
+export function stepsFor({ steps }: Scenario, rows: readonly string[]): Step[] {
+  const isWanted = ({ row }: Step) => row !== undefined && rows.includes(row);
+  const needed = steps.slice(0, steps.findLastIndex(isWanted) + 1);
+  const readsMemory = needed.at(-1)?.run === undefined;
+  return needed.filter((step) => readsMemory || step.isRequired === true || isWanted(step));
+}

@@ -1,0 +1,78 @@
+/** A fixed number of puts or pages from closed-loop clients, sent by etcd's `benchmark` tool or by our own client. */
+import { execFile } from "node:child_process";
+import { randomBytes, randomInt } from "node:crypto";
+import { promisify } from "node:util";
+import { RangeRequest, services } from "@etcd-ts/proto";
+import { LatencyHistogram } from "../latency-histogram.ts";
+import { callUnary } from "../load-client.ts";
+import { keyOf, putRequest } from "../requests.ts";
+import type { SecureCluster } from "./secure-cluster.ts";
+
+/** Puts of random values to random keys, or reads of the first page of all keys. Each client has its own connection. */
+export type SimpleLoad = { readonly clients: number; readonly total: number } & (
+  | { readonly kind: "put"; readonly valueBytes: number; readonly keyCount: number }
+  | { readonly kind: "page"; readonly limit: number }
+);
+
+/** The result of a load, as its clients saw it. */
+export interface LoadResult {
+  readonly operations: number;
+  readonly throughput: number;
+  readonly p99Ms: number;
+}
+
+/** Runs a load with the `benchmark` program at `tool`. Rejects if any request fails. */
+export async function runTool(cluster: SecureCluster, load: SimpleLoad & { tool: string }): Promise<LoadResult> {
+  const { ca, cert, key } = cluster.certificates;
+  const command =
+    load.kind === "put"
+      ? ["put", "--key-size=8", `--val-size=${load.valueBytes}`, `--key-space-size=${load.keyCount}`]
+      : ["range", "", "--prefix", `--limit=${load.limit}`];
+  const args = [
+    ...[`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`, `--conns=${load.clients}`, `--clients=${load.clients}`],
+    `--endpoints=${cluster.endpoints.map((endpoint) => `https://${endpoint}`).join(",")}`,
+    ...[...command, `--total=${load.total}`, "--precise"],
+  ];
+  const { stdout } = await promisify(execFile)(load.tool, args, { maxBuffer: 2 ** 26 });
+  const throughput = Number(/Requests\/sec:\s+(\S+)/.exec(stdout)?.[1]);
+  if (stdout.includes("Error distribution") || Number.isNaN(throughput)) {
+    throw new Error(`${load.tool} reported failed requests: ${stdout.slice(-500)}`);
+  }
+  return { operations: load.total, throughput, p99Ms: 1000 * Number(/ 99% in (\S+)/.exec(stdout)?.[1]) };
+}
+
+/** Runs a load with our own client. Rejects if any request fails. */
+export async function runClient(cluster: SecureCluster, load: SimpleLoad): Promise<LoadResult> {
+  const { endpoints } = cluster;
+  const connect = (_: unknown, i: number) => cluster.connect(endpoints[i % endpoints.length]!);
+  const clients = await Promise.all(Array.from({ length: load.clients }, connect));
+  const path = load.kind === "put" ? services.KV.Put.path : services.KV.Range.path;
+  const nextRequest = requestsOf(load);
+  const latencies = new LatencyHistogram();
+  const startedMs = performance.now();
+  let left = load.total;
+  try {
+    const loops = clients.map(async (client) => {
+      while (left-- > 0) {
+        const sentMs = performance.now();
+        await callUnary(client, { path, request: nextRequest(), read: () => {} });
+        latencies.record(performance.now() - sentMs);
+      }
+    });
+    await Promise.all(loops);
+  } finally {
+    for (const client of clients) client.close();
+  }
+  const throughput = (1000 * load.total) / (performance.now() - startedMs);
+  return { operations: load.total, throughput, p99Ms: latencies.percentileMs(0.99) };
+}
+
+function requestsOf(load: SimpleLoad): () => Uint8Array {
+  if (load.kind === "put") {
+    const value = randomBytes(load.valueBytes);
+    return () => putRequest(keyOf(randomInt(load.keyCount)), value);
+  }
+  const everything = Uint8Array.of(0);
+  const page = RangeRequest.encode(RangeRequest.create({ key: everything, rangeEnd: everything, limit: load.limit }));
+  return () => page;
+}
