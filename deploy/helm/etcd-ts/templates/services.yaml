@@ -1,0 +1,25 @@
+{{- $name := include "etcd-ts.name" . }}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "etcd-ts.selector" . | nindent 4 }}
+  ports:
+    - { name: client, port: 2379, targetPort: client }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-members
+  labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  # Members must resolve each other before they have a quorum.
+  publishNotReadyAddresses: true
+  selector: {{- include "etcd-ts.selector" . | nindent 4 }}
+  ports:
+    - { name: client, port: 2379, targetPort: client }
+    - { name: peer, port: 2380, targetPort: peer }
+    - { name: metrics, port: 2381, targetPort: metrics }

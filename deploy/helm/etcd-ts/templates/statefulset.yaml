@@ -1,0 +1,187 @@
+{{- $name := include "etcd-ts.name" . }}
+{{- $scheme := include "etcd-ts.scheme" . }}
+{{- $domain := include "etcd-ts.domain" . }}
+{{- if lt (int .Values.replicas) 1 }}
+{{- fail "replicas must be at least 1" }}
+{{- end }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}-members
+  # No pod is ready without a quorum, so after a full outage the pods must start together.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: {{- include "etcd-ts.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "etcd-ts.labels" . | nindent 8 }}
+      annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
+    spec:
+      serviceAccountName: {{ $name }}
+      # Service links would set variables such as ETCD_PORT.
+      enableServiceLinks: false
+      # Leaves time to remove members, one at a time, in a scale-down.
+      terminationGracePeriodSeconds: 120
+      imagePullSecrets: {{- toYaml .Values.image.pullSecrets | nindent 8 }}
+      priorityClassName: {{ .Values.priorityClassName | quote }}
+      nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
+      tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
+      affinity:
+        {{- if .Values.affinity }}
+        {{- toYaml .Values.affinity | nindent 8 }}
+        {{- else }}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: {{ . }}
+                labelSelector:
+                  matchLabels: {{- include "etcd-ts.selector" $ | nindent 20 }}
+            {{- end }}
+        {{- end }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      containers:
+        - name: etcd
+          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [sh, /etc/etcd/scripts/start.sh]
+          args:
+            - --listen-client-urls={{ $scheme }}://0.0.0.0:2379
+            - --listen-peer-urls={{ $scheme }}://0.0.0.0:2380
+            - --auto-compaction-retention={{ .Values.autoCompactionRetention }}
+            {{- if .Values.tls.enabled }}
+            {{- range list "--" "--peer-" }}
+            - {{ . }}cert-file=/etc/etcd/member/tls.crt
+            - {{ . }}key-file=/etc/etcd/member/tls.key
+            - {{ . }}trusted-ca-file=/etc/etcd/member/ca.crt
+            - {{ . }}client-cert-auth
+            {{- end }}
+            # A peer is recognized by the name in its certificate. Reverse DNS lookups of pod addresses are unreliable.
+            - --peer-cert-allowed-hostname={{ $name }}-0.{{ $domain }}
+            - --peer-skip-client-san-verification
+            {{- end }}
+            {{- with .Values.backup }}
+            {{- if .url }}
+            - {{ print "--backup-url=" .url | quote }}
+            - --backup-snapshot-interval={{ .snapshotInterval }}
+            - --backup-retention={{ .retention }}
+            {{- if .keySecret }}
+            - --backup-key-file=/etc/etcd/backup-key/key
+            {{- end }}
+            {{- end }}
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - { name: POD_NAMESPACE, value: {{ .Release.Namespace | quote }} }
+            - { name: SERVICE_ACCOUNT_DIR, value: /var/run/secrets/kubernetes.io/serviceaccount }
+            - { name: MEMBER_PEER_URL, value: "{{ $scheme }}://{{ $name }}-{ordinal}.{{ $domain }}:2380" }
+            - { name: MEMBER_CLIENT_URL, value: "{{ $scheme }}://{{ $name }}-{ordinal}.{{ $domain }}:2379" }
+            - { name: MEMBER_METRICS_URL, value: "http://{{ $name }}-{ordinal}.{{ $domain }}:2381" }
+            - { name: ETCD_DATA_DIR, value: /var/lib/etcd/data }
+            - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
+            - { name: ETCD_INITIAL_CLUSTER_TOKEN, value: "{{ .Release.Namespace }}/{{ $name }}" }
+            # The ETCDCTL_ variables also serve `kubectl exec POD -- etcdctl`.
+            - { name: ETCDCTL_ENDPOINTS, value: "{{ $scheme }}://localhost:2379" }
+            {{- if .Values.tls.enabled }}
+            - { name: ETCDCTL_CACERT, value: /etc/etcd/member/ca.crt }
+            - { name: ETCDCTL_CERT, value: /etc/etcd/admin/tls.crt }
+            - { name: ETCDCTL_KEY, value: /etc/etcd/admin/tls.key }
+            {{- end }}
+            {{- with .Values.rootPasswordSecret }}
+            - { name: ETCDCTL_USER, value: root }
+            - name: ETCDCTL_PASSWORD
+              valueFrom: { secretKeyRef: { name: {{ quote . }}, key: password } }
+            {{- end }}
+            {{- if .Values.restore.url }}
+            {{- $key := ternary (list) (list "--backup-key-file=/etc/etcd/backup-key/key") (empty .Values.backup.keySecret) }}
+            - { name: RESTORE_ARGS, value: {{ concat (list .Values.restore.url) $key .Values.restore.extraArgs | toJson | quote }} }
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with .Values.backup.credentialsSecret }}
+          envFrom:
+            - secretRef: { name: {{ quote . }} }
+          {{- end }}
+          ports:
+            - { name: client, containerPort: 2379 }
+            - { name: peer, containerPort: 2380 }
+            - { name: metrics, containerPort: 2381 }
+          lifecycle:
+            preStop:
+              exec:
+                command: [node, /etc/etcd/scripts/membership.mjs, leave]
+          # Allows an hour to wait for the cluster, restore a backup or load a large store.
+          startupProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 720
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/etcd }
+            - { name: scripts, mountPath: /etc/etcd/scripts }
+            - { name: tmp, mountPath: /tmp }
+            {{- if .Values.tls.enabled }}
+            - { name: member, mountPath: /etc/etcd/member }
+            - { name: admin, mountPath: /etc/etcd/admin }
+            {{- end }}
+            {{- if .Values.backup.keySecret }}
+            - { name: backup-key, mountPath: /etc/etcd/backup-key }
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        - { name: scripts, configMap: { name: {{ $name }}-scripts } }
+        - { name: tmp, emptyDir: {} }
+        {{- if .Values.tls.enabled }}
+        - { name: member, secret: { secretName: {{ .Values.tls.memberSecret | default (print $name "-member") | quote }} } }
+        - { name: admin, secret: { secretName: {{ .Values.tls.adminSecret | default (print $name "-admin") | quote }} } }
+        {{- end }}
+        {{- with .Values.backup.keySecret }}
+        - { name: backup-key, secret: { secretName: {{ quote . }} } }
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.persistence.size }}

@@ -1,0 +1,73 @@
+# The number of members. Use an odd number. Changing it restarts no pod.
+replicas: 3
+
+# Build the image from deploy/docker/Dockerfile, and push it to a registry of yours.
+image:
+  repository: etcd-ts
+  # Defaults to the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# Mutual TLS for clients and peers.
+tls:
+  enabled: true
+  # Existing secrets with tls.crt, tls.key and ca.crt, as cert-manager writes them. If both names are empty, the chart generates
+  # a CA and certificates that are valid for ten years. Name your own with tools that only run `helm template`, such as Argo CD.
+  # The members' certificate, for server and client authentication. It needs the names RELEASE.NAMESPACE.svc and
+  # *.RELEASE-members.NAMESPACE.svc.CLUSTER_DOMAIN.
+  memberSecret: ""
+  # The client certificate that the pods change the membership with. Its common name must be a user with the role root.
+  adminSecret: ""
+  # More names for the generated members' certificate.
+  extraHosts: []
+  extraIPs: []
+
+# Without TLS, the pods need a login once authentication is enabled: a secret with the password of root under the key "password".
+rootPasswordSecret: ""
+
+backup:
+  # s3://bucket/prefix. Empty turns continuous backup off.
+  url: ""
+  snapshotInterval: 6h
+  retention: 7d
+  # A secret with environment variables such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL.
+  credentialsSecret: ""
+  # A secret with the encryption key under the key "key".
+  keySecret: ""
+
+# Bootstraps a new cluster from a backup. Ignored when any member has data.
+restore:
+  url: ""
+  # For example [--to-time=2026-01-31T12:00:00Z].
+  extraArgs: []
+
+persistence:
+  size: 10Gi
+  storageClass: ""
+
+# Kubernetes' API server compacts by itself; set this to "0" for it.
+autoCompactionRetention: 1h
+extraArgs: []
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+
+resources:
+  requests:
+    cpu: 500m
+    memory: 1Gi
+  limits:
+    memory: 2Gi
+
+clusterDomain: cluster.local
+serviceAccountAnnotations: {}
+podAnnotations: {}
+priorityClassName: ""
+nodeSelector: {}
+tolerations: []
+# Replaces the default, which prefers one member per node and per zone.
+affinity: {}
+
+# Creates a PodMonitor for the Prometheus operator.
+podMonitor: false
