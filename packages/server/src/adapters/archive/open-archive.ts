@@ -1,0 +1,23 @@
+/** Opens the object store of an archive. The S3 and LZ4 libraries are loaded here, on first use. */
+import { parseArchiveUrl } from "../../archive/index.ts";
+import type { ObjectStore } from "../../ports/index.ts";
+import { FolderStore } from "./folder-store.ts";
+import { readKeyFile } from "./read-key-file.ts";
+
+/** The location of an archive and its encryption key. */
+export interface ArchiveAccess {
+  readonly url: string;
+  readonly keyFile?: string | undefined;
+  /** The data directory of the member that writes to the archive. A folder archive never fills its file system. */
+  readonly dataDir?: string | undefined;
+}
+
+/** Opens an archive without contacting the destination. The caller closes it. Rejects if the URL or the key file is invalid. */
+export async function openArchive({ url, keyFile, dataDir }: ArchiveAccess): Promise<ObjectStore> {
+  const location = parseArchiveUrl(url);
+  const key = keyFile === undefined ? undefined : await readKeyFile(keyFile);
+  const { SealedStore } = await import("./sealed-store.ts");
+  if (location.kind === "folder") return new SealedStore(new FolderStore(location, dataDir), key);
+  const { S3Store } = await import("./s3-store.ts");
+  return new SealedStore(await S3Store.open(location), key);
+}

@@ -1,0 +1,37 @@
+/** Reads the encryption key of an archive. */
+import { open } from "node:fs/promises";
+
+const [keyBytesMin, keyBytesMax] = [32, 16_384];
+const advice = 'create one with "openssl rand -hex 32"';
+
+/**
+ * Returns the key material of a file: all of a binary file, or a text file without its byte order mark and surrounding whitespace,
+ * so that the key survives an editor or a secret manager. Throws if the file is unreadable, too short or too long.
+ */
+export async function readKeyFile(path: string): Promise<Uint8Array> {
+  const bytes = await readStart(path).catch((error: Error) => {
+    throw new Error(`cannot read the backup key file: ${error.message}`);
+  });
+  if (bytes.length > keyBytesMax) throw new Error(`backup key file ${path} is too large for a key: ${advice}`);
+  const text = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf16le" : "utf8").trim();
+  const key = /^[ -~\t\r\n]*$/.test(text) ? Buffer.from(text.replaceAll("\r\n", "\n")) : bytes;
+  if (key.length >= keyBytesMin) return key;
+  throw new Error(
+    `backup key file ${path} holds ${key.length} bytes, but a key needs at least ${keyBytesMin}: ${advice}`,
+  );
+}
+
+/** Reads one byte more than a key may have. The file may be a pipe. */
+async function readStart(path: string): Promise<Buffer> {
+  const file = await open(path);
+  try {
+    const bytes = Buffer.alloc(keyBytesMax + 1);
+    for (let size = 0; ; ) {
+      const { bytesRead } = await file.read(bytes, size, bytes.length - size, null);
+      size += bytesRead;
+      if (bytesRead === 0 || size === bytes.length) return bytes.subarray(0, size);
+    }
+  } finally {
+    await file.close();
+  }
+}

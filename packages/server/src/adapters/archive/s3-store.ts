@@ -1,0 +1,174 @@
+/**
+ * An object store in an S3 bucket. It uses only PutObject, GetObject, ListObjectsV2 and DeleteObject, without the checksum headers
+ * and conditional requests that S3-compatible servers often lack. This module is loaded only for an `s3://` URL.
+ */
+import { createHash } from "node:crypto";
+import {
+  DeleteObjectCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  type ListObjectsV2CommandInput,
+  type ListObjectsV2CommandOutput,
+  PutObjectCommand,
+  S3Client,
+  type S3ClientConfig,
+  S3ServiceException,
+} from "@aws-sdk/client-s3";
+import type { S3Location } from "../../archive/index.ts";
+import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
+
+/** The limits for connecting and for a silent connection. */
+const requestHandler = { connectionTimeout: 5_000, socketTimeout: 15_000 };
+/** The limit for a whole operation, including its retries. */
+const timeoutMs = 120_000;
+
+/** Stores objects below the prefix of a bucket. */
+export class S3Store implements ObjectStore {
+  readonly url: string;
+  readonly #location: S3Location;
+  readonly #client: S3Client;
+  readonly #running = new Set<AbortController>();
+  #isClosed = false;
+
+  /** Creates a client without contacting the server. `credentials` replace the AWS credential chain. */
+  static async open(location: S3Location, credentials?: S3ClientConfig["credentials"]): Promise<S3Store> {
+    // The SDK would print a notice about its future Node.js support, in the middle of the structured log.
+    process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
+    const endpoint =
+      location.endpoint ?? (process.env["AWS_ENDPOINT_URL_S3"] || process.env["AWS_ENDPOINT_URL"] || undefined);
+    const isAws = endpoint === undefined;
+    const region = location.region ?? (process.env["AWS_REGION"] || process.env["AWS_DEFAULT_REGION"] || undefined);
+    const client = new S3Client({
+      ...(!isAws && { endpoint }),
+      ...(credentials && { credentials }),
+      region: region ?? (isAws ? await profileRegion() : "us-east-1"),
+      followRegionRedirects: isAws,
+      forcePathStyle: location.forcePathStyle ?? !isAws,
+      requestChecksumCalculation: "WHEN_REQUIRED",
+      responseChecksumValidation: "WHEN_REQUIRED",
+      expectContinueHeader: false,
+      requestHandler,
+    });
+    return new S3Store(location, client);
+  }
+
+  private constructor(location: S3Location, client: S3Client) {
+    this.url = location.url;
+    this.#location = location;
+    this.#client = client;
+  }
+
+  put(name: string, bytes: Uint8Array): Promise<void> {
+    return this.#run({ action: "write", name }, async (abortSignal) => {
+      // Buckets with Object Lock require a checksum, and this is the one that every server knows.
+      const ContentMD5 = createHash("md5").update(bytes).digest("base64");
+      await this.#client.send(new PutObjectCommand({ ...this.#object(name), Body: bytes, ContentMD5 }), {
+        abortSignal,
+      });
+    });
+  }
+
+  get(name: string): Promise<Uint8Array> {
+    return this.#run({ action: "read", name }, async (abortSignal) => {
+      const { Body } = await this.#client.send(new GetObjectCommand(this.#object(name)), { abortSignal });
+      return (await Body?.transformToByteArray()) ?? new Uint8Array(0);
+    });
+  }
+
+  async list(folder: string, { startAfter, limit }: ListOptions): Promise<ObjectInfo[]> {
+    const { prefix } = this.#location;
+    const found: ObjectInfo[] = [];
+    const request = { MaxKeys: limit, ...(startAfter !== undefined && { StartAfter: prefix + startAfter }) };
+    for await (const { Contents = [] } of this.#pages(folder, request)) {
+      for (const { Key = "", Size = 0 } of Contents) found.push({ name: Key.slice(prefix.length), sizeBytes: Size });
+      if (found.length >= limit) break;
+    }
+    return found.slice(0, limit);
+  }
+
+  async folders(folder: string): Promise<string[]> {
+    const skipped = this.#location.prefix.length + folder.length;
+    const found = new Set<string>();
+    for await (const { CommonPrefixes = [] } of this.#pages(folder, { Delimiter: "/" })) {
+      for (const { Prefix = "" } of CommonPrefixes) found.add(Prefix.slice(skipped).replace(/\/$/, ""));
+    }
+    return [...found].sort();
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#run({ action: "delete", name }, async (abortSignal) => {
+      await this.#client.send(new DeleteObjectCommand(this.#object(name)), { abortSignal }).catch((error: Error) => {
+        if (error.name !== "NoSuchKey") throw error;
+      });
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const controller of this.#running) controller.abort(new Error("it is closed"));
+    this.#client.destroy();
+  }
+
+  #object(name: string): { Bucket: string; Key: string } {
+    return { Bucket: this.#location.bucket, Key: this.#location.prefix + name };
+  }
+
+  async *#pages(
+    folder: string,
+    request: Partial<ListObjectsV2CommandInput>,
+  ): AsyncGenerator<ListObjectsV2CommandOutput> {
+    const { Bucket, Key: Prefix } = this.#object(folder);
+    let ContinuationToken: string | undefined;
+    do {
+      const command = new ListObjectsV2Command({ ...request, Bucket, Prefix, ContinuationToken });
+      const listing = { action: "list", name: folder || "the bucket" };
+      const page = await this.#run(listing, (abortSignal) => this.#client.send(command, { abortSignal }));
+      yield page;
+      ContinuationToken = page.IsTruncated === true ? page.NextContinuationToken : undefined;
+    } while (ContinuationToken !== undefined);
+  }
+
+  async #run<Result>(
+    { action, name }: { readonly action: string; readonly name: string },
+    operation: (signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    const controller = new AbortController();
+    const { signal } = controller;
+    const timer = setTimeout(() => controller.abort(new Error(`no response within ${timeoutMs / 1000} s`)), timeoutMs);
+    // The signal does not reach the credential providers.
+    const aborted = new Promise<never>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+    this.#running.add(controller);
+    try {
+      if (this.#isClosed) throw new Error("it is closed");
+      return await Promise.race([aborted, operation(signal)]);
+    } catch (error) {
+      if (action === "read" && (error as Error).name === "NoSuchKey") {
+        throw new ObjectStoreError("missing", `object ${name} is missing`);
+      }
+      throw new ObjectStoreError("unavailable", `cannot ${action} ${name} at ${this.url}: ${reasonOf(error as Error)}`);
+    } finally {
+      clearTimeout(timer);
+      this.#running.delete(controller);
+    }
+  }
+}
+
+/** Returns the region of the AWS profile. Without one, requests start at us-east-1, which redirects to the bucket's region. */
+async function profileRegion(): Promise<string> {
+  const client = new S3Client({});
+  return await client.config
+    .region()
+    .catch(() => "us-east-1")
+    .finally(() => client.destroy());
+}
+
+/** Describes a failure. The text of a server's error is left out, because it can quote the access key or the session token. */
+function reasonOf(error: Error): string {
+  const status = (error as Partial<S3ServiceException>).$metadata?.httpStatusCode;
+  if (error instanceof S3ServiceException) return `${error.name} (HTTP ${status})`;
+  if (status !== undefined) return `unexpected response (HTTP ${status}): check the S3 endpoint`;
+  if (error.name === "CredentialsProviderError") {
+    return "no AWS credentials found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use an AWS profile or role";
+  }
+  return error.message || ((error as NodeJS.ErrnoException).code ?? error.name);
+}

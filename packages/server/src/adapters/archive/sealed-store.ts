@@ -1,0 +1,132 @@
+/**
+ * Compresses, checksums and optionally encrypts the objects of another store:
+ *
+ *   plain      | "etcdarc" | 1 | LZ4 block                                               | SHA-256 |
+ *   encrypted  | "etcdarc" | 2 | 8 bytes key ID | 32 bytes salt | AES-256-GCM of the block | tag | SHA-256 |
+ *
+ * The SHA-256 covers the object's name and all bytes before it, so damage is told apart from a wrong key, and a renamed object is
+ * rejected. Each object has its own AES key, derived by HKDF from the user's key and the salt, so a fixed nonce is safe. The name and
+ * the header are authenticated too. With a key, plain objects are rejected: anybody with write access could have made them.
+ */
+import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
+import { compress, uncompress } from "lz4-napi";
+import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
+
+const magic = Buffer.from("etcdarc");
+const [plainKind, encryptedKind] = [1, 2];
+const [keyIdBytes, saltBytes, tagBytes, checksumBytes] = [8, 32, 16, 32];
+const kindEnd = magic.length + 1;
+const headerBytes = kindEnd + keyIdBytes + saltBytes;
+const nonce = Buffer.alloc(12);
+
+/** An object store that seals objects on `put` and verifies them on `get`. Listings report the stored sizes. */
+export class SealedStore implements ObjectStore {
+  readonly url: string;
+  readonly #inner: ObjectStore;
+  readonly #key: Uint8Array | undefined;
+
+  constructor(inner: ObjectStore, key: Uint8Array | undefined) {
+    this.url = inner.url;
+    this.#inner = inner;
+    this.#key = key;
+  }
+
+  async put(name: string, bytes: Uint8Array): Promise<void> {
+    const block = await compress(bytes);
+    const key = this.#key;
+    const pieces = key === undefined ? [magic, Uint8Array.of(plainKind), block] : encrypt(block, { name, key });
+    await this.#inner.put(name, Buffer.concat([...pieces, checksumOf(name, pieces)]));
+  }
+
+  async get(name: string): Promise<Uint8Array> {
+    const stored = await this.#inner.get(name);
+    const sealed = stored.subarray(0, Math.max(0, stored.length - checksumBytes));
+    if (!checksumOf(name, [sealed]).equals(stored.subarray(sealed.length))) {
+      throw damaged(name, "it was truncated or altered (SHA-256 mismatch)");
+    }
+    const bytes = await uncompress(this.#blockOf(name, sealed)).catch(() => {
+      throw damaged(name, "it cannot be decompressed");
+    });
+    return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  }
+
+  list(folder: string, options: ListOptions): Promise<ObjectInfo[]> {
+    return this.#inner.list(folder, options);
+  }
+
+  folders(folder: string): Promise<string[]> {
+    return this.#inner.folders(folder);
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#inner.delete(name);
+  }
+
+  close(): void {
+    this.#inner.close();
+  }
+
+  #blockOf(name: string, sealed: Uint8Array): Uint8Array {
+    const key = this.#key;
+    const kind = magic.equals(sealed.subarray(0, magic.length)) ? sealed[magic.length] : undefined;
+    if (kind === plainKind) {
+      if (key !== undefined) throw wrongKey(name, "is not encrypted, but a key was given: omit --backup-key-file");
+      return sealed.subarray(kindEnd);
+    }
+    if (kind !== encryptedKind) throw damaged(name, "it has an unknown format");
+    if (key === undefined) throw wrongKey(name, "is encrypted: pass its key with --backup-key-file");
+    return decrypt(sealed, { name, key });
+  }
+}
+
+interface Sealing {
+  readonly name: string;
+  readonly key: Uint8Array;
+}
+
+function encrypt(block: Uint8Array, { name, key }: Sealing): Uint8Array[] {
+  const salt = randomBytes(saltBytes);
+  const header = Buffer.concat([magic, Uint8Array.of(encryptedKind), keyIdOf(key), salt]);
+  const cipher = createCipheriv("aes-256-gcm", objectKeyOf(key, salt), nonce);
+  cipher.setAAD(Buffer.concat([header, Buffer.from(name)]));
+  return [header, cipher.update(block), cipher.final(), cipher.getAuthTag()];
+}
+
+function decrypt(sealed: Uint8Array, { name, key }: Sealing): Uint8Array {
+  const header = sealed.subarray(0, headerBytes);
+  if (!keyIdOf(key).equals(header.subarray(kindEnd, kindEnd + keyIdBytes))) {
+    throw wrongKey(name, "was encrypted with a different key: check --backup-key-file");
+  }
+  try {
+    const objectKey = objectKeyOf(key, header.subarray(-saltBytes));
+    const decipher = createDecipheriv("aes-256-gcm", objectKey, nonce, { authTagLength: tagBytes });
+    decipher.setAAD(Buffer.concat([header, Buffer.from(name)])).setAuthTag(sealed.subarray(-tagBytes));
+    const block = decipher.update(sealed.subarray(headerBytes, -tagBytes));
+    decipher.final();
+    return block;
+  } catch {
+    throw damaged(name, "it was altered (authentication failed)");
+  }
+}
+
+function keyIdOf(key: Uint8Array): Buffer {
+  return Buffer.from(hkdfSync("sha256", key, "", "etcd archive key ID", keyIdBytes));
+}
+
+function objectKeyOf(key: Uint8Array, salt: Uint8Array): Buffer {
+  return Buffer.from(hkdfSync("sha256", key, salt, "etcd archive object", 32));
+}
+
+function checksumOf(name: string, pieces: readonly Uint8Array[]): Buffer {
+  const hash = createHash("sha256").update(`${name}\0`);
+  for (const piece of pieces) hash.update(piece);
+  return hash.digest();
+}
+
+function damaged(name: string, reason: string): ObjectStoreError {
+  return new ObjectStoreError("damaged", `object ${name} is damaged: ${reason}`);
+}
+
+function wrongKey(name: string, problem: string): ObjectStoreError {
+  return new ObjectStoreError("wrongKey", `object ${name} ${problem}`);
+}

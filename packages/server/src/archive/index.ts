@@ -1,0 +1,19 @@
+export { ArchiveError, describePoint, isArchiveDamage } from "./archive-error.ts";
+export {
+  type ArchiveLocation,
+  type FolderLocation,
+  isArchiveUrl,
+  parseArchiveUrl,
+  type S3Location,
+} from "./archive-url.ts";
+export { type ApplySettings, type CheckpointManifest, type TimelineParent, writeCheckpoint } from "./checkpoint.ts";
+export {
+  chooseTimeline,
+  currentTimelines,
+  listTimelines,
+  newTimelineId,
+  type TimelineOverview,
+} from "./choose-timeline.ts";
+export { type ArchivePoint, type CheckpointInfo, checkpointName, type SegmentInfo } from "./object-names.ts";
+export { fingerprintOf, type Segment, type SegmentLink, type Stamp } from "./segment.ts";
+export { type EntryRun, type ReadPosition, Timeline } from "./timeline.ts";

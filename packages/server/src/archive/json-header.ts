@@ -1,0 +1,22 @@
+/** The JSON header of segments and checkpoint manifests, which carries the version of the archive format. */
+import { ArchiveError } from "./archive-error.ts";
+
+/** Changes whenever the layout of an object changes, or the result of applying an archived entry does. */
+const format = 1;
+
+/** Encodes a header together with the format version. */
+export function encodeHeader(header: object): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify({ format, ...header }));
+}
+
+/** Decodes the header of the object `name`. Throws `ArchiveError` if it is not JSON or has another format version. */
+export function decodeHeader(name: string, bytes: Uint8Array): unknown {
+  let header: { format?: unknown } | null;
+  try {
+    header = JSON.parse(new TextDecoder().decode(bytes));
+  } catch {
+    throw new ArchiveError(`object ${name} is damaged: its header is not valid JSON`);
+  }
+  if (header?.format === format) return header;
+  throw new ArchiveError(`object ${name} has archive format ${String(header?.format)}: read it with a newer release`);
+}

@@ -1,0 +1,64 @@
+/** An object store in memory, for tests and the simulation. */
+import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../ports/index.ts";
+
+/** An operation of the store, and the object or folder that it is about. */
+export interface ObjectOperation {
+  readonly kind: "put" | "get" | "list" | "delete";
+  readonly name: string;
+}
+
+/** One client of the objects in a map, which several clients can share. */
+export class MemoryObjectStore implements ObjectStore {
+  readonly url = "memory://archive";
+  readonly objects: Map<string, Uint8Array>;
+  /** Runs around each operation, to delay it or to fail it before or after it takes effect. */
+  intercept: <Result>(operation: ObjectOperation, act: () => Result) => Promise<Result> = async (_, act) => act();
+  #isClosed = false;
+
+  constructor(objects = new Map<string, Uint8Array>()) {
+    this.objects = objects;
+  }
+
+  put(name: string, bytes: Uint8Array): Promise<void> {
+    return this.#run({ kind: "put", name }, () => void this.objects.set(name, bytes.slice()));
+  }
+
+  get(name: string): Promise<Uint8Array> {
+    return this.#run({ kind: "get", name }, () => {
+      const bytes = this.objects.get(name);
+      if (bytes === undefined) throw new ObjectStoreError("missing", `object ${name} is missing`);
+      return bytes.slice();
+    });
+  }
+
+  list(folder: string, { startAfter = "", limit }: ListOptions): Promise<ObjectInfo[]> {
+    return this.#run({ kind: "list", name: folder }, () => {
+      const names = this.#namesIn(folder).filter((name) => name > startAfter);
+      return names.slice(0, limit).map((name) => ({ name, sizeBytes: this.objects.get(name)!.length }));
+    });
+  }
+
+  folders(folder: string): Promise<string[]> {
+    return this.#run({ kind: "list", name: folder }, () => {
+      const paths = this.#namesIn(folder).map((name) => name.slice(folder.length).split("/"));
+      return [...new Set(paths.filter((path) => path.length > 1).map(([first]) => first!))].sort();
+    });
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#run({ kind: "delete", name }, () => void this.objects.delete(name));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #namesIn(folder: string): string[] {
+    return [...this.objects.keys()].filter((name) => name.startsWith(folder)).sort();
+  }
+
+  async #run<Result>(operation: ObjectOperation, act: () => Result): Promise<Result> {
+    if (this.#isClosed) throw new ObjectStoreError("unavailable", `${this.url} is closed`);
+    return await this.intercept(operation, act);
+  }
+}
