@@ -1,3 +1,4 @@
+export { type ArchiveAccess, openArchive } from "./archive/open-archive.ts";
 export { BcryptPasswords } from "./auth/bcrypt-passwords.ts";
 export { JwtSigner } from "./auth/jwt-signer.ts";
 export { PasswordChecks } from "./auth/password-checks.ts";

@@ -23,6 +23,9 @@ export type {
   MetricsReader,
   ReadableSeries,
 } from "./metrics.ts";
+export type { ListOptions, ObjectInfo, ObjectStore, ObjectStoreFailure } from "./object-store.ts";
+export { ObjectStoreError } from "./object-store.ts";
+export { type ObjectStoreCase, objectStoreContract } from "./object-store-contract.ts";
 export type { PageFile, PageFiles } from "./page-files.ts";
 export { type Passwords, PasswordsBusyError } from "./passwords.ts";
 export type {

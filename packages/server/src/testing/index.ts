@@ -12,6 +12,7 @@ export type { Survival } from "./fake-file.ts";
 export { survivals } from "./fake-file.ts";
 export { LonelyNetwork } from "./lonely-network.ts";
 export { type BeforeCommit, MemoryBackend, MemoryDisk } from "./memory-backend.ts";
+export { MemoryObjectStore, type ObjectOperation } from "./memory-object-store.ts";
 export { fromHex, recordedEntries, toHex } from "./recorded-entries.ts";
 export { RecordedMetrics } from "./recorded-metrics.ts";
 export { SeededRandom } from "./seeded-random.ts";
