@@ -17,9 +17,10 @@ export function restoreIndex(backend: Backend, index: KeyIndex): number {
   let highest = 0;
   backend.scan(buckets.key, (revisionKey, value) => {
     const { main, sub, tombstone } = decodeRevisionKey(revisionKey);
-    const { key, createRevision, version, lease } = KeyValue.decode(value);
-    const state = { createRevision, modRevision: main, sub, version, dead: false, leased: lease !== 0n };
-    batch.add(key, tombstone ? tombstoneAt(main, sub) : state);
+    const { key, createRevision, version, lease, value: content } = KeyValue.decode(value);
+    const bytes = key.length + content.length;
+    const state = { createRevision, modRevision: main, sub, version, dead: false, leased: lease !== 0n, bytes };
+    batch.add(key, tombstone ? tombstoneAt(main, sub, key) : state);
     if (batch.full) index.restore(batch);
     highest = main;
   });

@@ -15,6 +15,7 @@ import type { Backend, Clock, Histogram, Logger, Metrics } from "../ports/index.
 import { type Failure, failure, isFailure } from "./failure.ts";
 import { readHistory } from "./history.ts";
 import { KeyIndex } from "./key-index/key-index.ts";
+import { liveBytesIn, scanSizes, type VisitSizes } from "./key-index/key-sizes.ts";
 import type { KeyState } from "./key-index/leaf.ts";
 import { isSingleKey, type KeyInterval } from "./key-interval.ts";
 import { CompactionHashes } from "./maintenance/compaction-hashes.ts";
@@ -30,7 +31,7 @@ import { MetaBucket } from "./records/meta-bucket.ts";
 import { Records } from "./records/records.ts";
 import { restoreIndex } from "./restore.ts";
 import type { RevisionEvents } from "./stored-event.ts";
-import { type LeaseAttachments, WriteTxn } from "./write-txn.ts";
+import { type LeaseAttachments, type ResizeListener, WriteTxn } from "./write-txn.ts";
 
 /** Each running hash holds one of the backend's read transactions, of which LMDB has 126; without a free one every read fails. */
 const hashLimits = { runningMax: 4, waitingMax: 256, tooMany: () => etcdError("requestTooManyRequests") };
@@ -79,6 +80,8 @@ export class MvccStore {
   #compactor!: Compactor;
   #revision!: number;
   #isWriting = false;
+  /** Notified of every change of a key, but not of `reload`. Quotas set it while there are any. */
+  onResize: ResizeListener | undefined = undefined;
 
   /** Reads what the backend holds and returns the store when it is complete; a compaction that was cut short goes on. */
   static open(parts: StoreParts, options: StoreOptions = {}): MvccStore {
@@ -228,6 +231,16 @@ export class MvccStore {
     return this.#index.count(interval);
   }
 
+  /** Returns the total length of the keys and values that an interval has now, without reading them. */
+  countBytes(interval: KeyInterval): number {
+    return liveBytesIn(this.#index, interval);
+  }
+
+  /** Visits the sizes of about `keysMax` keys of an interval, deleted ones too. Returns the key to resume from, if any. */
+  scanSizes(slice: { interval: KeyInterval; keysMax: number }, visit: VisitSizes): Uint8Array | undefined {
+    return scanSizes(this.#index, slice, visit);
+  }
+
   /** Returns the key that has `n` others of the interval before it now; undefined when there are not so many. Costs the same for any `n`. */
   keyAt({ start, end }: KeyInterval, n: number): Uint8Array | undefined {
     const key = this.#index.keyOfRank(this.#index.rank(start) + n);
@@ -254,7 +267,14 @@ export class MvccStore {
     assert(!this.#isWriting, "a write transaction is begun inside another");
     this.#isWriting = true;
     const tally = this.tally();
-    const txn = new WriteTxn({ index: this.#index, records: this.#records, leases, revision: this.#revision, tally });
+    const txn = new WriteTxn({
+      index: this.#index,
+      records: this.#records,
+      leases,
+      revision: this.#revision,
+      tally,
+      onResize: this.onResize,
+    });
     change(txn);
     this.#isWriting = false;
     tally.end();

@@ -21,6 +21,9 @@ export interface LeaseAttachments {
   detach(key: Uint8Array): void;
 }
 
+/** Called for each change of a key with its size (key and value) before and after; 0 where it does not exist. */
+export type ResizeListener = (key: Uint8Array, bytesBefore: number, bytesAfter: number) => void;
+
 /** The parts of a member that a write transaction changes. */
 export interface WriteParts {
   readonly index: KeyIndex;
@@ -29,6 +32,7 @@ export interface WriteParts {
   /** The store's revision before the transaction. */
   readonly revision: number;
   readonly tally: OperationTally;
+  readonly onResize: ResizeListener | undefined;
 }
 
 /** A write transaction under way. Nobody else may change the store before `end`. */
@@ -54,9 +58,11 @@ export class WriteTxn {
   /** Writes a new version of a key. */
   put(key: Uint8Array, { value, lease }: { value: Uint8Array; lease: bigint }): void {
     const { index, records, leases, tally } = this.#parts;
-    tally.put(key.length + value.length);
+    const bytes = key.length + value.length;
+    tally.put(bytes);
     const revision = this.#next();
-    const found = index.put(key, { main: revision.main, sub: revision.sub, leased: lease !== 0n });
+    const found = index.put(key, { main: revision.main, sub: revision.sub, leased: lease !== 0n, bytes });
+    this.#parts.onResize?.(key, found.bytesBefore, bytes);
     const { createRevision, version } = found;
     const modRevision = revision.main;
     const kvRaw = records.put(revision, { key, createRevision, modRevision, version, value, lease });
@@ -73,7 +79,9 @@ export class WriteTxn {
     for (const key of keys) {
       const revision = this.#next();
       const kvRaw = records.bury(revision, key);
-      if (index.bury(key, revision).wasLeased) leases.detach(key);
+      const { wasLeased, bytesBefore } = index.bury(key, revision);
+      if (wasLeased) leases.detach(key);
+      this.#parts.onResize?.(key, bytesBefore, 0);
       const modRevision = revision.main;
       this.#events.push({ type: eventTypes.delete, key, kvRaw, modRevision, createRevision: 0, version: 0 });
     }

@@ -4,6 +4,8 @@
  * (main, mark), with room for a power of two of them: a queue that grows at its end and loses its beginning to
  * compaction. It moves to another size when it is full or mostly empty, so each change costs O(1) on the whole.
  *
+ * The mark takes 31 bits of its number, and the size of the version the 22 above: in bytes below 2 MiB, and from there on in KiB.
+ *
  * A handle names a block: `class + 32 * index`, the class being the power of two. 0 is the empty history.
  */
 import { assert } from "../../lib/assert.ts";
@@ -12,6 +14,19 @@ const chunkPairs = 4096;
 const classBits = 5;
 const classMask = (1 << classBits) - 1;
 const indexMax = 2 ** (32 - classBits) - 1;
+const markScale = 2 ** 31;
+const exactBytesMax = 2 ** 21;
+
+/** Returns the number that `append` takes for a mark and the size of its version. */
+export function withSize(mark: number, bytes: number): number {
+  const size = bytes < exactBytesMax ? bytes : exactBytesMax + Math.min(Math.ceil(bytes / 1024), exactBytesMax - 1);
+  return mark + size * markScale;
+}
+
+function sizeIn(sizedMark: number): number {
+  const size = Math.floor(sizedMark / markScale);
+  return size < exactBytesMax ? size : (size - exactBytesMax) * 1024;
+}
 
 /** Blocks of one size. Index 0 is never handed out, so that no handle is 0. */
 class SizeClass {
@@ -21,6 +36,8 @@ class SizeClass {
   /** Per block: its first pair in use, and how many are. */
   readonly starts: number[] = [0];
   readonly counts: number[] = [0];
+  /** Per block: the total size of its versions. */
+  readonly bytes: number[] = [0];
   readonly #free: number[] = [];
 
   constructor(sizeClass: number) {
@@ -36,6 +53,7 @@ class SizeClass {
     );
     this.starts[index] = 0;
     this.counts[index] = 0;
+    this.bytes[index] = 0;
     return index;
   }
 
@@ -71,6 +89,11 @@ export class HistoryPool {
     return handle === 0 ? 0 : this.#class(handle).counts[handle >>> classBits]!;
   }
 
+  /** The total size of the versions. */
+  bytes(handle: number): number {
+    return handle === 0 ? 0 : this.#class(handle).bytes[handle >>> classBits]!;
+  }
+
   mainAt(handle: number, position: number): number {
     const blocks = this.#class(handle);
     const index = handle >>> classBits;
@@ -80,7 +103,7 @@ export class HistoryPool {
   markAt(handle: number, position: number): number {
     const blocks = this.#class(handle);
     const index = handle >>> classBits;
-    return blocks.chunkOf(index)[blocks.firstOf(index) + position * 2 + 1]!;
+    return blocks.chunkOf(index)[blocks.firstOf(index) + position * 2 + 1]! & (markScale - 1);
   }
 
   /** The position of the newest revision whose main part is at most `main`, or -1. */
@@ -100,7 +123,7 @@ export class HistoryPool {
     return low - 1;
   }
 
-  /** Adds the newest revision and returns the handle to use from now on. */
+  /** Adds the newest revision, whose mark may come from `withSize`, and returns the handle to use from now on. */
   append(handle: number, main: number, mark: number): number {
     const target = this.#withRoom(handle);
     const blocks = this.#class(target);
@@ -111,6 +134,7 @@ export class HistoryPool {
     pairs[at] = main;
     pairs[at + 1] = mark;
     blocks.counts[index] = count + 1;
+    blocks.bytes[index]! += sizeIn(mark);
     return target;
   }
 
@@ -125,6 +149,8 @@ export class HistoryPool {
       blocks.release(index);
       return 0;
     }
+    const [pairs, first] = [blocks.chunkOf(index), blocks.firstOf(index)];
+    for (let i = 0; i < dropped; i++) blocks.bytes[index]! -= sizeIn(pairs[first + i * 2 + 1]!);
     blocks.starts[index] = blocks.starts[index]! + dropped;
     blocks.counts[index] = count;
     return count <= blocks.capacity / 4 ? this.#move(handle, count) : handle;
@@ -153,6 +179,7 @@ export class HistoryPool {
     const first = source.firstOf(sourceIndex);
     blocks.chunkOf(index).set(source.chunkOf(sourceIndex).subarray(first, first + count * 2), blocks.firstOf(index));
     blocks.counts[index] = count;
+    blocks.bytes[index] = source.bytes[sourceIndex]!;
     source.release(sourceIndex);
     return target;
   }

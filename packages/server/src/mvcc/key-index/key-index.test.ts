@@ -54,7 +54,7 @@ function changeBoth(
   const before = index.newest(key);
   const live = before !== undefined && !before.dead;
   if (!put && !live) return;
-  if (put) index.put(key, { main, sub, leased: false });
+  if (put) index.put(key, { main, sub, leased: false, bytes: 1 });
   else index.bury(key, { main, sub });
   model.add(key, { main, sub, tombstone: !put });
 }
@@ -156,7 +156,7 @@ test("KeyIndex takes keys of any length, a megabyte too", () => {
   const index = new KeyIndex();
   const keys = Array.from({ length: 200 }, (_, n) => new Uint8Array(n % 10 === 0 ? 100_000 : n + 1).fill(n));
   keys.forEach((key, n) => {
-    index.put(key, { main: n + 2, sub: 0, leased: false });
+    index.put(key, { main: n + 2, sub: 0, leased: false, bytes: 1 });
   });
   assert.equal(index.liveCount, 200);
   keys.forEach((key, n) => {
@@ -168,7 +168,7 @@ test("KeyIndex remembers a thousand changes of one key and finds each by revisio
   const index = new KeyIndex();
   const hot = Uint8Array.of(1);
   for (let main = 2; main < 10_000; main += 2) {
-    index.put(hot, { main, sub: 3, leased: false });
+    index.put(hot, { main, sub: 3, leased: false, bytes: 1 });
   }
   for (let main = 2; main < 10_000; main++) {
     assert.deepEqual(index.get(hot, main), { main: main - (main % 2), sub: 3 });
@@ -203,8 +203,16 @@ test("KeyIndex restored from stored changes, in batches, is the index that made 
             const newest = model.changes.get(key.toString())?.list.at(-1);
             if (!put && newest?.tombstone !== false) continue;
             model.add(key, { main: ++main, sub: 0, tombstone: !put });
-            const state = { createRevision: main, modRevision: main, sub: 0, version: 1, dead: false, leased: false };
-            batch.add(key, put ? state : tombstoneAt(main, 0));
+            const state = {
+              createRevision: main,
+              modRevision: main,
+              sub: 0,
+              version: 1,
+              dead: false,
+              leased: false,
+              bytes: 1,
+            };
+            batch.add(key, put ? state : tombstoneAt(main, 0, key));
           }
           index.restore(batch);
         }

@@ -11,7 +11,7 @@ import { assert } from "../../lib/assert.ts";
 import { compareBytes } from "../../lib/bytes.ts";
 import type { KeyInterval } from "../key-interval.ts";
 import { Branch, branchChildrenMax, liveBelow, type Node } from "./branch.ts";
-import { HistoryPool } from "./history-pool.ts";
+import { HistoryPool, withSize } from "./history-pool.ts";
 import { type KeyState, Leaf, leafKeysMax } from "./leaf.ts";
 import type { RestoreBatch } from "./restore-batch.ts";
 import { SharedPrefix } from "./shared-prefix.ts";
@@ -31,6 +31,8 @@ export interface PutOutcome {
   readonly version: number;
   /** The version before was attached to a lease. */
   readonly wasLeased: boolean;
+  /** Size of the version before; 0 if the key did not exist. */
+  readonly bytesBefore: number;
 }
 
 /** The bounds of one slice of a compaction. */
@@ -111,33 +113,33 @@ export class KeyIndex {
   }
 
   /** Records a put; the caller stores the version it describes. Copies the key. */
-  put(key: Uint8Array, { main, sub, leased }: { main: number; sub: number; leased: boolean }): PutOutcome {
+  put(key: Uint8Array, { main, sub, leased, bytes }: Revision & Pick<KeyState, "leased" | "bytes">): PutOutcome {
     const shared = new SharedPrefix();
     const leaf = this.#descend(key, shared);
     const position = leaf.search(key, shared);
     if (position < 0) {
-      const state = { createRevision: main, modRevision: main, sub, version: 1, dead: false, leased };
+      const state = { createRevision: main, modRevision: main, sub, version: 1, dead: false, leased, bytes };
       this.#insert(leaf, ~position, { key, state });
-      return { createRevision: main, version: 1, wasLeased: false };
+      return { createRevision: main, version: 1, wasLeased: false, bytesBefore: 0 };
     }
     const slot = leaf.order[position]!;
     const before = leaf.state(slot);
     const createRevision = before.dead ? main : before.createRevision;
     const version = before.dead ? 1 : before.version + 1;
-    this.#replace(leaf, slot, { createRevision, modRevision: main, sub, version, dead: false, leased });
-    return { createRevision, version, wasLeased: before.leased };
+    this.#replace(leaf, slot, { createRevision, modRevision: main, sub, version, dead: false, leased, bytes });
+    return { createRevision, version, wasLeased: before.leased, bytesBefore: before.dead ? 0 : before.bytes };
   }
 
-  /** Records the deletion of a live key, and returns whether its last version was attached to a lease. */
-  bury(key: Uint8Array, { main, sub }: Revision): { wasLeased: boolean } {
+  /** Records the deletion of a live key, and describes its last version. */
+  bury(key: Uint8Array, { main, sub }: Revision): Pick<PutOutcome, "wasLeased" | "bytesBefore"> {
     const shared = new SharedPrefix();
     const leaf = this.#descend(key, shared);
     const position = leaf.search(key, shared);
     assert(position >= 0 && !leaf.isDead(leaf.order[position]!), "a key that does not exist is deleted");
     const slot = leaf.order[position]!;
-    const wasLeased = leaf.state(slot).leased;
-    this.#replace(leaf, slot, tombstoneAt(main, sub));
-    return { wasLeased };
+    const { leased, bytes } = leaf.state(slot);
+    this.#replace(leaf, slot, tombstoneAt(main, sub, key));
+    return { wasLeased: leased, bytesBefore: bytes };
   }
 
   /** Records changes as they were stored before a restart, and empties the batch; batches come by revision. */
@@ -261,6 +263,21 @@ export class KeyIndex {
     return keys;
   }
 
+  /** Returns the positions of an interval's keys in its first leaf, and the key to go on from if there may be more. For this folder. */
+  runAt({ start, end }: KeyInterval): { leaf: Leaf; first: number; end: number; next: Uint8Array | undefined } {
+    const leaf = this.#descend(start, new SharedPrefix());
+    const next = this.#path.boundAfter();
+    const first = leaf.lowerBound(start);
+    if (end === undefined || (next !== undefined && compareBytes(next, end) < 0))
+      return { leaf, first, end: leaf.count, next };
+    return { leaf, first, end: leaf.lowerBound(end), next: undefined };
+  }
+
+  /** Returns the total size of a key's older changes. For this folder. */
+  historyBytes(leaf: Leaf, slot: number): number {
+    return this.#histories.bytes(leaf.history(slot));
+  }
+
   /** Visits the live keys whose newest version is attached to a lease. */
   scanLeased(visit: (revision: Revision) => void): void {
     let from: Uint8Array | undefined = new Uint8Array(0);
@@ -316,7 +333,7 @@ export class KeyIndex {
       state.modRevision > main || (state.modRevision === main && state.sub > leaf.sub(slot)),
       "the revisions of a key do not ascend",
     );
-    leaf.setHistory(slot, this.#histories.append(leaf.history(slot), main, mark));
+    leaf.setHistory(slot, this.#histories.append(leaf.history(slot), main, withSize(mark, leaf.sizes[slot]!)));
     const before = leaf.live;
     leaf.setState(slot, state);
     if (leaf.live !== before) this.#path.addLive(leaf.live - before);
@@ -447,6 +464,6 @@ export class KeyIndex {
 }
 
 /** Returns the state of a key that is deleted by a change. */
-export function tombstoneAt(main: number, sub: number): KeyState {
-  return { createRevision: 0, modRevision: main, sub, version: 0, dead: true, leased: false };
+export function tombstoneAt(main: number, sub: number, key: Uint8Array): KeyState {
+  return { createRevision: 0, modRevision: main, sub, version: 0, dead: true, leased: false, bytes: key.length };
 }

@@ -5,6 +5,7 @@
  *
  *   numbers (3 per slot)   create revision, mod revision, version
  *   words   (4 per slot)   key start in the arena, key length, sub * 4 + flags, handle into the history pool
+ *   sizes   (1 per slot)   `KeyState.bytes`
  *
  *   heads   (1 per position, in key order)   see `headOf`; behind the first `prefix` bytes, which all keys share
  *
@@ -34,6 +35,8 @@ export interface KeyState {
   readonly version: number;
   readonly dead: boolean;
   readonly leased: boolean;
+  /** Length of the key and the uncompressed value; of the key alone for a tombstone. Quotas depend on it. */
+  readonly bytes: number;
 }
 
 /** The leaf. Not for use outside this folder. */
@@ -45,6 +48,7 @@ export class Leaf {
   readonly numbers: Float64Array;
   readonly words: Uint32Array;
   readonly heads: Uint32Array;
+  readonly sizes: Uint32Array;
   /** Bytes that all keys of the leaf begin with; any number that is true will do. */
   prefix = 0;
   arena: Uint8Array = new Uint8Array(firstArenaBytes);
@@ -54,11 +58,12 @@ export class Leaf {
     const numbersBytes = leafKeysMax * 3 * 8;
     const wordsBytes = leafKeysMax * 4 * 4;
     const headsBytes = leafKeysMax * 4;
-    const memory = new ArrayBuffer(numbersBytes + wordsBytes + headsBytes + leafKeysMax);
+    const memory = new ArrayBuffer(numbersBytes + wordsBytes + 2 * headsBytes + leafKeysMax);
     this.numbers = new Float64Array(memory, 0, leafKeysMax * 3);
     this.words = new Uint32Array(memory, numbersBytes, leafKeysMax * 4);
     this.heads = new Uint32Array(memory, numbersBytes + wordsBytes, leafKeysMax);
-    this.order = new Uint8Array(memory, numbersBytes + wordsBytes + headsBytes, leafKeysMax);
+    this.sizes = new Uint32Array(memory, numbersBytes + wordsBytes + headsBytes, leafKeysMax);
+    this.order = new Uint8Array(memory, numbersBytes + wordsBytes + 2 * headsBytes, leafKeysMax);
   }
 
   /** Returns the position of the key in `order`, or the complement (`~`) of where it would stand. */
@@ -131,6 +136,12 @@ export class Leaf {
     return this.arena.slice(start, start + this.words[slot * 4 + 1]!);
   }
 
+  /** Returns a view of the key in a slot, valid until the leaf changes. */
+  lendKey(slot: number): Uint8Array {
+    const start = this.words[slot * 4]!;
+    return this.arena.subarray(start, start + this.words[slot * 4 + 1]!);
+  }
+
   modRevision(slot: number): number {
     return this.numbers[slot * 3 + 1]!;
   }
@@ -157,6 +168,7 @@ export class Leaf {
       sub: flags >>> 2,
       dead: (flags & deadFlag) !== 0,
       leased: (flags & leasedFlag) !== 0,
+      bytes: this.sizes[slot]!,
     };
   }
 
@@ -167,6 +179,7 @@ export class Leaf {
     this.numbers[slot * 3 + 1] = state.modRevision;
     this.numbers[slot * 3 + 2] = state.version;
     this.words[slot * 4 + 2] = state.sub * 4 + (state.dead ? deadFlag : 0) + (state.leased ? leasedFlag : 0);
+    this.sizes[slot] = state.bytes;
     this.live += (wasDead ? 1 : 0) - (state.dead ? 1 : 0);
   }
 
@@ -245,6 +258,7 @@ export class Leaf {
     this.numbers.set(copy.numbers);
     this.words.set(copy.words);
     this.heads.set(copy.heads);
+    this.sizes.set(copy.sizes);
     this.order.set(copy.order);
     this.prefix = copy.prefix;
     this.arena = copy.arena;
@@ -264,8 +278,7 @@ export class Leaf {
   }
 
   #adopt(source: Leaf, slot: number): void {
-    const start = source.words[slot * 4]!;
-    const target = this.insert(this.count, source.arena.subarray(start, start + source.words[slot * 4 + 1]!));
+    const target = this.insert(this.count, source.lendKey(slot));
     this.setState(target, source.state(slot));
     this.setHistory(target, source.history(slot));
   }

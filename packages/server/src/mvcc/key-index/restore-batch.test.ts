@@ -12,6 +12,7 @@ const stateAt = (main: number): KeyState => ({
   version: 1,
   dead: false,
   leased: false,
+  bytes: 1,
 });
 
 function drained(batch: RestoreBatch): { key: Uint8Array; main: number }[] {

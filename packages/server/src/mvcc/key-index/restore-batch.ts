@@ -21,6 +21,7 @@ export class RestoreBatch {
   #numbers = new Float64Array(changesFirst * 3);
   /** `sub * 4` and the flags of a leaf. */
   #words = new Uint32Array(changesFirst);
+  #sizes = new Uint32Array(changesFirst);
   #ends = new Uint32Array(changesFirst);
   #marks = new Float64Array(changesFirst);
   #arena = new Uint8Array(64 * 1024);
@@ -49,13 +50,14 @@ export class RestoreBatch {
     this.#numbers[at * 3] = state.createRevision;
     this.#numbers[at * 3 + 1] = state.modRevision;
     this.#numbers[at * 3 + 2] = state.version;
+    this.#sizes[at] = state.bytes;
     this.#words[at] = state.sub * 4 + (state.dead ? deadFlag : 0) + (state.leased ? leasedFlag : 0);
   }
 
   /** Visits the changes by key, then by revision, and empties the batch; key and state are lent until `visit` returns. */
   drain(visit: (key: Uint8Array, state: KeyState) => void): void {
     const marks = this.#sorted();
-    const state = { createRevision: 0, modRevision: 0, sub: 0, version: 0, dead: false, leased: false };
+    const state = { createRevision: 0, modRevision: 0, sub: 0, version: 0, dead: false, leased: false, bytes: 0 };
     for (let i = 0; i < marks.length; i++) {
       const at = positionOf(marks[i]!);
       const word = this.#words[at]!;
@@ -65,6 +67,7 @@ export class RestoreBatch {
       state.sub = word >>> 2;
       state.dead = (word & deadFlag) !== 0;
       state.leased = (word & leasedFlag) !== 0;
+      state.bytes = this.#sizes[at]!;
       visit(this.#arena.subarray(this.#startOf(at), this.#ends[at]!), state);
     }
     this.#count = 0;
@@ -114,13 +117,15 @@ export class RestoreBatch {
 
   #grow(): void {
     const changes = this.#ends.length * 2;
-    const [numbers, words, ends] = [this.#numbers, this.#words, this.#ends];
+    const [numbers, words, sizes, ends] = [this.#numbers, this.#words, this.#sizes, this.#ends];
     this.#numbers = new Float64Array(changes * 3);
     this.#words = new Uint32Array(changes);
+    this.#sizes = new Uint32Array(changes);
     this.#ends = new Uint32Array(changes);
     this.#marks = new Float64Array(changes);
     this.#numbers.set(numbers);
     this.#words.set(words);
+    this.#sizes.set(sizes);
     this.#ends.set(ends);
   }
 
