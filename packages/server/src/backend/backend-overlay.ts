@@ -5,13 +5,11 @@
  */
 import { assert } from "../lib/assert.ts";
 import { compareBytes, successor } from "../lib/bytes.ts";
-import { SortedBytesMap } from "../lib/sorted-bytes-map.ts";
 import { type BackendEntry, type Bucket, backendKeyBytesMax, type SliceRange } from "../ports/index.ts";
+import { type Staged, StagedWrites } from "./staged-writes.ts";
 
-/** A staged value; `null` is a deletion. */
-export type Staged = Uint8Array | null;
 /** The staged writes of one commit, by bucket. */
-export type Layer = Map<Bucket, SortedBytesMap<Staged>>;
+export type Layer = Map<Bucket, StagedWrites>;
 
 /** Estimated memory overhead of each staged entry, in addition to its key and value. */
 const entryOverheadBytes = 64;
@@ -42,7 +40,7 @@ export class BackendOverlay {
     assert(key.length > 0 && key.length <= backendKeyBytesMax, "a backend key is empty or too long");
     let map = this.#active.get(bucket);
     if (map === undefined) {
-      map = new SortedBytesMap();
+      map = new StagedWrites();
       this.#active.set(bucket, map);
     }
     const previous = map.set(key, value);
@@ -105,7 +103,7 @@ function roomBehind({ limit, bytesMax }: Room, entries: readonly StagedEntry[]):
   return entries.length < limit && bytesLeft > 0 ? { limit: limit - entries.length, bytesMax: bytesLeft } : undefined;
 }
 
-function stagedSlice(layer: SortedBytesMap<Staged>, range: SliceRange): StagedEntry[] {
+function stagedSlice(layer: StagedWrites, range: SliceRange): StagedEntry[] {
   const entries: StagedEntry[] = [];
   layer.scan(range, (key, value) => entries.push({ key, value }) < range.limit);
   return entries;

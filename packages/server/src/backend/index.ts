@@ -1,2 +1,3 @@
-export { BackendOverlay, type Layer, type Staged } from "./backend-overlay.ts";
+export { BackendOverlay, type Layer } from "./backend-overlay.ts";
 export { CommitQueue, stageLast } from "./commit-queue.ts";
+export type { Staged, StagedWrites } from "./staged-writes.ts";

@@ -15,15 +15,19 @@ import { decodeRevisionKey } from "./records/revision-key.ts";
 export function restoreIndex(backend: Backend, index: KeyIndex): number {
   const batch = new RestoreBatch();
   let highest = 0;
-  backend.scan(buckets.key, (revisionKey, value) => {
-    const { main, sub, tombstone } = decodeRevisionKey(revisionKey);
-    const { key, createRevision, version, lease, value: content } = KeyValue.decode(value);
-    const bytes = key.length + content.length;
-    const state = { createRevision, modRevision: main, sub, version, dead: false, leased: lease !== 0n, bytes };
-    batch.add(key, tombstone ? tombstoneAt(main, sub, key) : state);
-    if (batch.full) index.restore(batch);
-    highest = main;
-  });
+  backend.scan(
+    buckets.key,
+    (revisionKey, value, omittedBytes = 0) => {
+      const { main, sub, tombstone } = decodeRevisionKey(revisionKey);
+      const { key, createRevision, version, lease, value: content } = KeyValue.decode(value);
+      const bytes = key.length + content.length + omittedBytes;
+      const state = { createRevision, modRevision: main, sub, version, dead: false, leased: lease !== 0n, bytes };
+      batch.add(key, tombstone ? tombstoneAt(main, sub, key) : state);
+      if (batch.full) index.restore(batch);
+      highest = main;
+    },
+    { omitsValues: true },
+  );
   index.restore(batch);
   return highest;
 }

@@ -67,6 +67,8 @@ export interface SliceRange {
    * millisecond.
    */
   readonly bytesMax?: number | undefined;
+  /** Allows a scan of bucket "key" to leave the value field out of each KeyValue, where that saves reading it. */
+  readonly omitsValues?: boolean | undefined;
 }
 
 /**
@@ -78,8 +80,11 @@ export function isCutSlice(entries: readonly BackendEntry[], { limit, bytesMax }
   return entries.reduce((left, { value }) => left - value.length, bytesMax) <= 0;
 }
 
-/** Called with borrowed key and value arrays that are valid only during the call. Copy anything that you retain. */
-export type VisitEntry = (key: Uint8Array, value: Uint8Array) => void;
+/**
+ * Called with borrowed key and value arrays that are valid only during the call. Copy anything that you retain.
+ * `omittedBytes` is the length of a KeyValue's value that was left out because of `omitsValues`.
+ */
+export type VisitEntry = (key: Uint8Array, value: Uint8Array, omittedBytes?: number) => void;
 
 /**
  * A read-only snapshot of the committed content, unaffected by later commits. Its pages cannot be reused until it is
@@ -96,6 +101,25 @@ export interface BackendView {
   close(): void;
 }
 
+/** The callbacks of `Replacements.install`, in the order of their calls. */
+export interface InstallHooks {
+  /** Reads the new content while the old one is still served. The view is closed afterwards. */
+  readonly prepare?: ((view: BackendView) => Promise<void>) | undefined;
+  /** As in `Backend.replace`. */
+  readonly onReplaced?: (() => void) | undefined;
+}
+
+/** Whole stores that are written ahead of their use, so that a received snapshot is on disk only once. Names consist of `[0-9a-f-]`. */
+export interface Replacements {
+  /** Durably writes a store under a name, unless that name exists. Nothing is left if it rejects. */
+  write(name: string, content: AsyncIterable<BackendPair>): Promise<void>;
+  /** Returns the names of the stores that are written and neither installed nor removed, also before a restart. */
+  names(): Promise<string[]>;
+  /** Makes a store the backend's content, with the guarantees of `Backend.replace`. */
+  install(name: string, hooks: InstallHooks): Promise<void>;
+  remove(name: string): Promise<void>;
+}
+
 /** The backend port. See the file header for buffer ownership. */
 export interface Backend {
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
@@ -107,7 +131,7 @@ export interface Backend {
    * Visits all entries of a bucket in order, including staged writes, without allocating arrays for them. Used to load
    * a store at startup. `visit` must not call the backend.
    */
-  scan(bucket: Bucket, visit: VisitEntry): void;
+  scan(bucket: Bucket, visit: VisitEntry, options?: Pick<SliceRange, "omitsValues">): void;
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
   delete(bucket: Bucket, key: Uint8Array): void;
   /**
@@ -131,6 +155,12 @@ export interface Backend {
    * the call of `onReplaced` on, which must invalidate everything derived from the old content.
    */
   replace(content: AsyncIterable<BackendPair>, onReplaced?: () => void): Promise<void>;
+  /** Absent where the store has no files. */
+  readonly replacements?: Replacements;
+  /** Number of views that are open, such as those of snapshots in progress. */
+  readonly openViews?: number;
+  /** True while deleting from bucket "key" would delay commits or take memory, as during a defragmentation. Compaction waits then. */
+  readonly defersDeletes?: boolean;
   /** Bytes staged and not yet committed; the member bounds it by committing. */
   readonly stagedBytes: number;
   /** Size of the file in bytes, as etcd's `dbSize`. */
@@ -141,7 +171,7 @@ export interface Backend {
   readonly spareBytes?: number;
   /** Bytes of the file that hold live pages, as etcd's `dbSizeInUse`. */
   readonly sizeInUseBytes: number;
-  /** Releases free pages, if the implementation can. Reads and writes continue meanwhile. */
+  /** Releases free pages, if the implementation can. Reads, writes and commits continue meanwhile; `close` makes it reject. */
   defragment(): Promise<void>;
   /**
    * Registers a listener for damage that is found while the store is open; absent where there is no file to damage. The read that finds

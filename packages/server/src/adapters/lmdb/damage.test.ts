@@ -10,7 +10,7 @@ import { after, before, test } from "node:test";
 import { buckets, StoreCorruptionError } from "../../ports/index.ts";
 import { SeededRandom } from "../../testing/index.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
-import { changeAtRandom, contentOf } from "./testing/store-fixture.ts";
+import { alwaysLarge, changeAtRandom, contentOf } from "./testing/store-fixture.ts";
 
 const rounds = Number(process.env["DAMAGE_ROUNDS"] ?? 1);
 const pageBytes = 4096;
@@ -24,7 +24,7 @@ let last: typeof previous;
 
 before(async () => {
   const path = join(root, "intact");
-  const backend = LmdbBackend.open(path);
+  const backend = LmdbBackend.open(path, undefined, alwaysLarge);
   const random = new SeededRandom(1);
   for (let commit = 0; commit < 6; commit++) {
     changeAtRandom(backend, random);
@@ -33,6 +33,8 @@ before(async () => {
   }
   await backend.close();
 });
+
+let opened = 0;
 
 type Outcome = "reported" | "last" | "previous";
 
@@ -44,8 +46,11 @@ async function outcomeOf(file: Uint8Array, what: string): Promise<Outcome> {
   let backend: LmdbBackend | undefined;
   let content: string;
   try {
-    backend = LmdbBackend.open(path);
+    // Every other store checks its overflow pages only after it has been opened and read.
+    backend = LmdbBackend.open(path, undefined, opened++ % 2 === 0 ? alwaysLarge : undefined);
     content = contentOf(backend);
+    backend.delete(buckets.key, Uint8Array.of(1));
+    await backend.commit();
   } catch (error) {
     await backend?.close();
     assert.ok(error instanceof StoreCorruptionError, `${what}: ${String(error)}`);

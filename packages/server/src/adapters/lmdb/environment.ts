@@ -8,10 +8,10 @@ import { closeSync, openSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { Database, RootDatabase, Transaction } from "lmdb";
-import { DiskError, diskErrorCodes } from "../../ports/index.ts";
+import { type Bucket, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
 import { freeBytesAt } from "../os/free-space.ts";
 import { openLending } from "./lending-database.ts";
-import { databaseNames } from "./manifest.ts";
+import { databaseNames, decodeManifest, type Manifest, manifestDatabase, manifestKey } from "./manifest.ts";
 import { allBuckets } from "./record-format.ts";
 
 /** One LMDB database; lmdb's types leave out the options of `getBinaryFast` and `put`. */
@@ -65,6 +65,20 @@ export function statsOf(database: Pick<Bytes, "getStats">): FileStats {
 /** Returns the number of pages of a tree. */
 export function pagesOf(stats: TreeStats): number {
   return stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
+}
+
+/** Returns the manifest as of a read transaction, by default the latest commit. Throws `StoreCorruptionError` when it is damaged. */
+export function manifestOf({ databases, file }: Environment, within: { transaction?: Transaction } = {}): Manifest {
+  const found = databases.get(manifestDatabase)!.getBinaryFast(manifestKey, within);
+  const manifest = decodeManifest(found && new Uint8Array(found.buffer, found.byteOffset, found.length));
+  if (manifest === undefined) throw new StoreCorruptionError(file, "checksum mismatch in the manifest");
+  return manifest;
+}
+
+/** Returns the last key of a bucket as of the latest commit. */
+export function lastKeyOf({ databases }: Environment, bucket: Bucket): Uint8Array | undefined {
+  const [lastKey] = databases.get(bucket)!.getKeys({ reverse: true, limit: 1 });
+  return lastKey && Uint8Array.from(lastKey);
 }
 
 /** Opens an environment whose data file exists; writes nothing to that file. */

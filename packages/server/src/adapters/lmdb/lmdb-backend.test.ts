@@ -293,8 +293,7 @@ test("LmdbBackend leaves nothing behind of a content that ended before it was wh
 /** Notes, below a directory, what is synced, renamed and removed, in order. */
 function traceNames(t: TestContext, dir: string): string[] {
   const trace: string[] = [];
-  const { open: openFile, rename } = promises;
-  const { rmSync: remove } = fs;
+  const { open: openFile, rename, rm: remove } = promises;
   const short = (path: unknown) => relative(dir, String(path)) || ".";
   t.mock.method(promises, "open", async (path: string, flags: string) => {
     const file = await openFile(path, flags);
@@ -309,9 +308,9 @@ function traceNames(t: TestContext, dir: string): string[] {
     trace.push(`rename ${short(from)} ${short(to)}`);
     return rename(from, to);
   });
-  t.mock.method(fs, "rmSync", (path: string, options: object) => {
+  t.mock.method(promises, "rm", (path: string, options: object) => {
     if (existsSync(path)) trace.push(`remove ${short(path)}`);
-    remove(path, options);
+    return remove(path, options);
   });
   syncBuiltinESMExports();
   t.after(() => {

@@ -4,9 +4,8 @@
  *
  * Damage is reported, never served: the file is verified before LMDB maps it, and every record when it is read.
  */
-import { rmSync } from "node:fs";
-import { open as openFile, rename, rm } from "node:fs/promises";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { open as openFile, rename } from "node:fs/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { BackendOverlay, CommitQueue, stageLast } from "../../backend/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { successor } from "../../lib/bytes.ts";
@@ -17,21 +16,43 @@ import {
   type BackendView,
   type Bucket,
   buckets,
+  type InstallHooks,
+  type Replacements,
   type SliceRange,
   StoreCorruptionError,
   type VisitEntry,
 } from "../../ports/index.ts";
 import type { CommitTimes } from "./commit.ts";
-import { assertSpace, dataFileOf, type Environment, openEnvironment, pagesOf, statsOf } from "./environment.ts";
-import { metaPages } from "./file/index.ts";
+import { compressionFromBytes } from "./compression.ts";
+import {
+  assertSpace,
+  dataFileOf,
+  type Environment,
+  manifestOf,
+  openEnvironment,
+  pagesOf,
+  statsOf,
+} from "./environment.ts";
+import { metaPages, type OverflowCheck } from "./file/index.ts";
+import { OnlineCopy } from "./online-copy.ts";
+import { ReceivedStores } from "./received-stores.ts";
 import { allBuckets, pageBytes } from "./record-format.ts";
 import { RecordReader } from "./record-reader.ts";
 import { beginGeneration, generationPath, prepareStore } from "./store-directory.ts";
-import { writeLayer } from "./write-layer.ts";
-import { writeStoreFile } from "./write-store-file.ts";
+import { removeStore, syncStore } from "./store-files.ts";
+import type { VerifyOptions } from "./verify-store.ts";
+import { onlyAppendsKeys, removeUncommitted, writeLayer } from "./write-layer.ts";
+import { type StoreFileOptions, writeStoreFile } from "./write-store-file.ts";
 
 const everything: SliceRange = { start: new Uint8Array(0), limit: Number.POSITIVE_INFINITY };
 const scanSliceEntries = 1000;
+const checkRetryMs = 1000;
+/** A received store compresses early: if it were much larger than the leader's, it could exceed the quota. */
+const receivedCompressionFromBytes = 32 * 1024 * 1024;
+
+/** The file sizes at which a store changes its behaviour; tests lower them. */
+export type StoreThresholds = VerifyOptions & StoreFileOptions;
+const defaultThresholds: StoreThresholds = { largeFromBytes: 64 * 1024 * 1024, compressionFromBytes };
 
 /** The live store in a directory of its own; `LmdbBackend.open` acquires it, `close` releases it. */
 export class LmdbBackend implements Backend {
@@ -40,7 +61,9 @@ export class LmdbBackend implements Backend {
    * matters only with quotas of a few pages, which people set to try the alarm.
    */
   readonly spareBytes = 64 * 1024;
+  readonly replacements: Replacements;
   readonly #path: string;
+  readonly #thresholds: StoreThresholds;
   readonly #times: CommitTimes | undefined;
   #overlay = new BackendOverlay();
   /** Open views; an environment stays open until its views are closed. */
@@ -54,16 +77,25 @@ export class LmdbBackend implements Backend {
   #environment: Environment;
   #reader: RecordReader;
   #corruption: StoreCorruptionError | undefined;
-  /** Set when it is unknown which generation a restart would open; nothing may be committed then. */
-  #failedSwap: Error | undefined;
+  /** Set when a commit has failed, or it is unknown which generation a restart would open; nothing may be written then. */
+  #failure: Error | undefined;
   #closed = false;
   #sizeBytes: number | undefined;
+  #sizeInUseBytes: number | undefined;
+  /** The end of the queue of defragmentations and replacements, which run one at a time. */
+  #lastExchange = Promise.resolve();
+  /** Interrupts the defragmentations in that queue. */
+  #interruption = new AbortController();
+  #copy: OnlineCopy | undefined;
+  /** The rest of the verification of a large store, while it runs. */
+  #check: { readonly done: Promise<void>; readonly stop: AbortController } | undefined;
 
   /** Opens the store in a directory, creating or migrating it as needed. Throws `StoreCorruptionError` when it is damaged. */
-  static open(path: string, times?: CommitTimes): LmdbBackend {
-    const backend = new LmdbBackend(path, times);
+  static open(path: string, times?: CommitTimes, thresholds = defaultThresholds): LmdbBackend {
+    const backend = new LmdbBackend(path, times, thresholds);
     try {
-      // A damaged key would pass for a missing one. The two large buckets are read in full by their owners at every start.
+      removeUncommitted(backend.#environment);
+      // A damaged key would pass for a missing one. The two large buckets are scanned by their owners at every start.
       for (const bucket of allBuckets)
         if (bucket !== buckets.key && bucket !== buckets.v2) backend.scan(bucket, () => {});
     } catch (error) {
@@ -73,12 +105,33 @@ export class LmdbBackend implements Backend {
     return backend;
   }
 
-  private constructor(path: string, times: CommitTimes | undefined) {
+  private constructor(path: string, times: CommitTimes | undefined, thresholds: StoreThresholds) {
     this.#path = path;
     this.#times = times;
-    this.#generation = prepareStore(path);
+    this.#thresholds = thresholds;
+    const { generation, pendingCheck } = prepareStore(path, thresholds);
+    this.#generation = generation;
     this.#environment = openEnvironment(generationPath(path, this.#generation));
     this.#reader = new RecordReader(this.#environment, { corrupt: (reason) => this.reportCorruption(reason) });
+    const received = new ReceivedStores(path, {
+      compressionFromBytes: Math.min(thresholds.compressionFromBytes, receivedCompressionFromBytes),
+    });
+    this.replacements = {
+      write: (name, content) => received.write(name, content),
+      names: () => received.names(),
+      install: async (name, hooks) => this.#install(received.verified(name), hooks),
+      remove: (name) => received.remove(name),
+    };
+    const stop = new AbortController();
+    this.#check = pendingCheck && { done: this.#runCheck(pendingCheck, stop.signal), stop };
+  }
+
+  get openViews(): number {
+    return this.#views.size;
+  }
+
+  get defersDeletes(): boolean {
+    return this.#check !== undefined || this.#copy !== undefined;
   }
 
   get stagedBytes(): number {
@@ -92,6 +145,11 @@ export class LmdbBackend implements Backend {
   }
 
   get sizeInUseBytes(): number {
+    this.#sizeInUseBytes ??= this.#countBytesInUse();
+    return this.#sizeInUseBytes;
+  }
+
+  #countBytesInUse(): number {
     const stats = statsOf(this.#environment.root);
     let pages = metaPages + pagesOf(stats) + pagesOf(stats.free);
     for (const database of this.#environment.databases.values()) pages += pagesOf(statsOf(database));
@@ -116,9 +174,11 @@ export class LmdbBackend implements Backend {
     return this.#overlay.slice(bucket, range, (wanted) => this.#reader.slice(bucket, wanted));
   }
 
-  scan(bucket: Bucket, visit: VisitEntry): void {
+  scan(bucket: Bucket, visit: VisitEntry, options: Pick<SliceRange, "omitsValues"> = {}): void {
     this.#assertReadable();
-    if (!this.#overlay.holds(bucket)) return void this.#reader.scan(bucket, everything, visit);
+    // A small store reads its values anyway, so that damage stops the start and not a later request.
+    const omitsValues = options.omitsValues === true && this.sizeBytes >= this.#thresholds.largeFromBytes;
+    if (!this.#overlay.holds(bucket)) return void this.#reader.scan(bucket, { ...everything, omitsValues }, visit);
     for (let { start } = everything; ; ) {
       const entries = this.slice(bucket, { start, limit: scanSliceEntries });
       for (const { key, value } of entries) visit(key, value);
@@ -159,15 +219,21 @@ export class LmdbBackend implements Backend {
 
   view(): BackendView {
     this.#assertReadable();
-    const { root } = this.#environment;
+    return this.#viewOf(this.#environment);
+  }
+
+  #viewOf(environment: Environment): BackendView {
+    const { root } = environment;
     const transaction = root.useReadTransaction();
+    const { uncommittedFrom } = manifestOf(environment, { transaction });
     let closed = () => {};
     const closing = new Promise<void>((resolve) => {
       closed = resolve;
     });
     this.#views.add(closing);
-    const reader = new RecordReader(this.#environment, {
+    const reader = new RecordReader(environment, {
       transaction,
+      uncommittedFrom,
       corrupt: (reason) => this.reportCorruption(reason),
     });
     return {
@@ -183,101 +249,185 @@ export class LmdbBackend implements Backend {
     };
   }
 
-  /** Copies the live pages into a new file while commits wait (staging and reads continue), then swaps the files. */
+  /** Copies the records into a new file while commits go on. They wait only for the last few changes and the swap. */
   defragment(): Promise<void> {
-    const copy = async (directory: string) => {
+    const { signal } = this.#interruption;
+    return this.#exchange(async () => {
+      signal.throwIfAborted();
       await assertSpace(this.#path, { bytes: this.sizeInUseBytes, operation: "defragment" });
-      await this.#environment.root.backup(directory, true);
-    };
-    return this.#exchange(copy, () => {});
+      const copy = new OnlineCopy({ reader: this.#reader, compresses: this.#compresses, signal });
+      this.#copy = copy;
+      const swap = async (environment: Environment, directory: string) => {
+        await copy.catchUp(environment);
+        await this.#commits.exclusively(async () => {
+          await copy.copyChanges(environment);
+          await this.#swap(environment, { directory });
+        });
+      };
+      await this.#withNextGeneration((directory) => copy.writeFile(directory), swap).finally(() => {
+        this.#copy = undefined;
+      });
+    });
   }
 
   replace(content: AsyncIterable<BackendPair>, onReplaced?: () => void): Promise<void> {
-    return this.#exchange(
-      (directory) => writeStoreFile(directory, content),
-      () => {
-        this.#overlay = new BackendOverlay();
-        onReplaced?.();
-      },
-    );
+    this.#interrupt("the store is being replaced");
+    const write = (directory: string) => writeStoreFile(directory, content, this.#thresholds);
+    const swap = (environment: Environment, directory: string) =>
+      this.#swap(environment, { directory, onSwapped: () => this.#dropStaged(onReplaced) });
+    return this.#exchange(() => this.#commits.exclusively(() => this.#withNextGeneration(write, swap)));
   }
 
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
+    this.#interrupt("the store is being closed");
+    this.#check?.stop.abort();
+    await Promise.all([this.#check?.done, this.#lastExchange]);
     await Promise.all(this.#retired);
     await this.#commits.exclusively(() => this.#environment.root.close());
   }
 
-  /** Has `write` make the next generation, then swaps it in; reads see it from `onSwapped` on. */
-  async #exchange(write: (directory: string) => Promise<void>, onSwapped: () => void): Promise<void> {
-    await Promise.all(this.#retired);
-    await this.#commits.exclusively(async () => {
-      const [old, oldPath] = [this.#environment, generationPath(this.#path, this.#generation)];
-      this.#environment = await this.#nextGeneration(write);
-      this.#generation++;
-      this.#reader = new RecordReader(this.#environment, { corrupt: (reason) => this.reportCorruption(reason) });
-      this.#sizeBytes = undefined;
-      onSwapped();
-      const isRead = this.#views.size > 0;
-      const gone = this.#retire(old, oldPath);
-      if (!isRead) await gone;
-    });
+  get #compresses(): boolean {
+    return this.sizeBytes >= this.#thresholds.compressionFromBytes;
   }
 
-  /** Writes, opens and renames the next generation. All that can fail for lack of space or descriptors comes before the rename. */
-  async #nextGeneration(write: (directory: string) => Promise<void>): Promise<Environment> {
-    const path = generationPath(this.#path, this.#generation + 1);
-    const parent = await openFile(this.#path, "r");
-    let partial: string | undefined;
-    let environment: Environment | undefined;
+  #install(directory: string, { prepare, onReplaced }: InstallHooks): Promise<void> {
+    this.#interrupt("the store is being replaced");
+    const onSwapped = () => this.#dropStaged(onReplaced);
+    return this.#exchange(() =>
+      this.#withEnvironment(directory, async (environment) => {
+        const view = this.#viewOf(environment);
+        try {
+          await prepare?.(view);
+        } finally {
+          view.close();
+        }
+        await this.#commits.exclusively(() => this.#swap(environment, { directory, onSwapped }));
+      }),
+    );
+  }
+
+  #dropStaged(onReplaced: (() => void) | undefined): void {
+    this.#overlay = new BackendOverlay();
+    onReplaced?.();
+  }
+
+  #interrupt(reason: string): void {
+    this.#interruption.abort(new Error(`the defragmentation was interrupted: ${reason}`));
+    this.#interruption = new AbortController();
+  }
+
+  /** Runs work that swaps in another file, after all earlier such work. Resolves when the old file is gone, unless a view reads it. */
+  #exchange(work: () => Promise<void>): Promise<void> {
+    const done = this.#lastExchange.then(async () => {
+      await Promise.all(this.#retired);
+      this.#assertOpen();
+      await work();
+      if (this.#views.size === 0) await Promise.all(this.#retired);
+    });
+    this.#lastExchange = done.catch(() => {});
+    return done;
+  }
+
+  /** Has `write` make the next generation and `swap` take it into use; removes it when either fails. */
+  async #withNextGeneration(
+    write: (directory: string) => Promise<void>,
+    swap: (environment: Environment, directory: string) => Promise<void>,
+  ): Promise<void> {
+    const directory = beginGeneration(this.#path, this.#generation + 1);
     try {
-      partial = beginGeneration(this.#path, this.#generation + 1);
-      await write(partial);
-      await syncPath(dataFileOf(partial));
-      await syncPath(partial);
-      environment = openEnvironment(partial);
-      await rename(partial, path);
-      await parent.sync().catch((cause: unknown) => {
-        this.#failedSwap = new Error(`fsync of ${this.#path} failed`, { cause });
-        throw this.#failedSwap;
-      });
-      return { ...environment, file: dataFileOf(path) };
+      await write(directory);
+      await syncStore(directory);
+      await this.#withEnvironment(directory, (environment) => swap(environment, directory));
     } catch (error) {
-      await environment?.root.close();
-      // The next start removes what cannot be removed now.
-      if (partial !== undefined) await rm(partial, { recursive: true, force: true }).catch(() => {});
+      await removeStore(directory);
       throw error;
-    } finally {
-      await parent.close();
     }
   }
 
+  /** Opens an environment for `swap`, and closes it unless that has taken it into use. */
+  async #withEnvironment(directory: string, swap: (environment: Environment) => Promise<void>): Promise<void> {
+    const environment = openEnvironment(directory);
+    try {
+      await swap(environment);
+    } finally {
+      if (this.#environment.root !== environment.root) await environment.root.close();
+    }
+  }
+
+  /**
+   * Makes a durable store the next generation, while commits wait; reads see it from `onSwapped` on. All that can fail for lack of space or
+   * descriptors comes before the rename.
+   */
+  async #swap(
+    next: Environment,
+    { directory, onSwapped }: { directory: string; onSwapped?: () => void },
+  ): Promise<void> {
+    if (this.#failure !== undefined) throw this.#failure;
+    const path = generationPath(this.#path, this.#generation + 1);
+    const parent = await openFile(this.#path, "r");
+    try {
+      await rename(directory, path);
+      await parent.sync().catch((cause: unknown) => {
+        this.#failure = new Error(`fsync of ${this.#path} failed`, { cause });
+        throw this.#failure;
+      });
+    } finally {
+      await parent.close();
+    }
+    this.#check?.stop.abort();
+    this.#retire(this.#environment, generationPath(this.#path, this.#generation));
+    this.#generation++;
+    this.#environment = { ...next, file: dataFileOf(path) };
+    this.#reader = new RecordReader(this.#environment, { corrupt: (reason) => this.reportCorruption(reason) });
+    this.#sizeBytes = this.#sizeInUseBytes = undefined;
+    onSwapped?.();
+  }
+
   /** Closes and removes an environment once its views are closed. Commits do not wait for that, but the next exchange does. */
-  #retire(environment: Environment, path: string): Promise<void> {
-    const gone = Promise.all([...this.#views])
-      .then(() => environment.root.close())
-      .then(() => rmSync(path, { recursive: true, force: true }))
-      // The next start removes what cannot be removed now.
-      .catch(() => {})
+  #retire(environment: Environment, path: string): void {
+    const gone = Promise.all([...this.#views, this.#check?.done])
+      .then(() => removeStore(path, () => environment.root.close()))
       .finally(() => this.#retired.delete(gone));
     this.#retired.add(gone);
-    return gone;
+  }
+
+  /** Runs the check to its end; a failure that says nothing about the file, such as a lack of descriptors, is retried. */
+  async #runCheck(check: OverflowCheck, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        const damage = await check.run(signal);
+        if (damage !== undefined && !signal.aborted) this.reportCorruption(damage);
+        break;
+      } catch {
+        await sleep(checkRetryMs, undefined, { signal }).catch(() => {});
+      }
+    }
+    this.#check = undefined;
   }
 
   async #flush(): Promise<void> {
     this.#assertReadable();
-    if (this.#failedSwap !== undefined) throw this.#failedSwap;
+    if (this.#failure !== undefined) throw this.#failure;
     while (!stageLast(this.#beforeCommit)) await nextTurn();
     // An entry whose application ran into the damage may be staged in part.
     if (this.#corruption !== undefined) throw this.#corruption;
     const layer = this.#overlay.freeze();
     const { stagedBytes } = this;
+    if (this.#check !== undefined && !onlyAppendsKeys(this.#environment, layer)) {
+      await this.#check.done;
+      this.#assertReadable();
+    }
     if (stagedBytes > 0) await assertSpace(this.#path, { bytes: 2 * stagedBytes, operation: "commit" });
-    await writeLayer(this.#environment, layer, this.#times).catch((cause: unknown) => {
-      throw new Error(`could not write to ${this.#environment.file}`, { cause });
-    });
-    this.#sizeBytes = undefined;
+    await writeLayer(this.#environment, layer, { compresses: this.#compresses, times: this.#times }).catch(
+      (cause: unknown) => {
+        this.#failure = new Error(`could not write to ${this.#environment.file}`, { cause });
+        throw this.#failure;
+      },
+    );
+    this.#copy?.committed(layer);
+    this.#sizeBytes = this.#sizeInUseBytes = undefined;
     this.#overlay.release();
   }
 
@@ -288,14 +438,5 @@ export class LmdbBackend implements Backend {
   #assertReadable(): void {
     this.#assertOpen();
     if (this.#corruption !== undefined) throw this.#corruption;
-  }
-}
-
-async function syncPath(path: string): Promise<void> {
-  const file = await openFile(path, "r");
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
   }
 }

@@ -1,12 +1,13 @@
 /**
- * Reads committed records and verifies the checksum of each, so that a damaged record is never returned. lmdb's fast reads share one
- * buffer that the next read overwrites: `peek` and `scan` lend such buffers, `get` and `slice` return copies.
+ * Reads committed records and verifies the checksum of each, so that a damaged record is never returned. Reads share buffers that the next
+ * read overwrites: `peek` and the scans lend those, `get` and `slice` return copies.
  */
 import type { Transaction } from "lmdb";
-import { successor } from "../../lib/bytes.ts";
-import type { BackendEntry, Bucket, SliceRange, VisitEntry } from "../../ports/index.ts";
+import { compareBytes, successor } from "../../lib/bytes.ts";
+import { type BackendEntry, type Bucket, buckets, type SliceRange, type VisitEntry } from "../../ports/index.ts";
 import type { Environment } from "./environment.ts";
-import { bodiesOf, checksumOf, headerBytes, layoutOf, layouts, storedChecksum } from "./record-format.ts";
+import { decodeOutline, decodeValue, isOwnBuffer } from "./record-decoder.ts";
+import { bodyDatabases, hasBody, layoutOf, layouts, omittedBytesOf, type StoredRecord } from "./record-format.ts";
 
 /** Slabs are small because one value that stays referenced keeps its whole slab alive. */
 const slabBytes = 4 * 1024;
@@ -21,6 +22,8 @@ let slabUsed = 0;
 export interface RecordReaderOptions {
   /** Absent: each read sees the latest commit. */
   readonly transaction?: Transaction;
+  /** Records of bucket "key" from this key on are hidden, because they belong to an unfinished commit. */
+  readonly uncommittedFrom?: Uint8Array | undefined;
   /** Records that the store is corrupt, and returns the error to throw. */
   corrupt(reason: string): Error;
 }
@@ -30,25 +33,26 @@ export class RecordReader {
   readonly #environment: Environment;
   readonly #corrupt: (reason: string) => Error;
   readonly #within: { readonly transaction?: Transaction };
+  readonly #uncommittedFrom: Uint8Array | undefined;
 
-  constructor(environment: Environment, { transaction, corrupt }: RecordReaderOptions) {
+  constructor(environment: Environment, { transaction, uncommittedFrom, corrupt }: RecordReaderOptions) {
     this.#environment = environment;
     this.#corrupt = corrupt;
     this.#within = transaction === undefined ? {} : { transaction };
+    this.#uncommittedFrom = uncommittedFrom;
   }
 
   /** Returns a value that the caller may keep. */
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
-    const head = this.#lookUp(bucket, key);
+    const head = this.#headOf(bucket, key);
     if (head === undefined) return undefined;
-    const isLent = layoutOf(head) === layouts.whole;
     const value = this.#valueOf(bucket, key, head);
-    return isLent ? copied(value) : value;
+    return isOwnBuffer(value, head) ? value : copied(value);
   }
 
   /** Returns a value that the next read may overwrite. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
-    const head = this.#lookUp(bucket, key);
+    const head = this.#headOf(bucket, key);
     return head && this.#valueOf(bucket, key, head);
   }
 
@@ -60,48 +64,78 @@ export class RecordReader {
   }
 
   /** Visits entries in key order; returns where the rest begins, or undefined at the end. */
-  scan(bucket: Bucket, { start, end, limit, bytesMax }: SliceRange, visit: VisitEntry): Uint8Array | undefined {
+  scan(bucket: Bucket, range: SliceRange, visit: VisitEntry): Uint8Array | undefined {
+    const decode = range.omitsValues === true ? decodeOutline : decodeValue;
+    return this.#scanHeads(bucket, range, (lentKey, head) => {
+      // Looking up the body overwrites the buffer of the key.
+      const readsBody = decode === decodeValue ? hasBody(head) : layoutOf(head) === layouts.split;
+      const key = readsBody ? copied(lentKey) : lentKey;
+      const omittedBytes = decode === decodeOutline ? omittedBytesOf(head) : 0;
+      const value = decode(head, { bucket, key, bodyOf: this.#bodyOf }) ?? this.#fail(bucket, key);
+      visit(key, value, omittedBytes);
+      return { key, bytes: value.length };
+    });
+  }
+
+  /** Visits verified records as they are stored; the visitor may keep the key. Returns what `scan` does. */
+  scanStored(
+    bucket: Bucket,
+    range: SliceRange,
+    visit: (key: Uint8Array, record: StoredRecord) => void,
+  ): Uint8Array | undefined {
+    return this.#scanHeads(bucket, range, (lentKey, lentHead) => {
+      const key = copied(lentKey);
+      const head = hasBody(lentHead) ? copied(lentHead) : lentHead;
+      const bytes = this.#valueOf(bucket, key, head).length;
+      visit(key, { head, body: hasBody(head) ? this.#bodyOf(bucket, key) : undefined });
+      return { key, bytes };
+    });
+  }
+
+  /** `read` returns the key, still valid, and the bytes that count toward the range's limit. */
+  #scanHeads(
+    bucket: Bucket,
+    { start, end: wantedEnd, limit, bytesMax }: SliceRange,
+    read: (key: Uint8Array, head: Uint8Array) => { readonly key: Uint8Array; readonly bytes: number },
+  ): Uint8Array | undefined {
     if (limit <= 0) return start;
     let entriesLeft = limit;
     let bytesLeft = bytesMax ?? Number.POSITIVE_INFINITY;
+    const end = this.#isHidden(bucket, wantedEnd) ? this.#uncommittedFrom : wantedEnd;
     const range = { start: start.length === 0 ? firstKey : start, ...(end && { end }), ...this.#within };
-    for (const { key: lentKey, value: head } of this.#environment.lending.get(bucket)!.getRange(range)) {
-      // Looking up the body overwrites the buffer of the key.
-      const key = layoutOf(head) === layouts.whole ? lentKey : copied(lentKey);
-      const value = this.#valueOf(bucket, key, head);
-      visit(key, value);
-      bytesLeft -= value.length;
+    for (const entry of this.#environment.lending.get(bucket)!.getRange(range)) {
+      const { key, bytes } = read(entry.key, entry.value);
+      bytesLeft -= bytes;
       if (--entriesLeft <= 0 || bytesLeft <= 0) return successor(key);
     }
     return undefined;
   }
 
-  /** Returns the verified value of a head: a view of it, or a new array when the record is split. */
+  /** An undefined key is the end of the bucket. */
+  #isHidden(bucket: Bucket, key: Uint8Array | undefined): boolean {
+    const from = this.#uncommittedFrom;
+    return from !== undefined && bucket === buckets.key && (key === undefined || compareBytes(key, from) >= 0);
+  }
+
   #valueOf(bucket: Bucket, key: Uint8Array, head: Uint8Array): Uint8Array {
-    const checksum = storedChecksum(head);
-    const layout = layoutOf(head);
-    let value: Uint8Array | undefined;
-    if (layout === layouts.whole) value = head.subarray(headerBytes);
-    else if (layout === layouts.split) value = this.#joined(bucket, key, copied(head.subarray(headerBytes)));
-    if (value !== undefined && checksumOf(bucket, key, value) === checksum) return value;
+    return decodeValue(head, { bucket, key, bodyOf: this.#bodyOf }) ?? this.#fail(bucket, key);
+  }
+
+  #fail(bucket: Bucket, key: Uint8Array): never {
     const shown = Buffer.from(key.subarray(0, keyBytesShown)).toString("hex");
     throw this.#corrupt(`checksum mismatch in record ${shown} of bucket "${bucket}"`);
   }
 
-  #joined(bucket: Bucket, key: Uint8Array, end: Uint8Array): Uint8Array | undefined {
-    const body = this.#lookUp(bodiesOf(bucket), key);
-    if (body === undefined) return undefined;
-    // Every byte is overwritten at once, so zeroing would be wasted.
-    const value = plain(Buffer.allocUnsafeSlow(body.length + end.length));
-    value.set(body);
-    value.set(end, body.length);
-    return value;
-  }
-
-  #lookUp(name: string, key: Uint8Array): Uint8Array | undefined {
-    const found = this.#environment.databases.get(name)!.getBinaryFast(key, this.#within);
+  #headOf(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
+    if (this.#isHidden(bucket, key)) return undefined;
+    const found = this.#environment.databases.get(bucket)!.getBinaryFast(key, this.#within);
     return found && plain(found);
   }
+
+  readonly #bodyOf = (bucket: Bucket, key: Uint8Array): Uint8Array | undefined => {
+    const found = this.#environment.databases.get(bodyDatabases[bucket])!.getBinaryFast(key, this.#within);
+    return found && plain(found);
+  };
 }
 
 /** Returns a copy. Small ones share slabs, one allocation for a dozen. */

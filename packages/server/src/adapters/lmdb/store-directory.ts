@@ -3,6 +3,8 @@
  *
  *   format2.N/data.mdb   the store. N grows with each defragmentation, snapshot or repair; the highest N is current.
  *   partial.N/           a generation that is being written. It is renamed when it is complete and synced.
+ *   received.NAME/       a complete store that waits to be installed, such as a snapshot from the leader.
+ *   incoming.N/          such a store while it is being written.
  *   live.N/data.mdb      a store of format 1. It is only read, and removed once a store of format 2 is durable.
  *   live.999999999       a plain file. Releases with format 1 take it for their newest generation and fail to start, where they would
  *                        otherwise begin with an empty store.
@@ -13,16 +15,23 @@ import { closeSync, fsyncSync, mkdirSync, openSync, readdirSync, renameSync, rmS
 import { dirname, join } from "node:path";
 import { StoreCorruptionError } from "../../ports/index.ts";
 import { dataFileOf } from "./environment.ts";
-import { DataFileBuilder, DataFileReader } from "./file/index.ts";
+import { DataFileBuilder, DataFileReader, type OverflowCheck } from "./file/index.ts";
 import { databaseNames } from "./manifest.ts";
 import { allBuckets, pageBytes } from "./record-format.ts";
-import { verifyStore } from "./verify-store.ts";
+import { type VerifyOptions, verifyStore } from "./verify-store.ts";
 import { StoreFileBuilder, writeDataFileSync } from "./write-store-file.ts";
 
 const format = 2;
 const guardName = "live.999999999";
 const guardText = "This store has format 2. Releases that read only format 1 cannot open it: see docs/upgrade.md.\n";
-const generationName = /^(?:format(\d+)|live|partial)\.(\d+)$/;
+const generationName = /^(?:format(\d+)|live|partial|incoming)\.(\d+)$/;
+
+/** The current store of a directory. */
+export interface PreparedStore {
+  readonly generation: number;
+  /** The part of the verification that is still to be done. */
+  readonly pendingCheck: OverflowCheck | undefined;
+}
 
 /** Returns the directory of a finished generation. */
 export function generationPath(path: string, generation: number): string {
@@ -41,12 +50,13 @@ export function beginGeneration(path: string, generation: number): string {
  * Makes the directory hold one verified store of format 2, and returns its generation. A missing store is created, and one of format 1 is
  * migrated. Throws `StoreCorruptionError`, with nothing changed, when the store is damaged.
  */
-export function prepareStore(path: string): number {
+export function prepareStore(path: string, options: VerifyOptions): PreparedStore {
   mkdirSync(path, { recursive: true, mode: 0o700 });
   const names = readdirSync(path);
   const newer = names.find((name) => Number(generationName.exec(name)?.[1]) > format);
   if (newer !== undefined) throw new Error(`${join(path, newer)} was written by a newer release and cannot be read`);
   let generation = highest(names, `format${format}`);
+  let pendingCheck: OverflowCheck | undefined;
   if (generation === 0) {
     const old = highest(names, "live");
     generation = 1;
@@ -56,15 +66,17 @@ export function prepareStore(path: string): number {
     syncDirectory(dirname(path));
   } else {
     const current = dataFileOf(generationPath(path, generation));
-    if (!verifyStore(current).isWritable) writeGeneration(path, ++generation, (file) => copyRecords(current, file));
+    const verified = verifyStore(current, options);
+    if (verified.isWritable) pendingCheck = verified.pendingCheck;
+    else writeGeneration(path, ++generation, (file) => copyRecords(current, file));
     // A killed process may have left its rename unsynced, and the older generation is about to be removed.
-    else if (names.length > 2) syncDirectory(path);
+    if (verified.isWritable && names.length > 2) syncDirectory(path);
   }
   for (const name of names) {
     const isOutdated = generationName.test(name) && name !== guardName && name !== `format${format}.${generation}`;
     if (isOutdated) rmSync(join(path, name), { recursive: true, force: true });
   }
-  return generation;
+  return { generation, pendingCheck };
 }
 
 /** Returns the highest generation among the names with a prefix; 0 when there is none. */

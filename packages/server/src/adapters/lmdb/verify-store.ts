@@ -1,31 +1,49 @@
 /**
  * Verifies a data file before LMDB maps it: the structure of every tree, and that each bucket has exactly the records that the manifest
- * accounts for. It reads every branch and leaf page and the start of every overflow value. Values are verified when they are read.
+ * accounts for. It reads every branch and leaf page. Values are verified when they are read.
  */
-import { DataFileReader } from "./file/index.ts";
-import { type ChecksumSums, decodeManifest, manifestDatabase } from "./manifest.ts";
-import { allBuckets, bodiesOf, headerBytes, storedChecksum } from "./record-format.ts";
+import { statSync } from "node:fs";
+import { buckets } from "../../ports/index.ts";
+import { DataFileReader, type OverflowCheck } from "./file/index.ts";
+import { decodeManifest, type Manifest, manifestDatabase } from "./manifest.ts";
+import { allBuckets, bodyDatabases, headerBytes, storedChecksum } from "./record-format.ts";
 
-/**
- * Throws `StoreCorruptionError` when records are damaged or lost. `isWritable` is false when only LMDB's free list or meta pages are
- * damaged, which copying the records into a new file repairs.
- */
-export function verifyStore(file: string): { readonly isWritable: boolean } {
+/** Settings of the verification. */
+export interface VerifyOptions {
+  /** From this file size on, the overflow pages of bucket "key" are left to `pendingCheck`. */
+  readonly largeFromBytes: number;
+}
+
+/** The outcome for a file whose records are all there. */
+export interface Verified {
+  /** False when only LMDB's free list or meta pages are damaged, which copying the records into a new file repairs. */
+  readonly isWritable: boolean;
+  readonly pendingCheck: OverflowCheck | undefined;
+}
+
+/** Verifies a file. Throws `StoreCorruptionError` when records are damaged or lost. */
+export function verifyStore(file: string, { largeFromBytes }: VerifyOptions): Verified {
   return DataFileReader.with(file, { overlappingSync: false }, (reader) => {
-    let sums: ChecksumSums | undefined;
+    let manifest: Manifest | undefined;
     reader.walk(manifestDatabase, (_, value) => {
-      sums = decodeManifest(value);
+      manifest = decodeManifest(value);
     });
-    if (sums === undefined) throw reader.corrupt("checksum mismatch in the manifest");
+    if (manifest === undefined) throw reader.corrupt("checksum mismatch in the manifest");
+    // Uncommitted records are deleted at once, so their pages cannot wait.
+    const defers = statSync(file).size >= largeFromBytes && manifest.uncommittedFrom === undefined;
+    const pendingCheck = defers ? reader.overflowCheck() : undefined;
     for (const bucket of allBuckets) {
       let sum = 0;
       const add = (_: Uint8Array, head: Uint8Array) => {
         sum = (sum + storedChecksum(head)) >>> 0;
       };
       reader.walk(bucket, add, { valueBytesMax: headerBytes });
-      if (sum !== sums[bucket]) throw reader.corrupt(`the checksums of bucket "${bucket}" do not match the manifest`);
-      reader.walk(bodiesOf(bucket), () => {}, { valueBytesMax: 0 });
+      if (sum !== manifest.sums[bucket]) {
+        throw reader.corrupt(`the checksums of bucket "${bucket}" do not match the manifest`);
+      }
+      const deferred = bucket === buckets.key ? pendingCheck : undefined;
+      reader.walk(bodyDatabases[bucket], () => {}, { valueBytesMax: 0, deferred });
     }
-    return { isWritable: reader.isWritable() };
+    return { isWritable: reader.isWritable(), pendingCheck };
   });
 }

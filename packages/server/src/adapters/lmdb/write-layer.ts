@@ -1,58 +1,138 @@
-/** Commits a layer of staged writes as one LMDB transaction: the records, and the manifest that accounts for them. */
-import type { Layer } from "../../backend/index.ts";
-import { compareBytes } from "../../lib/bytes.ts";
-import { type Bucket, StoreCorruptionError } from "../../ports/index.ts";
+/**
+ * Commits a layer of staged writes: the records, and the manifest that accounts for them. That is one LMDB transaction, unless the layer
+ * appends very many records to bucket "key". Queueing those at once would block the event loop and take hundreds of bytes each, so they go
+ * ahead in transactions of their own, marked in the manifest as uncommitted. Views skip them, and after a crash they are removed.
+ */
+import type { Layer, Staged } from "../../backend/index.ts";
+import { compareBytes, successor } from "../../lib/bytes.ts";
+import { type Bucket, buckets } from "../../ports/index.ts";
 import { type Commit, type CommitTimes, committed } from "./commit.ts";
-import { type Environment, pagesOf, statsOf } from "./environment.ts";
-import { type ChecksumSums, decodeManifest, encodeManifest, manifestDatabase, manifestKey } from "./manifest.ts";
-import { bodiesOf, layoutOf, layouts, pageBytes, RecordEncoder, storedChecksum } from "./record-format.ts";
+import { type Environment, lastKeyOf, manifestOf, pagesOf, statsOf } from "./environment.ts";
+import { type ChecksumSums, encodeManifest, manifestDatabase, manifestKey } from "./manifest.ts";
+import { RecordEncoder } from "./record-encoder.ts";
+import { bodyDatabases, hasBody, pageBytes, storedChecksum } from "./record-format.ts";
 
 const firstKey: Uint8Array = new Uint8Array(0);
 const encoder = new RecordEncoder();
 const append = { append: true };
 const appendBytesMin = 512;
+/** Appended records of one transaction: about 30 ms of the event loop. */
+const appendedMax = { entries: 16_384, bytes: 8 * 1024 * 1024 } as const;
 
-/** Resolves when the layer is durable; after a rejection the file holds none of it. No other write may be in flight. */
-export async function writeLayer(environment: Environment, layer: Layer, times?: CommitTimes): Promise<void> {
+/** Settings of one commit. */
+export interface WriteOptions {
+  readonly compresses?: boolean;
+  readonly times?: CommitTimes | undefined;
+}
+
+/** Resolves when the layer is durable; after a rejection none of it counts. No other write may be in flight. */
+export async function writeLayer(environment: Environment, layer: Layer, options: WriteOptions = {}): Promise<void> {
   if (layer.size === 0) return;
+  const commit = (write: (transaction: Transaction) => void, uncommittedFrom?: Uint8Array) =>
+    committed(() => {
+      const transaction = new Transaction(environment, options);
+      write(transaction);
+      return transaction.finish(uncommittedFrom);
+    }, options.times);
   // lmdb crashes when the first commit that frees pages frees more than about 250, as a compaction does: it looks for the last entry of an
   // empty free list (`mdb_cursor_last` in `mdb_page_alloc`). A commit of the manifest alone puts an entry there.
-  if (pagesOf(statsOf(environment.root).free) === 0) await committed(() => new Transaction(environment).finish());
-  await committed(() => {
-    const transaction = new Transaction(environment);
-    for (const [bucket, writes] of layer) transaction.write(bucket, writes);
-    return transaction.finish();
-  }, times);
+  if (pagesOf(statsOf(environment.root).free) === 0) await committed(() => new Transaction(environment, {}).finish());
+  const keys = layer.get(buckets.key);
+  const appendedFrom = firstAppendedKey(environment);
+  let start = appendedFrom;
+  for (let end = keys && endOfBatch(keys, start); end !== undefined; end = endOfBatch(keys!, start)) {
+    const range = { start, end };
+    await commit((transaction) => transaction.write(buckets.key, keys!, range), appendedFrom);
+    start = end;
+  }
+  await commit((transaction) => {
+    for (const [bucket, writes] of layer) {
+      if (bucket === buckets.key) transaction.write(bucket, writes, { start: firstKey, end: appendedFrom });
+      transaction.write(bucket, writes, { start: bucket === buckets.key ? start : firstKey });
+    }
+  });
+}
+
+/** Returns whether a layer only appends to bucket "key", and so frees none of its values. */
+export function onlyAppendsKeys(environment: Environment, layer: Layer): boolean {
+  let isAppending = true;
+  layer.get(buckets.key)?.scan({ start: firstKey, end: firstAppendedKey(environment) }, () => {
+    isAppending = false;
+    return false;
+  });
+  return isAppending;
+}
+
+/** Removes the records of a commit that a crash interrupted, if there are any; durable when it returns. */
+export function removeUncommitted(environment: Environment): void {
+  const heads = environment.databases.get(buckets.key)!;
+  for (let from = manifestOf(environment).uncommittedFrom; from !== undefined; ) {
+    const keys = [...heads.getKeys({ start: from, limit: appendedMax.entries })];
+    const deletions: Writes = { scan: (_, visit) => void keys.every((key) => visit(key, null)) };
+    const rest = keys.length === 0 ? undefined : from;
+    environment.root.transactionSync(() => {
+      const transaction = new Transaction(environment, {});
+      transaction.write(buckets.key, deletions, { start: firstKey });
+      transaction.finish(rest);
+    });
+    environment.root.resetReadTxn();
+    from = rest;
+  }
+}
+
+interface KeyRange {
+  readonly start: Uint8Array;
+  readonly end?: Uint8Array;
+}
+
+interface Writes {
+  scan(range: KeyRange, visit: (key: Uint8Array, value: Staged) => boolean): void;
+}
+
+function firstAppendedKey(environment: Environment): Uint8Array {
+  return successor(lastKeyOf(environment, buckets.key) ?? firstKey);
+}
+
+/** Returns the first key that does not fit into a transaction that begins at `start`; undefined when all do. */
+function endOfBatch(writes: Writes, start: Uint8Array): Uint8Array | undefined {
+  let [entries, bytes] = [0, 0];
+  let end: Uint8Array | undefined;
+  writes.scan({ start }, (key, value) => {
+    if (entries++ >= appendedMax.entries || bytes >= appendedMax.bytes) end = key;
+    bytes += value?.length ?? 0;
+    return end === undefined;
+  });
+  return end;
 }
 
 /** Queues writes for LMDB's write thread, which puts all writes of one event-loop turn into one transaction. */
 class Transaction {
-  readonly #databases: Environment["databases"];
+  readonly #environment: Environment;
   readonly #sums: ChecksumSums;
   readonly #commits = new Set<Commit>();
   #lastCommit: Commit | undefined;
 
-  constructor({ databases, file }: Environment) {
-    const sums = decodeManifest(databases.get(manifestDatabase)!.get(manifestKey));
-    if (sums === undefined) throw new StoreCorruptionError(file, "checksum mismatch in the manifest");
-    this.#databases = databases;
-    this.#sums = sums;
+  constructor(environment: Environment, { compresses = false }: WriteOptions) {
+    this.#environment = environment;
+    this.#sums = manifestOf(environment).sums;
+    encoder.compresses = compresses;
   }
 
-  write(bucket: Bucket, writes: NonNullable<ReturnType<Layer["get"]>>): void {
-    const [heads, bodies] = [this.#databases.get(bucket)!, this.#databases.get(bodiesOf(bucket))!];
-    const [lastKey] = heads.getKeys({ reverse: true, limit: 1 });
+  write(bucket: Bucket, writes: Writes, range: KeyRange): void {
+    const { databases } = this.#environment;
+    const [heads, bodies] = [databases.get(bucket)!, databases.get(bodyDatabases[bucket])!];
+    const lastKey = lastKeyOf(this.#environment, bucket);
     let sum = this.#sums[bucket];
-    writes.scan({ start: firstKey }, (key, value) => {
+    writes.scan(range, (key, value) => {
       // New revisions sort after all stored keys and need no lookup.
       const isAppended = lastKey === undefined || compareBytes(key, lastKey) > 0;
       const old = isAppended ? undefined : heads.getBinaryFast(key);
-      const hadBody = old !== undefined && layoutOf(old) === layouts.split;
+      const hadBody = old !== undefined && hasBody(old);
       if (old !== undefined) sum = (sum - storedChecksum(old)) >>> 0;
       const record = value === null ? undefined : encoder.encode(bucket, key, value);
       if (record === undefined) this.#track(heads.remove(key));
       else {
-        sum = (sum + record.checksum) >>> 0;
+        sum = (sum + storedChecksum(record.head)) >>> 0;
         this.#track(heads.put(key, record.head, putOptions(record.head, isAppended)));
       }
       if (record?.body !== undefined) this.#track(bodies.put(key, record.body, putOptions(record.body, isAppended)));
@@ -63,8 +143,9 @@ class Transaction {
   }
 
   /** Queues the manifest and returns the promises of all writes. */
-  finish(): ReadonlySet<Commit> {
-    this.#track(this.#databases.get(manifestDatabase)!.put(manifestKey, encodeManifest(this.#sums)));
+  finish(uncommittedFrom?: Uint8Array): ReadonlySet<Commit> {
+    const manifest = encodeManifest({ sums: this.#sums, uncommittedFrom });
+    this.#track(this.#environment.databases.get(manifestDatabase)!.put(manifestKey, manifest));
     return this.#commits;
   }
 

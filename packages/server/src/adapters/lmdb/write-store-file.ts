@@ -7,41 +7,57 @@ import {
   type BackendPair,
   type Bucket,
   backendKeyBytesMax,
-  type DiskFile,
   type PairSlice,
   slicesOf,
 } from "../../ports/index.ts";
 import { NodeDisk } from "../os/node-disk.ts";
+import { compressionFromBytes } from "./compression.ts";
 import { assertSpace, dataFileOf, openEnvironment } from "./environment.ts";
 import { BackgroundWriter, DataFileBuilder } from "./file/index.ts";
 import { databaseNames, emptySums, encodeManifest, manifestDatabase, manifestKey } from "./manifest.ts";
-import { bodiesOf, pageBytes, RecordEncoder } from "./record-format.ts";
+import { RecordEncoder } from "./record-encoder.ts";
+import { bodyDatabases, pageBytes, type StoredRecord, storedChecksum } from "./record-format.ts";
 import { writeLayer } from "./write-layer.ts";
 
 /** Staged bytes per transaction for pairs that arrive out of order. */
 const lateBatchBytes = 4 * 1024 * 1024;
+
+/** Settings for writing a whole store. */
+export interface StoreFileOptions {
+  /** Records are compressed once the file has this size. */
+  readonly compressionFromBytes: number;
+}
 
 /** Builds a data file from records in key order, and its manifest. */
 export class StoreFileBuilder {
   readonly pages: DataFileBuilder = new DataFileBuilder(databaseNames, pageBytes);
   readonly #encoder = new RecordEncoder();
   readonly #sums = emptySums();
+  readonly #compressionFromBytes: number;
+
+  constructor(options: StoreFileOptions = { compressionFromBytes }) {
+    this.#compressionFromBytes = options.compressionFromBytes;
+  }
 
   /** Adds a record and keeps its key. Returns false, with nothing changed, when the key is out of order; throws when it is too long. */
   add(bucket: Bucket, { key, value }: BackendEntry): boolean {
     checkKey(bucket, key);
-    const heads = this.pages.tree(bucket);
-    if (!heads.accepts(key)) return false;
-    const { checksum, head, body } = this.#encoder.encode(bucket, key, value);
-    heads.add(key, head);
-    if (body !== undefined) this.pages.tree(bodiesOf(bucket)).add(key, body);
-    this.#sums[bucket] = (this.#sums[bucket] + checksum) >>> 0;
+    if (!this.pages.tree(bucket).accepts(key)) return false;
+    this.#encoder.compresses = this.pages.sizeBytes >= this.#compressionFromBytes;
+    this.addStored(bucket, key, this.#encoder.encode(bucket, key, value));
     return true;
+  }
+
+  /** Adds an encoded record and keeps its key, which must be in order. */
+  addStored(bucket: Bucket, key: Uint8Array, { head, body }: StoredRecord): void {
+    this.pages.tree(bucket).add(key, head);
+    if (body !== undefined) this.pages.tree(bodyDatabases[bucket]).add(key, body);
+    this.#sums[bucket] = (this.#sums[bucket] + storedChecksum(head)) >>> 0;
   }
 
   /** Adds the manifest; no record may follow. */
   seal(): void {
-    this.pages.tree(manifestDatabase).add(manifestKey, encodeManifest(this.#sums));
+    this.pages.tree(manifestDatabase).add(manifestKey, encodeManifest({ sums: this.#sums }));
   }
 }
 
@@ -80,44 +96,51 @@ export function writeDataFileSync(path: string, pages: DataFileBuilder, fill: (f
  * Writes a data file into an empty directory; the caller syncs it. Each bucket's pairs should arrive in key order: the first one that does
  * not, and all after it, take the slower way through LMDB. A later pair replaces an earlier one with the same key.
  */
-export async function writeStoreFile(directory: string, content: AsyncIterable<BackendPair>): Promise<void> {
+export async function writeStoreFile(
+  directory: string,
+  content: AsyncIterable<BackendPair>,
+  options: StoreFileOptions,
+): Promise<void> {
   const slices = slicesOf(content)[Symbol.asyncIterator]();
+  const builder = new StoreFileBuilder(options);
+  let late: PairSlice | undefined;
   try {
-    const file = await new NodeDisk().open(dataFileOf(directory), "create");
-    const late = await writeOrdered(file, slices).finally(() => file.close());
+    await buildStoreFile(directory, builder, async () => {
+      const next = await slices.next();
+      if (next.done === true) return false;
+      const { bucket, entries } = next.value;
+      const lateAt = entries.findIndex((entry) => !builder.add(bucket, entry));
+      if (lateAt >= 0) late = { bucket, entries: entries.slice(lateAt) };
+      return late === undefined;
+    });
     if (late !== undefined) await putLate(directory, { first: late, rest: slices });
   } finally {
     await slices.return?.();
   }
 }
 
-/** Writes a valid file with the pairs before the first that is out of order; returns that one with the rest of its slice. */
-async function writeOrdered(file: DiskFile, slices: AsyncIterator<PairSlice>): Promise<PairSlice | undefined> {
-  const builder = new StoreFileBuilder();
+/** Writes the builder's pages into an empty directory, while `addMore` adds records and resolves with true. The caller syncs the file. */
+export async function buildStoreFile(
+  directory: string,
+  builder: StoreFileBuilder,
+  addMore: () => Promise<boolean>,
+): Promise<void> {
   const { pages } = builder;
+  const file = await new NodeDisk().open(dataFileOf(directory), "create");
   const writer = new BackgroundWriter(file, {
     position: pages.firstChunkPosition,
     assertSpace: (bytes) => assertSpace(file.path, { bytes, operation: "write" }),
   });
   const write = () => writer.write(pages.takeChunks(), (chunk) => pages.reuse(chunk));
-  let late: PairSlice | undefined;
   try {
-    while (late === undefined) {
-      const next = await slices.next();
-      if (next.done === true) break;
-      const { bucket, entries } = next.value;
-      const lateAt = entries.findIndex((entry) => !builder.add(bucket, entry));
-      if (lateAt >= 0) late = { bucket, entries: entries.slice(lateAt) };
-      if (pages.hasChunks) await write();
-    }
+    while (await addMore()) if (pages.hasChunks) await write();
     builder.seal();
     const metaPages = pages.finish();
     await write();
     await ended((done) => file.write([metaPages], 0, done));
   } finally {
-    await writer.finish();
+    await writer.finish().finally(() => file.close());
   }
-  return late;
 }
 
 async function putLate(

@@ -25,6 +25,11 @@ export class DataFileBuilder {
     return this.#trees.get(name)!;
   }
 
+  /** Size of the pages that are finished. */
+  get sizeBytes(): number {
+    return this.#output.pageCount * this.#output.pageBytes;
+  }
+
   get hasChunks(): boolean {
     return this.#output.full.length > 0;
   }

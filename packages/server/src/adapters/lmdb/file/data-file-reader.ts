@@ -5,6 +5,7 @@
 import { StoreCorruptionError } from "../../../ports/index.ts";
 import { type DatabaseRecord, databaseBytes, decodeDatabase, metaPages, nodeFlags, readNumber } from "./format.ts";
 import { type MetaPage, readMetaPages } from "./meta-page.ts";
+import { OverflowCheck } from "./overflow-check.ts";
 import { PageFile } from "./page-file.ts";
 import { type TreeWalk, walkTree } from "./tree-walker.ts";
 
@@ -48,17 +49,28 @@ export class DataFileReader {
     return [...this.#databases.keys()];
   }
 
+  /** Returns an empty check of overflow pages, to be filled by `walk`. */
+  overflowCheck(): OverflowCheck {
+    const { path, pageBytes, pageCount } = this.#file;
+    return new OverflowCheck({ path, pageBytes, pageCount, transaction: this.#meta.transaction });
+  }
+
   /** Returns the error for damage in this file. */
   corrupt(reason: string): StoreCorruptionError {
     return this.#file.corrupt(reason);
   }
 
   /** Checks a database and visits its entries in key order; values in overflow pages are cut at `valueBytesMax`. */
-  walk(name: string, visit: TreeWalk["visit"], { valueBytesMax = wholeValues } = {}): void {
+  walk(
+    name: string,
+    visit: TreeWalk["visit"],
+    options: Partial<Pick<TreeWalk, "valueBytesMax" | "deferred">> = {},
+  ): void {
+    const { valueBytesMax = wholeValues, deferred } = options;
     const tree = this.#databases.get(name);
     if (tree === undefined) throw this.corrupt(`the database "${name}" is missing`);
     const { transaction } = this.#meta;
-    walkTree(this.#file, tree, { transaction, valueBytesMax, leafFlags: nodeFlags.plain, visit });
+    walkTree(this.#file, tree, { transaction, valueBytesMax, deferred, leafFlags: nodeFlags.plain, visit });
   }
 
   /**

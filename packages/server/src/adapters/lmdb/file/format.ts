@@ -86,6 +86,15 @@ export function readNumber(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
 }
 
+/** Set on a leaf while its overflow pages are dirty, and written out with it. */
+const dirtyOverflowFlag = 0x2000;
+
+/** Returns whether a page's header has this number and kind, and was not written after this transaction. */
+export function isPageHeader(head: DataView, expected: { number: number; kind: number; transaction: number }): boolean {
+  const isOfKind = (head.getUint16(18, true) & ~dirtyOverflowFlag) === expected.kind;
+  return isOfKind && readNumber(head, 0) === expected.number && readNumber(head, 8) <= expected.transaction;
+}
+
 /** Decodes the record of a database, with its flags. */
 export function decodeDatabase(view: DataView, at: number): DatabaseRecord & { readonly flags: number } {
   return {

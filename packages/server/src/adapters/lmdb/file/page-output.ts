@@ -3,6 +3,8 @@ import { elsewhereBytes, firstTransaction, metaPages, pageHeadBytes, pageKinds }
 import type { PageDraft } from "./page-draft.ts";
 
 const chunkBytes = 1024 * 1024;
+const [headBytes, referenceBytes] = [new Uint8Array(pageHeadBytes), new Uint8Array(elsewhereBytes)];
+const [head, reference] = [new DataView(headBytes.buffer), new DataView(referenceBytes.buffer)];
 
 export class PageOutput {
   readonly pageBytes: number;
@@ -10,11 +12,13 @@ export class PageOutput {
   readonly full: Uint8Array[] = [];
   readonly #free: Uint8Array[] = [];
   #chunk: Uint8Array = new Uint8Array(chunkBytes);
+  readonly #zeros: Uint8Array;
   #used = 0;
   #pageCount = metaPages;
 
   constructor(pageBytes: number) {
     this.pageBytes = pageBytes;
+    this.#zeros = new Uint8Array(pageBytes);
   }
 
   /** Pages so far, those before the first one included. */
@@ -30,21 +34,24 @@ export class PageOutput {
     return page;
   }
 
-  /** Writes a value into pages of its own; returns what stands for it in a leaf, and how many pages it takes. */
+  /** Writes a value into pages of its own; returns its reference for a leaf, valid until the next call, and how many pages it takes. */
   elsewhere(value: Uint8Array): { readonly reference: Uint8Array; readonly pages: number } {
     const page = this.#pageCount;
     const pages = Math.ceil((pageHeadBytes + value.length) / this.pageBytes);
     this.#pageCount += pages;
-    const head = new DataView(new ArrayBuffer(pageHeadBytes));
-    head.setBigUint64(0, BigInt(page), true);
-    head.setUint32(8, firstTransaction, true);
+    for (const view of [head, reference]) {
+      view.setUint32(0, page % 2 ** 32, true);
+      view.setUint32(4, Math.floor(page / 2 ** 32), true);
+      view.setUint32(8, firstTransaction, true);
+    }
     head.setUint16(18, pageKinds.overflow, true);
     head.setUint32(20, pages, true);
-    this.#append(new Uint8Array(head.buffer));
+    reference.setUint32(16, pages, true);
+    this.#append(headBytes);
     this.#append(value);
-    this.#append(new Uint8Array(pages * this.pageBytes - pageHeadBytes - value.length));
-    const reference = new BigUint64Array([BigInt(page), BigInt(firstTransaction), BigInt(pages)]);
-    return { reference: new Uint8Array(reference.buffer, 0, elsewhereBytes), pages };
+    const padding = pages * this.pageBytes - pageHeadBytes - value.length;
+    if (padding > 0) this.#append(this.#zeros.subarray(0, padding));
+    return { reference: referenceBytes, pages };
   }
 
   /** Takes the memory of a chunk back. */

@@ -6,6 +6,7 @@ import { compareBytes } from "../../../lib/bytes.ts";
 import {
   type DatabaseRecord,
   elsewhereBytes,
+  isPageHeader,
   nodeFlags,
   nodeHeadBytes,
   pageHeadBytes,
@@ -13,6 +14,7 @@ import {
   placeBytes,
   readNumber,
 } from "./format.ts";
+import { isOverflowHeader, type OverflowCheck } from "./overflow-check.ts";
 import type { PageFile } from "./page-file.ts";
 
 /** Says how one tree is read, and who gets its entries. */
@@ -23,6 +25,8 @@ export interface TreeWalk {
   readonly valueBytesMax: number;
   /** Flags of every leaf node, apart from the overflow flag. */
   readonly leafFlags: number;
+  /** Takes the overflow pages of each value, whose header is then not read. The value is visited as empty. */
+  readonly deferred?: Pick<OverflowCheck, "add"> | undefined;
   /** Compares two keys in the order of the tree. */
   compare?(a: Uint8Array, b: Uint8Array): number;
   /** Called for each entry in key order; the arrays are valid until it returns. */
@@ -32,8 +36,7 @@ export interface TreeWalk {
 /** LMDB's cursors have room for this many levels. */
 const depthMax = 32;
 const overflowFlag = nodeFlags.elsewhere;
-/** Set on a leaf while its overflow pages are dirty, and written out with it. */
-const dirtyOverflowFlag = 0x2000;
+const noValue = new Uint8Array(0);
 
 /** Visits all entries of a tree and claims its pages; throws `StoreCorruptionError` at the first inconsistency. */
 export function walkTree(file: PageFile, tree: DatabaseRecord, walk: TreeWalk): void {
@@ -89,7 +92,8 @@ class TreeWalker {
     this.#file.claim(number, 1);
     this.#file.read(page.bytes, number * page.bytes.length);
     const { view, bytes } = page;
-    this.#checkHead(view, { number, kind: level === 0 ? pageKinds.leaf : pageKinds.branch });
+    const kind = level === 0 ? pageKinds.leaf : pageKinds.branch;
+    if (!isPageHeader(view, { number, kind, transaction: this.#walk.transaction })) throw this.#invalid(page, "header");
     const placesEnd = pageHeadBytes + view.getUint16(20, true);
     const nodesStart = pageHeadBytes + view.getUint16(22, true);
     if (
@@ -162,20 +166,16 @@ class TreeWalker {
       throw this.#invalid(leaf, "overflow reference");
     file.claim(number, pages);
     this.#counts.overflowPages += pages;
+    if (this.#walk.deferred !== undefined) {
+      this.#walk.deferred.add(number, pages);
+      return noValue;
+    }
     const size = pageHeadBytes + Math.min(valueBytes, this.#walk.valueBytesMax);
     if (this.#overflow.length < size) this.#overflow = new Uint8Array(size);
     file.read(this.#overflow.subarray(0, size), number * file.pageBytes);
-    const head = new DataView(this.#overflow.buffer);
-    this.#checkHead(head, { number, kind: pageKinds.overflow });
-    if (head.getUint32(20, true) !== pages) throw this.#invalid({ number }, "page count");
+    const expected = { number, pages, transaction: this.#walk.transaction };
+    if (!isOverflowHeader(new DataView(this.#overflow.buffer), expected)) throw this.#invalid({ number }, "header");
     return this.#overflow.subarray(pageHeadBytes, size);
-  }
-
-  #checkHead(head: DataView, { number, kind }: { number: number; kind: number }): void {
-    const isOfKind = (head.getUint16(18, true) & ~dirtyOverflowFlag) === kind;
-    if (!isOfKind || readNumber(head, 0) !== number || readNumber(head, 8) > this.#walk.transaction) {
-      throw this.#invalid({ number }, "header");
-    }
   }
 
   #invalid({ number }: Pick<Page, "number">, part: string): Error {

@@ -7,12 +7,12 @@ import { writeSync } from "node:fs";
 import { type BackendPair, buckets } from "../../../ports/index.ts";
 import { SeededRandom } from "../../../testing/index.ts";
 import { LmdbBackend } from "../lmdb-backend.ts";
-import { changeAtRandom, contentOf } from "./store-fixture.ts";
+import { alwaysLarge, changeAtRandom, contentOf } from "./store-fixture.ts";
 
 const [path = "", mode] = process.argv.slice(2);
 const say = (line: string) => writeSync(1, `${line}\n`);
 const random = new SeededRandom(1);
-const backend = LmdbBackend.open(path);
+const backend = LmdbBackend.open(path, undefined, alwaysLarge);
 
 async function commit(): Promise<void> {
   changeAtRandom(backend, random);

@@ -1,5 +1,6 @@
 /** Random changes to a store, and its whole content in a form that tests can compare. */
 import { createHash } from "node:crypto";
+import { KeyValue } from "@etcd-ts/proto";
 import { type Backend, buckets, type Random } from "../../../ports/index.ts";
 
 /** Stages puts and deletes in three buckets, with values of every layout. */
@@ -9,15 +10,15 @@ export function changeAtRandom(store: Pick<Backend, "put" | "delete">, random: R
     const key = Uint8Array.of(1, random.below(60));
     const size = random.below([50, 300, 300, 1500, 3000, 9000][random.below(6)]!);
     const start = random.below(256);
-    if (random.below(6) === 0) store.delete(bucket, key);
-    else
-      store.put(
-        bucket,
-        key,
-        Uint8Array.from({ length: size }, (_, at) => start + at),
-      );
+    const kind = random.below(6);
+    const value = Uint8Array.from({ length: size }, (_, at) => (kind === 1 ? (start + at) % 7 : start + at));
+    if (kind === 0) store.delete(bucket, key);
+    else store.put(bucket, key, kind <= 3 ? KeyValue.encode(KeyValue.create({ key, value, version: 1 })) : value);
   }
 }
+
+/** Makes a store of any size behave like a large one. */
+export const alwaysLarge = { largeFromBytes: 0, compressionFromBytes: 0 } as const;
 
 /** Returns a hash of all records; throws unless `get` finds each of them too. */
 export function contentOf(store: Pick<Backend, "slice" | "get">): string {

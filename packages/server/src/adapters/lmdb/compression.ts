@@ -1,0 +1,90 @@
+/**
+ * Compression of record payloads: the uncompressed size in 4 bytes little endian, then one LZ4 block
+ * (https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md). lz4-napi compresses. Its decompressor allocates a buffer for each call,
+ * which takes half as long again as decoding into the reader's buffer here.
+ */
+import { createRequire } from "node:module";
+
+/** Size from which a store compresses what it writes. A smaller one would save little, and pay for it with every list (ADR 0019). */
+export const compressionFromBytes = 256 * 1024 * 1024;
+/** The largest payload that is compressed; a larger one would hold the event loop at every read. */
+export const compressedBytesMax = 64 * 1024;
+/** `decompress` reads and writes up to this many bytes beyond the ends. */
+export const slackBytes = 8;
+
+const compressedBytesMin = 512;
+const ratioMax = 0.8;
+const sizeBytes = 4;
+const matchBytesMin = 4;
+/** Of 64 sampled bytes, about 57 differ in random data, and about 30 in text. */
+const sample = { bytes: 64, distinctMax: 48 } as const;
+const seen = new Uint8Array(256);
+/** Loaded with the first payload that is worth compressing. */
+let lz4: typeof import("lz4-napi") | undefined;
+
+/** A buffer with both kinds of access to it. */
+export interface Workspace {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+}
+
+/** Returns the compressed form of a payload; undefined when that saves too little. */
+export function compress(payload: Uint8Array): Uint8Array | undefined {
+  if (payload.length < compressedBytesMin || payload.length > compressedBytesMax || looksRandom(payload)) {
+    return undefined;
+  }
+  lz4 ??= createRequire(import.meta.url)("lz4-napi") as typeof import("lz4-napi");
+  const compressed = lz4.compressSync(Buffer.from(payload.buffer, payload.byteOffset, payload.length));
+  return compressed.length <= ratioMax * payload.length ? compressed : undefined;
+}
+
+/** Recognizes encrypted and already compressed data in a fiftieth of the time that an attempt takes. */
+function looksRandom(payload: Uint8Array): boolean {
+  const step = Math.floor(payload.length / sample.bytes);
+  let distinct = 0;
+  seen.fill(0);
+  for (let i = 0; i < sample.bytes; i++) {
+    const byte = payload[i * step]!;
+    distinct += 1 - seen[byte]!;
+    seen[byte] = 1;
+  }
+  return distinct > sample.distinctMax;
+}
+
+/**
+ * Decompresses the first `size` bytes of `source` into `target` from `offset` on, and returns where they end there. The input must be a
+ * verified result of `compress`.
+ */
+export function decompress(
+  source: Workspace,
+  { size, target, offset }: { readonly size: number; readonly target: Workspace; readonly offset: number },
+): number {
+  const { bytes: input, view: inputView } = source;
+  const { bytes: output, view: outputView } = target;
+  for (let read = sizeBytes, written = offset; ; ) {
+    const token = input[read++]!;
+    let literals = token >> 4;
+    for (let more = literals === 15; more; more = input[read++] === 255) literals += input[read]!;
+    for (let i = 0; i < literals; i += 8) {
+      outputView.setInt32(written + i, inputView.getInt32(read + i, true), true);
+      outputView.setInt32(written + i + 4, inputView.getInt32(read + i + 4, true), true);
+    }
+    read += literals;
+    written += literals;
+    if (read >= size) return written;
+    const from = written - inputView.getUint16(read, true);
+    read += 2;
+    let match = token & 15;
+    for (let more = match === 15; more; more = input[read++] === 255) match += input[read]!;
+    match += matchBytesMin;
+    // A match may overlap its own output, which repeats a pattern.
+    if (written - from < 4) for (let i = 0; i < match; i++) output[written + i] = output[from + i]!;
+    else {
+      for (let i = 0; i < match; i += 8) {
+        outputView.setInt32(written + i, outputView.getInt32(from + i, true), true);
+        outputView.setInt32(written + i + 4, outputView.getInt32(from + i + 4, true), true);
+      }
+    }
+    written += match;
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * Checks the headers of overflow pages after the store has been opened, because that reads as much as the store has data. LMDB reads a
+ * value without looking at its header, but trusts the header when it frees the pages: no value may be deleted before the check has ended.
+ */
+import { open } from "node:fs/promises";
+import { isPageHeader, pageHeadBytes, pageKinds } from "./format.ts";
+
+const readBytes = 1024 * 1024;
+/** Longer runs of pages do not fit into a byte. */
+const shortRunMax = 254;
+
+/** The file that is checked, as of the transaction that was opened. */
+export interface CheckedFile {
+  readonly path: string;
+  readonly pageBytes: number;
+  readonly pageCount: number;
+  readonly transaction: number;
+}
+
+/** Returns whether this is the header of a run of so many overflow pages. */
+export function isOverflowHeader(
+  head: DataView,
+  { number, pages, transaction }: { number: number; pages: number; transaction: number },
+): boolean {
+  return isPageHeader(head, { number, kind: pageKinds.overflow, transaction }) && head.getUint32(20, true) === pages;
+}
+
+/** Collects runs of overflow pages in a byte per page, then reads them in file order. */
+export class OverflowCheck {
+  readonly #file: CheckedFile;
+  /** The length of the run that begins at each page; 0 where none does. */
+  readonly #runs: Uint8Array;
+  readonly #longRuns = new Map<number, number>();
+
+  constructor(file: CheckedFile) {
+    this.#file = file;
+    this.#runs = new Uint8Array(file.pageCount);
+  }
+
+  add(first: number, pages: number): void {
+    this.#runs[first] = Math.min(pages, shortRunMax + 1);
+    if (pages > shortRunMax) this.#longRuns.set(first, pages);
+  }
+
+  /** Reads in the thread pool. Resolves with the first damage, or undefined when there is none or `signal` was aborted. */
+  async run(signal: AbortSignal): Promise<string | undefined> {
+    const { path, pageBytes, pageCount, transaction } = this.#file;
+    const file = await open(path, "r");
+    const bytes = new Uint8Array(readBytes);
+    try {
+      for (let first = 0; first < pageCount && !signal.aborted; first++) {
+        if (this.#runs[first] === 0) continue;
+        const runs = this.#runs.subarray(first, first + readBytes / pageBytes);
+        const size = runs.findLastIndex((pages) => pages > 0) * pageBytes + pageHeadBytes;
+        const { bytesRead } = await file.read(bytes, 0, size, first * pageBytes);
+        if (bytesRead < size) return "the file is truncated";
+        const bad = runs.findIndex((pages, at) => {
+          const expected = { number: first + at, pages: this.#longRuns.get(first + at) ?? pages, transaction };
+          return pages > 0 && !isOverflowHeader(new DataView(bytes.buffer, at * pageBytes), expected);
+        });
+        if (bad >= 0) return `the header of page ${first + bad} is invalid`;
+        first += runs.length - 1;
+      }
+      return undefined;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "EIO") return "reading it failed with EIO";
+      throw error;
+    } finally {
+      await file.close();
+    }
+  }
+}

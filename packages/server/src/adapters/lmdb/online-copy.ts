@@ -1,0 +1,115 @@
+/**
+ * Copies a store into a new file with full pages while commits go on: the work of a defragmentation. A cursor moves through the latest
+ * commit, bucket by bucket, so no long read transaction keeps the old file from reusing pages. Keys that a commit changes behind the cursor
+ * are noted and copied again. Bucket "key" comes last: the cursor itself follows what is appended there.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { BackendOverlay, type Layer } from "../../backend/index.ts";
+import { SortedBytesMap } from "../../lib/sorted-bytes-map.ts";
+import { type Bucket, buckets } from "../../ports/index.ts";
+import { assertSpace, type Environment } from "./environment.ts";
+import { allBuckets } from "./record-format.ts";
+import type { RecordReader } from "./record-reader.ts";
+import { writeLayer } from "./write-layer.ts";
+import { buildStoreFile, StoreFileBuilder } from "./write-store-file.ts";
+
+const firstKey: Uint8Array = new Uint8Array(0);
+const copyOrder = [...allBuckets.filter((bucket) => bucket !== buckets.key), buckets.key];
+const slice = { limit: 500, bytesMax: 256 * 1024 } as const;
+/** After so much work the copy pauses for as long, and so takes at most half of the event loop. */
+const workMsMax = 3;
+/** Changed keys are copied in transactions of this size. */
+const batchBytes = 1024 * 1024;
+/** Commits wait for the last round, which begins when so few keys are left, or after so many rounds. */
+const lastRound = { keys: 1000, after: 8 } as const;
+
+/** The store to copy. */
+export interface CopySource {
+  /** Reads the latest commit. */
+  readonly reader: Pick<RecordReader, "get" | "scanStored">;
+  readonly compresses: boolean;
+  /** Makes the copy reject with the signal's reason. */
+  readonly signal: AbortSignal;
+}
+
+/** One copy. Call `writeFile`, `catchUp`, and then `copyChanges` while commits wait. */
+export class OnlineCopy {
+  readonly #source: CopySource;
+  /** The next key to copy of each bucket that the cursor has reached; undefined once it has left the bucket. */
+  readonly #cursors = new Map<Bucket, Uint8Array | undefined>();
+  #changed = new Map<Bucket, SortedBytesMap<true>>();
+
+  constructor(source: CopySource) {
+    this.#source = source;
+  }
+
+  /** Notes the keys of a layer; call it after each commit. */
+  committed(layer: Layer): void {
+    for (const [bucket, end] of this.#cursors) {
+      const keys = this.#changed.get(bucket) ?? new SortedBytesMap();
+      this.#changed.set(bucket, keys);
+      layer.get(bucket)?.scan({ start: firstKey, end }, (key) => {
+        keys.set(key, true);
+        return true;
+      });
+    }
+  }
+
+  /** Writes the data file into an empty directory; the caller syncs it. */
+  writeFile(directory: string): Promise<void> {
+    const { reader, signal } = this.#source;
+    const builder = new StoreFileBuilder();
+    const left = [...copyOrder];
+    let workedMs = 0;
+    return buildStoreFile(directory, builder, async () => {
+      if (workedMs >= workMsMax) {
+        await sleep(workedMs);
+        workedMs = 0;
+      }
+      signal.throwIfAborted();
+      const startedMs = performance.now();
+      const bucket = left[0]!;
+      const range = { ...slice, start: this.#cursors.get(bucket) ?? firstKey };
+      const next = reader.scanStored(bucket, range, (key, record) => builder.addStored(bucket, key, record));
+      this.#cursors.set(bucket, next);
+      if (next === undefined) left.shift();
+      workedMs += performance.now() - startedMs;
+      return left.length > 0;
+    });
+  }
+
+  /** Copies changed keys in rounds, until few are left. */
+  async catchUp(target: Environment): Promise<void> {
+    const changedKeys = () => [...this.#changed.values()].reduce((sum, keys) => sum + keys.size, 0);
+    for (let round = 0; round < lastRound.after && changedKeys() > lastRound.keys; round++) {
+      await this.copyChanges(target);
+    }
+  }
+
+  /** Copies the keys that have changed so far. */
+  async copyChanges(target: Environment): Promise<void> {
+    const { reader, compresses, signal } = this.#source;
+    const changed = this.#changed;
+    this.#changed = new Map();
+    const batch = new BackendOverlay();
+    const write = async () => {
+      await assertSpace(target.file, { bytes: 2 * batch.stagedBytes, operation: "defragment" });
+      await writeLayer(target, batch.freeze(), { compresses });
+      batch.release();
+      signal.throwIfAborted();
+    };
+    for (const [bucket, keys] of changed) {
+      for (let start: Uint8Array | undefined = firstKey; start !== undefined; ) {
+        const range = { start };
+        start = undefined;
+        keys.scan(range, (key) => {
+          if (batch.stagedBytes >= batchBytes) start = key;
+          else batch.stage(bucket, key, reader.get(bucket, key) ?? null);
+          return start === undefined;
+        });
+        if (batch.stagedBytes >= batchBytes) await write();
+      }
+    }
+    await write();
+  }
+}
