@@ -1,4 +1,14 @@
-export type { Backend, BackendEntry, BackendPair, BackendView, Bucket, SliceRange, VisitEntry } from "./backend.ts";
+export type {
+  Backend,
+  BackendEntry,
+  BackendPair,
+  BackendView,
+  Bucket,
+  InstallHooks,
+  Replacements,
+  SliceRange,
+  VisitEntry,
+} from "./backend.ts";
 export { backendKeyBytesMax, buckets, isCutSlice, StoreCorruptionError } from "./backend.ts";
 export type { BackendCase, BackendUnderTest, ContractAssert } from "./backend-contract.ts";
 export { backendContract } from "./backend-contract.ts";
