@@ -8,6 +8,7 @@ import { parseGoDuration } from "../lib/go-duration.ts";
 import { type MemberUrl, type Parsed, parseUrls, quote } from "../membership/index.ts";
 import { type Compat, isLegacy } from "./compat.ts";
 import type { FlagRow } from "./flag-table.ts";
+import { parseMemoryLimit } from "./memory-limit.ts";
 
 /** The value of a flag once it is read: durations are milliseconds, lists arrays, gates pairs. */
 export type FlagValue =
@@ -52,6 +53,8 @@ export function parseFlagValue(row: FlagRow, text: string, compat: Compat): Pars
       return row.choices!.includes(text) ? accept(text) : refuse("invalid value");
     case "gates":
       return parseGates(text);
+    case "memory":
+      return parseMemoryLimit(text);
     default:
       return row.kind satisfies never;
   }

@@ -8,6 +8,7 @@ import { notDefined, type TypedFlag } from "./command-line.ts";
 import { type Compat, isLegacy } from "./compat.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";
 import { type FlagValue, parseFlagValue } from "./flag-value.ts";
+import type { MemoryLimit } from "./memory-limit.ts";
 
 interface Setting {
   readonly value: FlagValue;
@@ -48,6 +49,10 @@ export class Settings {
 
   gates(name: string): ReadonlyMap<string, boolean> {
     return this.#settings.get(name)!.value as ReadonlyMap<string, boolean>;
+  }
+
+  memory(name: string): MemoryLimit {
+    return this.#settings.get(name)!.value as MemoryLimit;
   }
 
   /** Whether the operator set it, to whatever value. */

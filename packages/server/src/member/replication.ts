@@ -19,8 +19,8 @@ import type { LogConsumer, ReplicatedLog } from "./replicated-log.ts";
 /** The log, and what the request path needs with it. */
 export interface LogParts {
   readonly replicatedLog: ReplicatedLog;
-  /** The releases that the other members run. */
-  readonly network: Pick<PeerNetwork, "releaseOf">;
+  /** The releases that the other members run and, if it is cheap enough for polling, a way to send them requests. */
+  readonly network: Pick<PeerNetwork, "releaseOf"> & Partial<Pick<PeerNetwork, "request">>;
   /** Puts a committed membership change into effect, and returns the new configuration. */
   applyConfChange(change: ConfChangeV2): ConfState;
   /** Called after each batch of entries is applied, so that a snapshot can start if one is due. */

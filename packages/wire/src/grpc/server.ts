@@ -10,6 +10,7 @@ import type { StreamCall, UnaryCall } from "./calls.ts";
 import type { MessageCodec } from "./compression.ts";
 import { silentObserver, type WireObserver } from "./observer.ts";
 import { GrpcServerConnection, type Route, type ServerShared } from "./server-connection.ts";
+import { shedBuffers } from "./shed-buffers.ts";
 
 /** Options and dependencies of a `GrpcServer`. */
 export interface GrpcServerOptions {
@@ -76,6 +77,17 @@ export class GrpcServer {
   /** Number of connections that are open now. */
   get connectionCount(): number {
     return this.#connections.size;
+  }
+
+  /**
+   * Bounds the unsent responses and incomplete requests of all connections together. If they exceed `bytesMax`, resets streams
+   * of the connections that hold the most, and returns their number. Takes a pass over all streams.
+   */
+  shed(bytesMax: number): number {
+    return shedBuffers(
+      Array.from(this.#connections, ({ connection }) => connection),
+      bytesMax,
+    );
   }
 
   /**

@@ -64,6 +64,12 @@ export class UploadThrottle {
     return this.#isThrottled && this.#queued.has(stream);
   }
 
+  /** Returns the bytes received so far of a stream's incomplete message; 0 if it has none, or a small one. */
+  incompleteBytes(stream: Http2Stream): number {
+    const upload = this.#queued.get(stream) ?? this.#admitted.get(stream);
+    return upload?.expiresMs === Number.POSITIVE_INFINITY ? upload.receivedBytes : 0;
+  }
+
   /** Returns the window that a stream gets on top of the lowered initial one, for the rest of its admitted message. */
   extraWindow(stream: Http2Stream): number {
     const upload = this.#admitted.get(stream);

@@ -1,9 +1,10 @@
 /**
- * Schedules long reads so that they do not block the event loop. They share one slice of work per event loop iteration,
- * round robin, and their concurrency is limited; the rest are queued. The size of a slice bounds the latency that reads
- * add to a put or a heartbeat.
+ * Runs the reads of the v3 API on the member's `FairScheduler`, so that they do not block the event loop. The concurrency of long
+ * reads is limited, because each holds memory; the rest are queued. The size of a slice bounds the latency that reads add to a
+ * put or a heartbeat.
  */
 import { etcdError } from "@etcd-ts/proto";
+import { ConnectionQueue, FairScheduler, type MemoryGuard } from "../../member/index.ts";
 
 /** Limit of concurrent reads that collect, sort or measure; each may buffer 1 MiB. */
 const readingMax = 16;
@@ -28,24 +29,68 @@ export interface Writable {
  */
 export type LongRead = Generator<Places | Writable | undefined, void, void>;
 
-/** The scheduler for the long reads of one member. */
-export class LongReads {
-  readonly reading = new Places(readingMax);
-  readonly sending = new Places(sendingMax);
-  readonly transactions = new Places(transactionsMax);
-  readonly snapshots = new Places(snapshotsMax);
-  readonly #endOfTurn: (run: () => void) => void;
-  #slices: (() => void)[] = [];
+/** The call that a read serves. Reads are scheduled by its connection. */
+export interface ReadCaller {
+  readonly peer: { readonly address: string };
+  readonly cancelled?: boolean;
+}
 
-  constructor(endOfTurn: (run: () => void) => void) {
-    this.#endOfTurn = endOfTurn;
+/** The member's guards against overload. Without `memory`, no read is rejected for lack of it. */
+export interface ReadGuards {
+  readonly scheduler: FairScheduler;
+  readonly memory?: Pick<MemoryGuard, "admits" | "reserve" | "release" | "budgets">;
+}
+
+/** The scheduler for the reads of one member. */
+export class LongReads {
+  readonly reading: Places;
+  readonly sending: Places;
+  readonly transactions: Places;
+  readonly snapshots: Places;
+  readonly memory: ReadGuards["memory"];
+  readonly #scheduler: FairScheduler;
+
+  /** Takes the member's guards, or only a way to run work at the end of the turn: reads are then never throttled. */
+  constructor(guards: ReadGuards | ((run: () => void) => void)) {
+    const { scheduler, memory }: ReadGuards =
+      typeof guards === "function" ? { scheduler: FairScheduler.untimed(guards) } : guards;
+    this.#scheduler = scheduler;
+    this.memory = memory;
+    const isLight = (connection: string) => scheduler.isLight(connection);
+    // A slot may take a quarter of a mebibyte for sending, and four times that for reading.
+    const fitting = Math.floor((memory?.budgets.connectionBytes ?? Number.POSITIVE_INFINITY) / (1024 * 1024));
+    this.reading = new Places(Math.min(readingMax, Math.ceil(fitting / 4)), isLight);
+    this.sending = new Places(Math.min(sendingMax, fitting), isLight);
+    this.transactions = new Places(transactionsMax, isLight);
+    this.snapshots = new Places(snapshotsMax, () => false);
   }
 
   /**
-   * Runs a read: synchronously up to its first yield, then one slice at a time. Passes any exception to `fail`. Returns
-   * a function that cancels the read, and does nothing once the read has finished.
+   * Starts a read that may take a millisecond before it responds or calls `run`: now, or in its connection's turn. Passes any
+   * exception to `fail`. Does nothing if the call is cancelled by then.
    */
-  run(read: LongRead, fail: (error: unknown) => void): () => void {
+  serve(call: ReadCaller, start: () => void, fail: (error: unknown) => void): void {
+    try {
+      this.#scheduler.runShort(call.peer.address, () => {
+        try {
+          if (call.cancelled === true) return;
+          if (this.memory?.admits("read", "small") === false) throw etcdError("memoryLimit");
+          start();
+        } catch (error) {
+          fail(error);
+        }
+      });
+    } catch (error) {
+      fail(error);
+    }
+  }
+
+  /**
+   * Runs a read: synchronously up to its first yield, then one slice at a time. Passes any exception to `fail`; memory is checked
+   * when the read asks for its first slot. Returns a function that cancels the read, and does nothing once the read has finished.
+   */
+  run(read: LongRead, fail: (error: unknown) => void, call?: ReadCaller): () => void {
+    const connection = call?.peer.address ?? "";
     let place: Place | undefined;
     let [isWorking, isWaiting, isOver] = [false, false, false];
     const end = (): void => {
@@ -63,8 +108,9 @@ export class LongReads {
         isWaiting = true;
         if (done) isOver = true;
         else if (pause instanceof Places) {
+          if (place === undefined) this.#mustHaveMemory(pause);
           place?.release();
-          place = pause.take(goOn);
+          place = pause.take(goOn, connection);
         } else if (pause === undefined) goOn();
         else pause.onWritable(goOn);
       } catch (error) {
@@ -75,24 +121,17 @@ export class LongReads {
       if (isOver) end();
     };
     const goOn = (): void => {
-      if (isWaiting) this.#inTurn(work);
+      if (isWaiting) this.#scheduler.queueSlice(connection, work);
       isWaiting = false;
     };
     work();
     return end;
   }
 
-  /** Queues a slice of work in FIFO order. The slice must not throw. */
-  #inTurn(slice: () => void): void {
-    this.#slices.push(slice);
-    if (this.#slices.length === 1) this.#endOfTurn(this.#turn);
+  /** A snapshot streams in little memory, and a backup matters most when the member is in trouble. */
+  #mustHaveMemory(wanted: Places): void {
+    if (wanted !== this.snapshots && this.memory?.admits("read", "large") === false) throw etcdError("memoryLimit");
   }
-
-  readonly #turn = (): void => {
-    const slice = this.#slices.shift()!;
-    if (this.#slices.length > 0) this.#endOfTurn(this.#turn);
-    slice();
-  };
 }
 
 /** A slot that is held or queued for. */
@@ -101,44 +140,57 @@ interface Place {
   release(): void;
 }
 
-/** A counting semaphore that grants its slots in FIFO order. */
+/**
+ * A counting semaphore that is fair between connections. Waiting ones are served round robin. A light connection that holds no
+ * slot gets one from a reserve of the same size, so that a few slow readers cannot lock everyone else out.
+ */
 export class Places {
   readonly #countMax: number;
-  readonly #waiting = new Set<() => void>();
+  readonly #isLight: (connection: string) => boolean;
+  readonly #waiting: ConnectionQueue<() => void>;
+  /** Slots held, by connection. */
+  readonly #held = new Map<string, number>();
   #taken = 0;
 
-  constructor(countMax: number) {
+  constructor(countMax: number, isLight: (connection: string) => boolean) {
     this.#countMax = countMax;
+    this.#isLight = isLight;
+    this.#waiting = new ConnectionQueue(isLight);
   }
 
-  /** True when `take` would call `start` at once. */
+  /** True when `take` would call `start` at once for any connection. */
   get hasRoom(): boolean {
     return this.#taken < this.#countMax;
   }
 
   /** Calls `start` as soon as a slot is free, possibly synchronously. Throws "too many requests" if the queue is full. */
-  take(start: () => void): Place {
-    if (!this.hasRoom && this.#waiting.size >= waitingMax) throw etcdError("requestTooManyRequests");
+  take(start: () => void, connection: string): Place {
+    const waiting = this.#waiting;
+    const mayUseReserve = this.#taken < 2 * this.#countMax && !this.#held.has(connection);
+    if (this.hasRoom || (mayUseReserve && this.#isLight(connection))) this.#grant(connection, start);
+    else if (waiting.size < (waiting.sizeOf(connection) === 0 ? 2 : 1) * waitingMax) waiting.add(connection, start);
+    else throw etcdError("requestTooManyRequests");
     let isReleased = false;
     const release = (): void => {
       if (isReleased) return;
       isReleased = true;
-      if (!this.#waiting.delete(start)) this.#free();
+      if (!waiting.delete(connection, start)) this.#free(connection);
     };
-    if (this.hasRoom) {
-      this.#taken++;
-      start();
-    } else this.#waiting.add(start);
     return { release };
   }
 
-  #free(): void {
-    const [next] = this.#waiting;
-    if (next === undefined) {
-      this.#taken--;
-      return;
-    }
-    this.#waiting.delete(next);
-    next();
+  #grant(connection: string, start: () => void): void {
+    this.#taken++;
+    this.#held.set(connection, (this.#held.get(connection) ?? 0) + 1);
+    start();
+  }
+
+  #free(connection: string): void {
+    const held = this.#held.get(connection)! - 1;
+    if (held === 0) this.#held.delete(connection);
+    else this.#held.set(connection, held);
+    this.#taken--;
+    const next = this.hasRoom ? this.#waiting.take() : undefined;
+    if (next !== undefined) this.#grant(next.connection, next.item);
   }
 }

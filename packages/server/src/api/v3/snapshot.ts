@@ -45,7 +45,7 @@ export function registerSnapshot(router: V3Router, parts: SnapshotParts): void {
     return {
       // Only the first request counts; Go's gRPC server also ignores later ones.
       onRequest() {
-        stop ??= parts.reads.run(sentSnapshot({ ...parts, call, log: router.log, progress }), fail);
+        stop ??= parts.reads.run(sentSnapshot({ ...parts, call, log: router.log, progress }), fail, call);
       },
       // Also reached when a stalled client is disconnected. The client may not see the reason, so log it.
       onCancel() {

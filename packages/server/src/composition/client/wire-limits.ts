@@ -1,7 +1,7 @@
 /**
  * Converts the request size, stream and keepalive flags into gRPC and HTTP/1.1 limits, including the meaning of zero.
  */
-import type { WireLimits } from "@etcd-ts/wire";
+import { defaultLimits, type WireLimits } from "@etcd-ts/wire";
 import type { Http1Limits } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 
@@ -19,11 +19,17 @@ const streamCountUnlimited = 2 ** 32 - 1;
 type LimitFlags = Pick<ServerConfig, "maxRequestBytes" | "maxConcurrentStreams" | "keepAlive">;
 
 /** Returns the gRPC connection limits. As in etcd, the keepalive interval and timeout apply only if both are set. */
-export function grpcLimitsOf({ maxRequestBytes, maxConcurrentStreams, keepAlive }: LimitFlags): Partial<WireLimits> {
+export function grpcLimitsOf(
+  { maxRequestBytes, maxConcurrentStreams, keepAlive }: LimitFlags,
+  { proposalBytes } = { proposalBytes: Number.POSITIVE_INFINITY },
+): Partial<WireLimits> {
+  // Flow control then slows a connection down before its writes would be rejected.
+  const assemblySizeMax = Math.max(proposalBytes / 2, 2 * (maxRequestBytes + requestOverheadBytes));
   const { minTimeMs, intervalMs, timeoutMs } = keepAlive;
   const pings = intervalMs > 0 && timeoutMs > 0;
   return {
     messageSizeMax: maxRequestBytes + requestOverheadBytes,
+    ...(assemblySizeMax < defaultLimits.assemblySizeMax ? { assemblySizeMax } : {}),
     streamCountMax: maxConcurrentStreams > 0 ? maxConcurrentStreams : streamCountUnlimited,
     pingIntervalMinMs: minTimeMs > 0 ? minTimeMs : pingIntervalMsDefault,
     keepaliveIntervalMs: pings ? Math.max(intervalMs, keepaliveIntervalMsMin) : keepaliveIntervalMsDefault,

@@ -27,6 +27,7 @@ import type { PendingRequests, RequestIds } from "../requests/pending-requests.t
 import type { Propose } from "../requests/proposer.ts";
 import type { ReadDone } from "../requests/read-queue.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
+import type { SpaceReport } from "../space/space-report.ts";
 import { ChangeProposals } from "./change-proposals.ts";
 import { Downgrades } from "./downgrades.ts";
 import { Isolation, type IsolationParts } from "./isolation.ts";
@@ -54,6 +55,7 @@ export interface ClusterMember {
   readonly term: number;
   readonly appliedIndex: number;
   readonly propose: Propose;
+  readonly space: { readonly report: SpaceReport };
   linearizableRead(done: ReadDone): void;
 }
 
@@ -167,6 +169,7 @@ export class MemberCluster {
       version: options.version,
       store: member.store,
       v2: member.v2,
+      spaceReport: () => member.space.report,
       leases: this.leases,
       changes: this.changes,
       earlyElection: this.#earlyElection,

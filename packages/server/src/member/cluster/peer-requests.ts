@@ -11,6 +11,7 @@ import { answerHashKv, hashKvPath } from "../integrity/peer-hashes.ts";
 import { catchUp } from "../requests/catch-up.ts";
 import type { ReadDone } from "../requests/read-queue.ts";
 import { holdsV2Path } from "../snapshot/missing-v2.ts";
+import { answerSpaceReport, type SpaceReport, spaceReportPath } from "../space/space-report.ts";
 import type { LeaseCalls } from "./lease-calls.ts";
 import type { MembershipChanges } from "./membership-changes.ts";
 
@@ -21,6 +22,7 @@ export interface PeerAnswerParts {
   readonly version: string;
   readonly store: Pick<MvccStore, "hashKv">;
   readonly v2: Pick<V2Store, "hasKeys">;
+  spaceReport(): SpaceReport;
   linearizableRead(done: ReadDone): void;
   readonly leases: Pick<LeaseCalls, "renewHere" | "timeToLiveHere">;
   readonly changes: Pick<MembershipChanges, "promoteHere">;
@@ -48,6 +50,7 @@ export async function answerPeer(parts: PeerAnswerParts, request: PeerRequest): 
       return { status: 200, headers: { "Content-Type": "text/plain" }, body: word };
     }
     if (path === holdsV2Path) return text(200, String(parts.v2.hasKeys));
+    if (path === spaceReportPath) return answerSpaceReport(parts.spaceReport());
     if (path === hashKvPath) return answerHashKv(parts.store, body);
     return text(404, "404 page not found");
   }

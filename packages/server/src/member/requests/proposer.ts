@@ -4,13 +4,14 @@
  *
  * Bounds: at most `countMax` pending proposals, and `queuedBytesMax` not yet submitted; timed-out proposals leave the queue. A
  * follower forwards each batch to the leader as one message, so a batch has at most `batchCountMax` entries and `batchBytesMax`
- * bytes, or is a single larger entry.
+ * bytes, or is a single larger entry. Under a memory limit, writes that add data must also fit `ProposalBudget`.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { AppliedResponses, RequestField } from "../../apply/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import type { TimedOutRequest } from "../election/leader-history.ts";
 import type { Lifetime } from "../lifetime.ts";
+import { ProposalBudget, type ProposalMemory } from "../overload/proposal-budget.ts";
 import type { LeaderView, ReplicatedLog } from "../replicated-log.ts";
 import type { CommitScheduler } from "./commit-scheduler.ts";
 import { PendingRequests, type ProposalDone, type ProposedV2 } from "./pending-requests.ts";
@@ -55,6 +56,8 @@ export interface ProposerParts {
   readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
   /** Records the latency of v3 requests that time out. */
   readonly answerTimes: Pick<RequestTimes, "observe">;
+  /** Absent if there is no memory limit. */
+  readonly memory?: ProposalMemory;
 }
 
 /** Limits on pending proposals and on the size of an entry. */
@@ -72,6 +75,8 @@ export interface Proposal {
   readonly data: Uint8Array;
   /** Checked just before submission to Raft: if false, the proposal fails with "leader changed". Default: always submit. */
   readonly isWanted?: (() => boolean) | undefined;
+  /** The leader's term, if this is one of its tasks: see `ReplicatedLog.propose`. */
+  readonly term?: number | undefined;
   /** The decoded v2 request; set only if decoding `data` would yield an equal value. */
   readonly request?: ProposedV2["request"] | undefined;
 }
@@ -82,6 +87,7 @@ export class Proposer {
   readonly pending: PendingRequests;
   readonly #parts: ProposerParts;
   readonly #entryBytesMax: number;
+  readonly #budget: ProposalBudget | undefined;
   #queue: Proposal[] = [];
   #queuedBytes = 0;
   #scheduled = false;
@@ -89,12 +95,14 @@ export class Proposer {
   constructor(parts: ProposerParts, options: ProposerOptions) {
     this.#parts = parts;
     this.#entryBytesMax = options.entryBytesMax;
+    this.#budget = parts.memory && new ProposalBudget(parts.memory);
     this.pending = new PendingRequests(options);
   }
 
   /**
    * Queues a request for the end of this event-loop turn. `done` is called once, when the request is applied or fails. It fails
-   * immediately if the member has stopped, the entry is too large, the queue is full, or the apply lag exceeds `applyLagMax`.
+   * immediately if the member has stopped, the entry is too large, the queue is full, memory is short, or the apply lag exceeds
+   * `applyLagMax`.
    */
   add(proposal: Proposal, done: ProposalDone, entryBytesMax: number = this.#entryBytesMax): void {
     const { clock, replicatedLog, lifetime } = this.#parts;
@@ -106,8 +114,10 @@ export class Proposer {
     if (this.pending.full || this.#queuedBytes + data.length > queuedBytesMax) {
       return done(etcdError("requestTooManyRequests"), undefined);
     }
+    const counted = this.#budget === undefined ? done : this.#budget.admit(proposal, this.pending.count, done);
+    if (counted === undefined) return done(etcdError("memoryLimit"), undefined);
     const v2 = request === undefined ? undefined : { data, request };
-    this.pending.add(id, { done, nowMs: clock.nowMs(), field, v2 });
+    this.pending.add(id, { done: counted, nowMs: clock.nowMs(), field, v2 });
     this.#queue.push(proposal);
     this.#queuedBytes += data.length;
     this.schedule();
@@ -152,7 +162,7 @@ export class Proposer {
       const to = endOfBatch(wanted, from);
       const batch: Uint8Array[] = [];
       for (let i = from; i < to; i++) batch.push(wanted[i]!.data);
-      const result = replicatedLog.propose(batch);
+      const result = replicatedLog.propose(batch, wanted[from]!.term);
       if (result !== "accepted") return this.#keep(wanted.slice(from).concat(this.#queue));
       from = to;
     }
@@ -172,7 +182,7 @@ function endOfBatch(proposals: readonly Proposal[], from: number): number {
   let sizeBytes = proposals[from]!.data.length;
   for (; to < proposals.length && to - from < batchCountMax; to++) {
     sizeBytes += proposals[to]!.data.length;
-    if (sizeBytes > batchBytesMax) break;
+    if (sizeBytes > batchBytesMax || proposals[to]!.term !== proposals[from]!.term) break;
   }
   return to;
 }

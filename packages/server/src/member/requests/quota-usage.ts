@@ -1,5 +1,8 @@
 /**
- * The bytes of the live store that count against the quota. The same data can take more space here than in a bbolt database, and an
+ * The bytes of the live store that count against the quota: the pages in use. Free pages do not count, because later writes reuse
+ * them.
+ *
+ * The same data can take more space here than in a bbolt database, and an
  * import must not raise the NOSPACE alarm. So the growth caused by an import is not counted. This allowance never grows, and it
  * shrinks in proportion when the store does.
  */
@@ -7,10 +10,15 @@ import { settleImportedSize } from "../../bolt/index.ts";
 import type { Backend } from "../../ports/index.ts";
 
 /** The part of the live store that is measured. */
-export type MeasuredStore = Pick<Backend, "get" | "put" | "sizeBytes" | "stagedBytes" | "spareBytes">;
+export type MeasuredStore = Pick<
+  Backend,
+  "get" | "put" | "sizeBytes" | "sizeInUseBytes" | "stagedBytes" | "spareBytes"
+>;
 
 /** Measures the live store for the quota. */
 export class QuotaUsage {
+  /** Set while the disk is nearly full, so that the alarm stops writes before the file can fill it. */
+  countsFreePages = false;
   readonly #backend: MeasuredStore;
   #allowanceBytes = 0;
   /** The allowance as a share of the store's size at the import. */
@@ -36,7 +44,7 @@ export class QuotaUsage {
   }
 
   get #fileBytes(): number {
-    const { sizeBytes, spareBytes = 0 } = this.#backend;
-    return Math.max(0, sizeBytes - spareBytes);
+    const backend = this.#backend;
+    return Math.max(0, (this.countsFreePages ? backend.sizeBytes : backend.sizeInUseBytes) - (backend.spareBytes ?? 0));
   }
 }

@@ -1,0 +1,132 @@
+/**
+ * The memory of this Node process. V8 fixes its heap limit at startup, so the heap is fitted to `--memory-limit` by other means:
+ * the young generation stops growing at its share, and `collect` runs before the old one outgrows the limit.
+ *
+ * Node can neither trim the C heap nor release mapped pages, so both are called through koffi, which is loaded on first need.
+ * Where that fails, or outside Linux, they are left to the operating system.
+ */
+import { openSync, readSync } from "node:fs";
+import { createRequire } from "node:module";
+import { totalmem } from "node:os";
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import type { Logger, MemoryUse, ProcessMemory } from "../../ports/index.ts";
+import { containerMemoryBytes, readOrEmpty } from "./container-memory.ts";
+
+const mebibyte = 1024 * 1024;
+/** The part of V8's heap limit that is set aside for the young generation: three times `--max-semi-space-size` of bin/etcd. */
+const youngBytesMax = 96 * mebibyte;
+/** The young generation doubles only while it is smaller than this share of the limit. */
+const youngShare = 1 / 16;
+const madviseDontNeed = 4;
+
+type NativeFunction = (...values: (number | bigint)[]) => number;
+
+/**
+ * Returns the memory of this process under a limit: `configured` bytes, the container's or the machine's memory for "auto",
+ * or undefined for "off". A configured limit above what is available is lowered, with a warning.
+ */
+export function openProcessMemory(configured: number | "auto" | "off", log: Logger): ProcessMemory | undefined {
+  if (configured === "off") return undefined;
+  const availableBytes = Math.min(containerMemoryBytes(), totalmem());
+  if (configured === "auto") return new NodeMemory(availableBytes);
+  if (configured > availableBytes) {
+    log.warn("--memory-limit exceeds the memory of the container or machine; using that instead", {
+      "memory-limit-bytes": configured,
+      "available-bytes": availableBytes,
+    });
+  }
+  return new NodeMemory(Math.min(configured, availableBytes));
+}
+
+class NodeMemory implements ProcessMemory {
+  readonly limitBytes: number;
+  /** Kept open, so that measuring works when file descriptors run out. Undefined outside Linux. */
+  readonly #status = openStatus();
+  readonly #text = Buffer.alloc(8192);
+  readonly #functions = new Map<string, NativeFunction | undefined>();
+  #gc: ((isMinor?: boolean) => void) | undefined;
+  #isYoungFull = false;
+
+  constructor(limitBytes: number) {
+    this.limitBytes = limitBytes;
+  }
+
+  measure(): MemoryUse {
+    const heap = getHeapStatistics();
+    let [youngBytes, oldBytes] = [0, 0];
+    for (const space of getHeapSpaceStatistics()) {
+      if (space.space_name === "new_space") youngBytes = space.space_size;
+      else oldBytes += space.space_used_size;
+    }
+    this.#limitYoungGeneration(youngBytes);
+    const status = this.#readStatus();
+    return {
+      anonymousBytes: fieldBytes(status, "RssAnon") ?? heap.total_physical_size + heap.external_memory,
+      mappedBytes: (fieldBytes(status, "RssFile") ?? 0) + (fieldBytes(status, "RssShmem") ?? 0),
+      bufferBytes: heap.external_memory,
+      heapShare: oldBytes / Math.max(heap.heap_size_limit - youngBytesMax, heap.heap_size_limit / 4),
+    };
+  }
+
+  collect(): void {
+    if (this.#gc === undefined) {
+      setFlagsFromString("--expose-gc");
+      this.#gc = runInNewContext("gc") as () => void;
+    }
+    this.#gc();
+    // Buffers are freed on another thread, which the next collection waits for.
+    this.#gc(true);
+    this.#native("int malloc_trim(size_t pad)")?.(0);
+  }
+
+  releaseMappedPages(): void {
+    const madvise = this.#native("int madvise(uintptr_t address, size_t length, int advice)");
+    // Only shared, read-only mappings: their pages are unchanged copies of the file. Only this thread unmaps them.
+    const mappings = readOrEmpty("/proc/self/maps").matchAll(/^([0-9a-f]+)-([0-9a-f]+) r--s .*\/data\.mdb\b/gm);
+    for (const [, start, end] of mappings)
+      madvise?.(BigInt(`0x${start}`), BigInt(`0x${end}`) - BigInt(`0x${start}`), madviseDontNeed);
+  }
+
+  #limitYoungGeneration(youngBytes: number): void {
+    const shareBytes = youngShare * this.limitBytes;
+    const isFull = shareBytes < youngBytesMax / 2 && youngBytes >= 0.9 * shareBytes;
+    if (isFull !== this.#isYoungFull) setFlagsFromString(`--semi-space-growth-factor=${isFull ? 1 : 2}`);
+    this.#isYoungFull = isFull;
+  }
+
+  #readStatus(): string {
+    if (this.#status === undefined) return "";
+    try {
+      return this.#text.toString("latin1", 0, readSync(this.#status, this.#text, 0, this.#text.length, 0));
+    } catch {
+      return "";
+    }
+  }
+
+  /** Returns a function of the C library; undefined if it, or koffi, is not available. */
+  #native(declaration: string): NativeFunction | undefined {
+    if (!this.#functions.has(declaration) && process.platform === "linux") {
+      try {
+        const koffi = createRequire(import.meta.url)("koffi") as typeof import("koffi");
+        this.#functions.set(declaration, koffi.load(null).func(declaration) as NativeFunction);
+      } catch {
+        this.#functions.set(declaration, undefined);
+      }
+    }
+    return this.#functions.get(declaration);
+  }
+}
+
+function openStatus(): number | undefined {
+  try {
+    return openSync("/proc/self/status", "r");
+  } catch {
+    return undefined;
+  }
+}
+
+function fieldBytes(status: string, name: string): number | undefined {
+  const at = status.indexOf(`\n${name}:`);
+  return at < 0 ? undefined : 1024 * Number.parseInt(status.slice(at + name.length + 2, at + name.length + 32), 10);
+}

@@ -1,0 +1,29 @@
+/** Creates the components that protect a member from overload, and declares the scheduler's metrics. */
+import type { MemberPorts } from "../member-options.ts";
+import { FairScheduler } from "./fair-scheduler.ts";
+import { MemoryGuard } from "./memory-guard.ts";
+
+/** The guards of a member's thread and memory, shared by all APIs. */
+export interface Overload {
+  readonly scheduler: FairScheduler;
+  readonly memory: MemoryGuard;
+}
+
+/** Creates the guards. `writeCount` returns a number that changes with every applied write. */
+export function createOverload(
+  ports: Pick<MemberPorts, "clock" | "log" | "metrics" | "memory">,
+  writeCount: () => number,
+): Overload {
+  const { clock, metrics } = ports;
+  const memory = new MemoryGuard(ports);
+  const scheduler = new FairScheduler({ clock, writeCount, onWorked: (ms) => memory.worked(ms) });
+  metrics.gaugeOf(
+    { name: "etcd_server_reads_queued", help: "Reads that wait for their turn on the thread." },
+    () => scheduler.queuedCount,
+  );
+  metrics.counterOf(
+    { name: "etcd_server_reads_throttled_seconds_total", help: "Time for which long reads paused for writes." },
+    () => scheduler.throttledMs / 1000,
+  );
+  return { scheduler, memory };
+}

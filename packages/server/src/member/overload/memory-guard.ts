@@ -1,0 +1,243 @@
+/**
+ * Keeps the process under `--memory-limit`, in two ways.
+ *
+ * Budgets give each kind of buffer a fixed share of the limit (`memoryBudgets`). Whoever holds a buffer enforces its budget,
+ * except for connections: the guard resets streams of those that hold the most.
+ *
+ * Measurement catches the rest. As resident memory grows, the guard releases mapped pages, collects garbage, rejects large
+ * requests (`high`), and finally rejects all requests that need more memory (`critical`). Requests that free memory or keep
+ * the cluster alive are never rejected.
+ */
+import type { Clock, Counter, Logger, MemoryUse, Metrics, ProcessMemory, Timer } from "../../ports/index.ts";
+
+const mebibyte = 1024 * 1024;
+/** Shares of the limit, in anonymous memory. The rest is headroom for the program's code and for bursts between checks. */
+const collectShare = 0.6;
+const highShare = 0.72;
+const criticalShare = 0.82;
+/** Share of the limit, in all resident memory, above which mapped pages are released. */
+const releaseShare = 0.85;
+/** Growth, as a share of the limit, that justifies another collection or release. */
+const growthShare = 0.05;
+/** The JavaScript heap is at its own limit when this share of the memory limit is considered used. */
+const fullHeapShare = 0.9;
+/** Allocation rate that checks must keep up with. */
+const growthBytesPerMs = 2 * mebibyte;
+const checkMsMin = 10;
+const checkMsMax = 1_000;
+/** While load is shed, collections take at most one part in this many of the time. */
+const collectRest = 50;
+const warningIntervalMs = 10_000;
+
+/** Sizes that follow from a memory limit, in bytes. */
+export interface MemoryBudgets {
+  /** Unsent responses and watch events, and incomplete requests, of all client connections. */
+  readonly connectionBytes: number;
+  /** Responses that must be built in memory before they are sent. */
+  readonly responseBytes: number;
+  /** Proposals that are not applied yet. Each is copied several times on its way. */
+  readonly proposalBytes: number;
+  /** Writes that wait for a backend commit before one is started at once. */
+  readonly stagedBytes: number;
+  /** Applied entries in the in-memory Raft log. */
+  readonly logBytes: number;
+}
+
+/** Returns the budgets for a memory limit; they are infinite without one. */
+export function memoryBudgets(limitBytes = Number.POSITIVE_INFINITY): MemoryBudgets {
+  return {
+    connectionBytes: limitBytes / 8,
+    responseBytes: limitBytes / 8,
+    proposalBytes: limitBytes / 16,
+    stagedBytes: limitBytes / 64,
+    logBytes: limitBytes / 12,
+  };
+}
+
+/** How close the process is to its limit. */
+export const memoryPressures = { none: 0, high: 1, critical: 2 } as const;
+/** One of the `memoryPressures`. */
+export type MemoryPressure = (typeof memoryPressures)[keyof typeof memoryPressures];
+
+/** The kinds of request that can be rejected, as the label of the metric. */
+export type ShedKind = "read" | "watch" | "write" | "stream";
+
+/** Client connections, as far as they hold memory. */
+export interface BufferingConnections {
+  /** If they buffer more than `bytesMax`, resets streams until they buffer clearly less. Returns the number of streams reset. */
+  shed(bytesMax: number): number;
+}
+
+/** Dependencies of `MemoryGuard`. Without `memory` there is no limit, and the guard does nothing. */
+export interface MemoryGuardParts {
+  readonly memory?: ProcessMemory | undefined;
+  readonly clock: Pick<Clock, "nowMs" | "setTimer">;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+}
+
+/** Measures the memory of the process, and decides which requests to reject. */
+export class MemoryGuard {
+  readonly budgets: MemoryBudgets;
+  readonly #parts: MemoryGuardParts;
+  readonly #connections: BufferingConnections[] = [];
+  readonly #shed: Readonly<Record<ShedKind, Counter>>;
+  #pressure: MemoryPressure = memoryPressures.none;
+  #anonymousBytes = 0;
+  #reservedBytes = 0;
+  /** Bytes that may have been allocated since the last check. */
+  #uncheckedBytes = 0;
+  /** The lowest share of the limit that was used since the last collection. */
+  #lowestShare = 0;
+  #mappedFloorBytes = 0;
+  #collectAtMs = 0;
+  #warnAtMs = 0;
+  #isChecking = false;
+  #timer: Timer | undefined;
+
+  constructor(parts: MemoryGuardParts) {
+    const { memory, metrics } = parts;
+    this.#parts = parts;
+    this.budgets = memoryBudgets(memory?.limitBytes);
+    const help = "Requests rejected and streams reset to stay under the memory limit.";
+    const counter = (kind: ShedKind) =>
+      metrics.counter({ name: "etcd_server_memory_shed_total", help, labels: { kind } });
+    this.#shed = { read: counter("read"), watch: counter("watch"), write: counter("write"), stream: counter("stream") };
+    const gauge = (name: string, text: string, read: () => number) =>
+      metrics.gaugeOf({ name: `etcd_server_memory_${name}`, help: text }, read);
+    gauge("limit_bytes", "The memory limit; 0 if there is none.", () => this.state.limitBytes ?? 0);
+    gauge("used_bytes", "Anonymous memory, which counts against the memory limit.", () => this.#anonymousBytes);
+    gauge("pressure", "0: none, 1: large requests are rejected, 2: most requests are rejected.", () => this.#pressure);
+  }
+
+  /** The limit and the result of the last check. */
+  get state(): { limitBytes: number | undefined; usedBytes: number; pressure: MemoryPressure } {
+    return { limitBytes: this.#parts.memory?.limitBytes, usedBytes: this.#anonymousBytes, pressure: this.#pressure };
+  }
+
+  /** Starts the periodic checks. */
+  start(): void {
+    const { memory, clock } = this.#parts;
+    if (memory === undefined) return;
+    this.#check(memory);
+    const headroomBytes = collectShare * memory.limitBytes - this.#anonymousBytes;
+    const delayMs = Math.min(checkMsMax, Math.max(checkMsMin, headroomBytes / growthBytesPerMs));
+    this.#timer = clock.setTimer(delayMs, () => this.start());
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  /** Puts connections under the budget for connections. */
+  watch(connections: BufferingConnections): void {
+    this.#connections.push(connections);
+  }
+
+  /** Returns whether a request may start now, and counts it if not. A large one is rejected earlier than a small one. */
+  admits(kind: ShedKind, size: "small" | "large"): boolean {
+    if (this.#pressure < (size === "large" ? memoryPressures.high : memoryPressures.critical)) return true;
+    this.countShed(kind);
+    return false;
+  }
+
+  /** Takes bytes from the budget for responses that are built in memory; false if they do not fit. `release` returns them. */
+  reserve(bytes: number): boolean {
+    if (this.#reservedBytes + bytes > this.budgets.responseBytes) {
+      this.countShed("read");
+      return false;
+    }
+    this.#reservedBytes += bytes;
+    return true;
+  }
+
+  /** Returns bytes that `reserve` took. */
+  release(bytes: number): void {
+    this.#reservedBytes -= bytes;
+  }
+
+  /** Reports a burst of allocation, so that the next check need not wait for a timer. The check may reset client streams. */
+  allocated(bytes: number): void {
+    const { memory } = this.#parts;
+    this.#uncheckedBytes += bytes;
+    if (memory !== undefined && this.#uncheckedBytes > growthShare * memory.limitBytes) this.#check(memory);
+  }
+
+  /** Like `allocated`, for work that took this long and may have allocated as fast as it could. */
+  worked(ms: number): void {
+    this.allocated(ms * growthBytesPerMs);
+  }
+
+  /** Counts requests that were rejected for lack of memory, and logs a rate-limited warning. */
+  countShed(kind: ShedKind, count = 1): void {
+    const { clock, log, memory } = this.#parts;
+    this.#shed[kind].inc(count);
+    if (clock.nowMs() < this.#warnAtMs) return;
+    this.#warnAtMs = clock.nowMs() + warningIntervalMs;
+    log.warn(
+      "shedding load to stay under the memory limit; find the client with etcdctl top, or raise --memory-limit",
+      {
+        kind,
+        "memory-limit-bytes": memory?.limitBytes,
+        "memory-used-bytes": this.#anonymousBytes,
+      },
+    );
+  }
+
+  #check(memory: ProcessMemory): void {
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    this.#uncheckedBytes = 0;
+    let use = memory.measure();
+    this.#shedConnections(use);
+    if (this.#isCollectionDue(shareOf(use, memory))) use = this.#collect(memory);
+    this.#releaseMappedPages(use, memory);
+    const share = shareOf(use, memory);
+    this.#lowestShare = Math.min(this.#lowestShare, share);
+    this.#anonymousBytes = use.anonymousBytes;
+    if (share >= criticalShare) this.#pressure = memoryPressures.critical;
+    else this.#pressure = share >= highShare ? memoryPressures.high : memoryPressures.none;
+    this.#isChecking = false;
+  }
+
+  #shedConnections({ bufferBytes }: MemoryUse): void {
+    const bytesMax = this.budgets.connectionBytes / (this.#pressure === memoryPressures.none ? 1 : 4);
+    // Counting the buffers takes a pass over all streams.
+    if (bufferBytes <= bytesMax) return;
+    for (const connections of this.#connections) {
+      const count = connections.shed(bytesMax);
+      if (count > 0) this.countShed("stream", count);
+    }
+  }
+
+  #isCollectionDue(share: number): boolean {
+    if (share < collectShare) return false;
+    if (share >= this.#lowestShare + growthShare) return true;
+    // Rejected requests allocate nothing, so only a collection can show that the pressure is over.
+    return share >= highShare && this.#parts.clock.nowMs() >= this.#collectAtMs;
+  }
+
+  #collect(memory: ProcessMemory): MemoryUse {
+    const { clock } = this.#parts;
+    const startedMs = clock.nowMs();
+    memory.collect();
+    this.#collectAtMs = clock.nowMs() + Math.max(checkMsMax, collectRest * (clock.nowMs() - startedMs));
+    const use = memory.measure();
+    this.#lowestShare = shareOf(use, memory);
+    return use;
+  }
+
+  #releaseMappedPages({ anonymousBytes, mappedBytes }: MemoryUse, memory: ProcessMemory): void {
+    const { limitBytes } = memory;
+    this.#mappedFloorBytes = Math.min(this.#mappedFloorBytes, mappedBytes);
+    if (anonymousBytes + mappedBytes < releaseShare * limitBytes) return;
+    if (mappedBytes < this.#mappedFloorBytes + (growthShare / 2) * limitBytes) return;
+    memory.releaseMappedPages();
+    this.#mappedFloorBytes = memory.measure().mappedBytes;
+  }
+}
+
+/** Returns the used share of the memory limit or of the heap's limit, whichever is closer. */
+function shareOf({ anonymousBytes, heapShare }: MemoryUse, { limitBytes }: ProcessMemory): number {
+  return Math.max(anonymousBytes / limitBytes, heapShare * fullHeapShare);
+}

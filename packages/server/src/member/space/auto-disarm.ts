@@ -1,0 +1,74 @@
+/**
+ * Clears the NOSPACE alarm once every member has room again (`--auto-disarm-nospace`). The leader does it. A member that cannot
+ * be asked, because it is down or does not report its size, keeps the alarm active: it might be the one that is full.
+ */
+import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
+import type { Alarms } from "../../alarm/index.ts";
+import { formatId } from "../../membership/index.ts";
+import type { Counter, Logger, Metrics } from "../../ports/index.ts";
+import type { Propose } from "../requests/proposer.ts";
+import type { PeerSpace } from "./space-report.ts";
+
+/** Dependencies of `AutoDisarm`. */
+export interface AutoDisarmParts {
+  readonly alarms: Pick<Alarms, "get">;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+  readonly propose: Propose;
+  isLeader(): boolean;
+  hasRoom(): boolean;
+  askPeers(): Promise<readonly PeerSpace[]>;
+}
+
+const reasons = {
+  unsupported: "runs a release that does not report its size; run etcdctl alarm disarm",
+  unreachable: "is unreachable",
+} as const;
+
+/** Disarms the NOSPACE alarms of all members, including removed ones. */
+export class AutoDisarm {
+  readonly #parts: AutoDisarmParts;
+  readonly #disarmed: Counter;
+  #isChecking = false;
+  #loggedReason: string | undefined;
+
+  constructor(parts: AutoDisarmParts) {
+    this.#parts = parts;
+    this.#disarmed = parts.metrics.counter({
+      name: "etcd_server_auto_disarm_total",
+      help: "NOSPACE alarms that this member cleared automatically.",
+    });
+  }
+
+  /** Disarms the alarm if it is active and every member has room. Call it about once a second; it never rejects. */
+  async check(): Promise<void> {
+    const { alarms, isLeader, hasRoom, askPeers, log } = this.#parts;
+    const active = alarms.get(AlarmType.NOSPACE);
+    if (active.length === 0) this.#loggedReason = undefined;
+    if (active.length === 0 || this.#isChecking || !isLeader() || !hasRoom()) return;
+    this.#isChecking = true;
+    const reason = (await askPeers()).map(reasonToWait).find((one) => one !== undefined);
+    if (reason === undefined) await Promise.all(active.map(({ memberId }) => this.#disarm(memberId)));
+    else if (reason !== this.#loggedReason) log.warn("cannot disarm the NOSPACE alarm automatically", { reason });
+    this.#loggedReason = reason;
+    this.#isChecking = false;
+  }
+
+  #disarm(memberId: bigint): Promise<void> {
+    const { propose, log } = this.#parts;
+    const request = AlarmRequest.create({ action: AlarmAction.DEACTIVATE, memberId, alarm: AlarmType.NOSPACE });
+    return new Promise((resolve) => {
+      propose("alarm", AlarmRequest.encode(request), (error) => {
+        resolve();
+        if (error !== undefined) return;
+        this.#disarmed.inc();
+        log.info("disarmed the NOSPACE alarm: every member is below its quota", { "member-id": formatId(memberId) });
+      });
+    });
+  }
+}
+
+function reasonToWait({ id, report }: PeerSpace): string | undefined {
+  if (typeof report === "string") return `member ${id} ${reasons[report]}`;
+  return report.hasRoom ? undefined : `member ${id} is still at its quota`;
+}

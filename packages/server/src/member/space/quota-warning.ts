@@ -1,0 +1,70 @@
+/** Logs a warning with the largest key prefixes when the store reaches 80 % of its quota, and hourly while it stays there. */
+import type { Clock, Logger } from "../../ports/index.ts";
+
+const warningShare = 0.8;
+/** The warning ends below this share, so that a store that hovers at the threshold does not repeat it. */
+const clearedShare = 0.75;
+const repeatMs = 3_600_000;
+/** Minimum interval between warnings, each of which scans all keys. */
+const intervalMsMin = 10_000;
+const prefixesMax = 5;
+
+/** The space that the keys under one prefix take. */
+export interface PrefixSize {
+  readonly prefix: string;
+  readonly keys: number;
+  readonly liveBytes: number;
+  readonly historyBytes: number;
+}
+
+/** Dependencies of `QuotaWarning`. */
+export interface QuotaWarningParts {
+  readonly clock: Pick<Clock, "nowMs">;
+  readonly log: Logger;
+  readonly quotaBytes: number | undefined;
+  usedBytes(): number;
+  /** Scans the store in slices, and resolves with prefixes that do not overlap. */
+  prefixSizes(): Promise<readonly PrefixSize[]>;
+}
+
+/** Warns before the quota is reached. */
+export class QuotaWarning {
+  /** Whether the store has reached the threshold and not fallen clearly below it since. */
+  isActive = false;
+  /** The largest prefixes at the last warning, largest first; empty while there is no warning. */
+  largest: readonly PrefixSize[] = [];
+  readonly #parts: QuotaWarningParts;
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
+  #pauseMs = intervalMsMin;
+
+  constructor(parts: QuotaWarningParts) {
+    this.#parts = parts;
+  }
+
+  /** Logs the warning if it is due. Call it about once a second; it never rejects. */
+  async check(): Promise<void> {
+    const { clock, log, quotaBytes = Number.POSITIVE_INFINITY, prefixSizes } = this.#parts;
+    const usedBytes = this.#parts.usedBytes();
+    this.isActive = usedBytes >= (this.isActive ? clearedShare : warningShare) * quotaBytes;
+    if (!this.isActive) [this.largest, this.#pauseMs] = [[], intervalMsMin];
+    if (!this.isActive || clock.nowMs() < this.#warnedAtMs + this.#pauseMs) return;
+    [this.#warnedAtMs, this.#pauseMs] = [clock.nowMs(), repeatMs];
+    // The warning matters more than the list.
+    const sizes = await prefixSizes().catch(() => []);
+    this.largest = sizes.toSorted((left, right) => totalBytes(right) - totalBytes(left)).slice(0, prefixesMax);
+    log.warn("the store has reached 80% of its quota; delete keys, compact, or raise --quota-backend-bytes", {
+      "used-bytes": usedBytes,
+      "quota-size-bytes": quotaBytes,
+      "largest-prefixes": this.largest.map(({ prefix, keys, liveBytes, historyBytes }) => ({
+        prefix,
+        keys,
+        "live-bytes": liveBytes,
+        "history-bytes": historyBytes,
+      })),
+    });
+  }
+}
+
+function totalBytes({ liveBytes, historyBytes }: PrefixSize): number {
+  return liveBytes + historyBytes;
+}

@@ -1,0 +1,171 @@
+/** Looks after the store's disk space once a second: the quota warning, automatic defragmentation and disarming NOSPACE. */
+import type { Alarms } from "../../alarm/index.ts";
+import type { Membership } from "../../membership/index.ts";
+import type { Backend, PeerNetwork, Timer } from "../../ports/index.ts";
+import type { Lifetime } from "../lifetime.ts";
+import type { MemberCounters } from "../member-metrics.ts";
+import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
+import type { CommitScheduler } from "../requests/commit-scheduler.ts";
+import type { Propose } from "../requests/proposer.ts";
+import type { QuotaUsage } from "../requests/quota-usage.ts";
+import { AutoDefrag, type DefragObstacle } from "./auto-defrag.ts";
+import { AutoDisarm } from "./auto-disarm.ts";
+import { type PrefixSize, QuotaWarning } from "./quota-warning.ts";
+import { type PeerSpace, requestSpaceReport, type SpaceReport } from "./space-report.ts";
+
+const checkMs = 1_000;
+/** A rejected write leaves the store just below the quota, so the alarm is cleared only below this share of it. */
+const roomShare = 0.95;
+/** With less free disk space than this, a file that has outgrown the quota counts in full. */
+const lowDiskBytes = 128 * 1024 * 1024;
+
+/** The subset of `Member` that `SpaceKeeper` uses. */
+export interface SpaceMember {
+  readonly memberId: bigint;
+  readonly isLeader: boolean;
+  readonly alarms: Pick<Alarms, "get">;
+  readonly sizes: { readonly sizeBytes: number; readonly sizeInUseBytes: number };
+  readonly propose: Propose;
+}
+
+/** Dependencies of `SpaceKeeper`. */
+export interface SpaceKeeperParts {
+  readonly ports: Pick<MemberPorts, "clock" | "log" | "metrics" | "disk">;
+  readonly options: MemberOptions;
+  readonly state: {
+    readonly backend: Pick<Backend, "defragment"> & { readonly openViews?: number };
+    readonly membership: Pick<Membership, "members">;
+  };
+  readonly usage: QuotaUsage;
+  readonly network: Partial<Pick<PeerNetwork, "request">>;
+  readonly commitScheduler: Pick<CommitScheduler, "commit">;
+  readonly counters: Pick<MemberCounters, "defragInflight" | "defragSeconds">;
+  readonly lifetime: Pick<Lifetime, "isOver">;
+  prefixSizes(): Promise<readonly PrefixSize[]>;
+}
+
+/** The state of this member's disk space, for display. */
+export interface SpaceState {
+  /** The bytes that count against the quota. */
+  readonly usedBytes: number;
+  readonly isNearQuota: boolean;
+  readonly largestPrefixes: readonly PrefixSize[];
+  readonly isDefragmenting: boolean;
+  readonly defragObstacle: DefragObstacle | undefined;
+}
+
+/** Runs the periodic checks of disk space, and every defragmentation of this member. */
+export class SpaceKeeper {
+  readonly #member: SpaceMember;
+  readonly #parts: SpaceKeeperParts;
+  readonly #warning: QuotaWarning;
+  readonly #defrag: AutoDefrag;
+  readonly #disarm: AutoDisarm;
+  #runningCount = 0;
+  #timer: Timer | undefined;
+
+  constructor(member: SpaceMember, parts: SpaceKeeperParts) {
+    const { ports, options, state, usage, lifetime, prefixSizes } = parts;
+    this.#member = member;
+    this.#parts = parts;
+    const shared = { ...ports, quotaBytes: options.quotaBackendBytes, askPeers: () => this.#askPeers() };
+    this.#warning = new QuotaWarning({ ...shared, prefixSizes, usedBytes: () => usage.bytes });
+    this.#defrag = new AutoDefrag({
+      ...shared,
+      sizes: () => member.sizes,
+      isRead: () => (state.backend.openViews ?? 0) > 0,
+      freeDiskBytes: () => this.#freeDiskBytes(),
+      rank: () => state.membership.members.findIndex(({ id }) => id === member.memberId),
+      isStopped: () => lifetime.isOver,
+      defragment: () => this.defragment(),
+    });
+    this.#disarm = new AutoDisarm({
+      ...shared,
+      alarms: member.alarms,
+      propose: (field, raw, done) => member.propose(field, raw, done),
+      isLeader: () => member.isLeader,
+      hasRoom: () => this.report.hasRoom,
+    });
+    const name = "etcd_server_quota_backend";
+    ports.metrics.gaugeOf({ name: `${name}_used_bytes`, help: "Bytes that count against the quota." }, () =>
+      lifetime.isOver ? 0 : usage.bytes,
+    );
+    ports.metrics.gaugeOf({ name: `${name}_warning`, help: "1 while the store is at 80 % of the quota." }, () =>
+      Number(this.#warning.isActive),
+    );
+  }
+
+  /** What this member reports to its peers. */
+  get report(): SpaceReport {
+    const { usage, options } = this.#parts;
+    return {
+      isDefragmenting: this.#defrag.isClaimed || this.#runningCount > 0,
+      hasRoom: usage.bytes < roomShare * (options.quotaBackendBytes ?? Number.POSITIVE_INFINITY),
+    };
+  }
+
+  /** The current state, for the dashboard. */
+  get state(): SpaceState {
+    return {
+      usedBytes: this.#parts.usage.bytes,
+      isNearQuota: this.#warning.isActive,
+      largestPrefixes: this.#warning.largest,
+      isDefragmenting: this.#runningCount > 0,
+      defragObstacle: this.#defrag.obstacle,
+    };
+  }
+
+  /** Starts the periodic checks. They end by themselves when the member fails. */
+  start(): void {
+    const { ports, options, lifetime } = this.#parts;
+    this.#timer = ports.clock.setTimer(checkMs, () => {
+      if (lifetime.isOver) return;
+      this.start();
+      void this.#checkDisk();
+      void this.#warning.check();
+      if (options.autoDefrag === true && this.#runningCount === 0) void this.#defrag.check();
+      if (options.autoDisarmNospace === true) void this.#disarm.check();
+    });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  /** Defragments the store now, and resolves when the new file has replaced the old one. */
+  async defragment(): Promise<void> {
+    const { ports, state, commitScheduler, counters } = this.#parts;
+    const startedMs = ports.clock.nowMs();
+    this.#runningCount++;
+    counters.defragInflight.inc();
+    try {
+      await commitScheduler.commit();
+      await state.backend.defragment();
+    } finally {
+      this.#runningCount--;
+      counters.defragInflight.dec();
+      counters.defragSeconds.observe((ports.clock.nowMs() - startedMs) / 1000);
+    }
+  }
+
+  /** Free pages cannot be reused while a snapshot reads them, so the file can outgrow the quota. It must not fill the disk. */
+  async #checkDisk(): Promise<void> {
+    const { usage, options } = this.#parts;
+    const isLarge = this.#member.sizes.sizeBytes > (options.quotaBackendBytes ?? Number.POSITIVE_INFINITY) / 2;
+    usage.countsFreePages = isLarge && (await this.#freeDiskBytes().catch(() => lowDiskBytes)) < lowDiskBytes;
+  }
+
+  #freeDiskBytes(): Promise<number> {
+    const { ports, options } = this.#parts;
+    return ports.disk.freeBytes(memberPaths(options).member);
+  }
+
+  /** Resolves with no reports if the log offers no way to reach peers. Each member then decides alone. */
+  async #askPeers(): Promise<PeerSpace[]> {
+    const { network, state } = this.#parts;
+    const request = network.request?.bind(network);
+    if (request === undefined) return [];
+    const others = state.membership.members.filter(({ id }) => id !== this.#member.memberId);
+    return Promise.all(others.map(({ id }) => requestSpaceReport({ request }, id)));
+  }
+}

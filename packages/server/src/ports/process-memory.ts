@@ -1,0 +1,25 @@
+/** The memory of the process: its limit, its current use, and ways to give some back. Only a member that owns its process has one. */
+
+/** One measurement of the process's memory. */
+export interface MemoryUse {
+  /** Resident memory that the kernel cannot reclaim: the JavaScript heap, buffers and native allocations. */
+  readonly anonymousBytes: number;
+  /** Resident pages of mapped files, mostly the store's. The kernel reclaims them when it needs to. */
+  readonly mappedBytes: number;
+  /** Bytes in buffers outside the JavaScript heap, including garbage. */
+  readonly bufferBytes: number;
+  /** The share of the JavaScript heap's own limit that is in use, from 0 to 1. */
+  readonly heapShare: number;
+}
+
+/** Measures and releases the memory of the process. No method throws. */
+export interface ProcessMemory {
+  /** The limit that the process should stay under, in bytes. */
+  readonly limitBytes: number;
+  /** Measures the memory now, in some tens of microseconds. */
+  measure(): MemoryUse;
+  /** Runs a full garbage collection and returns free memory to the operating system. Blocks for milliseconds or more. */
+  collect(): void;
+  /** Removes the store's pages from resident memory. They stay in the page cache, and later reads map them again. */
+  releaseMappedPages(): void;
+}

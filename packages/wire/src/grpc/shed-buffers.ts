@@ -1,0 +1,34 @@
+/** Bounds the memory that the streams of all connections hold: unsent responses and incomplete large requests. */
+import { ErrorCode, type Http2Connection, type Http2Stream } from "../http2/index.ts";
+
+/** Shedding goes down to this share of the limit, so that the next few messages do not start it again. */
+const targetShare = 0.75;
+
+/**
+ * If the streams hold more than `bytesMax`, resets some and returns their number: first those of the connection that holds the
+ * most, largest first. The code is ENHANCE_YOUR_CALM, which gRPC clients report as RESOURCE_EXHAUSTED. A status in trailers
+ * could not be used, because it would have to wait behind the unsent bytes.
+ */
+export function shedBuffers(connections: readonly Http2Connection[], bytesMax: number): number {
+  const holders = connections.map((connection) => {
+    const streams = connection.streams.all().filter((stream) => heldBytes(connection, stream) > 0);
+    return { connection, streams, bytes: streams.reduce((sum, stream) => sum + heldBytes(connection, stream), 0) };
+  });
+  let totalBytes = holders.reduce((sum, { bytes }) => sum + bytes, 0);
+  if (totalBytes <= bytesMax) return 0;
+  let count = 0;
+  for (const { connection, streams } of holders.sort((left, right) => right.bytes - left.bytes)) {
+    for (const stream of streams.sort((left, right) => heldBytes(connection, right) - heldBytes(connection, left))) {
+      if (totalBytes <= targetShare * bytesMax) return count;
+      totalBytes -= heldBytes(connection, stream);
+      connection.reset(stream, ErrorCode.enhanceYourCalm);
+      count++;
+    }
+  }
+  return count;
+}
+
+function heldBytes(connection: Http2Connection, stream: Http2Stream): number {
+  const unsentBytes = stream.queue === undefined ? 0 : stream.queuedBytes;
+  return unsentBytes + stream.heldBytes + connection.inbound.uploads.incompleteBytes(stream);
+}
