@@ -9,6 +9,7 @@ import {
   NodeClock,
   NodeDisk,
   NodeRandom,
+  openProcessMemory,
   PinoLogger,
   PromMetrics,
   parseYaml,
@@ -68,7 +69,14 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
   const metrics = new PromMetrics({ process: true, olderNames: olderMetricNames(config) });
   const clock = new NodeClock();
   const disk = new NodeDisk({ syncs: !config.unsafeNoFsync });
-  const ports = { clock, random: new NodeRandom(), disk, log, metrics };
+  const ports = {
+    clock,
+    random: new NodeRandom(),
+    disk,
+    log,
+    metrics,
+    memory: openProcessMemory(config.memoryLimit, log),
+  };
   const tell = (state: ServiceState) => tellServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
   let server: { stop(graceMs: number): Promise<void> } | undefined;
   const stop = async ({ graceMs, exitCode }: { graceMs: number; exitCode: number }) => {

@@ -31,6 +31,10 @@ export const wireErrors = {
   compacted: row(grpcCodes.outOfRange, "etcdserver: mvcc: required revision has been compacted"),
   futureRevision: row(grpcCodes.outOfRange, "etcdserver: mvcc: required revision is a future revision"),
   noSpace: row(grpcCodes.resourceExhausted, "etcdserver: mvcc: database space exceeded"),
+  memoryLimit: row(
+    grpcCodes.resourceExhausted,
+    "etcdserver: memory limit reached; retry later, request less data at once, or raise --memory-limit",
+  ),
 
   leaseNotFound: row(grpcCodes.notFound, "etcdserver: requested lease not found"),
   leaseExist: row(grpcCodes.failedPrecondition, "etcdserver: lease already exists"),

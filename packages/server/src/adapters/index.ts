@@ -25,6 +25,7 @@ export { TcpGateway, type TcpGatewayOptions } from "./net/tcp-gateway.ts";
 export { watchDescriptors } from "./os/descriptor-watch.ts";
 export { NodeClock } from "./os/node-clock.ts";
 export { NodeDisk } from "./os/node-disk.ts";
+export { openProcessMemory } from "./os/node-memory.ts";
 export { NodeRandom } from "./os/node-random.ts";
 export { openSha256 } from "./os/node-sha256.ts";
 export { parseYaml } from "./os/parse-yaml.ts";

@@ -169,6 +169,9 @@ function readLimits(settings: Settings, { warn }: BuildOptions) {
   if (!costIsValid) warn(`use default bcrypt cost instead of the invalid given cost: ${cost}`);
   return {
     quotaBackendBytes: quota < 0 ? undefined : quota || quotaBytesDefault,
+    autoDefrag: settings.switch("auto-defrag"),
+    autoDisarmNospace: settings.switch("auto-disarm-nospace"),
+    memoryLimit: settings.memory("memory-limit"),
     maxTxnOps: settings.number("max-txn-ops"),
     maxRequestBytes: Math.min(settings.number("max-request-bytes"), requestBytesMax),
     maxConcurrentStreams: settings.number("max-concurrent-streams"),

@@ -12,7 +12,7 @@ export type FlagStatus = "ready" | "inert" | "later";
 /**
  * How a value is read: `text`; `switch` (Go's booleans); `unsigned`, `signed` (64 bit) and `uint32` integers;
  * `duration`; `urls`; `origins` (urls or `*`); `list` (commas, in order); `set` (commas, sorted, unique; of `choices`, if there are any);
- * `choice` of `choices`; `gates` (Name=bool); `ignored` (a boolean flag of etcd 0.4).
+ * `choice` of `choices`; `gates` (Name=bool); `memory` (a size, `auto` or `off`); `ignored` (a boolean flag of etcd 0.4).
  */
 export type FlagKind =
   | "text"
@@ -27,6 +27,7 @@ export type FlagKind =
   | "set"
   | "choice"
   | "gates"
+  | "memory"
   | "ignored";
 
 /** One flag with its default and help text. */
@@ -136,6 +137,24 @@ const member: FlagGroup = {
       "signed",
       "0",
       "Storage quota: the database size that raises the NOSPACE alarm and stops writes (0: 2 GiB; negative: unlimited).",
+    ),
+    row(
+      "auto-defrag",
+      "switch",
+      "true",
+      "Defragment the store when a third of its file is free, one member at a time.",
+    ),
+    row(
+      "auto-disarm-nospace",
+      "switch",
+      "false",
+      "Clear the NOSPACE alarm once every member is below its quota again.",
+    ),
+    row(
+      "memory-limit",
+      "memory",
+      "auto",
+      "Memory to stay under by rejecting requests, such as 512MiB (auto: the container's limit or the machine's memory; off: none).",
     ),
     row("backend-bbolt-freelist-type", "text", "map", "Freelist type of the bbolt backend: array or map.", inert),
     row("backend-batch-interval", "duration", "0s", "Maximum time before a backend commit.", inert),

@@ -8,6 +8,7 @@ import type { AuthTokenConfig } from "./auth-token.ts";
 import type { Compat } from "./compat.ts";
 import type { DiscoveryConfig } from "./discovery-config.ts";
 import type { Feature } from "./feature-gates.ts";
+import type { MemoryLimit } from "./memory-limit.ts";
 import type { TracingConfig } from "./tracing-config.ts";
 
 /** The release whose answers a client listener gives. */
@@ -80,6 +81,9 @@ export interface ServerConfig {
   readonly maxLearners: number;
   /** `undefined` where there is no quota. */
   readonly quotaBackendBytes: number | undefined;
+  readonly autoDefrag: boolean;
+  readonly autoDisarmNospace: boolean;
+  readonly memoryLimit: MemoryLimit;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;

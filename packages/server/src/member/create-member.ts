@@ -15,6 +15,7 @@ import { MemberEvents } from "./member-events.ts";
 import { createCounters, declareGauges } from "./member-metrics.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { BasicParts, DiskParts, InnerParts, MemberParts, OuterParts, RequestParts } from "./member-parts.ts";
+import { createOverload } from "./overload/create-overload.ts";
 import type { LogConsumer } from "./replicated-log.ts";
 import type { LogParts, Replication } from "./replication.ts";
 import { CommitScheduler, commitSchedule } from "./requests/commit-scheduler.ts";
@@ -26,6 +27,7 @@ import { ReadRounds } from "./requests/read-rounds.ts";
 import { declareAnswerTimes, declareApplyTimes } from "./requests/request-times.ts";
 import { SpaceAlarm } from "./requests/space-alarm.ts";
 import { StateReader } from "./snapshot/state-reader.ts";
+import { SpaceKeeper } from "./space/space-keeper.ts";
 
 /** Maximum number of pending proposals, and separately of pending linearizable reads. */
 const waitingMax = 100_000;
@@ -47,6 +49,7 @@ export function createMember(given: MemberParts, createReplication: CreateReplic
   const basic: BasicParts = {
     ...given,
     usage,
+    overload: createOverload(ports, () => state.store.currentRevision + state.v2.index),
     counters: createCounters(ports.metrics),
     lifetime: new Lifetime(),
     quota: new Quota({ quotaBytes: options.quotaBackendBytes, usedBytes: () => usage.bytes }),
@@ -108,6 +111,7 @@ function createOuter(member: Member, inner: InnerParts, replication: Replication
     replication,
     leaderTasks: new LeaderTasks(member, { clock, network }),
     spaceAlarm: new SpaceAlarm(member),
+    space: new SpaceKeeper(member, { ...inner, prefixSizes: async () => [] }),
     autoCompactor: new AutoCompactor(compacting, options.autoCompaction),
     corruptionMonitor: new CorruptionMonitor({
       clock,
@@ -127,10 +131,11 @@ function createDisk(parts: BasicParts): DiskParts {
   const { clock } = ports;
   const { backend, v2 } = state;
   const onFatal = events.failed.emit;
+  const stagedBytesMax = Math.min(commitSchedule.stagedBytesMax, parts.overload.memory.budgets.stagedBytes);
   const onCommitted = events.backendCommitted.emit;
   const commitScheduler = new CommitScheduler(
     { backend, clock, durationSeconds: counters.commitSeconds, onCommitted, onFatal },
-    commitSchedule,
+    { ...commitSchedule, stagedBytesMax },
   );
   const stateReader = new StateReader({
     backend,
@@ -151,7 +156,7 @@ function createRequests(parts: Omit<InnerParts, keyof RequestParts>): RequestPar
   const limits = { timeoutMs: requestTimeoutMs(options), countMax: waitingMax };
   const answerTimes = declareAnswerTimes(ports.metrics);
   const proposer = new Proposer(
-    { clock, replicatedLog, lifetime, leader, commitScheduler, answerTimes },
+    { clock, replicatedLog, lifetime, leader, commitScheduler, answerTimes, memory: parts.overload.memory },
     { ...limits, entryBytesMax: options.maxRequestBytes },
   );
   const reads = new ReadRounds({ clock, replicatedLog, lifetime, counters, nonce: random.uint64() }, limits);

@@ -14,6 +14,7 @@ import type {
   PeerClient,
   PeerIdentity,
   PeerNetwork,
+  ProcessMemory,
   Random,
 } from "../ports/index.ts";
 import type { WalTuning } from "../wal/index.ts";
@@ -38,6 +39,8 @@ export interface MemberPorts {
   readonly passwords?: Pick<Passwords, "hash"> | undefined;
   /** Resolves host names when comparing peer URLs. If absent, URLs are compared literally. */
   readonly dns?: DnsResolver | undefined;
+  /** The memory of the process and its limit. If absent, there is no limit. */
+  readonly memory?: ProcessMemory | undefined;
 }
 
 /** The settings of a member. Names and defaults follow etcd's flags. */
@@ -75,6 +78,10 @@ export interface MemberOptions {
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
   readonly autoCompaction: AutoCompactionPolicy;
+  /** Whether the member defragments its store when that is worthwhile. */
+  readonly autoDefrag?: boolean;
+  /** Whether the leader clears the NOSPACE alarm once every member is below its quota. */
+  readonly autoDisarmNospace?: boolean;
   /** Whether a restarted member compares its hash with its peers' before it serves clients. */
   readonly initialCorruptCheck?: boolean;
   /** Interval between checks of an in-progress downgrade. Default: 5 s. */

@@ -7,6 +7,7 @@ import type { Lifetime } from "./lifetime.ts";
 import type { MemberEvents } from "./member-events.ts";
 import type { MemberCounters } from "./member-metrics.ts";
 import type { MemberOptions, MemberPorts } from "./member-options.ts";
+import type { Overload } from "./overload/create-overload.ts";
 import type { LeaderView } from "./replicated-log.ts";
 import type { LogParts, Replication } from "./replication.ts";
 import type { CommitScheduler } from "./requests/commit-scheduler.ts";
@@ -18,6 +19,7 @@ import type { QuotaUsage } from "./requests/quota-usage.ts";
 import type { ReadRounds } from "./requests/read-rounds.ts";
 import type { SpaceAlarm } from "./requests/space-alarm.ts";
 import type { StateReader } from "./snapshot/state-reader.ts";
+import type { SpaceKeeper } from "./space/space-keeper.ts";
 import type { MemberState } from "./start/member-state.ts";
 import type { Identity } from "./start/open-storage.ts";
 
@@ -42,6 +44,7 @@ export interface BasicParts extends MemberParts {
   readonly lifetime: Lifetime;
   readonly quota: Quota;
   readonly usage: QuotaUsage;
+  readonly overload: Overload;
   readonly events: MemberEvents;
 }
 
@@ -70,4 +73,5 @@ export interface OuterParts {
   readonly autoCompactor: AutoCompactor;
   readonly corruptionMonitor: CorruptionMonitor;
   readonly spaceAlarm: SpaceAlarm;
+  readonly space: SpaceKeeper;
 }

@@ -20,6 +20,7 @@ import { Admission } from "./admission/index.ts";
 import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { InnerParts, OuterParts } from "./member-parts.ts";
+import type { Overload } from "./overload/create-overload.ts";
 import type { ClusterOperations } from "./replication.ts";
 import { refusalOfExtension } from "./requests/extension-refusal.ts";
 import { type FirstReleaseSurroundings, refusalForFirstRelease } from "./requests/first-release-refusal.ts";
@@ -30,6 +31,7 @@ import type { Quota } from "./requests/quota.ts";
 import type { ReadDone } from "./requests/read-queue.ts";
 import { refusalOfV2 } from "./requests/v2-refusal.ts";
 import type { StateReader } from "./snapshot/state-reader.ts";
+import type { SpaceKeeper } from "./space/space-keeper.ts";
 
 /** A cluster member: accepts proposals and reads, exposes the replicated state, and shuts down gracefully. */
 export class Member {
@@ -128,6 +130,8 @@ export class Member {
     this.#tickLater();
     autoCompactor.start();
     corruptionMonitor.start();
+    this.space.start();
+    this.overload.memory.start();
   }
 
   /**
@@ -245,18 +249,19 @@ export class Member {
     return this.#outer().replication.status();
   }
 
-  /** Defragments the store, and resolves when the new file has replaced the old one. Only backend commits are blocked meanwhile. */
-  async defragment(): Promise<void> {
-    const { ports, state, commitScheduler, counters } = this.#parts;
-    const startedMs = ports.clock.nowMs();
-    counters.defragInflight.inc();
-    try {
-      await commitScheduler.commit();
-      await state.backend.defragment();
-    } finally {
-      counters.defragInflight.dec();
-      counters.defragSeconds.observe((ports.clock.nowMs() - startedMs) / 1000);
-    }
+  /** Defragments the store, and resolves when the new file has replaced the old one. */
+  defragment(): Promise<void> {
+    return this.space.defragment();
+  }
+
+  /** The quota warning and the automatic maintenance of the store. */
+  get space(): SpaceKeeper {
+    return this.#outer().space;
+  }
+
+  /** The scheduler of reads and the memory limit, which all APIs share. */
+  get overload(): Overload {
+    return this.#parts.overload;
   }
 
   /** The total and in-use size of the live store. */
@@ -278,7 +283,7 @@ export class Member {
     lifetime.isStopping = true;
     this.#ticker?.cancel();
     const { replication, autoCompactor, corruptionMonitor, leaderTasks } = this.#outer();
-    for (const part of [autoCompactor, corruptionMonitor, leaderTasks]) part.stop();
+    for (const part of [autoCompactor, corruptionMonitor, leaderTasks, this.space, this.overload.memory]) part.stop();
     await replication.stop();
     this.#failWaiting();
     state.watchHub.close();

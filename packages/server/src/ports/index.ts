@@ -63,6 +63,7 @@ export { releaseHeader } from "./peer-network.ts";
 export type { NetworkUnderTest, PeerNetworkCase, RecordedPeer } from "./peer-network-contract.ts";
 export { peerNetworkContract, recordingReceiver } from "./peer-network-contract.ts";
 export type { AppendCounts, AppendRates, FollowerStats } from "./peer-stats.ts";
+export type { MemoryUse, ProcessMemory } from "./process-memory.ts";
 export type { ProfileKind, Profiler } from "./profiler.ts";
 export type { Random } from "./random.ts";
 export { type PairSlice, SlicedPairs, sliced, slicesOf } from "./sliced-pairs.ts";

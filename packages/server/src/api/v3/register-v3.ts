@@ -52,7 +52,7 @@ export interface V3Parts {
  */
 export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   const { member, log, login, openSha256 } = parts;
-  const reads = new LongReads((run) => member.endOfTurn(run));
+  const reads = new LongReads(member.overload);
   const tokens = parts.tokens ?? tokensOf(member, login);
   const local = login && new LocalLogins(member, login);
   const callers = new Callers(member.auth, { tokens, local, trustsCertificates: login?.trustsCertificates ?? false });

@@ -29,6 +29,7 @@ export type V3Member = Pick<
   | "chooseLeaseId"
   | "linearizableRead"
   | "endOfTurn"
+  | "overload"
   // The live store on disk.
   | "quota"
   | "sizes"

@@ -75,7 +75,12 @@ export class ClientServer {
     });
     this.#tracing = startTracing(config, { clock, log, random: login.random });
     const observer = this.#tracing?.around(counts) ?? counts;
-    const grpc = new GrpcServer({ clock, limits: grpcLimitsOf(config), observer, codecs: [gzipCodec] });
+    const grpc = new GrpcServer({
+      clock,
+      limits: grpcLimitsOf(config, member.overload.memory.budgets),
+      observer,
+      codecs: [gzipCodec],
+    });
     const calls = registerV3(grpc, {
       member,
       log,
@@ -87,6 +92,7 @@ export class ClientServer {
       },
     });
     this.#grpc = grpc;
+    member.overload.memory.watch(grpc);
 
     const gatewayAs = (dialect: GatewayDialect) =>
       config.enableGrpcGateway ? createGateway({ calls, log, observed: { observer, clock }, dialect }) : undefined;
