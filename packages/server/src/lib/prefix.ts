@@ -1,0 +1,32 @@
+/** Key prefixes. */
+
+/** Returns whether `bytes` begins with `prefix`. */
+export function hasPrefix(bytes: Uint8Array, prefix: Uint8Array): boolean {
+  if (prefix.length > bytes.length) return false;
+  // Backward, because keys that are compared mostly share their beginning.
+  for (let at = prefix.length - 1; at >= 0; at--) if (bytes[at] !== prefix[at]) return false;
+  return true;
+}
+
+/** Returns the range of the keys that begin with a prefix; it has no end if no key sorts after them. No key is empty. */
+export function prefixRange(prefix: Uint8Array): { start: Uint8Array; end: Uint8Array | undefined } {
+  const start = prefix.length === 0 ? Uint8Array.of(0) : prefix;
+  const last = prefix.findLastIndex((byte) => byte < 0xff);
+  if (last < 0) return { start, end: undefined };
+  const end = new Uint8Array(prefix.subarray(0, last + 1));
+  end[last]!++;
+  return { start, end };
+}
+
+const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+/** Returns a key in double quotes, for messages. If it is not UTF-8, bytes outside printable ASCII are written as `\xNN`. */
+export function quoteKey(key: Uint8Array): string {
+  try {
+    return JSON.stringify(strictDecoder.decode(key));
+  } catch {
+    const isPlain = (byte: number) => byte >= 0x20 && byte < 0x7f && byte !== 0x22 && byte !== 0x5c;
+    const escaped = (byte: number) => `\\x${byte.toString(16).padStart(2, "0")}`;
+    return `"${Array.from(key, (byte) => (isPlain(byte) ? String.fromCharCode(byte) : escaped(byte))).join("")}"`;
+  }
+}
