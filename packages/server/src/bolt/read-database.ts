@@ -15,6 +15,7 @@ import {
   SlicedPairs,
 } from "../ports/index.ts";
 import { importedSizePair } from "./imported-size.ts";
+import { quotaRecordsIn } from "./quota-records.ts";
 
 const { alarm, auth, authRoles, authUsers, cluster, key, lease, members, membersRemoved, meta } = buckets;
 const wholeBuckets: readonly Bucket[] = [alarm, auth, authRoles, authUsers, cluster, key, lease];
@@ -32,12 +33,15 @@ export class UnsupportedDatabaseError extends Error {
   override readonly name = "UnsupportedDatabaseError";
 }
 
-/** Reads the pairs bucket by bucket, each in key order. Throws `BoltCorruptionError` or `UnsupportedDatabaseError`. */
-export function readDatabase(file: BoltFile): SlicedPairs {
-  return new SlicedPairs(slicesIn(file));
+/**
+ * Reads the pairs bucket by bucket, each in key order. Throws `BoltCorruptionError` or `UnsupportedDatabaseError`. Set `dropsQuotas`
+ * for a database that Go etcd has run on: it does not enforce quotas, so those in the file are no longer the cluster's.
+ */
+export function readDatabase(file: BoltFile, { dropsQuotas = false } = {}): SlicedPairs {
+  return new SlicedPairs(slicesIn(file, dropsQuotas));
 }
 
-async function* slicesIn(file: BoltFile): AsyncGenerator<PairSlice> {
+async function* slicesIn(file: BoltFile, dropsQuotas: boolean): AsyncGenerator<PairSlice> {
   await checkBuckets(file);
   let usedBytes = 0;
   for (const name of wholeBuckets) {
@@ -51,6 +55,7 @@ async function* slicesIn(file: BoltFile): AsyncGenerator<PairSlice> {
     }
     if (named.length > 0) yield { bucket: name, entries: underStoreKeys(name, named) };
   }
+  if (!dropsQuotas) yield { bucket: meta, entries: await quotaRecordsIn(file) };
   const notes = await file.bucket(meta);
   for (const name of compactions) {
     const noted = new TextEncoder().encode(name);

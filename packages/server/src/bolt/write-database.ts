@@ -16,12 +16,15 @@ import {
   buckets,
   type VisitEntry,
 } from "../ports/index.ts";
+import { readQuotaRecords } from "./quota-records.ts";
 
 /** The content of a file, all of one moment. */
 export interface DatabaseContent {
   readonly view: Pick<BackendView, "scan" | "get">;
   /** `3.6.0` and later; undefined for an older cluster. */
   readonly storageVersion: string | undefined;
+  /** Leaves out quotas and rate limits, which a backup keeps. */
+  readonly dropsQuotas?: boolean;
 }
 
 /** Returns the version of the store of a cluster: stores have one of their own since 3.6, and it is that of the cluster. */
@@ -43,7 +46,7 @@ const encoder = new TextEncoder();
  * layout of that the bytes come in order.
  */
 export function* writeDatabase(
-  { view, storageVersion }: DatabaseContent,
+  { view, storageVersion, dropsQuotas }: DatabaseContent,
   options: { readonly layout?: FileLayout; readonly write?: WriteBytes } = {},
 ): Generator<undefined, FileLayout> {
   const writer = new BulkWriter(options);
@@ -54,7 +57,8 @@ export function* writeDatabase(
     else yield* scan(view, { bucket, visit: put });
   }
   writer.bucket(encoder.encode(meta));
-  for (const { key: name, value } of metaEntries(view, storageVersion)) put(name, value);
+  const notes = [...metaEntries(view, storageVersion), ...(dropsQuotas === true ? [] : readQuotaRecords(view))];
+  for (const { key: name, value } of notes.sort((a, b) => compareBytes(a.key, b.key))) put(name, value);
   return writer.finish();
 }
 
@@ -96,5 +100,5 @@ function metaEntries(view: DatabaseContent["view"], storageVersion: string | und
   if (storageVersion !== undefined) {
     entries.push({ key: encoder.encode("storageVersion"), value: encoder.encode(storageVersion) });
   }
-  return entries.sort((a, b) => compareBytes(a.key, b.key));
+  return entries;
 }

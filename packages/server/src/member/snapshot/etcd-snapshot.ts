@@ -96,7 +96,7 @@ export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: Disk
   // Entries between the two would be applied twice.
   if (index > metadata.index)
     throw new Error(`the database holds entry ${index}, its snapshot ends at ${metadata.index}`);
-  yield* readDatabase(database);
+  yield* readDatabase(database, { dropsQuotas: true });
   yield* records.pairs();
   yield* memberPairs(records);
   const staged: BackendPair[] = [];

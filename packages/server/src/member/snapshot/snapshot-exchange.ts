@@ -7,6 +7,7 @@
  * stream is never read, because the peer cannot accept it, the view is closed when the transfer's end is reported.
  */
 import { type ConfState, type HardState, type Message, noBytes, type Snapshot } from "@etcd-ts/raft";
+import { readQuotaRecords } from "../../bolt/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { formatId, type ReadonlyMember } from "../../membership/index.ts";
 import { readAppliedIndex, readAppliedTerm } from "../../mvcc/index.ts";
@@ -159,6 +160,10 @@ export class SnapshotExchange {
     const peer = network.releaseOf(message.to);
     if (state.auth.store.isEnabled && (peer === undefined || peer.isFirstRelease === true))
       throw new Error("authentication is enabled, and the member is not known to support it: upgrade that member");
+    if (peer?.extensions?.includes("quota") !== true && readQuotaRecords(view).length > 0)
+      throw new Error(
+        "there are quotas or rate limits, and the member is not known to support them: upgrade that member",
+      );
     if (takesPairs) {
       const content = this.#content(encodeContent(view), sending);
       return network.sendSnapshot({ ...message, snapshot: { data: noBytes, metadata } }, content);
