@@ -31,6 +31,25 @@ export class ApiServer {
     this.#agent = new Agent({ ca: readFileSync(join(dir, "ca.pem")), keepAlive: true });
   }
 
+  /** The loopback port that the server listens on once it has started. */
+  get port(): number {
+    return this.#port;
+  }
+
+  /** Writes a kubeconfig of the cluster administrator, and returns its path. */
+  writeKubeconfig(): string {
+    const path = join(this.#dir, "kubeconfig");
+    const cluster = { server: `https://127.0.0.1:${this.#port}`, "certificate-authority": join(this.#dir, "ca.pem") };
+    const config = {
+      clusters: [{ name: "test", cluster }],
+      users: [{ name: "admin", user: { token: this.#token } }],
+      contexts: [{ name: "test", context: { cluster: "test", user: "admin" } }],
+      "current-context": "test",
+    };
+    writeFileSync(path, JSON.stringify(config), { mode: 0o600 });
+    return path;
+  }
+
   /** Starts the process on the given etcd endpoints, and resolves when it is ready. */
   async start(etcdUrls: readonly string[]): Promise<void> {
     const file = (name: string) => join(this.#dir, name);

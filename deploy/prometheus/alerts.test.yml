@@ -1,0 +1,116 @@
+# Each alert gets two clusters: it must fire for the job "etcd", and stay silent for the job "etcd-healthy".
+rule_files: [alerts.yml]
+tests:
+  - name: EtcdMemberDown
+    interval: 1m
+    input_series:
+      - { series: 'up{job="etcd", instance="a"}', values: 0x30 }
+      - { series: 'up{job="etcd-healthy", instance="a"}', values: 1x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdMemberDown", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdQuorumLost
+    interval: 1m
+    input_series:
+      - { series: 'up{job="etcd", instance="a"}', values: 1x30 }
+      - { series: 'up{job="etcd", instance="b"}', values: 0x30 }
+      - { series: 'up{job="etcd", instance="c"}', values: 0x30 }
+      - { series: 'up{job="etcd-healthy", instance="a"}', values: 1x30 }
+      - { series: 'up{job="etcd-healthy", instance="b"}', values: 1x30 }
+      - { series: 'up{job="etcd-healthy", instance="c"}', values: 0x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdQuorumLost", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdNoLeader
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_has_leader{job="etcd", instance="a"}', values: 0x30 }
+      - { series: 'etcd_server_has_leader{job="etcd-healthy", instance="a"}', values: 1x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdNoLeader", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdLeaderChanges
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_leader_changes_seen_total{job="etcd", instance="a"}', values: 0+1x30 }
+      - { series: 'etcd_server_leader_changes_seen_total{job="etcd-healthy", instance="a"}', values: 1x20 2x10 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdLeaderChanges", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdFailedProposals
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_proposals_failed_total{job="etcd", instance="a"}', values: 0+1x30 }
+      - { series: 'etcd_server_proposals_failed_total{job="etcd-healthy", instance="a"}', values: 0x27 4x3 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdFailedProposals", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdDisconnectedPeers
+    interval: 1m
+    input_series:
+      - { series: 'etcd_network_disconnected_peers_total{job="etcd", instance="a"}', values: 0+1x30 }
+      - { series: 'etcd_network_disconnected_peers_total{job="etcd-healthy", instance="a"}', values: 1x20 2x10 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdDisconnectedPeers", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdSlowDisk
+    interval: 1m
+    input_series:
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="etcd", instance="a", le="0.008"}', values: 0+90x30 }
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="etcd", instance="a", le="0.064"}', values: 0+100x30 }
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="etcd", instance="a", le="+Inf"}', values: 0+100x30 }
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="etcd-healthy", instance="a", le="0.008"}', values: 0+100x30 }
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="etcd-healthy", instance="a", le="+Inf"}', values: 0+100x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdSlowDisk", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdSlowNetwork
+    interval: 1m
+    input_series:
+      - { series: 'etcd_network_peer_round_trip_time_seconds_bucket{job="etcd", instance="a", le="0.0512"}', values: 0+90x30 }
+      - { series: 'etcd_network_peer_round_trip_time_seconds_bucket{job="etcd", instance="a", le="0.4096"}', values: 0+100x30 }
+      - { series: 'etcd_network_peer_round_trip_time_seconds_bucket{job="etcd", instance="a", le="+Inf"}', values: 0+100x30 }
+      - { series: 'etcd_network_peer_round_trip_time_seconds_bucket{job="etcd-healthy", instance="a", le="0.0512"}', values: 0+100x30 }
+      - { series: 'etcd_network_peer_round_trip_time_seconds_bucket{job="etcd-healthy", instance="a", le="+Inf"}', values: 0+100x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdSlowNetwork", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdNearQuota
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_quota_backend_used_bytes{job="etcd", instance="a"}', values: 90x30 }
+      - { series: 'etcd_server_quota_backend_bytes{job="etcd", instance="a"}', values: 100x30 }
+      - { series: 'etcd_server_quota_backend_used_bytes{job="etcd-healthy", instance="a"}', values: 70x30 }
+      - { series: 'etcd_server_quota_backend_bytes{job="etcd-healthy", instance="a"}', values: 100x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdNearQuota", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdSheddingLoad
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_memory_shed_total{job="etcd", instance="a"}', values: 0+1x30 }
+      - { series: 'etcd_server_memory_shed_total{job="etcd-healthy", instance="a"}', values: 7x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdSheddingLoad", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdFileDescriptors
+    interval: 1m
+    input_series:
+      - { series: 'process_open_fds{job="etcd", instance="a"}', values: 90x30 }
+      - { series: 'process_max_fds{job="etcd", instance="a"}', values: 100x30 }
+      - { series: 'process_open_fds{job="etcd-healthy", instance="a"}', values: 10x30 }
+      - { series: 'process_max_fds{job="etcd-healthy", instance="a"}', values: 100x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdFileDescriptors", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]

@@ -1,0 +1,81 @@
+/** Runs the Dockerfile's instructions and entry point without a container engine. Each stage is a directory that stands for its root. */
+import assert from "node:assert/strict";
+import { chmodSync, cpSync, mkdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { eventually, freePorts } from "../harness/index.ts";
+import { workingTree } from "../upgrade/index.ts";
+import { deployDir, output, Service } from "./programs.ts";
+
+const isRoot = process.getuid?.() === 0;
+
+/** The result of a stage: its root directory and the settings for running it. */
+interface Stage {
+  readonly root: string;
+  cwd: string;
+  path: string;
+  uid: number;
+  command: string[];
+}
+
+/** Builds from a clone of the working tree's HEAD, or from the files of the package, then serves a put as the image's user. */
+export async function checkImage(dir: string, { fromClone }: { readonly fromClone: boolean }): Promise<void> {
+  const context = join(dir, "context");
+  if (fromClone) await output(["git", "clone", "--quiet", workingTree, context]);
+  else
+    for (const name of ["bin", "dist", "package.json"])
+      cpSync(join(workingTree, name), join(context, name), { recursive: true });
+  chmodSync(dir, 0o755);
+  const { command, path, uid } = await build(dir, context);
+  assert.notEqual(uid, 0);
+  const [client, peer] = await freePorts(2);
+  const local = command.map((word) => word.replace(/(0\.0\.0\.0|localhost):2379/, `127.0.0.1:${client}`));
+  const env = { PATH: path };
+  const server = new Service(
+    [...local, `--listen-peer-urls=http://127.0.0.1:${peer}`],
+    isRoot ? { env, uid } : { env },
+  );
+  try {
+    const put = () => output(["etcdctl", `--endpoints=127.0.0.1:${client}`, "put", "key", "value"], { env });
+    assert.equal(
+      await eventually("the entry point serves", async () => (server.isRunning ? put() : server.log), 120_000),
+      "OK\n",
+    );
+  } finally {
+    await server.stop();
+  }
+  assert.equal(await server.exited, 0);
+}
+
+async function build(dir: string, context: string): Promise<Stage> {
+  const stages = new Map<string, Stage>();
+  let stage!: Stage;
+  for (const line of readFileSync(join(deployDir, "docker/Dockerfile"), "utf8").split("\n")) {
+    const [, instruction, rest = ""] = /^([A-Z]+) (.*)/.exec(line) ?? [];
+    if (instruction === "FROM") {
+      const name = rest.split(" AS ")[1] ?? "image";
+      stage = { root: join(dir, name), cwd: dir, path: process.env["PATH"] ?? "", uid: 0, command: [] };
+      stages.set(name, stage);
+    } else if (instruction === "COPY") {
+      const [, from, source = "", target = ""] = /^(?:--from=(\w+) )?(\S+) (\S+)$/.exec(rest) ?? [];
+      const to = join(target.startsWith("/") ? stage.root : stage.cwd, target);
+      mkdirSync(dirname(to), { recursive: true });
+      await output(["cp", "-a", `${join(from === undefined ? context : stages.get(from)!.root, source)}/.`, to]);
+    } else if (instruction !== undefined) {
+      await execute(stage, instruction, rest.replaceAll(/\/(build|opt|var)\b/g, `${stage.root}/$1`));
+    }
+  }
+  return stage;
+}
+
+async function execute(stage: Stage, instruction: string, rest: string): Promise<void> {
+  if (instruction === "RUN") {
+    // Only root can give a directory away.
+    await output(["sh", "-c", isRoot ? rest : rest.replace(/-o \d+ -g \d+/, "")], { cwd: stage.cwd });
+  } else if (instruction === "WORKDIR") {
+    mkdirSync(rest, { recursive: true });
+    stage.cwd = rest;
+  } else if (instruction === "ENV") stage.path = /^PATH=(.*)/.exec(rest)![1]!.replace("$PATH", stage.path);
+  else if (instruction === "USER") stage.uid = Number.parseInt(rest, 10);
+  else if (instruction === "ENTRYPOINT" || instruction === "CMD") stage.command.push(...JSON.parse(rest));
+  else assert.ok(["VOLUME", "EXPOSE"].includes(instruction), `${instruction} is not implemented`);
+}

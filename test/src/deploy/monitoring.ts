@@ -1,0 +1,86 @@
+/** Runs the members of the compose file as local processes, scrapes them with a real Prometheus, and runs every query of `deploy/`. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { eventually, freePorts, type Message } from "../harness/index.ts";
+import { deployDir, imagePath, output, Service } from "./programs.ts";
+
+const rules = join(deployDir, "prometheus/alerts.yml");
+/** Metrics that exist only after the failure that they count. */
+const failureMetrics = ["etcd_network_disconnected_peers_total"];
+
+/** Checks the alert rules and the Grafana dashboard against a cluster under load. */
+export async function checkMonitoring(dir: string): Promise<void> {
+  await output(["promtool", "test", "rules", join(deployDir, "prometheus/alerts.test.yml")]);
+  const [port, ...memberPorts] = await freePorts(7);
+  const services = await startComposeMembers(dir, memberPorts);
+  try {
+    const targets = memberPorts.slice(0, 3).map((one) => `127.0.0.1:${one}`);
+    const config = {
+      global: { scrape_interval: "1s" },
+      rule_files: [rules],
+      scrape_configs: [{ job_name: "etcd", static_configs: [{ targets }] }],
+    };
+    writeFileSync(join(dir, "prometheus.yml"), JSON.stringify(config));
+    const files = [`--config.file=${join(dir, "prometheus.yml")}`, `--storage.tsdb.path=${join(dir, "tsdb")}`];
+    services.push(new Service(["prometheus", ...files, `--web.listen-address=127.0.0.1:${port}`]));
+    for (const query of queries()) {
+      const check = async () => {
+        await output(["etcdctl", `--endpoints=${targets.join()}`, "put", "key", "value"], { env: { PATH: imagePath } });
+        return hasData(port!, query);
+      };
+      if (!(await hasData(port!, query).catch(() => false))) await eventually(`${query} returns data`, check, 120_000);
+    }
+  } catch (error) {
+    for (const { log } of services) console.error(log.slice(-1_500));
+    throw error;
+  } finally {
+    await Promise.all(services.map((service) => service.stop("SIGKILL")));
+  }
+}
+
+/** Returns true if a query returns a number, otherwise undefined. */
+async function hasData(port: number, query: string): Promise<true | undefined> {
+  const response = await fetch(`http://127.0.0.1:${port}/api/v1/query?${new URLSearchParams({ query })}`);
+  const { data, error } = (await response.json()) as Message;
+  assert.equal(error, undefined);
+  return data.result.some(({ value }: Message) => Number.isFinite(Number(value[1]))) || undefined;
+}
+
+/** Returns the queries of the dashboard with its variables filled in, and the metrics that the alert rules read. */
+function queries(): string[] {
+  const { panels, templating } = JSON.parse(readFileSync(join(deployDir, "grafana/dashboard.json"), "utf8"));
+  const expressions: string[] = panels.flatMap(({ targets = [] }: Message) => targets.map(({ expr }: Message) => expr));
+  assert.ok(expressions.length > 20);
+  const [, jobsFrom = ""] = /label_values\((\w+), job\)/.exec(templating.list[1].query) ?? [];
+  const metrics = readFileSync(rules, "utf8").match(/\b(etcd|process)_\w+/g) ?? [];
+  return [
+    ...expressions.map((expression) => expression.replaceAll("$job", "etcd").replaceAll("$__rate_interval", "1m")),
+    jobsFrom,
+    ...metrics.filter((metric) => !failureMetrics.includes(metric)),
+  ];
+}
+
+/** Starts the three services with the command and environment that `docker-compose config` resolves; client ports come first. */
+async function startComposeMembers(dir: string, ports: readonly number[]): Promise<Service[]> {
+  const resolved = await output([
+    "docker-compose",
+    "-f",
+    join(deployDir, "docker/compose.yaml"),
+    "config",
+    "--format",
+    "json",
+  ]);
+  return Object.entries<Message>(JSON.parse(resolved).services).map(([name, { command, environment }]) => {
+    const localize = (text: string) =>
+      text
+        .replaceAll("0.0.0.0", name)
+        .replaceAll(
+          /etcd-(\d):(2379|2380)/g,
+          (_, n, port) => `127.0.0.1:${ports[Number(n) - 1 + (port === "2379" ? 0 : 3)]}`,
+        )
+        .replace("/var/lib/etcd", join(dir, name));
+    const env = Object.fromEntries(Object.entries<string>(environment).map(([key, value]) => [key, localize(value)]));
+    return new Service(["etcd", ...command.map(localize)], { env });
+  });
+}

@@ -1,0 +1,36 @@
+/**
+ * Checks the files in `deploy/`. Needs helm, kube-apiserver, prometheus, promtool, docker-compose and systemd-analyze on PATH, and no
+ * container engine. `--only WORD` selects checks; `--clone` builds the image from a clone instead of the package's files.
+ */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseOptions, textOption } from "../harness/index.ts";
+import { checkChart } from "./chart.ts";
+import { checkImage } from "./image.ts";
+import { checkMonitoring } from "./monitoring.ts";
+import { checkSystemdUnit } from "./systemd.ts";
+
+/** Runs the checks and prints each result; returns the exit code. */
+export async function main(args: readonly string[]): Promise<number> {
+  const options = parseOptions(args, ["only", "clone"]);
+  const checks = Object.entries({
+    "systemd unit": checkSystemdUnit,
+    "image: build steps and entry point": (dir: string) => checkImage(dir, { fromClone: "clone" in options }),
+    "monitoring: compose file, alert rules and Grafana queries": checkMonitoring,
+    "chart: three, five and three pods, a stale and a lost volume": checkChart,
+  }).filter(([title]) => title.includes(textOption(options, "only", "")));
+  let failures = checks.length === 0 ? 1 : 0;
+  for (const [title, check] of checks) {
+    const [dir, startedMs] = [mkdtempSync(join(tmpdir(), "etcd-deploy-")), performance.now()];
+    try {
+      await check(dir);
+      console.log(`ok      ${title}, ${((performance.now() - startedMs) / 1000).toFixed(0)} s`);
+    } catch (error) {
+      console.error(`FAILED  ${title}:`, error);
+      failures++;
+    }
+    rmSync(dir, { recursive: true, force: true });
+  }
+  return failures === 0 ? 0 : 1;
+}
