@@ -18,6 +18,7 @@ test("the checked-in code is what the generator makes of the schema", async () =
 test("every service has the methods of etcd 3.7 or is ours, and every method the path of its service", () => {
   const counts = Object.entries(services).map(([name, methods]) => `${name} ${Object.keys(methods).length}`);
   assert.deepEqual(counts.sort(), [
+    "Audit 1",
     "Auth 17",
     "Cluster 5",
     "Election 5",

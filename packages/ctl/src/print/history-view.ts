@@ -1,32 +1,51 @@
 /** Changes of one key, one below the other. */
-import { type KeyValue, mvccpb } from "@etcd-ts/proto";
+import { inspectpb, type KeyValue, mvccpb } from "@etcd-ts/proto";
 import { goQuote } from "../text/index.ts";
 import { eventName } from "./key-views.ts";
 import { messageJson } from "./message-json.ts";
 import { leaseName, type View } from "./view.ts";
 
-/** Shows the changes of a key in their order. */
-export function historyView(changes: readonly mvccpb.Event[]): View {
-  const rowOf = (event: mvccpb.Event): string[] => {
-    const { modRevision, version, value, lease } = event.kv ?? ({} as KeyValue);
-    if (event.type === mvccpb.EventType.DELETE) return [String(modRevision), eventName(event), "", "", ""];
-    return [
-      String(modRevision),
-      eventName(event),
-      String(version),
-      lease === 0n ? "" : leaseName(lease),
-      goQuote(value),
-    ];
+const titles = ["revision", "change", "version", "lease", "value"];
+const authorTitles = ["time", "user", "certificate", "address"];
+
+/** Shows the changes of a key in their order. With `authors`, by revision, it also shows who made them. */
+export function historyView(
+  changes: readonly mvccpb.Event[],
+  authors?: ReadonlyMap<number, inspectpb.AuditedChange>,
+): View {
+  const authorOf = ({ kv }: mvccpb.Event) => authors?.get(kv?.modRevision ?? 0);
+  const rowOf = (event: mvccpb.Event): string[] => [
+    ...changeCells(event),
+    ...(authors === undefined ? [] : authorCells(authorOf(event))),
+  ];
+  const jsonOf = (event: mvccpb.Event): string => {
+    const [json, author] = [messageJson(mvccpb.Event, event), authorOf(event)];
+    return author === undefined
+      ? json
+      : `${json.slice(0, -1)},"audit":${messageJson(inspectpb.AuditedChange, author)}}`;
   };
   return {
     simple: () => changes.map((event) => `${rowOf(event).join("\t").trimEnd()}\n`),
-    table: () => ({ titles: ["revision", "change", "version", "lease", "value"], rows: changes.map(rowOf) }),
-    json: () => `[${changes.map((event) => messageJson(mvccpb.Event, event)).join(",")}]`,
+    table: () => ({ titles: authors === undefined ? titles : [...titles, ...authorTitles], rows: changes.map(rowOf) }),
+    json: () => `[${changes.map(jsonOf).join(",")}]`,
     fields: () =>
       changes.map((event) => {
-        const [revision, change, version, lease, value] = rowOf(event);
+        const [revision, change, version, lease, value, ...author] = rowOf(event);
         const rest = change === "DELETE" ? "" : `"Version" : ${version}\n"Lease" : "${lease}"\n"Value" : ${value}\n`;
-        return `"Revision" : ${revision}\n"Change" : ${change}\n${rest}\n`;
+        const who = author.map((cell, at) => `"${["Time", "User", "Certificate", "Address"][at]}" : "${cell}"\n`);
+        return `"Revision" : ${revision}\n"Change" : ${change}\n${rest}${who.join("")}\n`;
       }),
   };
+}
+
+function changeCells(event: mvccpb.Event): string[] {
+  const { modRevision, version, value, lease } = event.kv ?? ({} as KeyValue);
+  if (event.type === mvccpb.EventType.DELETE) return [String(modRevision), eventName(event), "", "", ""];
+  return [String(modRevision), eventName(event), String(version), lease === 0n ? "" : leaseName(lease), goQuote(value)];
+}
+
+/** Names are escaped, because clients choose them. */
+function authorCells(author: inspectpb.AuditedChange | undefined): string[] {
+  const cells = [author?.time, author?.user, author?.certificate, author?.address];
+  return cells.map((cell) => goQuote(cell || "-").slice(1, -1));
 }

@@ -7,7 +7,8 @@ import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { historyView } from "../print/index.ts";
 import { bytesOf } from "../text/index.ts";
-import { numberFlag } from "./flag.ts";
+import { findAuthors } from "./find-authors.ts";
+import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
@@ -19,7 +20,10 @@ export const historyCommand: Command<Session> = {
 Compacted revisions are not shown, except for the value that the key had at the compaction.`,
   isWhole: true,
   group: helpTitles.keys,
-  flags: [numberFlag("limit", "Maximum number of changes to show, counted from the newest")],
+  flags: [
+    numberFlag("limit", "Maximum number of changes to show, counted from the newest"),
+    switchFlag("who", "Show who made each change, from the audit logs of the members (--audit-log)"),
+  ],
   async run(session) {
     const [name] = session.args;
     if (name === undefined || session.args.length !== 1) {
@@ -43,7 +47,8 @@ Compacted revisions are not shown, except for the value that the key had at the 
       if (oldest !== undefined && oldest.modRevision < compacted) changes.unshift(putOf(oldest));
     }
     const limit = session.flags.number("limit");
-    session.show(historyView(limit > 0 ? changes.slice(-limit) : changes));
+    const authors = session.flags.isOn("who") ? await findAuthors(session, { key, changes }) : undefined;
+    session.show(historyView(limit > 0 ? changes.slice(-limit) : changes, authors));
   },
 };
 

@@ -4,18 +4,218 @@ import {
   emptyBytes,
   enter,
   leave,
+  readBool,
   readBytes,
+  readEnd,
   readInt64,
+  readString,
   readTag,
+  readUid64,
+  sizeOfUtf8,
   sizeOfVarint,
   sizeOfVarint32,
+  sizeOfVarintBig,
   skipField,
   writeBytes,
+  writeUtf8,
   writeVarint,
   writeVarint32,
+  writeVarintBig,
   type MessageType as Codec,
   type Reader,
 } from "../codec/index.ts";
+
+/** Message etcdts.FindChangesRequest. */
+export interface FindChangesRequest {
+  key: Uint8Array;
+  revisions: number[];
+}
+
+export function createFindChangesRequest(init: Partial<FindChangesRequest> = {}): FindChangesRequest {
+  return {
+    key: init.key ?? emptyBytes,
+    revisions: init.revisions ?? [],
+  };
+}
+
+export function sizeFindChangesRequest(message: FindChangesRequest): number {
+  let size = 0;
+  { const v = message.key; if (v.length > 0) { const n = v.length; size += 1 + sizeOfVarint32(n) + n; } }
+  if (message.revisions.length > 0) {
+    let n = 0;
+    for (const v of message.revisions) n += sizeOfVarint(v);
+    size += 1 + sizeOfVarint32(n) + n;
+  }
+  return size;
+}
+
+export function writeFindChangesRequest(message: FindChangesRequest, bytes: Uint8Array, end: number): number {
+  let p = end;
+  if (message.revisions.length > 0) {
+    const q = p;
+    for (let i = message.revisions.length - 1; i >= 0; i--) { const v = message.revisions[i]!; p = writeVarint(bytes, p, v); }
+    p = writeVarint32(bytes, p, q - p); bytes[--p] = 18;
+  }
+  { const v = message.key; if (v.length > 0) { p = writeBytes(bytes, p, v); bytes[--p] = 10; } }
+  return p;
+}
+
+export function readFindChangesRequest(r: Reader, end: number): FindChangesRequest {
+  let key: Uint8Array = emptyBytes;
+  const revisions: number[] = [];
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 10: key = readBytes(r, end); break;
+      case 16: revisions.push(readInt64(r, end)); break;
+      case 18: { const stop = readEnd(r, end); while (r.pos < stop) revisions.push(readInt64(r, stop)); break; }
+      default: skipField(r, tag, { end, type: FindChangesRequest });
+    }
+  }
+  return { key, revisions, };
+}
+
+/** Codec of etcdts.FindChangesRequest. */
+export const FindChangesRequest: Codec<FindChangesRequest> = defineMessage<FindChangesRequest>("etcdts.FindChangesRequest", [
+  { number: 1, protoName: "key", localName: "key", goName: "Key", type: "bytes", repeated: false, packed: false, presence: "implicit" },
+  { number: 2, protoName: "revisions", localName: "revisions", goName: "Revisions", type: "int64", repeated: true, packed: true, presence: "implicit", integer64: "saturating" },
+], { create: createFindChangesRequest, size: sizeFindChangesRequest, write: writeFindChangesRequest, read: readFindChangesRequest });
+
+/** Message etcdts.AuditedChange. */
+export interface AuditedChange {
+  revision: number;
+  time: string;
+  user: string;
+  certificate: string;
+  address: string;
+  method: string;
+  revokedLease: string;
+}
+
+export function createAuditedChange(init: Partial<AuditedChange> = {}): AuditedChange {
+  return {
+    revision: init.revision ?? 0,
+    time: init.time ?? "",
+    user: init.user ?? "",
+    certificate: init.certificate ?? "",
+    address: init.address ?? "",
+    method: init.method ?? "",
+    revokedLease: init.revokedLease ?? "",
+  };
+}
+
+export function sizeAuditedChange(message: AuditedChange): number {
+  let size = 0;
+  { const v = message.revision; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
+  { const v = message.time; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.user; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.certificate; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.address; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.method; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.revokedLease; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  return size;
+}
+
+export function writeAuditedChange(message: AuditedChange, bytes: Uint8Array, end: number): number {
+  let p = end;
+  { const v = message.revokedLease; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 58; } }
+  { const v = message.method; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 50; } }
+  { const v = message.address; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 42; } }
+  { const v = message.certificate; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 34; } }
+  { const v = message.user; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 26; } }
+  { const v = message.time; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; } }
+  { const v = message.revision; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 8; } }
+  return p;
+}
+
+export function readAuditedChange(r: Reader, end: number): AuditedChange {
+  let revision: number = 0;
+  let time: string = "";
+  let user: string = "";
+  let certificate: string = "";
+  let address: string = "";
+  let method: string = "";
+  let revokedLease: string = "";
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 8: revision = readInt64(r, end); break;
+      case 18: time = readString(r, end); break;
+      case 26: user = readString(r, end); break;
+      case 34: certificate = readString(r, end); break;
+      case 42: address = readString(r, end); break;
+      case 50: method = readString(r, end); break;
+      case 58: revokedLease = readString(r, end); break;
+      default: skipField(r, tag, { end, type: AuditedChange });
+    }
+  }
+  return { revision, time, user, certificate, address, method, revokedLease, };
+}
+
+/** Codec of etcdts.AuditedChange. */
+export const AuditedChange: Codec<AuditedChange> = defineMessage<AuditedChange>("etcdts.AuditedChange", [
+  { number: 1, protoName: "revision", localName: "revision", goName: "Revision", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
+  { number: 2, protoName: "time", localName: "time", goName: "Time", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 3, protoName: "user", localName: "user", goName: "User", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 4, protoName: "certificate", localName: "certificate", goName: "Certificate", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 5, protoName: "address", localName: "address", goName: "Address", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 6, protoName: "method", localName: "method", goName: "Method", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 7, protoName: "revoked_lease", localName: "revokedLease", goName: "RevokedLease", type: "string", repeated: false, packed: false, presence: "implicit" },
+], { create: createAuditedChange, size: sizeAuditedChange, write: writeAuditedChange, read: readAuditedChange });
+
+/** Message etcdts.FindChangesResponse. */
+export interface FindChangesResponse {
+  searched: boolean;
+  changes: AuditedChange[];
+  memberId: bigint;
+}
+
+export function createFindChangesResponse(init: Partial<FindChangesResponse> = {}): FindChangesResponse {
+  return {
+    searched: init.searched ?? false,
+    changes: init.changes ?? [],
+    memberId: init.memberId ?? 0n,
+  };
+}
+
+export function sizeFindChangesResponse(message: FindChangesResponse): number {
+  let size = 0;
+  { const v = message.searched; if (v) { size += 1 + 1; } }
+  for (const v of message.changes) { const n = sizeAuditedChange(v); size += 1 + sizeOfVarint32(n) + n; }
+  { const v = message.memberId; if (v !== 0n) { size += 1 + sizeOfVarintBig(v); } }
+  return size;
+}
+
+export function writeFindChangesResponse(message: FindChangesResponse, bytes: Uint8Array, end: number): number {
+  let p = end;
+  { const v = message.memberId; if (v !== 0n) { p = writeVarintBig(bytes, p, v); bytes[--p] = 24; } }
+  for (let i = message.changes.length - 1; i >= 0; i--) { const v = message.changes[i]!; const q = p; p = writeAuditedChange(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; }
+  { const v = message.searched; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 8; } }
+  return p;
+}
+
+export function readFindChangesResponse(r: Reader, end: number): FindChangesResponse {
+  let searched: boolean = false;
+  const changes: AuditedChange[] = [];
+  let memberId: bigint = 0n;
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 8: searched = readBool(r, end); break;
+      case 18: changes.push(readAuditedChange(r, enter(r, end))); leave(r); break;
+      case 24: memberId = readUid64(r, end); break;
+      default: skipField(r, tag, { end, type: FindChangesResponse });
+    }
+  }
+  return { searched, changes, memberId, };
+}
+
+/** Codec of etcdts.FindChangesResponse. */
+export const FindChangesResponse: Codec<FindChangesResponse> = defineMessage<FindChangesResponse>("etcdts.FindChangesResponse", [
+  { number: 1, protoName: "searched", localName: "searched", goName: "Searched", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 2, protoName: "changes", localName: "changes", goName: "Changes", type: "message", repeated: true, packed: false, presence: "implicit", message: () => AuditedChange },
+  { number: 3, protoName: "member_id", localName: "memberId", goName: "MemberId", type: "uint64", repeated: false, packed: false, presence: "implicit", integer64: "bigint" },
+], { create: createFindChangesResponse, size: sizeFindChangesResponse, write: writeFindChangesResponse, read: readFindChangesResponse });
 
 /** Message etcdts.WatchedKeysRequest. */
 export interface WatchedKeysRequest {

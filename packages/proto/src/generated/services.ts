@@ -74,6 +74,10 @@ export const services = {
     List: { path: "/grpc.health.v1.Health/List", request: healthpb.HealthListRequest, response: healthpb.HealthListResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<healthpb.HealthListRequest, healthpb.HealthListResponse>,
     Watch: { path: "/grpc.health.v1.Health/Watch", request: healthpb.HealthCheckRequest, response: healthpb.HealthCheckResponse, kind: "serverStream", gatewayPaths: [] } as const satisfies MethodInfo<healthpb.HealthCheckRequest, healthpb.HealthCheckResponse>,
   },
+  /** etcdts.Audit */
+  Audit: {
+    FindChanges: { path: "/etcdts.Audit/FindChanges", request: inspectpb.FindChangesRequest, response: inspectpb.FindChangesResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<inspectpb.FindChangesRequest, inspectpb.FindChangesResponse>,
+  },
   /** etcdts.Inspect */
   Inspect: {
     Watched: { path: "/etcdts.Inspect/Watched", request: inspectpb.WatchedKeysRequest, response: inspectpb.WatchedKeysResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<inspectpb.WatchedKeysRequest, inspectpb.WatchedKeysResponse>,

@@ -45,13 +45,16 @@ export function withAdmission(handler: HttpHandler, { admission, rules, userOf }
       const { body } = response;
       const responseBytes = typeof body === "string" || body instanceof Uint8Array ? body.length : 0;
       const { code, message } = refusal ?? { code: grpcCodes.ok, message: "" };
-      admission.finish(request, { code, message, responseBytes, http: response });
-      return response;
+      const recorded = admission.finish(request, { code, message, responseBytes, http: response });
+      // A stream that was replaced would never be closed.
+      const isWhole = typeof body === "string" || body instanceof Uint8Array;
+      if (recorded === undefined || !isWhole || response.status >= 300) return response;
+      return recorded.then((failure) => (failure === undefined ? response : refusalAnswer(failure, route)));
     };
     const answer = refusal === undefined ? handler(http) : refusalAnswer(refusal, route);
     if (!(answer instanceof Promise)) return finish(answer);
     return answer.then(finish, (error: unknown) => {
-      admission.finish(request, { code: grpcCodes.unknown, message: String(error), responseBytes: 0 });
+      void admission.finish(request, { code: grpcCodes.unknown, message: String(error), responseBytes: 0 });
       throw error;
     });
   };

@@ -9,8 +9,16 @@ import type {
   StreamCall,
   UnaryCall,
 } from "@etcd-ts/wire";
-import type { Admission, Client, ClientRequest, RequestKind, RequestResult } from "../../member/index.ts";
+import type {
+  Admission,
+  Client,
+  ClientRequest,
+  RequestKind,
+  RequestRecorder,
+  RequestResult,
+} from "../../member/index.ts";
 import type { CallPeer } from "./caller.ts";
+import { statusOfRefusal } from "./fail-call.ts";
 
 /** Where calls are reported, and how their clients are identified. */
 export interface AdmittedCallParts {
@@ -52,6 +60,10 @@ abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, Clie
     return this.peer.isNested === true;
   }
 
+  get outerMethod(): string | undefined {
+    return this.peer.outerMethod;
+  }
+
   get http(): undefined {
     return undefined;
   }
@@ -80,10 +92,10 @@ abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, Clie
     return this.call.cancelled;
   }
 
-  protected finish(result: RequestResult): void {
-    if (this.#isFinished) return;
+  protected finish(result: RequestResult): ReturnType<RequestRecorder> {
+    if (this.#isFinished) return undefined;
     this.#isFinished = true;
-    this.#parts.admission.finish(this, result);
+    return this.#parts.admission.finish(this, result);
   }
 }
 
@@ -103,33 +115,36 @@ export class AdmittedUnary extends AdmittedCall<UnaryCall> implements UnaryCall 
 
   onCancel(run: () => void): void {
     this.call.onCancel(() => {
-      this.finish(canceled);
+      void this.finish(canceled);
       run();
     });
   }
 
   reply(response: Uint8Array, trailers?: Metadata): void {
-    this.#succeed(response.length, response);
-    this.call.reply(response, trailers);
+    const recorded = this.#succeed(response.length, response);
+    if (recorded === undefined) return this.call.reply(response, trailers);
+    void recorded.then((refusal) =>
+      refusal === undefined ? this.call.reply(response, trailers) : this.call.fail(statusOfRefusal(refusal)),
+    );
   }
 
   replyWith(sizeBytes: number, encode: EncodeMessage): void {
-    this.#succeed(sizeBytes, undefined);
+    void this.#succeed(sizeBytes, undefined);
     this.call.replyWith(sizeBytes, encode);
   }
 
   replyInPieces(sizeBytes: number): ReplyPieces {
-    this.#succeed(sizeBytes, undefined);
+    void this.#succeed(sizeBytes, undefined);
     return this.call.replyInPieces(sizeBytes);
   }
 
   fail(status: GrpcStatus): void {
-    this.finish({ code: status.code, message: status.message, responseBytes: 0 });
+    void this.finish({ code: status.code, message: status.message, responseBytes: 0 });
     this.call.fail(status);
   }
 
-  #succeed(responseBytes: number, response: Uint8Array | undefined): void {
-    this.finish({ code: grpcCodes.ok, message: "", responseBytes, response });
+  #succeed(responseBytes: number, response: Uint8Array | undefined): ReturnType<RequestRecorder> {
+    return this.finish({ code: grpcCodes.ok, message: "", responseBytes, response });
   }
 }
 
@@ -143,13 +158,17 @@ export class AdmittedStream extends AdmittedCall<StreamCall> implements StreamCa
 
   onCancel(run: () => void): void {
     this.call.onCancel(() => {
-      this.finish({ ...canceled, responseBytes: this.#sentBytes });
+      void this.finish({ ...canceled, responseBytes: this.#sentBytes });
       run();
     });
   }
 
   end(status?: GrpcStatus): void {
-    this.finish({ code: status?.code ?? grpcCodes.ok, message: status?.message ?? "", responseBytes: this.#sentBytes });
+    void this.finish({
+      code: status?.code ?? grpcCodes.ok,
+      message: status?.message ?? "",
+      responseBytes: this.#sentBytes,
+    });
     this.call.end(status);
   }
 

@@ -14,6 +14,8 @@ export interface CallPeer extends PeerInfo {
   readonly gateway?: { readonly commonName: string };
   /** Set for a call that is a step of another call. */
   readonly isNested?: true;
+  /** The path of that other call. */
+  readonly outerMethod?: string;
 }
 
 /** The identity and cancellation signal of an in-process call. */

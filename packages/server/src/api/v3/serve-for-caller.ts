@@ -31,8 +31,8 @@ export function serveForCaller<Request, Response>(
 }
 
 /** Returns the identity of a call for further in-process calls, which `signal` cancels. */
-export function callerOf({ metadata, peer }: ServerCall, signal: AbortSignal): Caller {
-  return { metadata, peer: { ...peer, isNested: true }, signal };
+export function callerOf({ metadata, peer, path }: ServerCall, signal: AbortSignal): Caller {
+  return { metadata, peer: { ...peer, isNested: true, outerMethod: path }, signal };
 }
 
 /** Returns the gRPC status for the failure of an inner call. */

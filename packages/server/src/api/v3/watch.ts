@@ -5,6 +5,7 @@
  */
 import { EtcdError, etcdError, formatStatus, services, type WatchCreateRequest } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
+import type { CallPeer } from "./caller.ts";
 import { refusalIn } from "./callers.ts";
 import { serveStream } from "./stream.ts";
 import type { V3Router } from "./unary.ts";
@@ -17,6 +18,8 @@ export function registerWatch(router: V3Router, member: V3Member): void {
       send: (response) => call.send(response),
       sendFramed: (frames, count) => call.sendFramed(frames, count),
     });
+    const api = (call.peer as CallPeer).gateway === undefined ? "grpc" : "json";
+    const client = () => router.callers.clientOf(call);
     // Limit unread data, so that events for a slow reader are batched into fewer responses.
     call.limitUnread();
     call.onWritable(() => {
@@ -27,6 +30,7 @@ export function registerWatch(router: V3Router, member: V3Member): void {
       onRequest(request) {
         if (request.createRequest !== undefined) {
           const refusal = refusalOf(router, call, request.createRequest);
+          member.admission.watchCreated({ api, client, keys: request.createRequest, denial: refusal });
           if (refusal === undefined) stream.create(request.createRequest);
           else stream.refuse(refusal);
         } else if (request.cancelRequest !== undefined) stream.cancel(request.cancelRequest.watchId);

@@ -32,6 +32,8 @@ export interface ClientRequest {
   readonly client: Client;
   /** Whether the server makes this call itself, as a step of a Lock or Election call that was already admitted. */
   readonly isNested: boolean;
+  /** The path of that Lock or Election call. */
+  readonly outerMethod?: string | undefined;
   /** The encoded request of a unary v3 call. */
   readonly message: Uint8Array | undefined;
   /** The request, if `api` is `http`. */
@@ -69,10 +71,30 @@ export type AdmissionCheck = (request: ClientRequest) => Refusal | undefined;
  */
 export type RequestObserver = (request: ClientRequest, result: RequestResult) => void;
 
+/**
+ * An observer that may delay the response of a unary or HTTP request by returning a promise, which must not reject. If that
+ * resolves to a refusal, the client gets the refusal in place of a successful response.
+ */
+export type RequestRecorder = (
+  request: ClientRequest,
+  result: RequestResult,
+) => Promise<Refusal | undefined> | undefined;
+
+/** The creation of one watch within a v3 stream. */
+export interface WatchCreation {
+  readonly api: "grpc" | "json";
+  client(): Client;
+  readonly keys: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
+  /** Why the client may not watch these keys, if it may not. */
+  readonly denial: string | undefined;
+}
+
 /** The checks and observers of one member. */
 export class Admission {
   readonly #checks: AdmissionCheck[] = [];
   readonly #observers: RequestObserver[] = [];
+  readonly #watchObservers: ((creation: WatchCreation) => void)[] = [];
+  #recorder: RequestRecorder | undefined;
 
   /** Adds a check. Checks run in the order in which they were added, until one refuses. */
   addCheck(check: AdmissionCheck): void {
@@ -81,6 +103,20 @@ export class Admission {
 
   addObserver(observer: RequestObserver): void {
     this.#observers.push(observer);
+  }
+
+  /** Sets the one recorder, which runs after the observers. */
+  setRecorder(recorder: RequestRecorder): void {
+    this.#recorder = recorder;
+  }
+
+  addWatchObserver(observer: (creation: WatchCreation) => void): void {
+    this.#watchObservers.push(observer);
+  }
+
+  /** Reports the creation of a watch, or its denial. */
+  watchCreated(creation: WatchCreation): void {
+    for (const observer of this.#watchObservers) observer(creation);
   }
 
   /** Runs the checks, and returns the first refusal. */
@@ -92,9 +128,10 @@ export class Admission {
     return undefined;
   }
 
-  /** Reports the result of a request to the observers. */
-  finish(request: ClientRequest, result: RequestResult): void {
+  /** Reports the result of a request to the observers and the recorder. Returns what the response has to wait for, if anything. */
+  finish(request: ClientRequest, result: RequestResult): ReturnType<RequestRecorder> {
     for (let i = 0; i < this.#observers.length; i++) this.#observers[i]!(request, result);
+    return this.#recorder?.(request, result);
   }
 }
 

@@ -7,5 +7,7 @@ export {
   type Refusal,
   type RequestKind,
   type RequestObserver,
+  type RequestRecorder,
   type RequestResult,
+  type WatchCreation,
 } from "./admission.ts";

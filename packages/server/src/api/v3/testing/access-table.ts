@@ -151,6 +151,7 @@ const operations: readonly AccessCase[] = [
   row("-?xxx+", Maintenance.MoveLeader, { targetId: 5n }),
   row("-?xxx+", Maintenance.Downgrade),
   row("-?xxx+", Inspect.Watched),
+  row("-?xxx+", services.Audit.FindChanges),
   row("++++++", Health.Check),
   row("++++++", Health.List),
   row("++++++", Health.Watch),

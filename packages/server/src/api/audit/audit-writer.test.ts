@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type AuditSink, silentLogger } from "../../ports/index.ts";
+import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
+import { type AuditFailurePolicy, AuditWriter } from "./audit-writer.ts";
+
+function createWriter(onFailure: AuditFailurePolicy) {
+  const disk = { isFull: false, writes: [] as string[], queue: "" };
+  const sink: AuditSink = {
+    append(lines) {
+      disk.queue += lines;
+      sink.retry();
+    },
+    retry() {
+      if (disk.isFull) return;
+      disk.writes.push(disk.queue);
+      disk.queue = "";
+    },
+    get queuedBytes() {
+      return disk.queue.length;
+    },
+    failure: "ENOSPC",
+    files: () => undefined,
+    close() {},
+  };
+  const [clock, metrics] = [new FakeClock(), new RecordedMetrics()];
+  const pass = async (ms: number) => {
+    for (let passed = 0; passed <= ms; passed++) {
+      for (let i = 0; i < 10; i++) await Promise.resolve();
+      clock.advance(1);
+    }
+  };
+  return { disk, metrics, pass, writer: new AuditWriter({ sink, onFailure, clock, metrics, log: silentLogger }) };
+}
+
+test("the lines of one task share a write, which precedes their responses", async () => {
+  const { disk, writer } = createWriter("refuse");
+  const seen = await Promise.all(["a\n", "b\n"].map((line) => writer.add(line).then(() => [...disk.writes])));
+  assert.deepEqual(seen, [["a\nb\n"], ["a\nb\n"]]);
+});
+
+test("a short outage only delays the response", async () => {
+  const { disk, writer, pass } = createWriter("refuse");
+  disk.isFull = true;
+  const response = writer.add("a\n").then((refusal) => [refusal, ...disk.writes]);
+  await pass(100);
+  disk.isFull = false;
+  await pass(10);
+  assert.deepEqual(await response, [undefined, "a\n"]);
+});
+
+test("refuse: a write without its line is not acknowledged, later ones are refused, and no line is lost", async () => {
+  const { disk, writer, metrics, pass } = createWriter("refuse");
+  disk.isFull = true;
+  const response = writer.add("a\n");
+  await pass(1_100);
+  assert.match((await response)?.message ?? "", /may have taken effect/);
+  assert.match(writer.refusal?.message ?? "", /cannot write its audit log/);
+  assert.equal(metrics.value("etcd_audit_log_failing"), 1);
+  disk.isFull = false;
+  await pass(300);
+  assert.deepEqual([writer.refusal, disk.writes], [undefined, ["a\n"]]);
+});
+
+test("continue: requests are served, and lines beyond the queue are counted", async () => {
+  const { disk, writer, metrics, pass } = createWriter("continue");
+  disk.isFull = true;
+  for (const line of ["x".repeat(16 * 1024 * 1024), "lost\n"]) assert.equal(await writer.add(line), undefined);
+  await pass(1_100);
+  assert.deepEqual([writer.refusal, metrics.value("etcd_audit_lines_dropped_total")], [undefined, 1]);
+});

@@ -1,0 +1,134 @@
+/**
+ * Writes audit lines in batches, and tells each request when its line is written, so that no response precedes its line. A batch
+ * is whatever is added before the current task ends, such as the results of one batch of log entries.
+ *
+ * If the destination fails, lines stay queued and are retried; beyond `queuedBytesMax` they are dropped and counted.
+ */
+import { grpcCodes } from "@etcd-ts/proto";
+import { waitMs } from "../../lib/wait.ts";
+import type { Refusal } from "../../member/index.ts";
+import type { AuditSink, Clock, Counter, Logger, Metrics } from "../../ports/index.ts";
+
+/** What requests get while the log cannot be written: `refuse` fails those that need a line, `continue` serves them. */
+export type AuditFailurePolicy = "refuse" | "continue";
+
+/** The destination, the policy for its failure, and the ports. */
+export interface AuditWriterParts {
+  readonly sink: AuditSink;
+  readonly onFailure: AuditFailurePolicy;
+  readonly clock: Pick<Clock, "setTimer">;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+}
+
+const queuedBytesMax = 16 * 1024 * 1024;
+/** A pipe that is full for a moment is no failure: responses wait for this many quick retries. */
+const quickRetries = 200;
+const quickRetryMs = 5;
+const slowRetryMs = 250;
+
+const notServed: Refusal = {
+  code: grpcCodes.unavailable,
+  message: "etcdserver: request refused because this member cannot write its audit log",
+  retryAfterMs: 1_000,
+};
+/** Not `unavailable`, which clients retry: the request has been executed. */
+const notAcknowledged: Refusal = {
+  code: grpcCodes.unknown,
+  message: "etcdserver: the request may have taken effect, but this member cannot write its audit log",
+};
+
+/** Batches audit lines, and applies the failure policy. */
+export class AuditWriter {
+  readonly #parts: AuditWriterParts;
+  readonly #lines: Counter;
+  readonly #dropped: Counter;
+  #text = "";
+  #count = 0;
+  #batch: Promise<Refusal | undefined> | undefined;
+  /** Resolves when the quick retries have succeeded or are used up. Undefined while nothing is queued. */
+  #retrying: Promise<Refusal | undefined> | undefined;
+  #isFailing = false;
+  #isClosed = false;
+
+  constructor(parts: AuditWriterParts) {
+    const { metrics } = parts;
+    this.#parts = parts;
+    this.#lines = metrics.counter({
+      name: "etcd_audit_lines_total",
+      help: "Lines written or queued for the audit log.",
+    });
+    this.#dropped = metrics.counter({
+      name: "etcd_audit_lines_dropped_total",
+      help: "Audit lines that were lost because the log could not be written and its queue was full.",
+    });
+    const failing = { name: "etcd_audit_log_failing", help: "1 while the audit log cannot be written, otherwise 0." };
+    metrics.gaugeOf(failing, () => Number(this.#isFailing));
+  }
+
+  /** The error for requests that need a line, while the log fails under the policy `refuse`. */
+  get refusal(): Refusal | undefined {
+    return this.#isFailing && this.#parts.onFailure === "refuse" ? notServed : undefined;
+  }
+
+  /** Adds a line, with its newline. Resolves once the response may be sent, or to the error to send in its place. */
+  add(line: string): Promise<Refusal | undefined> {
+    this.#text += line;
+    this.#count++;
+    this.#batch ??= Promise.resolve().then(() => this.#write());
+    return this.#batch;
+  }
+
+  /** Stops retrying and closes the destination. */
+  close(): void {
+    const { sink, log } = this.#parts;
+    this.#isClosed = true;
+    sink.close();
+    if (sink.queuedBytes > 0) log.error("audit lines are lost", { bytes: sink.queuedBytes, error: sink.failure });
+  }
+
+  #write(): Promise<Refusal | undefined> | undefined {
+    const { sink, onFailure } = this.#parts;
+    const fits = sink.queuedBytes < queuedBytesMax;
+    if (fits) sink.append(this.#text);
+    (fits ? this.#lines : this.#dropped).inc(this.#count);
+    this.#text = "";
+    this.#count = 0;
+    this.#batch = undefined;
+    if (sink.queuedBytes === 0) return undefined;
+    this.#retrying ??= this.#retryQuickly();
+    if (onFailure === "continue") return undefined;
+    return fits ? this.#retrying : Promise.resolve(notAcknowledged);
+  }
+
+  async #retryQuickly(): Promise<Refusal | undefined> {
+    const { sink, log, onFailure } = this.#parts;
+    for (let left = quickRetries; left > 0 && !this.#isClosed; left--) {
+      await waitMs(this.#parts.clock, quickRetryMs);
+      if (this.#retry()) return undefined;
+    }
+    this.#isFailing = true;
+    log.error("cannot write the audit log; free space for it or repair its destination", {
+      error: sink.failure,
+      "audit-log-on-failure": onFailure,
+    });
+    void this.#retrySlowly();
+    return notAcknowledged;
+  }
+
+  async #retrySlowly(): Promise<void> {
+    while (!this.#isClosed) {
+      await waitMs(this.#parts.clock, slowRetryMs);
+      if (this.#retry()) return this.#parts.log.info("the audit log is written again");
+    }
+  }
+
+  /** Returns whether the queue is empty after another attempt. */
+  #retry(): boolean {
+    this.#parts.sink.retry();
+    if (this.#parts.sink.queuedBytes > 0) return false;
+    this.#retrying = undefined;
+    this.#isFailing = false;
+    return true;
+  }
+}

@@ -1,0 +1,69 @@
+/** Describes requests of the v2 and 0.x APIs for the audit log. Queries, bodies and the causes of errors may hold values, and are left out. */
+import { grpcCodes } from "@etcd-ts/proto";
+import type { ClientRequest, RequestResult } from "../../member/index.ts";
+import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
+import type { AuditEvent, AuditKey } from "./audit-event.ts";
+import { keyText } from "./key-text.ts";
+
+/** The fields that are read from a response come before any value. */
+const bodyStartMax = 8_192;
+const insufficientCredentials = "110";
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+/** Returns whether a request failed because its client is not authenticated or lacks a permission. */
+export function isDeniedHttp({ http }: RequestResult): boolean {
+  if (http === undefined || http.status < 400) return false;
+  return http.status === 401 || errorCodeOf(http) === insufficientCredentials;
+}
+
+/** Returns the event of an HTTP request. */
+export function describeHttp(
+  request: ClientRequest & { readonly http: HttpRequest },
+  result: RequestResult,
+): AuditEvent {
+  const { kind, method, http } = request;
+  const event = outcomeOf(result);
+  const path = pathText(http.path);
+  if (kind !== "write" && kind !== "read" && kind !== "watch") return { ...event, args: { path } };
+  const route = method.slice(method.indexOf(" ") + 1);
+  const change: AuditKey["op"] = http.method === "DELETE" ? "delete" : "put";
+  const op = kind === "write" ? change : kind === "read" ? "get" : "watch";
+  const index = Number(result.http?.headers["X-Etcd-Index"]);
+  const created = http.method === "POST" && route === "/v2/keys" ? createdNameOf(result.http) : undefined;
+  const key = path.slice(route.length) || "/";
+  event.keys = [{ op, key: created === undefined ? key : `${key.replace(/\/$/, "")}/${created}` }];
+  return event.result === "ok" && Number.isInteger(index) ? { ...event, index } : event;
+}
+
+function outcomeOf(result: RequestResult): AuditEvent {
+  const { http, code, message } = result;
+  if (http === undefined) return { result: "error", error: "internal error" };
+  const { status } = http;
+  if (status < 400) return { result: status < 300 ? "ok" : "redirected", status };
+  const errorCode = errorCodeOf(http);
+  const error =
+    code !== grpcCodes.ok ? message : errorCode === undefined ? `HTTP ${status}` : `error code ${errorCode}`;
+  return { result: isDeniedHttp(result) ? "denied" : "error", error, status };
+}
+
+/** Decodes the percent escapes of a path byte by byte, so that it need not be UTF-8. */
+function pathText(path: string): string {
+  const parts = path.split(/%([\da-f]{2})/i);
+  const bytes = parts.flatMap((part, at) => (at % 2 === 1 ? [Number.parseInt(part, 16)] : [...encoder.encode(part)]));
+  return keyText(Uint8Array.from(bytes));
+}
+
+function errorCodeOf(response: HttpResponse): string | undefined {
+  return /^\{"errorCode":(\d+)/.exec(startOf(response))?.[1];
+}
+
+/** Returns the name that the server chose for an in-order key. */
+function createdNameOf(response: HttpResponse | undefined): string | undefined {
+  return response && /^\{"action":"create",(?:"node":\{)?"key":"(?:[^"\\]|\\.)*\/(\d+)"/.exec(startOf(response))?.[1];
+}
+
+function startOf({ body }: HttpResponse): string {
+  if (typeof body === "string") return body.slice(0, bodyStartMax);
+  return body instanceof Uint8Array ? decoder.decode(body.subarray(0, bodyStartMax)) : "";
+}

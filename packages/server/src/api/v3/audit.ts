@@ -1,0 +1,24 @@
+/** The Audit service, an extension to etcd's API for `etcdctl history --who`. It reveals who uses the cluster, so it requires the role `root`. */
+import { type inspectpb, services } from "@etcd-ts/proto";
+import { serveUnary, type V3Router } from "./unary.ts";
+import type { V3Member } from "./v3-member.ts";
+
+/** Searches this member's audit log. `isWanted` returns false once the client has cancelled. */
+export type AuditSearch = (
+  request: inspectpb.FindChangesRequest & { isWanted(): boolean },
+) => Promise<Omit<inspectpb.FindChangesResponse, "memberId">>;
+
+/** Registers the FindChanges call. `search` is undefined if the member has no audit log. */
+export function registerAudit(
+  router: V3Router,
+  { member, search }: { readonly member: Pick<V3Member, "header">; readonly search: AuditSearch | undefined },
+): void {
+  serveUnary(router, services.Audit.FindChanges, (request, reply, call) => {
+    const { memberId } = member.header(0);
+    if (search === undefined) return reply(undefined, { searched: false, changes: [], memberId });
+    search({ ...request, isWanted: () => !call.cancelled }).then(
+      (response) => reply(undefined, { ...response, memberId }),
+      reply,
+    );
+  });
+}

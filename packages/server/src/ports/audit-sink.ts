@@ -1,0 +1,16 @@
+/** The destination of the audit log: a file, or standard output. */
+
+/** Appends lines synchronously, so that they survive a crash of the process as soon as a call returns. */
+export interface AuditSink {
+  /** Appends whole lines. What cannot be written now stays queued for `retry`. Never throws. */
+  append(lines: string): void;
+  /** Tries again to write what is queued. */
+  retry(): void;
+  /** The size of the queue; 0 if everything is written. */
+  readonly queuedBytes: number;
+  /** Why the queue could not be written. */
+  readonly failure: string | undefined;
+  /** Yields the log's files, newest first, each as pieces of whole lines. Undefined if the log cannot be read back. */
+  files(): AsyncIterable<AsyncIterable<string>> | undefined;
+  close(): void;
+}

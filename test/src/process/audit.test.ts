@@ -1,0 +1,159 @@
+/** The audit log of real processes. `AUDIT_KILLS=20` makes the run with leader changes longer. */
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { EtcdClient, services } from "@etcd-ts/client";
+import { runInProcess } from "@etcd-ts/ctl/testing";
+import { WatchCreateRequest } from "@etcd-ts/proto";
+import { type ClusterMember, eventually, ProcessCluster, ServerProcess } from "../harness/index.ts";
+import { freshDirectory } from "./etcd-process.ts";
+import { runPage } from "./run-page.ts";
+
+const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+
+interface Line extends Record<"user" | "api" | "method" | "result", string> {
+  readonly keys?: { readonly op: string; readonly key: string }[];
+  readonly revision?: number;
+}
+
+const textIn = (folder: string) =>
+  readdirSync(folder)
+    .map((name) => readFileSync(join(folder, name), "utf8"))
+    .join("");
+const linesOf = (text: string) =>
+  text
+    .split("\n")
+    .slice(0, -1)
+    .map((line) => JSON.parse(line) as Line);
+const summaryOf = ({ user, api, method, keys = [], result }: Line) =>
+  [user || "-", api, method.replace(/^.*\./, ""), ...keys.map(({ op, key }) => `${op}:${key}`), result].join(" ");
+
+async function ctl(endpoint: string, line: string): Promise<string> {
+  const { stdout, stderr } = await runInProcess({ args: ["--endpoints", endpoint, ...line.split(" ")] });
+  return Buffer.from(stdout).toString() + stderr;
+}
+
+async function start(t: TestContext, flags: readonly string[]): Promise<ServerProcess> {
+  const server = await ServerProcess.start({ binary, flags: ["--bcrypt-cost", "4", ...flags] });
+  t.after(() => server.stop());
+  return server;
+}
+
+test("every API writes its lines, with the user and without secrets", async (t) => {
+  const cwd = freshDirectory(t);
+  const { endpoint } = await start(t, ["--audit-log", join(cwd, "audit.log"), "--modules"]);
+  await runPage("audit-log.md", { cwd, env: { ETCDCTL_ENDPOINTS: endpoint } });
+  let seen = 2;
+  const newLines = () => {
+    const lines = linesOf(textIn(cwd)).slice(seen);
+    seen += lines.length;
+    return lines.map(summaryOf).filter((line) => !line.endsWith("Authenticate ok"));
+  };
+  const http = async (method: string, path: string, body: string) => {
+    const headers = { "content-type": "application/x-www-form-urlencoded", "x-etcd-dashboard": "1" };
+    await (await fetch(`http://${endpoint}${path}`, { method, headers, body })).text();
+  };
+  await http("POST", "/v3/kv/put", JSON.stringify({ key: btoa('\xff\n"\\'), value: btoa("SECRET") }));
+  await http("POST", "/dashboard/api/v3/kv/deleterange", JSON.stringify({ key: btoa("gone") }));
+  await http("PUT", "/v2/keys/caf%C3%A9", "value=SECRET");
+  await http("PUT", "/v2/keys/caf%C3%A9?prevValue=SECRET2", "value=SECRET");
+  await http("POST", "/v2/keys/queue", "value=SECRET");
+  await ctl(endpoint, "get /config/color");
+  await ctl(endpoint, "lease grant 60");
+  await http("POST", "/v3/lock/lock", JSON.stringify({ name: btoa("l") }));
+  assert.deepEqual(
+    newLines().map((line) => line.replace(/(queue|:l)\/\w+/, "$1/N")),
+    [
+      '- json KV/Put put:\\xff\\x0a"\\\\ ok',
+      "- json KV/DeleteRange delete:gone ok",
+      "- http PUT /v2/keys put:/café ok",
+      "- http PUT /v2/keys put:/café error",
+      "- http POST /v2/keys put:/queue/N ok",
+      "- grpc Lease/LeaseGrant ok",
+      "- json Lock/Lock ok",
+      "- json Lock/Lock put:l/N ok",
+    ],
+  );
+
+  for (const line of ["user add root:SECRET", "user add eve:SECRET", "auth enable"]) await ctl(endpoint, line);
+  newLines();
+  await ctl(endpoint, "--user root:SECRET put k SECRET");
+  await ctl(endpoint, "--user eve:SECRET get k");
+  await ctl(endpoint, "--user eve:WRONGSECRET get k");
+  await http("PUT", "/v2/keys/k", "value=SECRET");
+  const eve = new EtcdClient({ endpoints: endpoint, auth: { username: "eve", password: "SECRET" } });
+  const watch = eve.stream(services.Watch.Watch);
+  await watch.send({ createRequest: WatchCreateRequest.create({ key: Buffer.from("k") }) });
+  await watch[Symbol.asyncIterator]().next();
+  eve.close();
+  assert.deepEqual(newLines(), [
+    "root grpc KV/Put put:k ok",
+    "eve grpc KV/Range get:k denied",
+    "- grpc Auth/Authenticate denied",
+    "- http PUT /v2/keys put:/k denied",
+    "eve grpc Watch/Watch watch:k denied",
+  ]);
+  assert.doesNotMatch(textIn(cwd), new RegExp(`SECRET|${btoa("SECRET")}|"password"|hashed|token`));
+  assert.match(await ctl(endpoint, "--user root:SECRET history k --who"), /"SECRET"\t\S+Z\troot\t-\t127\.0\.0\.1\n$/);
+});
+
+test("standard output takes the lines, and reads have them on request", async (t) => {
+  const server = await start(t, ["--audit-log", "stdout", "--audit-log-reads"]);
+  await ctl(server.endpoint, "get k");
+  await eventually("the line is printed", async () => server.output.includes('[{"op":"get","key":"k"}]') || undefined);
+  assert.match(await ctl(server.endpoint, "history k --who"), /--who needs an audit log/);
+});
+
+test("every acknowledged write has exactly one line, while leaders are killed and files are rotated", async (t) => {
+  const folder = freshDirectory(t);
+  const cluster = new ProcessCluster({ flags: ["--audit-log-max-size", "1", "--audit-log-max-backups", "0"] });
+  t.after(() => cluster.stop());
+  const run = (member: ClusterMember) =>
+    cluster.run(member, "new", { flags: ["--audit-log", join(folder, `${member.name}.log`)] });
+  for (const name of ["m1", "m2", "m3"]) await cluster.plan(name);
+  await Promise.all(cluster.members.map(run));
+  const acknowledged = new Map<string, number>();
+  let [next, isDone] = [0, false];
+  const writers = Array.from({ length: 24 }, async (_, at) => {
+    const { client } = cluster.members[at % 3]!;
+    while (!isDone) {
+      const response = await eventually("a member responds", async () => {
+        const attempt = String(next++).padEnd(4_000, ".");
+        return { attempt, ...(await client.call("KV.Put", { key: Buffer.from(attempt) }, 2_000)) };
+      });
+      acknowledged.set(response.attempt, Number(response.header.revision));
+    }
+  });
+  const progress = (count = acknowledged.size + 400) =>
+    eventually("writes are acknowledged", async () => acknowledged.size >= count || undefined);
+  for (let kills = Number(process.env["AUDIT_KILLS"] ?? 1); kills > 0; kills--) {
+    await progress();
+    const leader = await cluster.leader();
+    await leader.process?.kill("SIGKILL");
+    await run(leader);
+  }
+  await progress();
+  isDone = true;
+  await Promise.all(writers);
+
+  const revisionsOf = new Map<string, (number | undefined)[]>();
+  for (const { keys: [{ key } = { key: "" }] = [], revision } of linesOf(textIn(folder)))
+    revisionsOf.set(key, [...(revisionsOf.get(key) ?? []), revision]);
+  for (const [key, revision] of acknowledged) assert.deepEqual(revisionsOf.get(key), [revision], key.slice(0, 20));
+  assert.ok(readdirSync(folder).length > 3, "files were rotated");
+  for (const key of [...acknowledged.keys()].slice(0, 6))
+    assert.match(await ctl(cluster.endpoints.split(",")[0]!, `history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/);
+  t.diagnostic(`${acknowledged.size} acknowledged writes`);
+});
+
+const withFullDevice = { skip: existsSync("/dev/full") ? false : "there is no /dev/full" };
+test("on a full disk no write is acknowledged, on any API, and reads continue", withFullDevice, async (t) => {
+  const { endpoint } = await start(t, ["--audit-log", "/dev/full"]);
+  const putV2 = async () => (await fetch(`http://${endpoint}/v2/keys/k?value=1`, { method: "PUT" })).text();
+  for (const output of await Promise.all([ctl(endpoint, "put first 1"), putV2()]))
+    assert.match(output, /cannot write its audit log/);
+  assert.match(await ctl(endpoint, "put second 1 --command-timeout=1s"), /request refused because/);
+  assert.equal(await ctl(endpoint, "get second"), "");
+});
