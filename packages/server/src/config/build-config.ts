@@ -7,6 +7,7 @@ import { parseGoDuration } from "../lib/go-duration.ts";
 import type { Parsed } from "../membership/index.ts";
 import { isIp, isSecure, quote } from "../membership/index.ts";
 import type { LogLevel, TlsConfig, TlsVersion } from "../ports/index.ts";
+import { readAudit } from "./audit-config.ts";
 import { parseAuthToken } from "./auth-token.ts";
 import { openSslCipherName } from "./cipher-suites.ts";
 import { compats, findCompat, isLegacy, reportedVersions } from "./compat.ts";
@@ -73,6 +74,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
       },
       log: log.value,
       tracing: tracing.value,
+      audit: readAudit(settings),
     },
   };
 }

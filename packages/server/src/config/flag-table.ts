@@ -577,6 +577,28 @@ const logging: FlagGroup = {
   ],
 };
 
+const audit: FlagGroup = {
+  title: "Audit log",
+  rows: [
+    row(
+      "audit-log",
+      "text",
+      "",
+      "File, or 'stdout', that gets one JSON line for every write, administrative call, login and denial.",
+    ),
+    row("audit-log-reads", "switch", "false", "Also write audit lines for reads and watches."),
+    row("audit-log-max-size", "uint32", "100", "Size in MiB at which the audit log is rotated; 0 disables rotation."),
+    row("audit-log-max-backups", "uint32", "10", "Number of rotated audit log files to keep; 0 keeps all."),
+    row(
+      "audit-log-on-failure",
+      "choice",
+      "refuse",
+      "While the audit log cannot be written: 'refuse' the requests that need a line, or 'continue' to serve them.",
+      { choices: ["refuse", "continue"] },
+    ),
+  ],
+};
+
 const tracing: FlagGroup = {
   title: "Distributed tracing",
   rows: [
@@ -839,6 +861,7 @@ export const flagGroups: readonly FlagGroup[] = [
   auth,
   monitoring,
   logging,
+  audit,
   tracing,
   features,
   unsafe,

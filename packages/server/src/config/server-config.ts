@@ -4,6 +4,7 @@
  */
 import type { MemberUrl } from "../membership/index.ts";
 import type { LogLevel, LogRotation, TlsConfig } from "../ports/index.ts";
+import type { AuditConfig } from "./audit-config.ts";
 import type { AuthTokenConfig } from "./auth-token.ts";
 import type { Compat } from "./compat.ts";
 import type { DiscoveryConfig } from "./discovery-config.ts";
@@ -123,6 +124,8 @@ export interface ServerConfig {
   readonly features: readonly Feature[];
   /** Where traces go; undefined where there are none. */
   readonly tracing: TracingConfig | undefined;
+  /** Undefined if there is no audit log. */
+  readonly audit: AuditConfig | undefined;
   /** Serve profiles of the process. */
   readonly enablePprof: boolean;
   /** Serve the dashboard on every client listener. */

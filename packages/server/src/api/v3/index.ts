@@ -1,3 +1,4 @@
+export type { AuditSearch } from "./audit.ts";
 export type { Caller, CallObserver } from "./caller.ts";
 export { retryDelayOf } from "./fail-call.ts";
 export { LocalCallError, LocalCalls } from "./local-calls.ts";

@@ -1,6 +1,7 @@
 /** Registers all services of the v3 API on a gRPC server. */
 
 import type { Clock, Logger, OpenDigest, Passwords, Random, TokenSigner } from "../../ports/index.ts";
+import { type AuditSearch, registerAudit } from "./audit.ts";
 import { registerAuth } from "./auth.ts";
 import { CallGate, type V3Methods } from "./call-gate.ts";
 import { type CallerTokens, KeptTokens, SignedTokens } from "./caller-tokens.ts";
@@ -42,6 +43,8 @@ export interface V3Parts {
   readonly tokens?: CallerTokens;
   /** Creates the SHA-256 digest of a snapshot. If absent, Snapshot is not registered. */
   readonly openSha256?: OpenDigest;
+  /** Searches the audit log; absent if there is none. */
+  readonly searchAudit?: AuditSearch | undefined;
   /** Receives a function that ends all long-lived streams, to be called during graceful shutdown. */
   readonly onParting?: (endStreams: () => void) => void;
 }
@@ -69,6 +72,7 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   if (openSha256 !== undefined) registerSnapshot(router, { member, reads, openSha256 });
   registerHealth(router, member.cluster.isolation);
   registerInspect(router, member);
+  registerAudit(router, { member, search: parts.searchAudit });
   registerLock(router, calls);
   registerElection(router, calls);
   return calls;

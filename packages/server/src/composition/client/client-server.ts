@@ -15,7 +15,7 @@ import {
 } from "../../api/http/index.ts";
 import { createMetricsRoutes, type OpsOptions } from "../../api/ops/index.ts";
 import { createV2Routes, RequestMeter, type V2Auth, type V2Member } from "../../api/v2/index.ts";
-import { type LoginParts, registerV3, tokensOf } from "../../api/v3/index.ts";
+import { type AuditSearch, type LoginParts, registerV3, tokensOf } from "../../api/v3/index.ts";
 import type { Dialect, ServerConfig } from "../../config/index.ts";
 import type { Member } from "../../member/index.ts";
 import type { Clock, HttpHandler, HttpRoute, Logger, Metrics, MetricsReader, PeerClient } from "../../ports/index.ts";
@@ -36,6 +36,7 @@ export interface ClientServerParts {
   readonly peers: PeerClient;
   readonly member: Member;
   readonly login: LoginParts;
+  readonly searchAudit?: AuditSearch | undefined;
   readonly v2: { readonly member: V2Member; readonly auth: V2Auth };
   /** Returns the options of the operational endpoints for a release. */
   readonly opsFor: (dialect: Dialect) => OpsOptions;
@@ -87,6 +88,7 @@ export class ClientServer {
       login,
       tokens,
       openSha256,
+      searchAudit: parts.searchAudit,
       onParting: (endStreams) => {
         this.#endStreams = endStreams;
       },

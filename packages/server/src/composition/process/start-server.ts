@@ -20,6 +20,7 @@ import { createPeerPages } from "../peer/peer-pages.ts";
 import { PeerServer, type PeerSide } from "../peer/peer-server.ts";
 import { recordLegacyMachine } from "./legacy-machine-record.ts";
 import { ListenerOpening } from "./listener-opening.ts";
+import { openAudit } from "./open-audit.ts";
 import { logServing } from "./server-log.ts";
 
 /** Configuration, dependencies and lifecycle callbacks of a server. */
@@ -80,12 +81,14 @@ const v2Line = { runningMax: 2, waitingMax: 64 };
 /** Starts a server. If a component fails to start or the member has been removed, closes everything and rejects. */
 export async function startServer(parts: ServerParts): Promise<RunningServer> {
   const { config, ports, log, metrics } = parts;
+  const audit = openAudit(config, ports);
   const signer = await openTokenSigner(config, ports);
   const peers = parts.place?.peers ?? (await PeerServer.open({ config, ...ports }));
   const passwords = new PasswordChecks(new BcryptPasswords({ cost: config.bcryptCost }));
   const options = { ...memberOptions(config), walTuning: parts.place?.walTuning ?? {} };
   const removal = new Removal(() => parts.onRemoved());
   const member = await startMemberBehind(peers, { ...parts, passwords, options, onRemoved: () => removal.happened() });
+  audit?.observe(member);
 
   const trustsCertificates = config.clientTls.clientCertAuth;
   const v2Member = createV2Member(member, { clock: ports.clock, stats: peers.stats });
@@ -94,7 +97,16 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   const opsFor = createOpsOptions({ metrics, log, enablePprof: config.enablePprof }, member);
   const login = { ...ports, passwords, signer, trustsCertificates };
   const clientPorts = { ...ports, metrics, clock: parts.place?.connectionClock ?? ports.clock };
-  const clients = new ClientServer({ config, ports: clientPorts, member, peers: peers.client, login, v2, opsFor });
+  const clients = new ClientServer({
+    config,
+    ports: clientPorts,
+    member,
+    peers: peers.client,
+    login,
+    v2,
+    opsFor,
+    searchAudit: audit?.search,
+  });
   const isReached = (id: bigint) => peers.reaches(id);
   const keeper = config.compat === "0.4" ? new MachineKeeper({ ...ports, member: v2Member, isReached }) : undefined;
   const stop = async (graceMs: number): Promise<void> => {
@@ -105,6 +117,7 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
     await clients.close(graceMs);
     await member.stop();
     await peers.close();
+    audit?.close();
     log.info("closed etcd server", identity);
   };
   const listeners = new ListenerOpening(member, clients);
