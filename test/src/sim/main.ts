@@ -1,10 +1,12 @@
 /**
  * `npm run sim -- --seed N [--seeds COUNT] [--seconds S] [--hosts M] [--all]`: runs schedules from one seed on, and
  * stops at the first that fails, with the command that repeats it and its steps, as few as were found to be enough. With
- * `--all` it goes on, and names each that fails with its first complaint.
+ * `--all` it goes on, and names each that fails with its first complaint. With `--quotas` it runs the schedules of
+ * `quota-simulation.ts` instead.
  */
 import { numberOption, parseOptions } from "../harness/index.ts";
 import { createPlan, type PlanOptions } from "./create-plan.ts";
+import { runQuotaSeeds } from "./quota-simulation.ts";
 import { runSeeds } from "./run-seeds.ts";
 import { describeStep, shrink } from "./shrink.ts";
 import { type Report, SimulationThread } from "./simulation-thread.ts";
@@ -17,11 +19,12 @@ const complaintLengthMax = 600;
 
 /** Runs what the arguments ask for; answers the exit code. */
 export async function main(args: readonly string[], print: (line: string) => void): Promise<number> {
-  const options = parseOptions(args, ["seed", "seeds", "seconds", "hosts", "all"]);
+  const options = parseOptions(args, ["seed", "seeds", "seconds", "hosts", "all", "quotas"]);
   const seed = numberOption(options, "seed", 1);
   const seeds = numberOption(options, "seeds", 1);
   const seconds = numberOption(options, "seconds", 30);
   const hosts = numberOption(options, "hosts", 0);
+  if (options["quotas"] === true) return runQuotaSeeds({ seed, seeds, seconds }, print);
   if (seeds === 1) return runOne({ seed, seconds, hosts }, print);
   const begunMs = performance.now();
   const goesOn = options["all"] === true;

@@ -323,7 +323,16 @@ function logOf(step: number, { key, end, prevKv, filters }: WatchSpec): WatchLog
   return { step, key, end, prevKv, filters, told: [] };
 }
 
-function memberOptions({ bootstrapMembers, snapshotCount, tickAdvance, preVote }: Plan, index: number): MemberOptions {
+/** Returns the settings of a host's member. */
+export function memberOptions(
+  {
+    bootstrapMembers,
+    snapshotCount,
+    tickAdvance,
+    preVote,
+  }: Pick<Plan, "bootstrapMembers" | "snapshotCount" | "tickAdvance" | "preVote">,
+  index: number,
+): MemberOptions {
   const names = Array.from({ length: bootstrapMembers }, (_, one) => `m${one}=${Network.urlOf(one)}`);
   return {
     name: `m${index}`,

@@ -40,6 +40,11 @@ export interface Exporting extends Directory {
 export interface Exported {
   readonly path: string;
   readonly clusterVersion: string | undefined;
+  /** What Go etcd does not have, and was left out. */
+  readonly dropped: {
+    readonly quotas: readonly { readonly prefix: Uint8Array }[];
+    readonly rateLimits: readonly { readonly name: string }[];
+  };
 }
 
 /** Reads database files, and makes and tidies data directories. */

@@ -1,8 +1,10 @@
 /** `etcdutl snapshot`, `hashkv`, `defrag`, `export`, `backup` and `migrate`. */
+
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { formatBytes } from "../print/index.ts";
 import { hashKeys, isDamage, readingDatabase, statusOf } from "./database-file.ts";
+import { describeDropped } from "./describe-dropped.ts";
 import { verifyChecksum, verifyForRestore } from "./snapshot-checksum.ts";
 import type { UtlSession } from "./utl-session.ts";
 
@@ -186,7 +188,8 @@ export const exportCommand: Command<UtlSession> = {
   short: "Converts the data directory of a stopped member for use by Go etcd",
   long: `Writes the store of a stopped member as Go etcd's bbolt database, member/snap/db.
 
-Go etcd can then run as this member: start the release that matches the cluster version, with the same flags.`,
+Go etcd can then run as this member: start the release that matches the cluster version, with the same flags.
+Quotas and rate limits are dropped, and listed.`,
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
     { name: "wal-dir", kind: "string", preset: "", usage: "Path to the WAL directory (use --data-dir if none given)" },
@@ -202,11 +205,14 @@ Go etcd can then run as this member: start the release that matches the cluster 
     const dataDir = flags.text("data-dir");
     await checkDirectory(session, dataDir);
     const exporting = { dataDir, walDir: flags.text("wal-dir") || undefined, dropsV2: flags.isOn("drop-v2") };
-    const { path, clusterVersion } = await files.exportStore(exporting, flags.durationMs("timeout")).catch((error) => {
-      throw failed(error);
-    });
+    const { path, clusterVersion, dropped } = await files
+      .exportStore(exporting, flags.durationMs("timeout"))
+      .catch((error) => {
+        throw failed(error);
+      });
     const release = clusterVersion === undefined ? "etcd" : `etcd ${clusterVersion.replace(/\.0$/, "")}`;
     shell.err(`exported the store to ${path}, for ${release}\n`);
+    shell.err(describeDropped(dropped));
   },
 };
 

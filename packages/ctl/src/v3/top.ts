@@ -1,5 +1,5 @@
 /**
- * `etcdctl top`: request rates per member, and keys, watchers and writes per key prefix, refreshed every few seconds.
+ * `etcdctl top`: request rates per member and per client, and keys, watchers and writes per key prefix, refreshed every few seconds.
  * It is more than etcd's own etcdctl can.
  */
 import { services } from "@etcd-ts/client";
@@ -8,6 +8,7 @@ import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { formatTable } from "../print/index.ts";
 import { bytesOf, goQuote, joinBytes, prefixEnd, textOf } from "../text/index.ts";
+import { clientTable, readClientReports } from "./busiest-clients.ts";
 import { helpTitles } from "./help-titles.ts";
 import { type MemberFigures, readMemberFigures } from "./member-figures.ts";
 import { ResumedWatch } from "./resumed-watch.ts";
@@ -35,9 +36,12 @@ interface Part {
 /** Describes `etcdctl top` and runs it. */
 export const topCommand: Command<Session> = {
   use: "top [options] [prefix]",
-  short: "Shows live requests, keys and writes by prefix",
+  short: "Shows live requests by member and client, and keys and writes by prefix",
   long: `Shows the members' request rates and, for each key prefix, the number of keys, the number of watchers and the write rate.
-Request rates come from /metrics; a member that does not serve metrics at its endpoint is omitted.`,
+Request rates come from /metrics; a member that does not serve metrics at its endpoint is omitted.
+
+The busiest users, certificates and addresses of the last ten seconds are summed over all members of the cluster. They are
+shown only to the role root.`,
   isWhole: true,
   group: helpTitles.utility,
   flags: [
@@ -48,6 +52,12 @@ Request rates come from /metrics; a member that does not serve metrics at its en
       kind: "int",
       preset: "0",
       usage: "Maximum number of prefixes to show (if 0, as many as fit in the terminal)",
+    },
+    {
+      name: "clients",
+      kind: "uint",
+      preset: "5",
+      usage: "Maximum number of users, of certificates and of addresses to show",
     },
     { name: "once", kind: "bool", preset: "false", usage: "Print one sample and exit" },
   ],
@@ -64,14 +74,19 @@ Request rates come from /metrics; a member that does not serve metrics at its en
       failure = session.failure(error);
     });
     const isOnce = flags.isOn("once");
-    const rowsMax =
-      flags.number("rows") || (shell.isTerminal && !isOnce ? Math.max(1, shell.size.rows - 12) : prefixesMax);
     let before = await readMemberFigures(session);
     for (;;) {
       await shell.sleep(intervalMs);
-      const [after, watched] = await Promise.all([readMemberFigures(session), readWatchedKeys(session)]);
+      const [after, watched, clients] = await Promise.all([
+        readMemberFigures(session),
+        readWatchedKeys(session),
+        readClientReports(session),
+      ]);
       if (failure !== undefined) throw failure;
-      const screen = `${memberTable({ before, after, intervalMs })}${space.table({ intervalMs, rowsMax, watched })}`;
+      const head = memberTable({ before, after, intervalMs }) + clientTable(clients, flags.number("clients"));
+      const rowsLeft = shell.isTerminal && !isOnce ? shell.size.rows - head.split("\n").length - 5 : prefixesMax;
+      const screen =
+        head + space.table({ intervalMs, rowsMax: flags.number("rows") || Math.max(1, rowsLeft), watched });
       shell.out(`${shell.isTerminal && !isOnce ? "\u001b[H\u001b[2J" : ""}${screen}`);
       if (isOnce) return;
       before = after;

@@ -6,6 +6,7 @@ export * as inspectpb from "./inspectpb.ts";
 export * as leasepb from "./leasepb.ts";
 export * as membershippb from "./membershippb.ts";
 export * as mvccpb from "./mvccpb.ts";
+export * as quotapb from "./quotapb.ts";
 export * as raftpb from "./raftpb.ts";
 export * as raw from "./raw.ts";
 export * as snappb from "./snappb.ts";

@@ -7,6 +7,7 @@ import * as inspectpb from "./inspectpb.ts";
 import * as leasepb from "./leasepb.ts";
 import * as membershippb from "./membershippb.ts";
 import * as mvccpb from "./mvccpb.ts";
+import * as quotapb from "./quotapb.ts";
 import * as raftpb from "./raftpb.ts";
 import * as snappb from "./snappb.ts";
 import * as v3electionpb from "./v3electionpb.ts";
@@ -146,6 +147,21 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   membershippb.DowngradeInfoSetRequest,
   mvccpb.KeyValue,
   mvccpb.Event,
+  quotapb.UsageRequest,
+  quotapb.PrefixUsage,
+  quotapb.UsageResponse,
+  quotapb.ClientsRequest,
+  quotapb.ClientActivity,
+  quotapb.ClientsResponse,
+  quotapb.PrefixQuota,
+  quotapb.RateLimit,
+  quotapb.ListRequest,
+  quotapb.QuotaListResponse,
+  quotapb.RateLimitListResponse,
+  quotapb.QuotaDeleteRequest,
+  quotapb.RateLimitDeleteRequest,
+  quotapb.DeleteResponse,
+  quotapb.QuotaChange,
   raftpb.Entry,
   raftpb.ConfState,
   raftpb.SnapshotMetadata,

@@ -3,6 +3,7 @@ import type { MethodInfo } from "../codec/index.ts";
 import * as etcdserverpb from "./etcdserverpb.ts";
 import * as healthpb from "./healthpb.ts";
 import * as inspectpb from "./inspectpb.ts";
+import * as quotapb from "./quotapb.ts";
 import * as v3electionpb from "./v3electionpb.ts";
 import * as v3lockpb from "./v3lockpb.ts";
 
@@ -81,6 +82,17 @@ export const services = {
   /** etcdts.Inspect */
   Inspect: {
     Watched: { path: "/etcdts.Inspect/Watched", request: inspectpb.WatchedKeysRequest, response: inspectpb.WatchedKeysResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<inspectpb.WatchedKeysRequest, inspectpb.WatchedKeysResponse>,
+  },
+  /** quotapb.Quota */
+  Quota: {
+    Usage: { path: "/quotapb.Quota/Usage", request: quotapb.UsageRequest, response: quotapb.UsageResponse, kind: "unary", gatewayPaths: ["/v3/usage"] } as const satisfies MethodInfo<quotapb.UsageRequest, quotapb.UsageResponse>,
+    Clients: { path: "/quotapb.Quota/Clients", request: quotapb.ClientsRequest, response: quotapb.ClientsResponse, kind: "unary", gatewayPaths: ["/v3/usage/clients"] } as const satisfies MethodInfo<quotapb.ClientsRequest, quotapb.ClientsResponse>,
+    QuotaSet: { path: "/quotapb.Quota/QuotaSet", request: quotapb.PrefixQuota, response: quotapb.QuotaListResponse, kind: "unary", gatewayPaths: ["/v3/quota/set"] } as const satisfies MethodInfo<quotapb.PrefixQuota, quotapb.QuotaListResponse>,
+    QuotaDelete: { path: "/quotapb.Quota/QuotaDelete", request: quotapb.QuotaDeleteRequest, response: quotapb.DeleteResponse, kind: "unary", gatewayPaths: ["/v3/quota/delete"] } as const satisfies MethodInfo<quotapb.QuotaDeleteRequest, quotapb.DeleteResponse>,
+    QuotaList: { path: "/quotapb.Quota/QuotaList", request: quotapb.ListRequest, response: quotapb.QuotaListResponse, kind: "unary", gatewayPaths: ["/v3/quota/list"] } as const satisfies MethodInfo<quotapb.ListRequest, quotapb.QuotaListResponse>,
+    RateLimitSet: { path: "/quotapb.Quota/RateLimitSet", request: quotapb.RateLimit, response: quotapb.RateLimitListResponse, kind: "unary", gatewayPaths: ["/v3/rate-limit/set"] } as const satisfies MethodInfo<quotapb.RateLimit, quotapb.RateLimitListResponse>,
+    RateLimitDelete: { path: "/quotapb.Quota/RateLimitDelete", request: quotapb.RateLimitDeleteRequest, response: quotapb.DeleteResponse, kind: "unary", gatewayPaths: ["/v3/rate-limit/delete"] } as const satisfies MethodInfo<quotapb.RateLimitDeleteRequest, quotapb.DeleteResponse>,
+    RateLimitList: { path: "/quotapb.Quota/RateLimitList", request: quotapb.ListRequest, response: quotapb.RateLimitListResponse, kind: "unary", gatewayPaths: ["/v3/rate-limit/list"] } as const satisfies MethodInfo<quotapb.ListRequest, quotapb.RateLimitListResponse>,
   },
   /** v3electionpb.Election */
   Election: {

@@ -22,7 +22,9 @@ import {
   LeaseRevokeRequest,
   membershippb,
   PutRequest,
+  quotapb,
   type Request,
+  type RequestOp,
   type ResponseHeader,
   TxnRequest,
 } from "@etcd-ts/proto";
@@ -35,6 +37,7 @@ import type { Applied, Failure, MvccStore } from "../mvcc/index.ts";
 import { applyDeleteRange, applyPut, applyTxn, intervalOf, isFailure } from "../mvcc/index.ts";
 import type { WatchHub } from "../mvcc/watch/index.ts";
 import type { Logger } from "../ports/index.ts";
+import type { QuotaStore } from "../quota/index.ts";
 import type { V2Store } from "../v2/index.ts";
 import type { AppliedResponses, Outcome, RequestField } from "./applied-request.ts";
 import { createAuthAppliers, type EntryOrigin } from "./auth-machine.ts";
@@ -53,6 +56,7 @@ export interface StateMachineParts {
   readonly membership: Membership;
   readonly v2: V2Store;
   readonly auth: Auth;
+  readonly quotas: QuotaStore;
   readonly log: Logger;
   /** Receives the events of every write, in order, before the next entry is applied. */
   readonly watchHub: Pick<WatchHub, "notify">;
@@ -87,6 +91,10 @@ export class StateMachine {
       ...this.#createClusterAppliers(),
       ...createAuthAppliers(parts.auth, { log: parts.log, header: () => this.#header() }),
     };
+    this.extend("quota", (payload, by) => {
+      this.#mustBeAllowed("shrinks", parts.auth.authoriser.refusalUnlessRoot(by));
+      parts.quotas.apply(quotapb.QuotaChange.decode(payload));
+    });
   }
 
   /** Registers the applier of a kind of entry that only etcd-ts knows. Call it before any entry is applied. */
@@ -155,13 +163,17 @@ export class StateMachine {
 
   /** Creates the appliers of requests for keys and leases. */
   #createKeyAppliers(): Pick<Appliers, KeyField> {
-    const { store, lessor, auth, watchHub } = this.#parts;
+    const { store, lessor, auth, quotas, watchHub } = this.#parts;
     const { authoriser } = auth;
     const leases = { leases: lessor };
+    const checkOperations = (operations: readonly RequestOp[]) =>
+      reject(quotas.prefixes.refusalOfOperations(operations));
+    const withQuotas = { ...leases, checkOperations };
     return {
       put: (raw, by) => {
         const request = PutRequest.decode(raw);
         this.#mustBeAllowed("grows", authoriser.refusalOfPut(by, request));
+        reject(quotas.prefixes.refusalOfPut(request));
         return this.#written(applyPut(store, request, leases));
       },
       deleteRange: (raw, by) => {
@@ -172,7 +184,7 @@ export class StateMachine {
       txn: (raw, by) => {
         const request = TxnRequest.decode(raw);
         this.#mustBeAllowed(txnGrowth(request), authoriser.refusalOfTxn(by, request));
-        return this.#written(applyTxn(store, request, leases));
+        return this.#written(applyTxn(store, request, quotas.prefixes.size > 0 ? withQuotas : leases));
       },
       compaction: (raw) => {
         const { revision } = CompactionRequest.decode(raw);
@@ -249,14 +261,17 @@ export class StateMachine {
 
   /** Throws if an active alarm forbids the request, or if `refusal` reports that authorization failed. */
   #mustBeAllowed(growth: Growth, refusal?: AuthRefusal): void {
-    const byAlarm = refusalByAlarm(this.#parts.alarms, growth);
-    if (byAlarm !== undefined) throw byAlarm;
+    reject(refusalByAlarm(this.#parts.alarms, growth));
     if (refusal !== undefined) throw etcdError(refusal);
   }
 
   #header(): ResponseHeader {
     return { clusterId: 0n, memberId: 0n, revision: this.#parts.store.currentRevision, raftTerm: 0 };
   }
+}
+
+function reject(error: EtcdError | undefined): void {
+  if (error !== undefined) throw error;
 }
 
 function readOrRefuse(data: Uint8Array, known: KnownRequests | undefined): LogRequest {

@@ -155,7 +155,7 @@ export class Peer {
     const release = this.#release.connected;
     const unsupported = unsupportedExtensionIn(message.entries, release?.extensions ?? []);
     if (unsupported !== undefined) {
-      if (release !== undefined) this.#warnOfWithholding(unsupported);
+      if (release !== undefined) this.#reportUnsupported(unsupported);
       return undefined;
     }
     const isFirstRelease = release?.isFirstRelease === true;
@@ -166,6 +166,14 @@ export class Peer {
     if (entries === message.entries) return message;
     if (entries === undefined && isFirstRelease) this.#warnOfWithholding("auth or downgrade");
     return entries && { ...message, entries };
+  }
+
+  #reportUnsupported(kind: string): void {
+    const { clock, receiver, remote } = this.#parts;
+    this.#warnOfWithholding(kind);
+    clock.endOfTurn(() => {
+      if (!this.#stopped) receiver.onUnsupported?.(remote, kind);
+    });
   }
 
   #warnOfWithholding(kind: string): void {

@@ -5,12 +5,13 @@ import type { HttpRequest } from "../../ports/index.ts";
 import { messageFromJson } from "./json-reader.ts";
 import { jsonValues } from "./json-values.ts";
 
-const { Auth, Cluster, Election, Health, KV, Lease, Maintenance, Watch } = services;
+const { Auth, Cluster, Election, Health, KV, Lease, Maintenance, Quota, Watch } = services;
 /** Methods that change nothing, whatever is asked; a login makes a token and nothing else. */
 const readers: readonly { readonly gatewayPaths: readonly string[] }[] = [
   ...[KV.Range, KV.RangeStream, Watch.Watch, Lease.LeaseTimeToLive, Lease.LeaseLeases, Cluster.MemberList],
   ...[Maintenance.Status, Maintenance.Hash, Maintenance.HashKV, Maintenance.Snapshot],
   ...[Auth.Authenticate, Auth.AuthStatus, Auth.UserGet, Auth.UserList, Auth.RoleGet, Auth.RoleList],
+  ...[Quota.Usage, Quota.Clients, Quota.QuotaList, Quota.RateLimitList],
   ...[Election.Leader, Election.Observe, ...Object.values(Health)],
 ];
 const readerPaths = new Set(readers.flatMap(({ gatewayPaths }) => gatewayPaths));

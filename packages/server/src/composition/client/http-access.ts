@@ -65,7 +65,12 @@ export class HttpAccess {
   protect(handler: HttpHandler, routes: GatedRoutes): HttpHandler {
     const { config, member } = this.#parts;
     const gated = config.unsafeAuthV3Only ? handler : this.#gate.protect(handler, routes);
-    return withAdmission(gated, { admission: member.admission, rules: routes.rules, userOf: this.#userOf });
+    return withAdmission(gated, {
+      admission: member.admission,
+      watches: member.traffic.watches,
+      rules: routes.rules,
+      userOf: this.#userOf,
+    });
   }
 
   /** Calls `run` whenever v3 authentication is enabled and thereby closes a v2 API that was open. */

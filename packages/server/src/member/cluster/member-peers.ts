@@ -10,6 +10,7 @@ import type { RaftControl } from "../raft/raft-control.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { answerSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
 import { answerPeer, type PeerAnswerParts } from "./peer-requests.ts";
+import type { QuotaFence } from "./quota-fence.ts";
 
 /** Dependencies of `MemberPeers`: the peer network, and the components that handle incoming traffic. */
 export interface MemberPeersParts extends PeerAnswerParts {
@@ -19,6 +20,7 @@ export interface MemberPeersParts extends PeerAnswerParts {
   readonly raft: Pick<RaftControl, "step" | "reportUnreachable" | "reportSnapshot">;
   readonly snapshots: Pick<SnapshotExchange, "receive" | "sent" | "send" | "isSendingTo">;
   readonly earlyElection: Pick<EarlyElection, "gone">;
+  readonly fence: Pick<QuotaFence, "filter" | "paused">;
   /** Called when a peer reports that this member was removed. */
   onRemoved(): void;
 }
@@ -45,7 +47,7 @@ export class MemberPeers implements PeerReceiver {
   }
 
   onMessages(messages: readonly Message[]): void {
-    this.#parts.raft.step(messages);
+    this.#parts.raft.step(this.#parts.fence.filter(messages));
   }
 
   onSnapshot(
@@ -58,6 +60,10 @@ export class MemberPeers implements PeerReceiver {
 
   onUnreachable(id: bigint): void {
     this.#parts.raft.reportUnreachable(id);
+  }
+
+  onUnsupported(id: bigint, kind: string): void {
+    if (kind === "quota") this.#parts.fence.paused(id);
   }
 
   onGone(id: bigint): void {

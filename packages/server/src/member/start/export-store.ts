@@ -12,13 +12,14 @@
  * step loses data, and this server can be restarted on the directory instead.
  */
 import { type Entry, EntryType } from "@etcd-ts/raft";
-import { entriesForRelease, isV2Change } from "../../apply/index.ts";
+import { entriesForRelease, isV2Change, unsupportedExtensionIn } from "../../apply/index.ts";
 import { storageVersionOf, writeDatabase } from "../../bolt/index.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { ended } from "../../lib/ended.ts";
 import { Membership } from "../../membership/index.ts";
 import { readAppliedIndex, readAppliedTerm } from "../../mvcc/index.ts";
 import type { Backend, BackendView } from "../../ports/index.ts";
+import { type QuotaRules, readQuotaRules } from "../../quota/index.ts";
 import { namespaces, storedSnapshotPieces, V2Store } from "../../v2/index.ts";
 import { SnapshotFiles, Wal, type WalBatch } from "../../wal/index.ts";
 import { type MemberOptions, memberPaths } from "../member-options.ts";
@@ -35,6 +36,8 @@ export interface ExportOptions extends Pick<MemberOptions, "dataDir" | "walDir">
 export interface ExportedStore {
   readonly path: string;
   readonly clusterVersion: string | undefined;
+  /** The quotas and rate limits that were left out, because Go etcd has neither. */
+  readonly dropped: QuotaRules;
 }
 
 /** The first etcd release without v2 keys. It and later releases exit if they find any. */
@@ -67,10 +70,11 @@ export async function exportStore(
       const reason = `the store contains v2 keys, which etcd ${major}.${minor} does not support`;
       throw new Error(`${reason}: delete them first, or omit them with --drop-v2`);
     }
-    await shortenLog(ports, { options, view, release, guardsV2 });
+    const dropped = readQuotaRules(backend);
+    await shortenLog(ports, { options, view, release, guardsV2, hasQuotas: dropped.quotas.length > 0 });
     const path = `${memberPaths(options).snapshots}/db`;
-    await replaceDatabase(ports, path, { view, storageVersion: storageVersionOf(clusterVersion) });
-    return { path, clusterVersion };
+    await replaceDatabase(ports, path, { view, storageVersion: storageVersionOf(clusterVersion), dropsQuotas: true });
+    return { path, clusterVersion, dropped };
   } finally {
     view.close();
   }
@@ -82,10 +86,15 @@ interface LogReader {
   readonly release: string;
   /** Whether to fail instead of dropping v2 data. */
   readonly guardsV2: boolean;
+  /** Whether entries after the store's index may hold writes that a quota rejects, and Go etcd would apply. */
+  readonly hasQuotas: boolean;
 }
 
 /** Snapshots the log at the store's applied index, and rewrites the later entries for the target release. */
-async function shortenLog(ports: StoragePorts, { options, view, release, guardsV2 }: LogReader): Promise<void> {
+async function shortenLog(
+  ports: StoragePorts,
+  { options, view, release, guardsV2, hasQuotas }: LogReader,
+): Promise<void> {
   const { wal: dir, snapshots } = memberPaths(options);
   const [index, term, confState] = [readAppliedIndex(view), readAppliedTerm(view), readConfState(view)];
   const files = new SnapshotFiles(ports, { dir: snapshots });
@@ -97,7 +106,8 @@ async function shortenLog(ports: StoragePorts, { options, view, release, guardsV
   try {
     const rest = entries.slice(index - start.index);
     const isWhole = index >= start.index && index <= start.index + entries.length && confState !== undefined;
-    if (!isWhole || (guardsV2 && rest.some(changesV2))) {
+    const needsThisServer = (hasQuotas && rest.length > 0) || unsupportedExtensionIn(rest, []) !== undefined;
+    if (!isWhole || needsThisServer || (guardsV2 && rest.some(changesV2))) {
       throw new Error(
         "the store is behind the WAL: start the member, wait until it serves clients, stop it, and export again",
       );

@@ -239,7 +239,9 @@ interface Replayed {
 async function* contentOf(database: BoltFile, { backend, applied }: Replayed): AsyncGenerator<PairSlice> {
   const { cluster, members, membersRemoved, meta, v2 } = buckets;
   for (const bucket of [cluster, members, membersRemoved, meta, v2]) yield* slicesIn(backend, bucket);
-  for await (const slice of readDatabase(database).slices) if (slice.bucket !== cluster) yield slice;
+  // Term 1 precedes every election: the directory was restored from a snapshot, and has never run.
+  const content = readDatabase(database, { dropsQuotas: applied.term > 1 });
+  for await (const slice of content.slices) if (slice.bucket !== cluster) yield slice;
   yield* sliced(appliedPairs(applied));
 }
 

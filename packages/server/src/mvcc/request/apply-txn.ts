@@ -12,14 +12,20 @@ import { type Applied, type ApplyContext, revisionHeader } from "./applied.ts";
 import { writeDeleteRange } from "./apply-delete-range.ts";
 import { refusedPut, writePut } from "./apply-put.ts";
 import { rangeResponse } from "./range-response.ts";
-import { findOnPath, refusedRange, type TxnPath, takePath } from "./txn-path.ts";
+import { findOnPath, operationsOn, refusedRange, type TxnPath, takePath } from "./txn-path.ts";
 import { answerBytesMax } from "./txn-reading.ts";
+
+/** The context of a transaction. */
+export interface TxnContext extends ApplyContext {
+  /** Called before a valid transaction changes anything, with the operations that it will run, in order. Throws to reject it. */
+  readonly checkOperations?: (operations: readonly RequestOp[]) => void;
+}
 
 /** Applies a transaction, or returns why it cannot be done. */
 export function applyTxn(
   store: MvccStore,
   request: TxnRequest,
-  ctx: ApplyContext,
+  ctx: TxnContext,
 ): Applied<raw.TxnResponseRaw> | Failure {
   const tally = store.tally();
   const path = takePath(store, request, tally);
@@ -30,6 +36,7 @@ export function applyTxn(
     }) ?? findOnPath(path, ({ requestRange }) => requestRange && refusedRange(store, requestRange));
   tally.end();
   if (refused !== undefined) return refused;
+  ctx.checkOperations?.(operationsOn(path));
   const answer = new TxnAnswer(store, ctx.answerBytesMax ?? answerBytesMax);
   let responses: Uint8Array[] = [];
   const changes = store.write(ctx.leases, (txn) => {

@@ -39,6 +39,13 @@ export function findOnPath<T>(path: TxnPath, judge: (operation: RequestOp) => T 
   return undefined;
 }
 
+/** Returns the operations that will be done, in order, with those of nested transactions in their place. */
+export function operationsOn(path: TxnPath): RequestOp[] {
+  const operations: RequestOp[] = [];
+  findOnPath(path, (operation) => void operations.push(operation));
+  return operations;
+}
+
 /** Returns why a range of a transaction cannot be read, `undefined` when it can. */
 export function refusedRange(store: MvccStore, { revision }: RangeRequest): Failure | undefined {
   if (revision > store.currentRevision) return failure("futureRevision");

@@ -1,0 +1,124 @@
+/** Usage reports, quotas and rate limits. Their JSON has every field, and shows prefixes as text. */
+import { quotapb } from "@etcd-ts/proto";
+import { goQuote, isUtf8, textOf } from "../text/index.ts";
+import { formatTable, type Rows } from "./format-table.ts";
+import { toBase64 } from "./message-json.ts";
+import type { View } from "./view.ts";
+
+const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+
+/** Returns a size in binary units, with one decimal where it matters: `512 B`, `1.5 KiB`, `100 MiB`. */
+export function formatSize(bytes: number): string {
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${Number((bytes / 1024 ** power).toFixed(1))} ${units[power]}`;
+}
+
+/** Returns a name with control characters and invalid UTF-8 escaped. */
+export function printable(name: string): string {
+  return name === "" ? '""' : goQuote(name).slice(1, -1);
+}
+
+/** Shows the directories, largest first, and then the total. */
+export function usageView(response: quotapb.UsageResponse): View {
+  const { header, total = quotapb.PrefixUsage.create(), rows, omitted } = response;
+  const cells = ({ keys, liveBytes, historyBytes }: quotapb.PrefixUsage) => [
+    String(keys),
+    formatSize(liveBytes),
+    formatSize(historyBytes),
+  ];
+  const table = (): Rows => ({
+    titles: ["prefix", "keys", "live bytes", "history bytes"],
+    rows: [
+      ...rows.map((row) => [printable(textOf(row.prefix)), ...cells(row)]),
+      [total.prefix.length === 0 ? "total" : `total of ${printable(textOf(total.prefix))}`, ...cells(total)],
+    ],
+  });
+  const jsonOf = ({ prefix, keys, liveBytes, historyBytes }: quotapb.PrefixUsage) => ({
+    ...prefixJson(prefix),
+    keys,
+    live_bytes: liveBytes,
+    history_bytes: historyBytes,
+  });
+  return {
+    simple: () => [formatTable(table()), omitted > 0 ? `${omitted} smaller prefixes are not shown; see --limit\n` : ""],
+    table,
+    json: () =>
+      JSON.stringify({ revision: header?.revision, total: jsonOf(total), prefixes: rows.map(jsonOf), omitted }),
+    protobuf: () => quotapb.UsageResponse.encode(response),
+  };
+}
+
+/** Shows quotas with their use. */
+export function quotaListView(response: quotapb.QuotaListResponse): View {
+  const { quotas } = response;
+  const table = (): Rows => ({
+    titles: ["prefix", "bytes", "max bytes", "keys", "max keys"],
+    rows: quotas.map(({ prefix, usedBytes, maxBytes, usedKeys, maxKeys }) => [
+      printable(textOf(prefix)),
+      formatSize(usedBytes),
+      limitText(maxBytes, formatSize),
+      String(usedKeys),
+      limitText(maxKeys),
+    ]),
+  });
+  const jsonOf = ({ prefix, maxBytes, maxKeys, usedBytes, usedKeys }: quotapb.PrefixQuota) => ({
+    ...prefixJson(prefix),
+    max_bytes: maxBytes,
+    max_keys: maxKeys,
+    used_bytes: usedBytes,
+    used_keys: usedKeys,
+  });
+  return {
+    simple: () => (quotas.length === 0 ? [] : [formatTable(table())]),
+    table,
+    json: () => JSON.stringify({ quotas: quotas.map(jsonOf) }),
+    protobuf: () => quotapb.QuotaListResponse.encode(response),
+  };
+}
+
+/** Shows rate limits. */
+export function rateLimitListView(response: quotapb.RateLimitListResponse): View {
+  const { limits } = response;
+  const table = (): Rows => ({
+    titles: ["name", "writes/s", "reads/s", "read bytes/s", "watches"],
+    rows: limits.map(({ name, writes, reads, readBytes, watches }) => [
+      printable(name),
+      limitText(writes),
+      limitText(reads),
+      limitText(readBytes, formatSize),
+      limitText(watches),
+    ]),
+  });
+  const jsonOf = ({ name, writes, reads, readBytes, watches }: quotapb.RateLimit) => ({
+    name,
+    writes,
+    reads,
+    read_bytes: readBytes,
+    watches,
+  });
+  return {
+    simple: () => (limits.length === 0 ? [] : [formatTable(table())]),
+    table,
+    json: () => JSON.stringify({ limits: limits.map(jsonOf) }),
+    protobuf: () => quotapb.RateLimitListResponse.encode(response),
+  };
+}
+
+/** Shows that a quota or rate limit was deleted. */
+export function deletedView(message: string, response: quotapb.DeleteResponse): View {
+  return {
+    simple: () => [`${message}\n`],
+    json: () => JSON.stringify({ deleted: 1 }),
+    protobuf: () => quotapb.DeleteResponse.encode(response),
+  };
+}
+
+function limitText(limit: number, format: (limit: number) => string = String): string {
+  return limit === 0 ? "unlimited" : format(limit);
+}
+
+/** A prefix that is not UTF-8 is escaped, and also given exactly, in base64. */
+function prefixJson(prefix: Uint8Array): { prefix: string; prefix_base64?: string } {
+  const text = textOf(prefix);
+  return isUtf8(text) ? { prefix: text } : { prefix: printable(text), prefix_base64: toBase64(prefix) };
+}

@@ -1,0 +1,79 @@
+/** The table of `etcdctl top` that shows the busiest users, certificates and addresses, summed over all members. */
+import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
+import type { quotapb } from "@etcd-ts/proto";
+import { formatSize, formatTable, printable } from "../print/index.ts";
+import type { Session } from "./session.ts";
+
+/** A member that is down must not stall the screen. */
+const timeoutMs = 2_000;
+const rateFields = ["writes", "reads", "writeBytes", "readBytes", "rejected"] as const;
+const types: Readonly<Record<string, string>> = { user: "user", cn: "certificate", addr: "address" };
+
+/** The reports of the members that responded, and the names of the others. */
+export interface ClientReports {
+  readonly reports: readonly quotapb.ClientsResponse[];
+  readonly missing: readonly string[];
+}
+
+/** Asks every member of the cluster, whether or not it is among the endpoints. Never rejects. */
+export async function readClientReports(session: Session): Promise<ClientReports> {
+  const client = await session.client();
+  const { endpoints } = await session.cluster();
+  const listed = client.call(services.Cluster.MemberList, {}, { timeoutMs }).catch(() => ({ members: [] }));
+  // The endpoints come first: from here, they may be reachable where the advertised URLs are not.
+  const direct = await Promise.all(endpoints.map((endpoint) => ask(client, [endpoint])));
+  const reports = new Map(direct.flatMap((one) => (one === undefined ? [] : [[one.header?.memberId, one] as const])));
+  if (reports.size === 0) return { reports: [], missing: [] };
+  const others = (await listed).members.filter(({ id, isLearner }) => !reports.has(id) && !isLearner);
+  for (const one of await Promise.all(others.map(({ clientUrls }) => ask(client, clientUrls))))
+    if (one !== undefined) reports.set(one.header?.memberId, one);
+  const missing = others.filter(({ id }) => !reports.has(id)).map(({ id, name }) => name || id.toString(16));
+  return { reports: [...reports.values()], missing };
+}
+
+async function ask(client: EtcdClient, urls: readonly string[]): Promise<quotapb.ClientsResponse | undefined> {
+  for (const endpoint of urls) {
+    try {
+      return await client.call(services.Quota.Clients, {}, { timeoutMs, endpoint });
+    } catch (error) {
+      if (error instanceof EtcdError && error.code === "unimplemented") return undefined;
+    }
+  }
+  return undefined;
+}
+
+/** Returns the table, with at most `rowsMax` users, as many certificates and as many addresses; empty without any. */
+export function clientTable({ reports, missing }: ClientReports, rowsMax: number): string {
+  const rates = new Map<string, quotapb.ClientActivity>();
+  for (const { clients, windowMs } of reports) {
+    for (const one of clients) {
+      const sum = rates.get(one.name) ?? { name: one.name, ...idle };
+      for (const field of rateFields) sum[field] += (one[field] * 1000) / windowMs;
+      sum.watches += one.watches;
+      rates.set(one.name, sum);
+    }
+  }
+  const sorted = [...rates.values()].sort((a, b) => loadOf(b) - loadOf(a));
+  const rows = Object.entries(types).flatMap(([type, title]) =>
+    sorted
+      .filter(({ name }) => name.startsWith(`${type}:`))
+      .slice(0, rowsMax)
+      .map((one) => [title, printable(one.name.slice(type.length + 1)), ...cellsOf(one)]),
+  );
+  const titles = ["client", "name", "writes/s", "reads/s", "written/s", "read/s", "rejected/s", "watches"];
+  const note = missing.length > 0 ? `Not included: the clients of ${missing.join(", ")}\n` : "";
+  return (rows.length > 0 ? formatTable({ titles, rows }) : "") + note;
+}
+
+const idle = { writes: 0, reads: 0, writeBytes: 0, readBytes: 0, rejected: 0, watches: 0 };
+
+/** Every 4 KiB count as a further request, as in the members' own ranking. */
+function loadOf({ writes, reads, rejected, watches, writeBytes, readBytes }: quotapb.ClientActivity): number {
+  return writes + reads + rejected + watches + (writeBytes + readBytes) / 4096;
+}
+
+function cellsOf({ writes, reads, writeBytes, readBytes, rejected, watches }: quotapb.ClientActivity): string[] {
+  const rate = (value: number) => (value === 0 || value >= 10 ? String(Math.round(value)) : value.toFixed(1));
+  const size = (bytes: number) => formatSize(Math.round(bytes));
+  return [rate(writes), rate(reads), size(writeBytes), size(readBytes), rate(rejected), String(watches)];
+}

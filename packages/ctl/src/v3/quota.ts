@@ -1,0 +1,178 @@
+/** `etcdctl usage`, `quota` and `rate-limit`, which only etcd-ts members serve. */
+import { EtcdError, services } from "@etcd-ts/client";
+import type { MethodInfo } from "@etcd-ts/proto";
+import type { Command, Flag } from "../cli/index.ts";
+import { ExitError, exitCodes } from "../ports/index.ts";
+import { deletedView, printable, quotaListView, rateLimitListView, usageView } from "../print/index.ts";
+import { bytesOf, goQuote, isUtf8, parseSize } from "../text/index.ts";
+import { helpTitles } from "./help-titles.ts";
+import type { Session } from "./session.ts";
+
+const { Quota } = services;
+const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
+const countFlag = (name: string, usage: string): Flag => ({ name, kind: "uint", preset: "0", usage });
+const sizeFlag = (name: string, usage: string): Flag => ({ name, kind: "string", preset: "", usage });
+
+/** Describes `etcdctl usage` and runs it. */
+export const usageCommand: Command<Session> = {
+  use: "usage [options] [prefix]",
+  short: "Shows keys, live bytes and history bytes by prefix, largest first",
+  long: `Shows what fills the store, like du. Live bytes are the keys and their current values. History bytes are older
+versions and deleted keys, which a compaction frees. A prefix includes the prefixes below it.`,
+  isWhole: true,
+  group: helpTitles.utility,
+  flags: [
+    { name: "depth", kind: "uint", preset: "1", usage: "Levels of prefixes to show (if 0, only the total)" },
+    { name: "limit", kind: "uint", preset: "1000", usage: "Maximum number of prefixes to show, up to 10000" },
+    { name: "separator", kind: "string", preset: "/", usage: "The character that separates key segments" },
+  ],
+  async run(session) {
+    const { args, flags } = session;
+    if (args.length > 1) throw refuse("usage command takes at most one prefix");
+    const separator = bytesOf(flags.text("separator"));
+    if (separator.length !== 1) throw refuse("--separator must be one ASCII character");
+    const bounded = (value: number) => Math.min(value, 2 ** 32 - 1);
+    const [depth, limit] = [bounded(flags.number("depth")), bounded(flags.number("limit") || Number.MAX_VALUE)];
+    session.show(
+      usageView(await call(session, Quota.Usage, { prefix: bytesOf(args[0] ?? ""), depth, separator, limit })),
+    );
+  },
+};
+
+/** Describes `etcdctl quota` and runs it. */
+export const quotaCommand: Command<Session> = {
+  use: "quota <subcommand>",
+  short: "Limits the keys and bytes below a prefix. Use `etcdctl quota --help` to see subcommands",
+  long: "Prefix quota related commands",
+  isWhole: true,
+  group: helpTitles.cluster,
+  commands: [
+    {
+      use: "set [options] <prefix>",
+      short: "Creates or replaces the quota of a prefix",
+      example: "etcdctl quota set /teams/web/ --max-bytes 100MiB --max-keys 10000",
+      flags: [
+        sizeFlag(
+          "max-bytes",
+          "Maximum size of the keys and their current values, such as 100MiB or 1GB (if 0, no limit)",
+        ),
+        countFlag("max-keys", "Maximum number of keys (if 0, no limit)"),
+      ],
+      async run(session) {
+        const prefix = bytesOf(onlyArgument(session, "quota set command needs one prefix"));
+        const [maxBytes, maxKeys] = [sizeOf(session, "max-bytes"), session.flags.number("max-keys")];
+        if (maxBytes + maxKeys === 0) throw refuse("quota set command needs --max-bytes or --max-keys above 0");
+        const response = await call(session, Quota.QuotaSet, { prefix, maxBytes, maxKeys });
+        session.show(quotaListView(response));
+        const { usedBytes = 0, usedKeys = 0 } = response.quotas[0] ?? {};
+        if ((maxBytes > 0 && usedBytes > maxBytes) || (maxKeys > 0 && usedKeys > maxKeys))
+          session.shell.err(
+            "Warning: the prefix is over this quota already; only writes that do not add to the excess will pass\n",
+          );
+      },
+    },
+    {
+      use: "list",
+      short: "Lists all quotas with their current use",
+      async run(session) {
+        if (session.args.length > 0) throw refuse("quota list command accepts no arguments");
+        session.show(quotaListView(await call(session, Quota.QuotaList, {})));
+      },
+    },
+    {
+      use: "delete <prefix>",
+      short: "Deletes the quota of a prefix; its keys stay",
+      async run(session) {
+        const prefix = onlyArgument(session, "quota delete command needs one prefix");
+        const response = await call(session, Quota.QuotaDelete, { prefix: bytesOf(prefix) });
+        session.show(deletedView(`Quota of ${printable(prefix)} deleted`, response));
+      },
+    },
+  ],
+};
+
+/** Describes `etcdctl rate-limit` and runs it. */
+export const rateLimitCommand: Command<Session> = {
+  use: "rate-limit <subcommand>",
+  short: "Limits the requests of a user, certificate or address. Use `etcdctl rate-limit --help` to see subcommands",
+  long: "Rate limit related commands",
+  isWhole: true,
+  group: helpTitles.cluster,
+  commands: [
+    {
+      use: "set [options] <name>",
+      short: "Creates or replaces a rate limit",
+      long: `Creates or replaces a rate limit. Each member enforces it separately.
+
+The name is a user, the common name of a client certificate, or an IP address. Write user:NAME, cn:NAME or addr:ADDRESS
+to match only one of these. The limit named "default" applies to each other client, except users with the role root.`,
+      example: "etcdctl rate-limit set alice --writes 100 --reads 1000 --read-bytes 10MiB --watches 50",
+      flags: [
+        countFlag("writes", "Maximum writes per second (if 0, no limit)"),
+        countFlag("reads", "Maximum reads per second (if 0, no limit)"),
+        sizeFlag("read-bytes", "Maximum bytes read per second, such as 10MiB (if 0, no limit)"),
+        countFlag("watches", "Maximum number of open watches (if 0, no limit)"),
+      ],
+      async run(session) {
+        const name = onlyArgument(
+          session,
+          'rate-limit set command needs one name: a user, common name, address or "default"',
+        );
+        const { flags } = session;
+        const [writes, reads, watches] = [flags.number("writes"), flags.number("reads"), flags.number("watches")];
+        const readBytes = sizeOf(session, "read-bytes");
+        if (writes + reads + readBytes + watches === 0)
+          throw refuse("rate-limit set command needs --writes, --reads, --read-bytes or --watches above 0");
+        session.show(
+          rateLimitListView(await call(session, Quota.RateLimitSet, { name, writes, reads, readBytes, watches })),
+        );
+      },
+    },
+    {
+      use: "list",
+      short: "Lists all rate limits",
+      async run(session) {
+        if (session.args.length > 0) throw refuse("rate-limit list command accepts no arguments");
+        session.show(rateLimitListView(await call(session, Quota.RateLimitList, {})));
+      },
+    },
+    {
+      use: "delete <name>",
+      short: "Deletes a rate limit",
+      async run(session) {
+        const name = onlyArgument(session, "rate-limit delete command needs one name");
+        const response = await call(session, Quota.RateLimitDelete, { name });
+        session.show(deletedView(`Rate limit ${printable(name)} deleted`, response));
+      },
+    },
+  ],
+};
+
+function onlyArgument({ args }: Session, complaint: string): string {
+  if (args.length !== 1) throw refuse(complaint);
+  return args[0]!;
+}
+
+function sizeOf({ flags }: Session, name: string): number {
+  if (!flags.isSet(name)) return 0;
+  const text = flags.text(name);
+  const bytes = parseSize(text);
+  if (bytes !== undefined) return bytes;
+  throw refuse(`invalid argument ${goQuote(text)} for "--${name}" flag: expected a size such as 4096, 100MiB or 1GB`);
+}
+
+/** Calls a method, and explains the error of a server that does not have it. */
+async function call<Request, Response>(
+  session: Session,
+  method: MethodInfo<Request, Response>,
+  request: Partial<Request>,
+): Promise<Response> {
+  if (Object.values(request).some((value) => typeof value === "string" && !isUtf8(value)))
+    throw refuse("the name contains invalid UTF-8");
+  const client = await session.client();
+  return client.call(method, request, { timeoutMs: session.timeoutMs }).catch((error: unknown) => {
+    if (!(error instanceof EtcdError) || error.code !== "unimplemented") throw session.failure(error);
+    const reason = "it runs Go etcd or an earlier release of etcd-ts";
+    throw new ExitError(exitCodes.error, `${error.endpoint ?? "the member"} does not support this command: ${reason}`);
+  });
+}

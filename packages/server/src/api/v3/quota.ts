@@ -1,0 +1,94 @@
+/** The Quota service, an extension to etcd's API: usage reports, client statistics, prefix quotas and rate limits. */
+import { etcdError, quotapb, services } from "@etcd-ts/proto";
+import type { UnaryCall } from "@etcd-ts/wire";
+import { encodeExtension } from "../../apply/index.ts";
+import { prefixRange } from "../../lib/prefix.ts";
+import { canonicalLimitName, checkQuotaChange } from "../../quota/index.ts";
+import { guard } from "./fail-call.ts";
+import { type Reply, serveUnary, type V3Router } from "./unary.ts";
+import type { V3Member } from "./v3-member.ts";
+
+const usageDepthMax = 64;
+const usageRowsMax = 10_000;
+
+/** Registers the calls of the Quota service. */
+export function registerQuota(router: V3Router, member: V3Member): void {
+  const { Quota } = services;
+  const { quotas } = member;
+  const header = () => member.header(member.store.currentRevision);
+  const change = (call: UnaryCall, asked: Partial<quotapb.QuotaChange>, done: Reply<never>) =>
+    propose(member, { change: quotapb.QuotaChange.create(asked), call, router }, done);
+  const whenCurrent = (call: UnaryCall, reply: Reply<never>, run: () => void) => {
+    // Without a leader the local state is the best there is, and an operator may need it most then.
+    if (member.leaderId === 0n) run();
+    else member.linearizableRead((error) => (error === undefined ? guard(router, call, run) : reply(error)));
+  };
+
+  serveUnary(router, Quota.Usage, (request, reply, call) =>
+    whenCurrent(call, reply, () => reportUsage(member, { request, call, router }, reply)),
+  );
+  serveUnary(router, Quota.Clients, (_request, reply) =>
+    reply(undefined, { header: header(), ...member.traffic.report() }),
+  );
+  serveUnary(router, Quota.QuotaSet, (setQuota, reply, call) =>
+    change(call, { setQuota }, (error) =>
+      reply(error, { header: header(), quotas: [quotas.prefixes.get(setQuota.prefix) ?? setQuota] }),
+    ),
+  );
+  serveUnary(router, Quota.QuotaDelete, (deleteQuota, reply, call) =>
+    change(call, { deleteQuota }, (error) => reply(error, { header: header() })),
+  );
+  serveUnary(router, Quota.QuotaList, (_request, reply, call) =>
+    whenCurrent(call, reply, () => reply(undefined, { header: header(), quotas: quotas.prefixes.list() })),
+  );
+  serveUnary(router, Quota.RateLimitSet, (request, reply, call) => {
+    const setRateLimit = { ...request, name: canonicalLimitName(request.name) };
+    change(call, { setRateLimit }, (error) => reply(error, { header: header(), limits: [setRateLimit] }));
+  });
+  serveUnary(router, Quota.RateLimitDelete, ({ name }, reply, call) =>
+    change(call, { deleteRateLimit: { name: canonicalLimitName(name) } }, (error) =>
+      reply(error, { header: header() }),
+    ),
+  );
+  serveUnary(router, Quota.RateLimitList, (_request, reply, call) =>
+    whenCurrent(call, reply, () => {
+      const limits = [...quotas.rateLimits.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+      reply(undefined, { header: header(), limits });
+    }),
+  );
+}
+
+interface Asked {
+  readonly router: V3Router;
+  readonly call: UnaryCall;
+}
+
+function propose(
+  member: V3Member,
+  { change, call, router }: Asked & { readonly change: quotapb.QuotaChange },
+  done: Reply<never>,
+): void {
+  checkQuotaChange(change);
+  const isDeletion = change.deleteQuota !== undefined || change.deleteRateLimit !== undefined;
+  // Deleting is how an operator lets in a member that cannot apply these entries, so such a member must not prevent it.
+  const refusal = isDeletion && !member.quotas.isEmpty ? undefined : member.refusalOfExtension("quota");
+  if (refusal !== undefined) throw refusal;
+  const raw = encodeExtension("quota", quotapb.QuotaChange.encode(change));
+  member.propose("extension", raw, (error) => done(error), router.callers.of(call));
+}
+
+function reportUsage(
+  member: V3Member,
+  { request, call, router }: Asked & { readonly request: quotapb.UsageRequest },
+  reply: Reply<quotapb.UsageResponse>,
+): void {
+  const { prefix, depth, separator, limit } = request;
+  if (separator.length > 1) throw etcdError("invalidLimit", { detail: "the separator must be one byte" });
+  const { start, end } = prefixRange(prefix);
+  router.callers.mustRead(call, { key: start, rangeEnd: end ?? Uint8Array.of(0) });
+  const header = member.header(member.store.currentRevision);
+  const bounded = { depth: Math.min(depth, usageDepthMax), limit: Math.min(limit, usageRowsMax) || undefined };
+  member.usage
+    .scan({ prefix, ...bounded, separator: separator[0], isWanted: () => !call.cancelled })
+    .then((report) => reply(undefined, { header, ...report }), reply);
+}

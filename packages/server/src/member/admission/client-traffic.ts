@@ -1,0 +1,34 @@
+/** Connects a member's rate limiter and client statistics to its admission point. */
+import type { quotapb } from "@etcd-ts/proto";
+import { type Auth, rootName } from "../../auth/index.ts";
+import type { Clock, Metrics } from "../../ports/index.ts";
+import type { QuotaStore } from "../../quota/index.ts";
+import type { Admission } from "./admission.ts";
+import { ClientStats } from "./client-stats.ts";
+import { RateLimiter } from "./rate-limiter.ts";
+
+/** What the APIs need beyond `Admission`: watches outlive their requests, and `top` reads the statistics. */
+export interface ClientTraffic extends Pick<RateLimiter, "watches" | "refusalOfWatch"> {
+  /** Returns the busiest clients of this member, and the time that their counts cover. */
+  report(): { windowMs: number; clients: quotapb.ClientActivity[] };
+}
+
+/** Adds the limiter and the statistics to `admission`. */
+export function trackTraffic(
+  admission: Admission,
+  { quotas, auth }: { readonly quotas: QuotaStore; readonly auth: Pick<Auth, "store"> },
+  { clock, metrics }: { readonly clock: Clock; readonly metrics: Metrics },
+): ClientTraffic {
+  // The v2 API has a root user of its own.
+  const isRoot = (user: string) => user === rootName || auth.store.permissionsOf(user)?.isRoot === true;
+  const limiter = new RateLimiter({ rules: quotas, clock, metrics, isRoot });
+  const stats = new ClientStats(clock);
+  admission.addCheck(limiter.check);
+  admission.addObserver(limiter.observe);
+  admission.addObserver(stats.observe);
+  return {
+    watches: limiter.watches,
+    refusalOfWatch: (client) => limiter.refusalOfWatch(client),
+    report: () => stats.report(limiter.watches.all()),
+  };
+}

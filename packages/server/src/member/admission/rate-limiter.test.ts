@@ -1,0 +1,117 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { quotapb } from "@etcd-ts/proto";
+import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
+import { type Client, type ClientRequest, clientAddressOf, type RequestKind } from "./admission.ts";
+import { ClientStats } from "./client-stats.ts";
+import { RateLimiter } from "./rate-limiter.ts";
+
+const clientOf = (parts: Partial<Client>): Client => ({ user: "", commonName: "", address: "10.0.0.1", ...parts });
+const requestOf = (kind: RequestKind, client: Client): ClientRequest => {
+  return { api: "grpc", method: "", kind, client, isNested: false, message: undefined, http: undefined };
+};
+const [alice, bob, root] = [clientOf({ user: "alice" }), clientOf({ user: "bob" }), clientOf({ user: "root" })];
+
+function fixture() {
+  const clock = new FakeClock();
+  const rules = { rateLimits: new Map<string, quotapb.RateLimit>(), changeCount: 0 };
+  const limiter = new RateLimiter({ rules, clock, metrics: new RecordedMetrics(), isRoot: (user) => user === "root" });
+  const set = (name: string, limits: Partial<quotapb.RateLimit>) => {
+    rules.rateLimits.set(name, quotapb.RateLimit.create({ name, ...limits }));
+    rules.changeCount++;
+  };
+  /** Returns how many of 100 requests at one instant pass. */
+  const passing = (kind: RequestKind, client: Client) =>
+    Array.from({ length: 100 }).filter(() => limiter.check(requestOf(kind, client)) === undefined).length;
+  return { clock, limiter, set, passing };
+}
+
+test("a limit allows a burst of one second, and its delay is the time until the next token", () => {
+  const { clock, limiter, set, passing } = fixture();
+  set("alice", { writes: 4 });
+  assert.deepEqual([passing("write", alice), passing("read", alice), passing("write", bob)], [4, 100, 100]);
+  assert.deepEqual(limiter.check(requestOf("write", alice)), {
+    code: 8,
+    message: 'etcdserver: rate limit exceeded: "alice" allows 4 writes per second; retry in 250ms',
+    retryAfterMs: 250,
+  });
+  clock.advance(250);
+  assert.equal(passing("write", alice), 1);
+  set("other", { reads: 1 });
+  assert.equal(passing("write", alice), 0, "a change of another limit refills nothing");
+  clock.advance(60_000);
+  assert.equal(passing("write", alice), 4);
+});
+
+test("the default gives each other client its own budget, and spares root, keep-alives, health and administration", () => {
+  const { set, passing } = fixture();
+  set("default", { writes: 2, reads: 2 });
+  set("user:bob", { writes: 10 });
+  const clients = [alice, clientOf({ user: "default" }), clientOf({}), clientOf({ address: "10.0.0.2" }), bob, root];
+  assert.deepEqual(
+    clients.map((client) => passing("write", client)),
+    [2, 2, 2, 2, 10, 100],
+  );
+  for (const kind of ["keepAlive", "health", "login", "status", "admin"] as const)
+    assert.equal(passing(kind, alice), 100);
+});
+
+test("every named limit that matches applies, and a rejected request costs nothing", () => {
+  const { set, passing } = fixture();
+  set("addr:10.0.0.1", { writes: 5 });
+  set("cn:web", { writes: 3 });
+  assert.equal(passing("write", clientOf({ commonName: "web" })), 3);
+  assert.equal(passing("write", clientOf({ user: "web" })), 2);
+});
+
+test("a large response is paid off before the next read", () => {
+  const { clock, limiter, set, passing } = fixture();
+  set("alice", { readBytes: 1000 });
+  limiter.observe(requestOf("read", alice), { code: 0, message: "", responseBytes: 2999 });
+  assert.equal(limiter.check(requestOf("read", alice))?.retryAfterMs, 2000);
+  assert.equal(passing("write", alice), 100);
+  clock.advance(2000);
+  assert.equal(passing("read", alice), 100);
+});
+
+test("watches count across streams, including those opened before the limit was set", () => {
+  const { limiter, set } = fixture();
+  const [first, second] = [{}, {}];
+  limiter.watches.set(first, { client: alice, count: 2 });
+  set("default", { watches: 3 });
+  assert.equal(limiter.refusalOfWatch(alice), undefined);
+  limiter.watches.set(second, { client: { ...alice }, count: 1 });
+  assert.match(limiter.refusalOfWatch(alice)?.message ?? "", /allows 3 open watches/);
+  assert.equal(limiter.refusalOfWatch(bob), undefined);
+  limiter.watches.set(first, { client: alice, count: 0 });
+  assert.equal(limiter.refusalOfWatch(alice), undefined);
+});
+
+test("statistics keep the busiest of very many addresses, and forget after ten seconds", () => {
+  const clock = new FakeClock();
+  const stats = new ClientStats(clock);
+  const result = { code: 0, message: "", responseBytes: 10 };
+  for (let at = 0; at < 20_000; at++) {
+    stats.observe(requestOf("read", clientOf({ address: `a${at}` })), result);
+    if (at >= 15_000) stats.observe(requestOf("write", alice), at % 5 === 0 ? { ...result, code: 8 } : result);
+  }
+  clock.advance(2_000);
+  const { clients, windowMs } = stats.report([{ client: alice, count: 7 }]);
+  const busiest = {
+    name: "user:alice",
+    writes: 4000,
+    reads: 0,
+    writeBytes: 0,
+    readBytes: 0,
+    rejected: 1000,
+    watches: 7,
+  };
+  assert.deepEqual([clients[0], clients.length, windowMs], [busiest, 1000, 2000]);
+  clock.advance(10_000);
+  assert.deepEqual(stats.report([]).clients, []);
+});
+
+test("an address loses its port and brackets", () => {
+  const remotes = ["10.0.0.1:5", "[::1]:5", "[::ffff:10.0.0.1]:5", "[fe80::1%eth0]:5", "", "/run/etcd.sock"];
+  assert.deepEqual(remotes.map(clientAddressOf), ["10.0.0.1", "::1", "10.0.0.1", "fe80::1%eth0", "local", "local"]);
+});

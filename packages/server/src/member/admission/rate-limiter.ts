@@ -1,0 +1,205 @@
+/**
+ * Enforces the replicated rate limits on this member's requests; members do not share budgets. Every named limit that matches a
+ * client applies, with one budget for all clients that it matches. A client that none matches gets a budget of its own from the
+ * default limit, unless it has the role root.
+ *
+ * Only reads, writes and watches are limited, so keep-alives, health checks, logins and administration always work.
+ */
+import { grpcCodes, type quotapb } from "@etcd-ts/proto";
+import type { Clock, Counter, Metrics } from "../../ports/index.ts";
+import { defaultLimitName, isBareName, type QuotaStore } from "../../quota/index.ts";
+import type { Client, ClientRequest, Refusal, RequestResult } from "./admission.ts";
+import { namesOf } from "./client-names.ts";
+import { OpenWatches } from "./open-watches.ts";
+
+/** The rules, and what the limiter needs to apply them. */
+export interface RateLimiterParts {
+  readonly rules: Pick<QuotaStore, "rateLimits" | "changeCount">;
+  readonly clock: Pick<Clock, "nowMs">;
+  readonly metrics: Metrics;
+  isRoot(user: string): boolean;
+}
+
+const rates = { writes: "writes", reads: "reads", readBytes: "read bytes" } as const;
+type Rate = keyof typeof rates;
+
+/** The most budgets that are kept. Beyond it the older half is dropped, which refills them. */
+const budgetsMax = 50_000;
+/** The response to a write counts as read bytes from this size on: a transaction can also read. */
+const writeResponseBytesMin = 1024;
+/** Nobody knows when a watch will be closed. */
+const watchRetryMs = 1_000;
+
+/** Token buckets that refill at the limit's rates and hold one second's worth. */
+class Budget {
+  readonly limit: quotapb.RateLimit;
+  writes: number;
+  reads: number;
+  /** Negative after a large response, whose size is known only afterwards. */
+  readBytes: number;
+  #refilledMs: number;
+
+  constructor(limit: quotapb.RateLimit, nowMs: number) {
+    this.limit = limit;
+    this.writes = limit.writes;
+    this.reads = limit.reads;
+    this.readBytes = limit.readBytes;
+    this.#refilledMs = nowMs;
+  }
+
+  refill(nowMs: number): void {
+    const { writes, reads, readBytes } = this.limit;
+    const seconds = (nowMs - this.#refilledMs) / 1000;
+    this.#refilledMs = nowMs;
+    this.writes = Math.min(writes, this.writes + writes * seconds);
+    this.reads = Math.min(reads, this.reads + reads * seconds);
+    this.readBytes = Math.min(readBytes, this.readBytes + readBytes * seconds);
+  }
+
+  /** Returns the rate that has no token for a request, if any. */
+  exhaustedFor(isWrite: boolean): Rate | undefined {
+    const { limit } = this;
+    if (isWrite) return limit.writes > 0 && this.writes < 1 ? "writes" : undefined;
+    if (limit.readBytes > 0 && this.readBytes < 1) return "readBytes";
+    return limit.reads > 0 && this.reads < 1 ? "reads" : undefined;
+  }
+}
+
+/** A limit that applies to a client, and the key of the budget that the client draws on. */
+interface Match {
+  readonly key: string;
+  readonly limit: quotapb.RateLimit;
+}
+
+/** The rate limiter of one member. */
+export class RateLimiter {
+  readonly watches = new OpenWatches((client, change) => this.#countWatches(client, change));
+  readonly #parts: RateLimiterParts;
+  readonly #rejected: Readonly<Record<Rate | "watches", Counter>>;
+  /** By `Match.key`. A budget moves from `#older` to `#recent` when it is used. */
+  #recent = new Map<string, Budget>();
+  #older = new Map<string, Budget>();
+  /** Derived from the rules as of `#changeCount`: the matches of each client, and the open watches by `Match.key`. */
+  #matches = new WeakMap<Client, readonly Match[]>();
+  readonly #watchCounts = new Map<string, number>();
+  #changeCount = -1;
+
+  constructor(parts: RateLimiterParts) {
+    this.#parts = parts;
+    const help = "The number of requests rejected by a rate limit.";
+    const counter = (limit: string) =>
+      parts.metrics.counter({ name: "etcd_server_rate_limit_rejected_total", help, labels: { limit } });
+    this.#rejected = {
+      writes: counter("writes"),
+      reads: counter("reads"),
+      readBytes: counter("read_bytes"),
+      watches: counter("watches"),
+    };
+  }
+
+  /** An `AdmissionCheck`: takes a token from each of the client's budgets, or from none. */
+  readonly check = (request: ClientRequest): Refusal | undefined => {
+    if (this.#parts.rules.rateLimits.size === 0 || request.isNested) return undefined;
+    const { kind, client } = request;
+    // A v3 stream is checked for each watch that it creates.
+    if (kind === "watch") return request.api === "http" ? this.refusalOfWatch(client) : undefined;
+    if (kind !== "write" && kind !== "read") return undefined;
+    const matches = this.#limitsOf(client);
+    if (matches.length === 0) return undefined;
+    const nowMs = this.#parts.clock.nowMs();
+    const budgets = matches.map((match) => this.#budgetOf(match, nowMs));
+    for (const budget of budgets) {
+      const rate = budget.exhaustedFor(kind === "write");
+      if (rate !== undefined) return this.#refusal(budget, rate);
+    }
+    for (const budget of budgets) budget[kind === "write" ? "writes" : "reads"]--;
+    return undefined;
+  };
+
+  /** A `RequestObserver`: charges the size of a response. */
+  readonly observe = (request: ClientRequest, { code, responseBytes }: RequestResult): void => {
+    if (this.#parts.rules.rateLimits.size === 0 || code === grpcCodes.resourceExhausted) return;
+    const isCharged = request.kind === "read" || (request.kind === "write" && responseBytes >= writeResponseBytesMin);
+    if (!isCharged || request.isNested) return;
+    for (const match of this.#limitsOf(request.client))
+      if (match.limit.readBytes > 0) this.#budgetOf(match, this.#parts.clock.nowMs()).readBytes -= responseBytes;
+  };
+
+  /** Returns the refusal for a client that may not open one more watch. */
+  refusalOfWatch(client: Client): Refusal | undefined {
+    if (this.#parts.rules.rateLimits.size === 0) return undefined;
+    for (const { key, limit } of this.#limitsOf(client)) {
+      if (limit.watches === 0 || (this.#watchCounts.get(key) ?? 0) < limit.watches) continue;
+      this.#rejected.watches.inc();
+      return refusalOf(limit, `${limit.watches} open watches`, watchRetryMs);
+    }
+    return undefined;
+  }
+
+  #refusal(budget: Budget, rate: Rate): Refusal {
+    const perSecond = budget.limit[rate];
+    this.#rejected[rate].inc();
+    return refusalOf(budget.limit, `${perSecond} ${rates[rate]} per second`, ((1 - budget[rate]) * 1000) / perSecond);
+  }
+
+  /** Returns the limits that apply to a client now. Roles can change at any time, so root's exemption is not cached. */
+  #limitsOf(client: Client): readonly Match[] {
+    this.#followRules();
+    const matches = this.#matchesOf(client);
+    const isExempt =
+      client.user !== "" && matches[0]?.limit.name === defaultLimitName && this.#parts.isRoot(client.user);
+    return isExempt ? [] : matches;
+  }
+
+  #matchesOf(client: Client): readonly Match[] {
+    const known = this.#matches.get(client);
+    if (known !== undefined) return known;
+    const { rateLimits } = this.#parts.rules;
+    const names = namesOf(client);
+    const bare = [client.user, client.commonName, client.address].filter(isBareName);
+    const limits = [...new Set([...names, ...bare])].flatMap((name) => rateLimits.get(name) ?? []);
+    const matches = limits.map((limit) => ({ key: `=${limit.name}`, limit }));
+    const fallback = rateLimits.get(defaultLimitName);
+    if (matches.length === 0 && fallback !== undefined) matches.push({ key: names[0]!, limit: fallback });
+    this.#matches.set(client, matches);
+    return matches;
+  }
+
+  #budgetOf({ key, limit }: Match, nowMs: number): Budget {
+    let budget = this.#recent.get(key);
+    if (budget?.limit !== limit) {
+      const older = this.#older.get(key);
+      budget = older?.limit === limit ? older : new Budget(limit, nowMs);
+      if (this.#recent.size >= budgetsMax / 2) [this.#older, this.#recent] = [this.#recent, new Map<string, Budget>()];
+      this.#recent.set(key, budget);
+    }
+    budget.refill(nowMs);
+    return budget;
+  }
+
+  /** Rebuilds what is derived from the rules if they have changed. */
+  #followRules(): void {
+    const { changeCount } = this.#parts.rules;
+    if (changeCount === this.#changeCount) return;
+    this.#changeCount = changeCount;
+    this.#matches = new WeakMap();
+    this.#watchCounts.clear();
+    for (const { client, count } of this.watches.all()) this.#countWatches(client, count);
+  }
+
+  #countWatches(client: Client, change: number): void {
+    // Stale counts are rebuilt when they are next needed.
+    if (this.#parts.rules.changeCount !== this.#changeCount) return;
+    for (const { key } of this.#matchesOf(client)) {
+      const count = (this.#watchCounts.get(key) ?? 0) + change;
+      if (count === 0) this.#watchCounts.delete(key);
+      else this.#watchCounts.set(key, count);
+    }
+  }
+}
+
+function refusalOf({ name }: quotapb.RateLimit, allowance: string, delayMs: number): Refusal {
+  const retryAfterMs = Math.ceil(delayMs);
+  const message = `etcdserver: rate limit exceeded: ${JSON.stringify(name)} allows ${allowance}; retry in ${retryAfterMs}ms`;
+  return { code: grpcCodes.resourceExhausted, message, retryAfterMs };
+}

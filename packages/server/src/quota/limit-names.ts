@@ -1,0 +1,50 @@
+/** The names of rate limits, and of the clients that they apply to. */
+import { etcdError } from "@etcd-ts/proto";
+
+/** The name of the limit for clients that no other limit matches. */
+export const defaultLimitName = "default";
+
+/** The beginnings of names that match only a user, a certificate's common name, or an address. */
+export const namePrefixes = { user: "user:", commonName: "cn:", address: "addr:" } as const;
+
+/** Returns whether a limit of this very name matches users, common names and addresses alike. */
+export function isBareName(name: string): boolean {
+  return name !== defaultLimitName && !Object.values(namePrefixes).some((type) => name.startsWith(type));
+}
+
+const nameBytesMax = 1024;
+
+/**
+ * Returns the form in which a limit's name is stored: `*` becomes `default`, and an IP address is written as connections report it.
+ * Throws for a name that could never match.
+ */
+export function canonicalLimitName(name: string): string {
+  if (name === "*") return defaultLimitName;
+  const type = Object.values(namePrefixes).find((one) => name.startsWith(one)) ?? "";
+  const subject = name.slice(type.length);
+  if (subject === "") throw invalid("the name is empty");
+  if (new TextEncoder().encode(name).length > nameBytesMax)
+    throw invalid(`the name is longer than ${nameBytesMax} bytes`);
+  if (type !== "" && type !== namePrefixes.address) return name;
+  const address = canonicalAddress(subject);
+  if (address !== undefined) return type + address;
+  const hasPortOrMask = canonicalAddress(subject.replace(/[:/]\d+$/, "")) !== undefined;
+  if (hasPortOrMask || (type !== "" && subject !== "local"))
+    throw invalid(`${JSON.stringify(subject)} is not a single IP address; give one without a port or a network mask`);
+  return name;
+}
+
+function canonicalAddress(text: string): string | undefined {
+  const host = text.replace(/^\[(.*)\]$/, "$1").replace(/^::ffff:(?=\d+\.)/i, "");
+  if (/^\d{1,3}(\.\d{1,3}){3}$/.test(host)) {
+    const parts = host.split(".").map(Number);
+    return parts.every((part) => part <= 255) ? parts.join(".") : undefined;
+  }
+  const [, ipv6, zone = ""] = /^([\da-f:.]+)(%[\w.-]+)?$/i.exec(host) ?? [];
+  const url = `http://[${ipv6}]`;
+  return URL.canParse(url) ? new URL(url).hostname.slice(1, -1) + zone : undefined;
+}
+
+function invalid(detail: string): Error {
+  return etcdError("invalidLimit", { detail });
+}

@@ -1,0 +1,23 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { simulateQuotas } from "./quota-simulation.ts";
+
+test("quotas are never exceeded, and are equal on all members after crashes and snapshots", async () => {
+  let [rejected, snapshots] = [0, 0];
+  for (let seed = 1; seed <= 4; seed++) {
+    const outcome = await simulateQuotas(seed, 12);
+    assert.deepEqual(outcome.complaints, [], `npm run sim -- --quotas --seed ${seed} --seconds 12`);
+    rejected += outcome.rejected;
+    snapshots += outcome.snapshots;
+  }
+  assert.ok(rejected > 100 && snapshots > 3, `${rejected} rejections, ${snapshots} snapshots`);
+});
+
+test("the simulation notices transactions that bypass quotas, and use that is not recounted after a snapshot", async () => {
+  const unchecked = await simulateQuotas(1, 3, {
+    member: ({ quotas }) => void Object.assign(quotas.prefixes, { refusalOfOperations: () => undefined }),
+  });
+  assert.match(unchecked.complaints.join("\n"), /a quota is exceeded/);
+  const stale = await simulateQuotas(1, 12, { member: ({ quotas }) => void Object.assign(quotas, { reload() {} }) });
+  assert.match(stale.complaints.join("\n"), /are tracked/);
+});
