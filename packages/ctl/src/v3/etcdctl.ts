@@ -18,6 +18,7 @@ import { alarmCommand, compactionCommand, defragCommand, downgradeCommand, moveL
 import { makeMirrorCommand } from "./make-mirror.ts";
 import { memberCommand } from "./member.ts";
 import { putCommand } from "./put.ts";
+import { quotaCommand, rateLimitCommand, usageCommand } from "./quota.ts";
 import { rollbackCommand } from "./rollback/rollback.ts";
 import { Session } from "./session.ts";
 import { snapshotCommand } from "./snapshot.ts";
@@ -56,6 +57,9 @@ const rootCommand: Command<Session> = {
     historyCommand,
     rollbackCommand,
     topCommand,
+    usageCommand,
+    quotaCommand,
+    rateLimitCommand,
     completionCommand,
     downgradeCommand,
     optionsCommand,

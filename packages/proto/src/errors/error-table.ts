@@ -166,6 +166,12 @@ export const wireErrors = {
   leaseStoreNotPrimary: row(grpcCodes.unknown, "not a primary lessor"),
   leaseHttpTimeout: row(grpcCodes.unknown, "waiting for node to catch up its applied index has timed out"),
 
+  // Errors of etcd-ts's own features. Details follow the text, after a colon.
+  quotaExceeded: row(grpcCodes.resourceExhausted, "etcdserver: quota exceeded"),
+  quotaNotFound: row(grpcCodes.notFound, "etcdserver: no quota is set for this prefix"),
+  rateLimitNotFound: row(grpcCodes.notFound, "etcdserver: no rate limit has this name"),
+  invalidLimit: row(grpcCodes.invalidArgument, "etcdserver: invalid argument"),
+
   // Transport-level errors, whose messages do not depend on server state.
   healthUnknownService: row(grpcCodes.notFound, "unknown service"),
 } as const satisfies Record<string, WireError>;

@@ -15,8 +15,9 @@ import type { Membership } from "../membership/index.ts";
 import type { MvccStore } from "../mvcc/index.ts";
 import type { WatchHub } from "../mvcc/watch/index.ts";
 import type { Timer } from "../ports/index.ts";
+import { type QuotaStore, UsageScanner } from "../quota/index.ts";
 import { isReadAlike, type V2Store } from "../v2/index.ts";
-import { Admission } from "./admission/index.ts";
+import { Admission, type ClientTraffic, trackTraffic } from "./admission/index.ts";
 import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { InnerParts, OuterParts } from "./member-parts.ts";
@@ -48,6 +49,10 @@ export class Member {
   readonly stateReader: StateReader;
   /** The checks and observers that every client request passes, on every API. */
   readonly admission = new Admission();
+  /** Prefix quotas and rate limits. `quota` is that of the whole store. */
+  readonly quotas: QuotaStore;
+  readonly traffic: ClientTraffic;
+  readonly usage: UsageScanner;
   readonly #proposer: Proposer;
   readonly #surroundings: FirstReleaseSurroundings;
   readonly #leaderHint: LeaderHint;
@@ -74,6 +79,9 @@ export class Member {
     this.v2 = state.v2;
     this.auth = state.auth;
     this.quota = quota;
+    this.quotas = state.quotas;
+    this.traffic = trackTraffic(this.admission, state, parts.ports);
+    this.usage = new UsageScanner(state.store, parts.ports.clock);
     this.stateReader = stateReader;
   }
 

@@ -3,6 +3,7 @@ import { type GrpcCode, gatewayStatusOf, grpcCodes } from "@etcd-ts/proto";
 import {
   type Admission,
   type ClientRequest,
+  type ClientTraffic,
   clientAddressOf,
   type Refusal,
   type RequestKind,
@@ -22,6 +23,7 @@ import {
 /** The admission point, the routes, and the users whose credentials have been verified. */
 export interface HttpAdmissionParts {
   readonly admission: Pick<Admission, "admit" | "finish">;
+  readonly watches: Pick<ClientTraffic["watches"], "set">;
   readonly rules: readonly RouteRule[];
   /** Returns the user of a request if that needs no password hash to be computed, and otherwise "". */
   userOf(request: HttpRequest): string;
@@ -30,22 +32,24 @@ export interface HttpAdmissionParts {
 const keyRoutes: ReadonlySet<string> = new Set(["/v2/keys", "/v1/keys", "/mod/v2/lock", "/mod/v2/leader"]);
 
 /** Returns a handler that runs the checks first and reports every response. Paths must arrive decodable and clean. */
-export function withAdmission(handler: HttpHandler, { admission, rules, userOf }: HttpAdmissionParts): HttpHandler {
+export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): HttpHandler {
+  const { admission, rules, userOf } = parts;
   return (http) => {
     const route = routeRuleOf(rules, decodePath(http.path) ?? http.path);
     if (route.read === "v3") return handler(http);
     const commonName = http.tls?.clientCommonName ?? "";
     const client = { user: userOf(http), commonName, address: clientAddressOf(http.remoteAddress) };
     const [method, kind] = [`${http.method} ${route.path}`, kindOf(http, route)];
-    const request: ClientRequest = { api: "http", method, kind, client, isNested: false, message: undefined, http };
+    const request = { api: "http" as const, method, kind, client, isNested: false, message: undefined, http };
     const refusal = admission.admit(request);
     const finish = (response: HttpResponse) => {
       // The first request with a password is identified only now that the password has been verified.
-      client.user ||= userOf(http);
+      if (request.client.user === "") request.client = { ...client, user: userOf(http) };
       const { body } = response;
       const responseBytes = typeof body === "string" || body instanceof Uint8Array ? body.length : 0;
       const { code, message } = refusal ?? { code: grpcCodes.ok, message: "" };
       const recorded = admission.finish(request, { code, message, responseBytes, http: response });
+      if (kind === "watch") return countedAsWatch(response, { request, http, ...parts });
       // A stream that was replaced would never be closed.
       const isWhole = typeof body === "string" || body instanceof Uint8Array;
       if (recorded === undefined || !isWhole || response.status >= 300) return response;
@@ -58,6 +62,32 @@ export function withAdmission(handler: HttpHandler, { admission, rules, userOf }
       throw error;
     });
   };
+}
+
+/** Counts a long poll as an open watch until its body ends or its client leaves. */
+function countedAsWatch(
+  response: HttpResponse,
+  { request, http, watches }: Pick<HttpAdmissionParts, "watches"> & { request: ClientRequest; http: HttpRequest },
+): HttpResponse {
+  const { body } = response;
+  if (typeof body === "string" || body instanceof Uint8Array || http.signal.aborted) return response;
+  const { client } = request;
+  const release = () => {
+    http.signal.removeEventListener("abort", release);
+    watches.set(request, { client, count: 0 });
+  };
+  watches.set(request, { client, count: 1 });
+  http.signal.addEventListener("abort", release, { once: true });
+  const pieces = body[Symbol.asyncIterator]();
+  const releaseAtEnd = (piece: IteratorResult<Uint8Array>) => {
+    if (piece.done === true) release();
+    return piece;
+  };
+  const counted: AsyncIterator<Uint8Array> = {
+    next: () => pieces.next().then(releaseAtEnd),
+    return: async () => releaseAtEnd((await pieces.return?.()) ?? { done: true, value: undefined }),
+  };
+  return { ...response, body: { [Symbol.asyncIterator]: () => counted } };
 }
 
 function kindOf(http: HttpRequest, route: RouteRule): RequestKind {

@@ -25,6 +25,7 @@ const rules: ReadonlyMap<string, MethodRule> = new Map(
     ],
     judged: [
       ...[KV.Range, KV.RangeStream, KV.Put, KV.DeleteRange, KV.Txn, Watch.Watch, Lease.LeaseKeepAlive],
+      services.Quota.Usage,
       // Any user may list alarms; the handler requires root for changes.
       Maintenance.Alarm,
       // These make further calls on the caller's behalf, and each of those is authorized.

@@ -18,6 +18,7 @@ import { registerLock } from "./lock.ts";
 import { LongReads } from "./long-reads.ts";
 import { registerMaintenance } from "./maintenance.ts";
 import { methodsOf34 } from "./methods-of-34.ts";
+import { registerQuota } from "./quota.ts";
 import { registerSnapshot } from "./snapshot.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 import { registerWatch } from "./watch.ts";
@@ -73,6 +74,7 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   registerHealth(router, member.cluster.isolation);
   registerInspect(router, member);
   registerAudit(router, { member, search: parts.searchAudit });
+  registerQuota(router, member);
   registerLock(router, calls);
   registerElection(router, calls);
   return calls;

@@ -3,7 +3,7 @@ import { services, TxnRequest } from "@etcd-ts/proto";
 import type { RequestKind } from "../../member/index.ts";
 import { isReadOnly } from "../../mvcc/index.ts";
 
-const { Auth, Cluster, Election, Health, KV, Lease, Lock, Maintenance, Watch } = services;
+const { Auth, Cluster, Election, Health, KV, Lease, Lock, Maintenance, Quota, Watch } = services;
 
 const kinds: ReadonlyMap<string, RequestKind> = new Map(
   Object.entries({
@@ -11,7 +11,7 @@ const kinds: ReadonlyMap<string, RequestKind> = new Map(
       ...[KV.Put, KV.DeleteRange, KV.Txn, Lease.LeaseGrant, Lease.LeaseRevoke],
       ...[Lock.Lock, Lock.Unlock, Election.Campaign, Election.Proclaim, Election.Resign],
     ],
-    read: [KV.Range, KV.RangeStream, Lease.LeaseTimeToLive, Lease.LeaseLeases, Election.Leader],
+    read: [KV.Range, KV.RangeStream, Lease.LeaseTimeToLive, Lease.LeaseLeases, Election.Leader, Quota.Usage],
     watch: [Watch.Watch, Election.Observe],
     keepAlive: [Lease.LeaseKeepAlive],
     login: [Auth.Authenticate],

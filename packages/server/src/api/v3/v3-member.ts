@@ -20,9 +20,12 @@ export type V3Member = Pick<
   | "lessor"
   | "alarms"
   | "auth"
+  | "quotas"
   | "watchHub"
   // Requests.
   | "admission"
+  | "traffic"
+  | "usage"
   | "refusalOfExtension"
   | "propose"
   | "admits"

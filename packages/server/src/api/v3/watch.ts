@@ -10,6 +10,7 @@ import { refusalIn } from "./callers.ts";
 import { serveStream } from "./stream.ts";
 import type { V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
+import { watchAllowanceOf } from "./watch-allowance.ts";
 
 /** Registers the call of the Watch service. */
 export function registerWatch(router: V3Router, member: V3Member): void {
@@ -20,6 +21,7 @@ export function registerWatch(router: V3Router, member: V3Member): void {
     });
     const api = (call.peer as CallPeer).gateway === undefined ? "grpc" : "json";
     const client = () => router.callers.clientOf(call);
+    const allowance = watchAllowanceOf(router, member, call);
     // Limit unread data, so that events for a slow reader are batched into fewer responses.
     call.limitUnread();
     call.onWritable(() => {
@@ -29,16 +31,20 @@ export function registerWatch(router: V3Router, member: V3Member): void {
     return {
       onRequest(request) {
         if (request.createRequest !== undefined) {
-          const refusal = refusalOf(router, call, request.createRequest);
+          const refusal = refusalOf(router, call, request.createRequest) ?? allowance.refusal();
           member.admission.watchCreated({ api, client, keys: request.createRequest, denial: refusal });
           if (refusal === undefined) stream.create(request.createRequest);
           else stream.refuse(refusal);
         } else if (request.cancelRequest !== undefined) stream.cancel(request.cancelRequest.watchId);
         else if (request.progressRequest !== undefined) stream.progress();
+        allowance.hold(stream.size);
         // Stop reading requests from a client that does not read its responses.
         if (stream.paused) call.pauseReading();
       },
-      onCancel: () => stream.close(),
+      onCancel() {
+        stream.close();
+        allowance.hold(0);
+      },
     };
   });
 }

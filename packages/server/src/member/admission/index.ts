@@ -11,3 +11,4 @@ export {
   type RequestResult,
   type WatchCreation,
 } from "./admission.ts";
+export { type ClientTraffic, trackTraffic } from "./client-traffic.ts";

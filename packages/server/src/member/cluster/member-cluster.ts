@@ -35,6 +35,7 @@ import { LeaseCalls } from "./lease-calls.ts";
 import { MemberPeers } from "./member-peers.ts";
 import { MembershipChanges } from "./membership-changes.ts";
 import { proposeVersion } from "./publish.ts";
+import { QuotaFence } from "./quota-fence.ts";
 import { tellChanges } from "./tell-changes.ts";
 
 const versionPollMs = 5;
@@ -50,6 +51,7 @@ export interface ClusterMember {
   readonly lessor: Lessor;
   readonly store: Pick<MvccStore, "hashKv" | "currentRevision">;
   readonly v2: Pick<V2Store, "hasKeys">;
+  readonly quotas: { readonly isEmpty: boolean };
   readonly leaderId: bigint;
   readonly isLeader: boolean;
   readonly term: number;
@@ -173,6 +175,7 @@ export class MemberCluster {
       leases: this.leases,
       changes: this.changes,
       earlyElection: this.#earlyElection,
+      fence: new QuotaFence({ ...shared, member }),
       onRemoved: () => this.#removed("peers report that this member has been permanently removed from the cluster"),
     });
   }

@@ -12,6 +12,7 @@ import { Membership } from "../../membership/index.ts";
 import { MvccStore } from "../../mvcc/index.ts";
 import { WatchHub } from "../../mvcc/watch/index.ts";
 import type { Backend } from "../../ports/index.ts";
+import { declareQuotaMetrics, QuotaStore } from "../../quota/index.ts";
 import { declareV2Metrics, V2Store } from "../../v2/index.ts";
 import { createLeaderHint } from "../election/leader-hint.ts";
 import { electionTicks, type MemberOptions, type MemberPorts } from "../member-options.ts";
@@ -29,6 +30,8 @@ export interface MemberState {
   readonly v2: V2Store;
   /** The users and roles of the v3 API. */
   readonly auth: Auth;
+  /** Prefix quotas and rate limits. */
+  readonly quotas: QuotaStore;
   readonly machine: StateMachine;
 }
 
@@ -76,12 +79,14 @@ export function openState(ports: MemberPorts, options: MemberOptions, source: St
     },
   });
   const auth = openAuth({ ...ports, backend, leases: lessor, tokenTtlSeconds: options.authTokenTtlSeconds ?? 0 });
-  const machine = new StateMachine({ store, lessor, alarms, membership, v2, auth, log, watchHub });
-  return { backend, store, lessor, alarms, membership, watchHub, v2, auth, machine };
+  const quotas = new QuotaStore({ backend, store });
+  declareQuotaMetrics(metrics, quotas);
+  const machine = new StateMachine({ store, lessor, alarms, membership, v2, auth, quotas, log, watchHub });
+  return { backend, store, lessor, alarms, membership, watchHub, v2, auth, quotas, machine };
 }
 
 /** Reloads all state after a snapshot has replaced the live store's content. Watchers resume from their current revisions. */
-export function reloadState({ store, lessor, alarms, membership, v2, auth, watchHub }: MemberState): void {
+export function reloadState({ store, lessor, alarms, membership, v2, auth, quotas, watchHub }: MemberState): void {
   store.reload();
   lessor.reload();
   attachLeases(store, lessor);
@@ -89,6 +94,7 @@ export function reloadState({ store, lessor, alarms, membership, v2, auth, watch
   membership.reload();
   v2.reload();
   reloadAuth(auth);
+  quotas.reload();
   watchHub.restored();
 }
 
