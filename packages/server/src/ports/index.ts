@@ -1,20 +1,13 @@
 export type { AuditSink } from "./audit-sink.ts";
 export type {
   Backend,
-  Backend,
-  BackendEntry,
   BackendEntry,
   BackendPair,
-  BackendPair,
   BackendView,
-  BackendView,
-  Bucket,
   Bucket,
   InstallHooks,
   Replacements,
   SliceRange,
-  SliceRange,
-  VisitEntry,
   VisitEntry,
 } from "./backend.ts";
 export { backendKeyBytesMax, buckets, isCutSlice, StoreCorruptionError } from "./backend.ts";
