@@ -34,11 +34,12 @@ export async function checkChart(dir: string): Promise<void> {
     for (const [index, values] of variants.entries()) await helm(`variant-${index}`, values);
     const addresses = `tls.extraIPs={${[0, 1, 2, 3, 4].map(addressOf).join()}}`;
     const scale = (replicas: number) => helm("scaled", `replicas=${replicas},${addresses}`);
+    const readCa = async () =>
+      (await apiServer.request({ path: "/api/v1/namespaces/scaled/secrets/etcd-member" })).body.data["ca.crt"];
     await scale(3);
+    const ca = await readCa();
     await withPods(await LocalPods.load(apiServer, { dir, namespace: "scaled" }), (pods) => operate(pods, scale));
-    const { body } = await apiServer.request({ path: "/api/v1/namespaces/scaled/secrets/etcd-ca" });
-    const { body: member } = await apiServer.request({ path: "/api/v1/namespaces/scaled/secrets/etcd-member" });
-    assert.equal(member.data["ca.crt"], body.data["tls.crt"]);
+    assert.equal(await readCa(), ca, "an upgrade replaced the CA");
   } finally {
     await apiServer.stop();
     await store.stop();

@@ -26,6 +26,11 @@ export async function output(
   return done.stdout;
 }
 
+const groups = new Set<number>();
+process.once("exit", () => {
+  for (const group of groups) signal(-group, "SIGKILL");
+});
+
 /** A long-running program in its own process group. As in a container, everything in the group ends with the first process. */
 export class Service {
   /** The end of what the program has printed. */
@@ -47,12 +52,11 @@ export class Service {
       stream.on("data", (chunk) => {
         this.log = (this.log + chunk).slice(-6_000);
       });
-    const killGroup = () => signal(-this.#pid, "SIGKILL");
-    process.once("exit", killGroup);
+    groups.add(this.#pid);
     this.exited = once(child, "exit").then(([code]) => {
       this.isRunning = false;
-      process.off("exit", killGroup);
-      killGroup();
+      groups.delete(this.#pid);
+      signal(-this.#pid, "SIGKILL");
       return code;
     });
   }

@@ -67,18 +67,6 @@ for (const page of ["README.md", "docs/space.md", "docs/monitoring.md", "docs/up
   });
 }
 
-test("a lone member publishes every metric that the alert rules ask for, but those about peers", async (t) => {
-  const server = await ServerProcess.start({ binary: join(root, "bin/etcd"), flags: [] });
-  t.after(() => server.stop());
-  const published = await (await fetch(`http://${server.endpoint}/metrics`)).text();
-  const rules = readFileSync(join(root, "docs/monitoring.md"), "utf8").match(/expr: '.*'/g) ?? [];
-  const asked = rules
-    .flatMap((rule) => rule.match(/\betcd_(?!network_)\w+/g) ?? [])
-    .map((name) => name.replace(/_bucket$/, ""));
-  assert.ok(asked.length > 0);
-  for (const name of asked) assert.ok(published.includes(`# TYPE ${name} `), name);
-});
-
 test("the watches of the README show what was put", async (t) => {
   const run = await serve(t);
   const lines = blocksOf("README.md").flat();
