@@ -7,6 +7,7 @@ export {
   checkMeeting,
   formatInitialCluster,
   parseInitialCluster,
+  parseOwnCluster,
 } from "./initial-cluster.ts";
 export type { ConfigChangeContext, ReadonlyMember } from "./member-json.ts";
 export {

@@ -33,6 +33,12 @@ export function parseInitialCluster(text: string): Parsed<InitialCluster> {
   return { ok: true, value: cluster };
 }
 
+/** Parses the initial cluster of the member `name`. An error mentions the name if that cannot be part of one. */
+export function parseOwnCluster(text: string, name: string): Parsed<InitialCluster> {
+  const cluster = parseInitialCluster(text);
+  return cluster.ok || !/[,=]/.test(name) ? cluster : { ok: false, error: `${cluster.error}${nameAdvice(name)}` };
+}
+
 /** Sorted `name=url` pairs, as etcd prints an initial cluster. */
 export function formatInitialCluster(cluster: InitialCluster): string {
   const pairs = [...cluster].flatMap(([name, urls]) => urls.map((url) => `${name}=${url.text}`));
@@ -79,7 +85,17 @@ export function bootstrapCluster(cluster: InitialCluster, token: string): Parsed
 
 function checkLocalName(cluster: InitialCluster, { name }: LocalMember): string | undefined {
   if (cluster.has(name)) return undefined;
-  return `couldn't find local name ${JSON.stringify(name)} in the initial cluster configuration`;
+  return `couldn't find local name ${JSON.stringify(name)} in the initial cluster configuration${nameAdvice(name)}`;
+}
+
+/** Returns what to append to an error about the initial cluster if the member's name may be its cause. */
+function nameAdvice(name: string): string {
+  const separator = /[,=]/.exec(name)?.[0];
+  const setting = "name in the config file, or --name";
+  if (separator !== undefined)
+    return `; name ${JSON.stringify(name)} must not contain "${separator}", a separator in initial-cluster: change ${setting}`;
+  const isUnset = name === "default" || name === "";
+  return isUnset ? `; name is missing, empty or "default": set ${setting}` : "";
 }
 
 function checkAdvertised(cluster: InitialCluster, local: LocalMember): string | undefined {
@@ -89,7 +105,7 @@ function checkAdvertised(cluster: InitialCluster, local: LocalMember): string | 
   const advertised = [...advertisePeerUrls].sort(compareText);
   const unadvertised = listed.filter((url) => !advertised.includes(url)).map((url) => `${name}=${url}`);
   if (unadvertised.length > 0)
-    return `--initial-cluster has ${unadvertised.join(",")} but missing from --initial-advertise-peer-urls=${advertised.join(",")}${reason}`;
+    return `--initial-cluster has ${unadvertised.join(",")} but missing from --initial-advertise-peer-urls=${advertised.join(",")}${reason}${nameAdvice(name)}`;
   const unlisted = advertised.filter((url) => !listed.includes(url));
   if (unlisted.length === 0) return undefined;
   const own = advertised.map((url) => `${name}=${url}`).join(",");

@@ -136,6 +136,12 @@ test("looking up: what was found is read as if it stood in --initial-cluster", a
 const existing = { initialClusterState: "existing" } as const;
 const meeting = (join: () => Promise<string>): Start => ({ discovery: { kind: "join", token: "t", join } });
 const refusals: readonly (readonly [string, Partial<MemberOptions>, Start, string])[] = [
+  [
+    "its name contains a comma",
+    { name: "a,b", initialCluster: `a,b=${urls.a}` },
+    {},
+    'error setting up initial cluster: URL scheme must be http, https, unix, or unixs: ; name "a,b" must not contain ",", a separator in initial-cluster: change name in the config file, or --name',
+  ],
   ["its name is not listed", { name: "z" }, {}, `couldn't find local name "z" in the initial cluster configuration`],
   [
     "the list is empty",

@@ -18,6 +18,7 @@ import {
   type LocalMember,
   type Parsed,
   parseInitialCluster,
+  parseOwnCluster,
   type ReadonlyMember,
   type ResolvedUrls,
   resolveUrls,
@@ -50,7 +51,7 @@ export async function planStart(
 ): Promise<StartPlan> {
   const { discovery } = ports;
   if (discovery?.kind === "join") return planMeeting(ports, options, { discovery, resuming });
-  const cluster = accepted(parseInitialCluster(await initialClusterOf(ports, options)));
+  const cluster = accepted(parseOwnCluster(await initialClusterOf(ports, options), options.name));
   return options.initialClusterState === "existing"
     ? planJoin(ports, { options, cluster })
     : planBootstrap(ports, { options, cluster });
@@ -131,7 +132,7 @@ async function planMeeting(ports: StartPorts, options: MemberOptions, meeting: M
   }
   const { discovery, resuming } = meeting;
   const { name, advertisePeerUrls } = options;
-  const alone = accepted(parseInitialCluster(advertisePeerUrls.map((url) => `${name}=${url}`).join(",")));
+  const alone = accepted(parseOwnCluster(advertisePeerUrls.map((url) => `${name}=${url}`).join(","), name));
   const { members } = accepted(bootstrapCluster(alone, discovery.token));
   const memberId = members[0]!.id;
   const met = await discovery
