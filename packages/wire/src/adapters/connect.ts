@@ -13,6 +13,8 @@ export interface ConnectOptions {
   readonly path?: string;
   /** TLS options (CAs, client certificate and so on). Setting this enables TLS. */
   readonly tls?: ConnectionOptions;
+  /** Accepts a TLS server that selects no protocol by ALPN, such as a proxy that only terminates TLS. */
+  readonly allowsMissingAlpn?: boolean;
   /** Connect timeout, including the TLS handshake. Default: 10 s. */
   readonly timeoutMs?: number;
 }
@@ -20,8 +22,8 @@ export interface ConnectOptions {
 const highWaterMark = 256 * 1024;
 
 /**
- * Opens a connection for a `GrpcClient`. Rejects if the connection or the TLS handshake fails or times out. Offers `h2`
- * by ALPN, but does not check that the server selected it.
+ * Opens a connection for a `GrpcClient`. Rejects if the connection or the TLS handshake fails or times out, or if a TLS
+ * server does not select `h2` by ALPN (RFC 9113 section 3.2).
  */
 export function connect(options: ConnectOptions): Promise<ByteStream> {
   const { host, port, path, tls } = options;
@@ -43,6 +45,12 @@ export function connect(options: ConnectOptions): Promise<ByteStream> {
     socket.once("error", onError);
     socket.once("close", onClose);
     socket.once(tls === undefined ? "connect" : "secureConnect", () => {
+      const { alpnProtocol = "h2" } = stream;
+      if (alpnProtocol !== "h2" && (alpnProtocol !== false || options.allowsMissingAlpn !== true)) {
+        const selected = alpnProtocol || "no protocol";
+        socket.destroy(new Error(`the server selected ${selected} by ALPN instead of h2: enable HTTP/2 on it`));
+        return;
+      }
       timer.cancel();
       socket.removeListener("error", onError);
       socket.removeListener("close", onClose);

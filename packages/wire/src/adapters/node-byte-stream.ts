@@ -41,6 +41,15 @@ export class NodeByteStream implements ByteStream {
     return this.#socket.writableLength;
   }
 
+  get alpnProtocol(): string | false | undefined {
+    return this.#socket instanceof TLSSocket ? (this.#socket.alpnProtocol ?? false) : undefined;
+  }
+
+  setRef(hasRef: boolean): void {
+    if (hasRef) this.#socket.ref();
+    else this.#socket.unref();
+  }
+
   write(bytes: Uint8Array): boolean {
     return this.#direct === undefined ? writeToStream(this.#socket, bytes) : this.#direct.write(bytes);
   }

@@ -1,12 +1,16 @@
 /** A `WireClock` on Node's event loop, for programs that use this package standalone. */
 import { performance } from "node:perf_hooks";
+import * as timers from "node:timers";
 import type { WireClock } from "../http2/index.ts";
+
+// Test frameworks replace the global timers with fake ones, under which no request would ever be flushed.
+const { clearTimeout, setImmediate, setTimeout } = timers;
 
 const roundCountMax = 8;
 /** Node fires a timer with a longer delay at once, so longer delays are split. */
 const delayMsMax = 2 ** 31 - 1;
 
-/** A `WireClock` backed by `performance.now`, `setTimeout` and `setImmediate`. */
+/** A `WireClock` backed by `performance.now`, `setTimeout` and `setImmediate`. Fake timers do not affect it. */
 export class NodeClock implements WireClock {
   #waiting: (() => void)[] = [];
   #isScheduled = false;
@@ -16,13 +20,21 @@ export class NodeClock implements WireClock {
     return performance.now();
   }
 
-  setTimer(delayMs: number, run: () => void): { cancel(): void } {
+  setTimer(delayMs: number, run: () => void): { cancel(): void; unref(): void } {
     let timer: NodeJS.Timeout;
+    let hasRef = true;
     const arm = (leftMs: number): void => {
       timer = leftMs > delayMsMax ? setTimeout(arm, delayMsMax, leftMs - delayMsMax) : setTimeout(run, leftMs);
+      if (!hasRef) timer.unref();
     };
-    arm(delayMs);
-    return { cancel: () => clearTimeout(timer) };
+    arm(Math.max(0, delayMs));
+    return {
+      cancel: () => clearTimeout(timer),
+      unref: () => {
+        hasRef = false;
+        timer.unref();
+      },
+    };
   }
 
   endOfTurn(run: () => void): void {

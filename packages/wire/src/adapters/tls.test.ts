@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { request } from "node:https";
-import { connect as connectTcp } from "node:net";
+import { type AddressInfo, connect as connectTcp } from "node:net";
 import { after, before, describe, it } from "node:test";
-import { connect as connectTls } from "node:tls";
+import { connect as connectTls, createServer as createTlsServer } from "node:tls";
 import { GrpcClient, GrpcServer, type UnaryResult } from "../grpc/index.ts";
 import type { PeerInfo } from "../http2/index.ts";
 import { connect, listen, NodeClock, type WireListener } from "./index.ts";
@@ -105,5 +106,22 @@ describe("certificateOf()", () => {
     assert.deepEqual(found.dnsNames, ["a.test"]);
     assert.deepEqual(found.uris, ["http://b/, DNS:evil.test"]);
     assert.deepEqual(found.ipAddresses, ["10.0.0.1"]);
+  });
+});
+
+describe("connecting over TLS", () => {
+  it("refuses a server that does not select h2 by ALPN, unless that is allowed", async (t) => {
+    const server = createTlsServer({ key: file("server.key"), cert: file("server.crt") }, (socket) => {
+      socket.on("error", () => {}).resume();
+    });
+    t.after(() => server.close());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const target = { port: (server.address() as AddressInfo).port, tls: { ca } };
+    const refused = connect(target).then((stream) => stream.destroy());
+    await assert.rejects(refused, /the server selected no protocol by ALPN instead of h2/);
+    const stream = await connect({ ...target, allowsMissingAlpn: true });
+    const { alpnProtocol } = stream;
+    stream.destroy();
+    assert.equal(alpnProtocol, false);
   });
 });

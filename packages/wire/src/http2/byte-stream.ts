@@ -35,6 +35,10 @@ export interface ByteStream {
   /** Sets the only listener and starts reading. The listener is never called synchronously from here. */
   attach(listener: ByteListener): void;
   readonly peer: PeerInfo;
+  /** The protocol that ALPN selected, or false if a TLS handshake selected none. Undefined without TLS. */
+  readonly alpnProtocol?: string | false | undefined;
+  /** Sets whether the open stream keeps the process alive, as it does at first. Omit it if the stream never does. */
+  setRef?(hasRef: boolean): void;
 }
 
 /** Address and certificate of the other end. */
@@ -65,8 +69,8 @@ export interface PeerCertificate {
 export interface WireClock {
   /** Returns monotonic time in milliseconds. */
   nowMs(): number;
-  /** Calls `run` once after at least `delayMs`. */
-  setTimer(delayMs: number, run: () => void): { cancel(): void };
+  /** Calls `run` once after at least `delayMs`. After `unref`, the timer does not keep the process alive. */
+  setTimer(delayMs: number, run: () => void): { cancel(): void; unref?(): void };
   /** Calls `run` once after the current event loop turn has processed its input. */
   endOfTurn(run: () => void): void;
   /** Calls `run` once after the current turn's `endOfTurn` callbacks and all the work they triggered. */

@@ -32,18 +32,11 @@ test("a cancelled timer does not run, and a delay of years is not cut short", as
 test("end-of-turn work runs in order, after the current turn, with two immediates for all", async () => {
   const clock = new NodeClock();
   const order: string[] = [];
-  const real = globalThis.setImmediate;
-  let immediates = 0;
-  globalThis.setImmediate = ((run: () => void) => {
-    immediates++;
-    return real(run);
-  }) as typeof setImmediate;
-  try {
-    for (let i = 0; i < 100; i++) clock.endOfTurn(() => order.push(`${i}`));
-    order.push("turn");
-  } finally {
-    globalThis.setImmediate = real;
-  }
+  const countImmediates = () => process.getActiveResourcesInfo().filter((kind) => kind === "Immediate").length;
+  const before = countImmediates();
+  for (let i = 0; i < 100; i++) clock.endOfTurn(() => order.push(`${i}`));
+  order.push("turn");
+  const immediates = countImmediates() - before;
   await settle(clock);
   assert.equal(immediates, 2);
   assert.deepEqual(order, ["turn", ...Array.from({ length: 100 }, (_, i) => `${i}`)]);
