@@ -12,7 +12,7 @@ import {
   copyBytes,
   optionsCheck,
 } from "./arguments/index.ts";
-import type { ClientPorts } from "./ports/index.ts";
+import type { ClientPorts, ClockJumps } from "./ports/index.ts";
 import type { Identity } from "./rpc/index.ts";
 
 /** Connection and authentication options of a client. Only `endpoints` is required. */
@@ -73,6 +73,10 @@ const checkPorts = optionsCheck({
   transport: (value, name) => {
     checkFunction(checkRecord(value, name)["connect"], `${name}.connect`);
     return value as ClientPorts["transport"];
+  },
+  clockJumps: (value, name) => {
+    checkFunction(checkRecord(value, name)["subscribe"], `${name}.subscribe`);
+    return value as ClockJumps;
   },
   random: (value, name) => {
     checkFunction(value, name);

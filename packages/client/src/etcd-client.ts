@@ -10,7 +10,10 @@ import { LeaseKeeper } from "./lease/index.ts";
 import { Caller, type CallOptions, type Identity, type MessageStream } from "./rpc/index.ts";
 import { WatchHub } from "./watch/index.ts";
 
-/** A client for an etcd cluster. Connects on first use; call `close` to release its connections and timers. */
+/**
+ * A client for an etcd cluster. Connects on first use. It keeps the process alive only while it has work: a call in
+ * flight, a watch, or a lease or lock to renew.
+ */
 export class EtcdClient extends KeyClient {
   /** Lists, adds and removes members of the cluster. */
   readonly members: Members;
@@ -56,7 +59,10 @@ export class EtcdClient extends KeyClient {
     return this.#caller.endpoints;
   }
 
-  /** Replaces the endpoints with the client URLs of the cluster's voting members. Keeps them if there are no such URLs. */
+  /**
+   * Replaces the endpoints with the client URLs of the cluster's voting members. Keeps them if there are no such URLs.
+   * Calls in flight finish on their connections.
+   */
   async syncEndpoints(options?: CallOptions): Promise<void> {
     const members = await this.members.list(options);
     const urls = members.filter(({ isLearner }) => !isLearner).flatMap(({ clientUrls }) => clientUrls);
@@ -84,13 +90,21 @@ export class EtcdClient extends KeyClient {
     return this.#caller.stream(checkedMethod(method), options);
   }
 
-  /** Cancels all calls and watches, stops renewing leases (without revoking them), and closes the connections. */
-  close(): void {
-    this.#caller.close();
+  /**
+   * Cancels calls in flight, ends watch loops without an error, and releases locks, leaderships and registrations. Other
+   * leases are no longer renewed, but not revoked. Resolves when the connections are closed, after 2 s at most, and
+   * never rejects. Awaiting it is needed only before `process.exit()`.
+   */
+  close(): Promise<void> {
+    return this.#caller.close();
   }
 
   [Symbol.dispose](): void {
-    this.close();
+    void this.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 }
 

@@ -7,6 +7,16 @@ export type { TlsOptions } from "./adapters/index.ts";
 export type { Access, Maintenance, Members, Permission } from "./admin/index.ts";
 export type { EtcdClientOptions } from "./client-options.ts";
 export { EtcdClient } from "./etcd-client.ts";
+export {
+  InvalidValueError,
+  type JsonEntry,
+  type JsonEvent,
+  type JsonValues,
+  type JsonWatcher,
+  type SchemaIssue,
+  type SchemaResult,
+  type StandardSchema,
+} from "./json/index.ts";
 export type { KeyClient } from "./key-client.ts";
 export {
   type Attempt,
@@ -16,6 +26,7 @@ export {
   type DeleteOptions,
   type DeleteResult,
   type Entry,
+  type EntryJson,
   type Interval,
   type KeyRange,
   KeySpace,
@@ -34,7 +45,8 @@ export {
 } from "./kv/index.ts";
 export type { Lease, LeaseOptions } from "./lease/index.ts";
 export type { Election, Leadership, Lock, TurnOptions } from "./lock/index.ts";
-export type { ClientPorts, Target, Transport } from "./ports/index.ts";
+export type { ClientPorts, ClockJumps, Target, Transport } from "./ports/index.ts";
+export type { Mirror, MirrorChange, MirrorOptions, Registration, RegistrationOptions } from "./recipes/index.ts";
 export {
   type CallOptions,
   type ErrorCode,

@@ -2,10 +2,12 @@
  * The key-value, watch, lease, lock and election API, scoped to a key prefix. `EtcdClient` extends it, and `namespace`
  * returns one.
  */
-import { checkFunction } from "./arguments/index.ts";
-import { type Bytes, type KeySpace, type KeyTarget, KeyValues } from "./kv/index.ts";
+import { checkFunction, copyBytes } from "./arguments/index.ts";
+import { checkSchema, JsonValues, type StandardSchema } from "./json/index.ts";
+import { type Bytes, type Entry, type KeyRange, type KeySpace, type KeyTarget, KeyValues } from "./kv/index.ts";
 import type { Lease, LeaseKeeper, LeaseOptions } from "./lease/index.ts";
 import { Election, Lock, type QueueParts, type TurnOptions, takeTurn } from "./lock/index.ts";
+import { Mirror, type MirrorOptions, Registration, type RegistrationOptions } from "./recipes/index.ts";
 import type { Caller } from "./rpc/index.ts";
 import { Watcher, type WatchHub, type WatchOptions } from "./watch/index.ts";
 
@@ -21,6 +23,7 @@ export class KeyClient extends KeyValues {
   readonly #parts: SharedParts;
   readonly #keys: KeySpace;
 
+  /** @internal */
   constructor(parts: SharedParts, keys: KeySpace) {
     super(parts.caller, keys);
     this.#parts = parts;
@@ -37,7 +40,26 @@ export class KeyClient extends KeyValues {
 
   /** Watches a key or a range: `for await (const event of client.watch({ prefix: "a/" }))`. */
   watch(target: KeyTarget, options: WatchOptions = {}): Watcher {
-    return new Watcher(this.#parts.hub, { keys: this.#keys, target, options });
+    return new Watcher(this.#parts, { keys: this.#keys, target, options });
+  }
+
+  /**
+   * Returns an API for JSON values. With a Standard Schema, such as one of Zod, values are validated and their type is
+   * inferred. Without one, the type argument is trusted: `client.json<Settings>()`.
+   */
+  json<Input = unknown, Output = Input>(schema?: StandardSchema<Input, Output>): JsonValues<Input, Output> {
+    checkSchema(schema);
+    return new JsonValues(this.#queue, schema);
+  }
+
+  /** Loads a range into memory and keeps it up to date until the mirror or the client is closed. */
+  mirror(range: KeyRange, options: MirrorOptions = {}): Promise<Mirror<Entry>> {
+    return Mirror.open(this.#queue, { range, options, decode: (entry) => entry });
+  }
+
+  /** Puts a key on a lease, and puts it again whenever the lease is lost or the key is deleted. */
+  register(key: Bytes, value: Bytes, options: RegistrationOptions = {}): Promise<Registration<Bytes>> {
+    return Registration.open(this.#queue, { key, value, options, encode: (item) => copyBytes(item, "value") });
   }
 
   /** Grants a lease and keeps it alive until it is revoked or released. */

@@ -44,8 +44,12 @@ export class EtcdServer implements AsyncDisposable {
     return new EtcdServer(await this.#members.clone());
   }
 
-  /** Advances the server's clock by `byMs`. Resolves once the leases that expire in that time, and their keys, are deleted. */
+  /**
+   * Advances the server's clock by `byMs`, during which no lease is renewed. Resolves once the leases that expire in
+   * that time, and their keys, are deleted, and the clients from `client()` have lost those leases and their locks.
+   */
   async advance(byMs: number): Promise<void> {
+    if (!(Number.isFinite(byMs) && byMs >= 0)) throw new RangeError(`byMs must be a number of 0 or more, not ${byMs}`);
     await this.#members.advance(byMs);
   }
 

@@ -1,5 +1,5 @@
 /** The members of one in-process cluster, together with their in-memory clients. Stopping the group stops all of them. */
-import { type ClientPorts, EtcdClient, type Target } from "@etcd-ts/client";
+import { type ClientPorts, type ClockJumps, EtcdClient, type Target } from "@etcd-ts/client";
 import type { EmbeddedMember, EmbeddedOptions, EmbeddedWorld } from "@etcd-ts/server";
 import type { LocalClientOptions } from "./server-options.ts";
 
@@ -14,6 +14,13 @@ export class MemberGroup {
   readonly #world: EmbeddedWorld;
   readonly #members: readonly Started[];
   readonly #clients = new Set<EtcdClient>();
+  readonly #jumpListeners = new Set<(byMs: number) => Promise<void>>();
+  readonly #clockJumps: ClockJumps = {
+    subscribe: (listener) => {
+      this.#jumpListeners.add(listener);
+      return () => this.#jumpListeners.delete(listener);
+    },
+  };
 
   private constructor(world: EmbeddedWorld, members: readonly Started[]) {
     this.#world = world;
@@ -48,7 +55,7 @@ export class MemberGroup {
   client(options: LocalClientOptions = {}): EtcdClient {
     const endpoints = this.#members.flatMap(({ running }) => running.member.options.advertiseClientUrls.slice(0, 1));
     const transport: ClientPorts["transport"] = { connect: async (target) => this.#memberAt(target).connect() };
-    const client = new EtcdClient({ ...options, endpoints, ports: { transport } });
+    const client = new EtcdClient({ ...options, endpoints, ports: { transport, clockJumps: this.#clockJumps } });
     this.#clients.add(client);
     return client;
   }
@@ -63,18 +70,20 @@ export class MemberGroup {
     );
   }
 
-  /** Advances the members' clock by `byMs` without waiting. */
-  advance(byMs: number): Promise<void> {
-    return this.#world.leap(
+  /** Advances the members' clock by `byMs` without waiting, and then updates the leases of the clients. */
+  async advance(byMs: number): Promise<void> {
+    await this.#world.leap(
       byMs,
       this.#members.map(({ running }) => running.member),
     );
+    await Promise.all([...this.#jumpListeners].map((listener) => listener(byMs)));
   }
 
   /** Closes all clients, stops the members, and cancels their timers. */
   async stop(): Promise<void> {
-    for (const client of this.#clients) client.close();
+    const closing = [...this.#clients].map((client) => client.close());
     this.#clients.clear();
+    await Promise.all(closing);
     await Promise.all(this.#members.map(({ running }) => running.stop()));
     this.#world.clock.end();
   }

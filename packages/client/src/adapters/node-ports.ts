@@ -1,8 +1,7 @@
 /** The Node.js implementation of the client's ports: sockets, TLS, the clock and the random source. */
 import { checkServerIdentity } from "node:tls";
-import { connect } from "@etcd-ts/wire/node";
+import { connect, NodeClock } from "@etcd-ts/wire/node";
 import type { ClientPorts, Target, Transport } from "../ports/index.ts";
-import { LongTimerClock, timerMaxMs } from "./long-timer-clock.ts";
 
 /** TLS settings: server certificate verification and the client certificate. Certificates and keys are PEM. */
 export interface TlsOptions {
@@ -20,7 +19,7 @@ export interface TlsOptions {
 
 /** Returns the default ports: real sockets, the system clock and `Math.random`. */
 export function nodePorts(tls: TlsOptions = {}): ClientPorts {
-  return { clock: new LongTimerClock(), transport: new SocketTransport(tls), random: Math.random };
+  return { clock: new NodeClock(), transport: new SocketTransport(tls), random: Math.random };
 }
 
 class SocketTransport implements Transport {
@@ -35,7 +34,9 @@ class SocketTransport implements Transport {
     const place = path === undefined ? { host, port } : { path };
     return connect({
       ...place,
-      timeoutMs: Math.min(Math.ceil(timeoutMs), timerMaxMs),
+      timeoutMs,
+      // Proxies that only terminate TLS often select no protocol. The HTTP/2 handshake then shows what is behind them.
+      allowsMissingAlpn: true,
       ...(isSecure ? { tls: this.#secured(host) } : {}),
     });
   }

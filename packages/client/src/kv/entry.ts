@@ -1,12 +1,29 @@
 /** The key-value pairs that the client returns. Keys and values are decoded to text only on access. */
 import type { KeyValue } from "@etcd-ts/proto";
+import { Inspectable } from "./inspectable.ts";
 import type { KeySpace } from "./key-space.ts";
 
 /** A leading byte order mark is part of a key or value. */
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
+const strictUtf8 = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
+
+/** An entry as `JSON.stringify` writes it. */
+export interface EntryJson {
+  readonly key: string;
+  readonly value: string;
+  /** The exact key, present only if it is not valid UTF-8. */
+  readonly keyBase64?: string;
+  /** The exact value, present only if it is not valid UTF-8. */
+  readonly valueBase64?: string;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  /** The lease id in decimal; `"0"` for none. */
+  readonly lease: string;
+}
 
 /** A key with its value, revisions, version and lease. */
-export class Entry {
+export class Entry extends Inspectable {
   readonly keyBytes: Uint8Array;
   readonly valueBytes: Uint8Array;
   /** Revision at which the key was created, or re-created after its last deletion. */
@@ -18,7 +35,9 @@ export class Entry {
   /** Id of the lease that the key is attached to; 0n for none. */
   readonly lease: bigint;
 
+  /** @internal */
   constructor(stored: KeyValue, keys: KeySpace) {
+    super();
     this.keyBytes = detached(keys.ownKeyOf(stored.key));
     this.valueBytes = detached(stored.value);
     this.createRevision = stored.createRevision;
@@ -41,6 +60,34 @@ export class Entry {
   json(): unknown {
     return JSON.parse(this.value.replace(/^\uFEFF/, ""));
   }
+
+  /** Returns the entry with its key and value as text, for `JSON.stringify` and `console.log`. */
+  toJSON(): EntryJson {
+    const { key, value, keyBytes, valueBytes, createRevision, modRevision, version, lease } = this;
+    return {
+      key,
+      value,
+      ...(isUtf8(keyBytes) ? {} : { keyBase64: base64Of(keyBytes) }),
+      ...(isUtf8(valueBytes) ? {} : { valueBase64: base64Of(valueBytes) }),
+      createRevision,
+      modRevision,
+      version,
+      lease: String(lease),
+    };
+  }
+}
+
+function isUtf8(bytes: Uint8Array): boolean {
+  try {
+    strictUtf8.decode(bytes);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function base64Of(bytes: Uint8Array): string {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }
 
 /** Copies a small view of a large buffer, so that a retained entry does not keep the whole network buffer in memory. */

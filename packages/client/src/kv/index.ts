@@ -1,6 +1,7 @@
 export type { Comparison, Condition } from "./condition.ts";
-export { Entry } from "./entry.ts";
-export { type Bytes, type Interval, type KeyRange, KeySpace, type KeyTarget } from "./key-space.ts";
+export { Entry, type EntryJson } from "./entry.ts";
+export { Inspectable } from "./inspectable.ts";
+export { type Bytes, checkRange, type Interval, type KeyRange, KeySpace, type KeyTarget } from "./key-space.ts";
 export { KeyValues, type PageOptions } from "./key-values.ts";
 export {
   type DeleteOptions,

@@ -65,7 +65,7 @@ export const checkTarget: Check<KeyTarget> = (value, name) =>
   typeof value === "string" || isBytes(value) ? copyBytes(value, name) : checkRange(value, name);
 
 /** Validates and copies a range. Rejects ambiguous input, because a misread range could select every key. */
-function checkRange(value: unknown, name: string): KeyRange {
+export function checkRange(value: unknown, name: string): KeyRange {
   if (!isRecord(value)) throw wrongType(name, { wanted: "a key, { prefix } or { from, to }", value });
   const { key, prefix, from, to } = value;
   const isPrefix = prefix !== undefined && from === undefined && to === undefined;

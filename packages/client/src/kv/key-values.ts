@@ -33,6 +33,7 @@ const checkCompactOptions = optionsCheck({ isPhysical: checkBoolean }, { physica
 export interface PageOptions extends ReadOptions, CallOptions {
   /** Maximum number of entries per page. Default: 500. */
   readonly pageSize?: number;
+  /** Returns only the keys, with empty values. */
   readonly keysOnly?: boolean;
 }
 

@@ -17,7 +17,7 @@ import { checkCount, checkId, optionsCheck } from "../arguments/index.ts";
 import { Backoff, type Caller, type CallOptions, EtcdError, isTransient, type StreamCall } from "../rpc/index.ts";
 import { Lease, type LeaseKeeping } from "./lease.ts";
 
-const { LeaseGrant, LeaseRevoke, LeaseKeepAlive } = services.Lease;
+const { LeaseGrant, LeaseRevoke, LeaseKeepAlive, LeaseTimeToLive } = services.Lease;
 const backoffMinMs = 50;
 const backoffMaxMs = 500;
 const checkIntervalMs = 20;
@@ -56,11 +56,16 @@ export class LeaseKeeper implements LeaseKeeping {
   readonly #caller: Caller;
   readonly #backoff: Backoff;
   readonly #held = new Map<bigint, Held>();
+  /** The leases that keep the process alive: those that are renewed, and released ones whose signal is in use. */
+  readonly #active = new Set<Lease>();
+  readonly #observed = new WeakSet<Lease>();
+  /** The leases that `close` revokes: sessions, and leases whose revocation is in flight. */
+  readonly #revokedOnClose = new Set<Lease>();
   #stream: RenewalStream | undefined;
   /** Leases with an unacknowledged renewal on the shared stream, in the order sent. */
   readonly #pending = new Set<Held>();
   #refusalCount = 0;
-  #timer: { cancel(): void } | undefined;
+  #timer: { cancel(): void; unref?(): void } | undefined;
   #timerMs = 0;
   /** The shared stream is not reopened before this time. */
   #pausedUntilMs = 0;
@@ -68,7 +73,10 @@ export class LeaseKeeper implements LeaseKeeping {
   constructor(caller: Caller) {
     this.#caller = caller;
     this.#backoff = new Backoff(caller.ports.random, { minMs: backoffMinMs, maxMs: backoffMaxMs });
+    const unsubscribe = caller.ports.clockJumps?.subscribe((byMs) => this.#followJump(byMs));
     caller.onClose((error) => {
+      unsubscribe?.();
+      for (const { id } of this.#revokedOnClose) caller.callLast(LeaseRevoke, { id });
       for (const { lease } of [...this.#held.values()]) this.#lose(lease, error);
     });
   }
@@ -91,17 +99,28 @@ export class LeaseKeeper implements LeaseKeeping {
     }
     const times = { expiresMs: grantedMs + 1000 * ttl, dueMs: grantedMs + intervalMsOf(lease), sentMs: undefined };
     this.#held.set(id, { lease, ...times, isIsolated: false, ownStream: undefined, lastError: undefined });
+    this.#activate(lease);
     this.#wakeAt(times.dueMs);
+    return lease;
+  }
+
+  /** Grants the lease of a lock, a campaign or a registration, which is revoked when the client is closed. */
+  async grantSession(ttlSeconds: number, options: CallOptions): Promise<Lease> {
+    const lease = await this.grant(ttlSeconds, options);
+    if (lease.isHeld) this.#revokedOnClose.add(lease);
     return lease;
   }
 
   async revoke(lease: Lease): Promise<void> {
     this.#lose(lease);
+    this.#revokedOnClose.add(lease);
     try {
       await this.#caller.call(LeaseRevoke, { id: lease.id }, { timeoutMs: 1000 * lease.ttlSeconds });
     } catch (error) {
       // The lease has already expired, which has the same effect.
       if (!(error instanceof EtcdError && error.code === "leaseNotFound")) throw error;
+    } finally {
+      this.#revokedOnClose.delete(lease);
     }
   }
 
@@ -110,6 +129,12 @@ export class LeaseKeeper implements LeaseKeeping {
     if (held === undefined) return;
     this.#abandonRenewal(held);
     held.dueMs = Number.POSITIVE_INFINITY;
+    if (!this.#observed.has(lease)) this.#deactivate(lease);
+  }
+
+  observe(lease: Lease): void {
+    this.#observed.add(lease);
+    if (this.#find(lease) !== undefined) this.#activate(lease);
   }
 
   checkExpiry(lease: Lease): void {
@@ -136,6 +161,46 @@ export class LeaseKeeper implements LeaseKeeping {
       this.#timer = undefined;
       this.#check();
     });
+    if (this.#active.size === 0) this.#timer.unref?.();
+  }
+
+  #activate(lease: Lease): void {
+    const wasIdle = this.#active.size === 0;
+    this.#active.add(lease);
+    if (!wasIdle || this.#timer === undefined) return;
+    // Replaces the timer with one that keeps the process alive.
+    this.#cancelTimer();
+    this.#wakeAt(this.#timerMs);
+  }
+
+  /** Once no lease is active, ends the shared stream and lets the process exit. */
+  #deactivate(lease: Lease): void {
+    if (!this.#active.delete(lease) || this.#active.size > 0) return;
+    this.#timer?.unref?.();
+    const stream = this.#stream;
+    this.#stream = undefined;
+    stream?.cancel(leaseGone());
+  }
+
+  #cancelTimer(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** The cluster's clock has jumped: loses the leases that have expired, and renews the others before they do. */
+  async #followJump(byMs: number): Promise<void> {
+    const follow = async (held: Held): Promise<void> => {
+      const askedMs = this.#nowMs;
+      const estimateMs = held.expiresMs - byMs;
+      const left = await this.#caller.call(LeaseTimeToLive, { id: held.lease.id }).catch(() => undefined);
+      if (left !== undefined && left.ttl < 0) return this.#lose(held.lease);
+      // Both are lower bounds. The member's is in whole seconds, but covers renewals that were in flight.
+      held.expiresMs = Math.max(estimateMs, left === undefined ? estimateMs : askedMs + 1000 * left.ttl);
+      if (held.dueMs !== Number.POSITIVE_INFINITY) held.dueMs = Math.min(held.dueMs, (askedMs + held.expiresMs) / 2);
+      this.checkExpiry(held.lease);
+      this.#wakeAt(Math.min(held.dueMs, held.expiresMs));
+    };
+    await Promise.all([...this.#held.values()].map(follow));
   }
 
   #check(): void {
@@ -246,18 +311,11 @@ export class LeaseKeeper implements LeaseKeeping {
     if (held !== undefined) {
       this.#abandonRenewal(held);
       this.#held.delete(lease.id);
+      this.#revokedOnClose.delete(lease);
     }
-    if (this.#held.size === 0) this.#stopRenewals();
+    this.#deactivate(lease);
+    if (this.#held.size === 0) this.#cancelTimer();
     lease.lose(leaseGone(cause));
-  }
-
-  /** Cancels the timer and the shared stream once no lease is left. */
-  #stopRenewals(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
-    const stream = this.#stream;
-    this.#stream = undefined;
-    stream?.cancel(leaseGone());
   }
 }
 

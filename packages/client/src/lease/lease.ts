@@ -12,6 +12,8 @@ export interface LeaseKeeping {
   forget(lease: Lease): void;
   /** Marks it as lost if its TTL has passed. */
   checkExpiry(lease: Lease): void;
+  /** Keeps the process alive until the lease is lost, even after it is released. */
+  observe(lease: Lease): void;
 }
 
 /** A lease that is renewed automatically until it is revoked, released or lost. */
@@ -33,6 +35,7 @@ export class Lease {
    * is an EtcdError.
    */
   get signal(): AbortSignal {
+    this.#keeping.observe(this);
     return this.#lost.signal;
   }
 
@@ -48,7 +51,10 @@ export class Lease {
     return this.#keeping.revoke(this);
   }
 
-  /** Stops renewing the lease. It expires with its keys, and `signal` aborts then. */
+  /**
+   * Stops renewing the lease. It expires with its keys, and `signal` aborts then. The process may exit before that,
+   * unless `signal` is in use.
+   */
   release(): void {
     this.#keeping.forget(this);
   }
@@ -56,6 +62,11 @@ export class Lease {
   /** Marks the lease as lost and aborts `signal`. Sends no request. */
   lose(reason: EtcdError): void {
     this.#lost.abort(reason);
+  }
+
+  /** Returns the id as a decimal string, which every method accepts in place of a lease, and the TTL. */
+  toJSON(): { id: string; ttlSeconds: number } {
+    return { id: String(this.id), ttlSeconds: this.ttlSeconds };
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,5 +1,5 @@
 /** Leader election: candidates campaign, one at a time is the leader, and any client can observe it. */
-import { type Condition, type Entry, op } from "../kv/index.ts";
+import { type Condition, type Entry, Inspectable, op } from "../kv/index.ts";
 import { type CallOptions, checkCallOptions, EtcdError } from "../rpc/index.ts";
 import { errorOf } from "./deadline.ts";
 import { checkName, guardOf, type QueueParts, type Turn, type TurnOptions, takeTurn } from "./queue.ts";
@@ -10,6 +10,7 @@ export class Election {
   readonly name: string;
   readonly #parts: QueueParts;
 
+  /** @internal */
   constructor(name: string, parts: QueueParts) {
     this.name = checkName(name);
     this.#parts = parts;
@@ -28,12 +29,12 @@ export class Election {
 
   /**
    * Yields the current leader's entry, then again when the leader or its value changes. Rapid changes may be skipped,
-   * but the latest is always yielded.
+   * but the latest is always yielded. Ends without an error when the signal aborts or the client is closed.
    */
   async *observe(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<Entry, void, undefined> {
     const { signal } = checkCallOptions(options);
     const run = () => this.#first({ signal });
-    const isAborted = (): boolean => signal?.aborted === true;
+    const isAborted = (): boolean => signal?.aborted === true || this.#parts.caller.isClosed;
     for (let isFirstRead = true; !isAborted(); isFirstRead = false) {
       // After the first read, retry through an outage, as a watch does.
       const reading = isFirstRead ? run() : retryUnavailable(this.#parts.caller, { run, signal });
@@ -44,6 +45,7 @@ export class Election {
       const { leader, revision } = first;
       const target = leader === undefined ? this.#range : new Uint8Array(leader.keyBytes);
       if (leader !== undefined) yield leader;
+      if (isAborted()) return;
       const watcher = this.#parts.watch(target, {
         startRevision: revision + 1,
         ...(signal === undefined ? {} : { signal }),
@@ -73,11 +75,13 @@ export class Election {
 }
 
 /** The leadership of an election, held until it is resigned or its lease is lost. */
-export class Leadership {
+export class Leadership extends Inspectable {
   readonly #turn: Turn;
   readonly #parts: QueueParts;
 
+  /** @internal */
   constructor(turn: Turn, parts: QueueParts) {
+    super();
     this.#turn = turn;
     this.#parts = parts;
   }
@@ -115,6 +119,11 @@ export class Leadership {
   /** Resigns, so that the next candidate becomes the leader. */
   resign(): Promise<void> {
     return this.#turn.lease.isHeld ? this.#turn.lease.revoke() : Promise.resolve();
+  }
+
+  /** Returns the key and the fencing token, for `JSON.stringify` and `console.log`. */
+  toJSON(): { key: string; revision: number } {
+    return { key: this.key, revision: this.revision };
   }
 
   [Symbol.asyncDispose](): Promise<void> {

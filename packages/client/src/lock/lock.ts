@@ -5,14 +5,16 @@
  * transaction with the lock's `guard`, or send its `revision` as a fencing token to a service that rejects tokens lower
  * than one it has seen.
  */
-import type { Condition } from "../kv/index.ts";
+import { type Condition, Inspectable } from "../kv/index.ts";
 import { guardOf, type Turn } from "./queue.ts";
 
-/** An acquired lock, held until it is released or its lease is lost. */
-export class Lock {
+/** An acquired lock, held until it is released, its lease is lost or the client is closed. */
+export class Lock extends Inspectable {
   readonly #turn: Turn;
 
+  /** @internal */
   constructor(turn: Turn) {
+    super();
     this.#turn = turn;
   }
 
@@ -44,6 +46,11 @@ export class Lock {
   /** Releases the lock by revoking its lease. Does nothing if the lock is no longer held. */
   release(): Promise<void> {
     return this.isHeld ? this.#turn.lease.revoke() : Promise.resolve();
+  }
+
+  /** Returns the key and the fencing token, for `JSON.stringify` and `console.log`. */
+  toJSON(): { key: string; revision: number; isHeld: boolean } {
+    return { key: this.key, revision: this.revision, isHeld: this.isHeld };
   }
 
   [Symbol.asyncDispose](): Promise<void> {

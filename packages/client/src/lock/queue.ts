@@ -9,7 +9,7 @@
 import { borrowBytes, checkCount, copyBytes, optionsCheck } from "../arguments/index.ts";
 import { type Condition, type KeyTarget, type KeyValues, op } from "../kv/index.ts";
 import type { Lease, LeaseKeeper } from "../lease/index.ts";
-import { Backoff, type Caller, type CallOptions, checkCallOptions, EtcdError } from "../rpc/index.ts";
+import { Backoff, type Caller, type CallOptions, checkCallOptions, EtcdError, throwAtCaller } from "../rpc/index.ts";
 import type { Watcher, WatchOptions } from "../watch/index.ts";
 import { Deadline, errorOf } from "./deadline.ts";
 import { retryUnavailable } from "./retry-unavailable.ts";
@@ -57,7 +57,7 @@ export async function takeTurn(
   const deadline = new Deadline(parts.caller.ports.clock, checkCallOptions(options));
   let lease: Lease | undefined;
   try {
-    lease = await parts.leases.grant(ttlSeconds, deadline.callOptions);
+    lease = await parts.leases.grantSession(ttlSeconds, deadline.callOptions);
     deadline.endWith(lease.signal, () => errorOf("mutexSessionExpired"));
     const place = await enter(parts, { lease, name, value, deadline });
     if (!place.isFirst && !waits) {
@@ -74,8 +74,7 @@ export async function takeTurn(
     // Revoking aborts the lease's signal, which must not replace the reason for this failure.
     deadline.end();
     if (lease !== undefined) await leave(parts, lease);
-    deadline.check();
-    throw error;
+    return throwAtCaller(deadline.signal.aborted ? deadline.signal.reason : error);
   } finally {
     deadline.end();
   }

@@ -22,10 +22,17 @@ export interface Transport {
   connect(target: Target, timeoutMs: number): Promise<ByteStream>;
 }
 
+/** Reports that the cluster's clock has jumped forward, as an embedded server's does in tests. */
+export interface ClockJumps {
+  /** Calls `listener` after each jump and waits for it. Returns a function that removes the listener. */
+  subscribe(listener: (byMs: number) => Promise<void>): () => void;
+}
+
 /** The clock, transport and random source that a client uses. */
 export interface ClientPorts {
   readonly clock: WireClock;
   readonly transport: Transport;
   /** Returns a random number in [0, 1), like `Math.random`. */
   readonly random: () => number;
+  readonly clockJumps?: ClockJumps;
 }

@@ -1,1 +1,1 @@
-export type { ClientPorts, Target, Transport } from "./client-ports.ts";
+export type { ClientPorts, ClockJumps, Target, Transport } from "./client-ports.ts";

@@ -5,12 +5,15 @@ import { type CallOptions, checkCallOptions } from "./call-options.ts";
 import type { Connection, ConnectionSettings } from "./connection.ts";
 import { ConnectionPool } from "./connection-pool.ts";
 import { Credentials, type Identity } from "./credentials.ts";
-import { EtcdError } from "./etcd-error.ts";
+import { EtcdError, throwAtCaller } from "./etcd-error.ts";
 import { MessageStream } from "./message-stream.ts";
 import { parseEndpoint } from "./parse-endpoint.ts";
 import { pause } from "./pause.ts";
 import { StreamCall, type StreamListener } from "./stream-call.ts";
 import { type CallContext, UnaryCall } from "./unary-call.ts";
+
+/** Timeout of the calls that `close` sends, so that an unreachable cluster does not delay a shutdown for long. */
+const lastCallTimeoutMs = 2_000;
 
 /** The settings of a caller, with defaults applied. */
 export interface CallerOptions extends ConnectionSettings {
@@ -28,8 +31,9 @@ export class Caller {
   readonly #options: CallerOptions;
   readonly #context: CallContext;
   readonly #ownsPool: boolean;
-  readonly #closeListeners: ((error: EtcdError) => void)[] = [];
+  readonly #closeListeners = new Set<(error: EtcdError) => void>();
   #isClosed = false;
+  #closed: Promise<void> = Promise.resolve();
 
   /** With `shared`, uses another caller's connection pool, which stays open when this caller is closed. */
   constructor(options: CallerOptions, ports: ClientPorts, shared?: ConnectionPool) {
@@ -58,12 +62,17 @@ export class Caller {
     return this.#context.credentials.hasPassword;
   }
 
+  /** How long a call without a deadline is retried while no member is available. */
+  get retryTimeoutMs(): number {
+    return this.#options.retryTimeoutMs;
+  }
+
   /** The current endpoints, with the preferred one first. */
   get endpoints(): string[] {
     return this.#context.pool.urls;
   }
 
-  /** Replaces the endpoints. Calls to endpoints that remain in the list are not affected. */
+  /** Replaces the endpoints. Calls in flight are not affected. */
   set endpoints(endpoints: readonly string[]) {
     if (endpoints.length === 0) throw new RangeError("a client needs an endpoint");
     this.#context.pool.retarget(endpoints.map((endpoint) => parseEndpoint(endpoint, this.#options.isSecure)));
@@ -76,13 +85,31 @@ export class Caller {
     given?: CallOptions,
     onSend?: () => void,
   ): Promise<Response> {
-    return new Promise((resolve, reject) => {
+    return new Promise<Response>((resolve, reject) => {
       if (this.#isClosed) return reject(closedError());
       const options = checkCallOptions(given);
       const message = method.request.encode(method.request.create(request));
       const only = this.#only(options);
       new UnaryCall(this.#context, { method, message, options, only, resolve, reject, onSend }).start();
+    }).catch(throwAtCaller);
+  }
+
+  /** Sends a call from an `onClose` callback. The connections stay open until it has ended; its outcome is ignored. */
+  callLast<Request, Response>(method: MethodInfo<Request, Response>, request: Partial<Request>): void {
+    const { clock, pool } = this.#context;
+    const message = method.request.encode(method.request.create(request));
+    const options = { timeoutMs: lastCallTimeoutMs };
+    const ended = new Promise<void>((resolve) => {
+      const end = (): void => {
+        pool.lastCalls.delete(ended);
+        resolve();
+      };
+      // Starts after `close` has cancelled the calls in flight, which may include a login that this one would share.
+      clock.endOfTurn(() =>
+        new UnaryCall(this.#context, { method, message, options, only: undefined, resolve: end, reject: end }).start(),
+      );
     });
+    pool.lastCalls.add(ended);
   }
 
   /** Opens a streaming call that delivers its responses to a listener. */
@@ -106,9 +133,10 @@ export class Caller {
     return new MessageStream((listener) => this.open(method, listener, options));
   }
 
-  /** Registers a callback that runs on `close`, before in-flight calls are cancelled. */
-  onClose(run: (error: EtcdError) => void): void {
-    this.#closeListeners.push(run);
+  /** Registers a callback that runs on `close`, before in-flight calls are cancelled. Returns a function that removes it. */
+  onClose(run: (error: EtcdError) => void): () => void {
+    this.#closeListeners.add(run);
+    return () => this.#closeListeners.delete(run);
   }
 
   /** Resolves after `delayMs`, or rejects if the signal aborts first. */
@@ -116,13 +144,24 @@ export class Caller {
     return pause(this.ports.clock, { delayMs, signal });
   }
 
-  /** Fails all in-flight calls with `canceled`, and closes the connections unless they belong to another caller. */
-  close(): void {
-    if (this.#isClosed) return;
+  /**
+   * Fails all in-flight calls with `canceled`. Resolves when the calls of `callLast` have ended and the connections are
+   * closed, unless they belong to another caller.
+   */
+  close(): Promise<void> {
+    if (this.#isClosed) return this.#closed;
     this.#isClosed = true;
     for (const run of this.#closeListeners) run(closedError());
     for (const call of [...this.#context.underWay]) call.cancel(closedError());
-    if (this.#ownsPool) this.#context.pool.close();
+    const { pool, underWay } = this.#context;
+    const finish = (): void => {
+      // A last call that timed out may have left a login behind.
+      for (const call of [...underWay]) call.cancel(closedError());
+      if (this.#ownsPool) pool.close();
+    };
+    if (pool.lastCalls.size === 0) finish();
+    else this.#closed = Promise.all(pool.lastCalls).then(finish);
+    return this.#closed;
   }
 
   #only({ endpoint }: CallOptions): Connection | undefined {
@@ -150,6 +189,7 @@ export class Caller {
   }
 }
 
-function closedError(): EtcdError {
+/** Returns the error of a call on a closed client. */
+export function closedError(): EtcdError {
   return new EtcdError({ grpc: grpcCodes.canceled, text: "the client is closed" });
 }

@@ -16,10 +16,12 @@ export class ConnectionPool {
   readonly #settings: ConnectionSettings;
   /** Never empty; the preferred connection is first. */
   #connections: readonly Connection[] = [];
-  /** Connections to unlisted endpoints that calls named in their `endpoint` option. */
+  /** Connections to unlisted endpoints: former ones, and those that calls named in their `endpoint` option. */
   readonly #others = new Map<string, Connection>();
   #finding: Promise<Connection> | undefined;
   #isClosed = false;
+  /** The last calls of closed clients, which must end before the connections close. */
+  readonly lastCalls = new Set<Promise<void>>();
   /** The last retryable error, cleared when a call succeeds. It is the `cause` for calls that time out before they are sent. */
   lastError: EtcdError | undefined;
 
@@ -46,12 +48,15 @@ export class ConnectionPool {
     return first?.client === undefined ? undefined : first;
   }
 
-  /** Replaces the endpoints. Connections to endpoints that remain are kept; the others are closed. */
+  /** Replaces the endpoints. Connections to endpoints that remain are kept; the others close after their calls in flight. */
   retarget(targets: readonly Target[]): void {
-    const known = new Map(this.#connections.map((connection) => [connection.target.url, connection]));
-    this.#connections = targets.map((target) => known.get(target.url) ?? this.#connection(target));
-    for (const { url } of targets) known.delete(url);
-    for (const connection of known.values()) connection.close();
+    const before = this.#connections;
+    this.#connections = targets.map((target) => this.at(target));
+    for (const { url } of targets) this.#others.delete(url);
+    for (const connection of before.filter((one) => !this.#connections.includes(one))) {
+      this.#others.set(connection.target.url, connection);
+      connection.drain();
+    }
   }
 
   /** Returns the connection to an endpoint, which need not be one of the pool's endpoints. */

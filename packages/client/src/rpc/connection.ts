@@ -9,6 +9,8 @@ import { EtcdError } from "./etcd-error.ts";
 import { MemberLink } from "./member-link.ts";
 import { authorityOf } from "./parse-endpoint.ts";
 
+const missingAlpnHint = " (the server did not select h2 by ALPN: check that this port serves HTTP/2)";
+
 /** Timeouts for connecting and for keepalive pings. */
 export interface ConnectionSettings {
   /** Timeout for connecting, and for the HTTP/2 handshake. */
@@ -67,6 +69,12 @@ export class Connection {
     if (client !== undefined) this.#draining.push(client);
   }
 
+  /** Closes the current link once its in-flight calls have ended. A later call opens a new one. */
+  drain(): void {
+    this.#client?.closeWhenIdle();
+    this.retire();
+  }
+
   /** Closes the connection permanently. In-flight calls fail with `unavailable`. */
   close(): void {
     this.#isClosed = true;
@@ -103,7 +111,8 @@ export class Connection {
         onUnresponsive: () => onUnresponsive(link),
         onUnusable: () => {
           this.#forget(link);
-          reject(new EtcdError({ grpc: grpcCodes.unavailable, text: link.lostText }, { endpoint: this.target.url }));
+          const text = `${link.lostText}${stream.alpnProtocol === false ? missingAlpnHint : ""}`;
+          reject(new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: this.target.url }));
         },
       });
       this.#connecting = link;

@@ -35,6 +35,18 @@ export class EtcdError extends Error {
   }
 }
 
+/**
+ * Throws a copy of an EtcdError whose stack names the functions that await the failed operation; other errors are
+ * thrown as they are. Call it from a promise handler or after an `await`: V8 then finds those functions by following
+ * the promises, so operations that succeed capture no stack. It copies because several operations may share one error.
+ */
+export function throwAtCaller(error: unknown): never {
+  if (!(error instanceof EtcdError)) throw error;
+  const copy = Object.assign(new EtcdError({ grpc: error.grpc, text: error.message }, { cause: error.cause }), error);
+  Error.captureStackTrace(copy, throwAtCaller);
+  throw copy;
+}
+
 function codeOf({ grpc, text }: { readonly grpc: number; readonly text: string }): ErrorCode {
   const known = errorCodeOfText(text);
   if (known === "contextCanceled") return "canceled";

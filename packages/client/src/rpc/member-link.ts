@@ -4,9 +4,18 @@
  *
  * When nothing at all arrives after a request, the link sends a health check; any response to it will do. HTTP/2 pings cannot be used:
  * members disconnect clients that ping more often than every 5 s.
+ *
+ * A link keeps the process alive only during its handshake and while it has calls in flight.
  */
 import { services } from "@etcd-ts/proto";
-import { type ByteStream, type ClientCall, GrpcClient, type GrpcClientOptions, type WireClock } from "@etcd-ts/wire";
+import {
+  type ByteStream,
+  type ClientCall,
+  type ClientStream,
+  GrpcClient,
+  type GrpcClientOptions,
+  type WireClock,
+} from "@etcd-ts/wire";
 
 /** Silence after a request before the health check is sent. */
 const probeDelayMs = 500;
@@ -25,6 +34,7 @@ export interface MemberLinkOptions extends GrpcClientOptions {
 export class MemberLink extends GrpcClient {
   /** Callbacks of the calls that can continue at another member; `failOver` runs them. */
   readonly movable = new Set<() => void>();
+  readonly #stream: ByteStream;
   readonly #clock: WireClock;
   readonly #onUnresponsive: () => void;
   #onConnected: (() => void) | undefined;
@@ -32,12 +42,36 @@ export class MemberLink extends GrpcClient {
   #silentSinceMs: number | undefined;
   #timer: { cancel(): void } | undefined;
   #probe: ClientCall | undefined;
+  #isBusy = true;
+  #closesWhenIdle = false;
 
   constructor(stream: ByteStream, options: MemberLinkOptions) {
-    super(stream, options);
-    this.#clock = options.clock;
+    // A stream without `setRef` cannot keep the process alive until a deadline, so its timers must.
+    const clock = stream.setRef === undefined ? options.clock : withoutRef(options.clock);
+    super(stream, { ...options, clock });
+    this.#stream = stream;
+    this.#clock = clock;
     this.#onConnected = options.onConnected;
     this.#onUnresponsive = options.onUnresponsive;
+  }
+
+  override unary(...call: Parameters<GrpcClient["unary"]>): ClientCall {
+    this.#setBusy(true);
+    return super.unary(...call);
+  }
+
+  override stream(...call: Parameters<GrpcClient["stream"]>): ClientStream {
+    this.#setBusy(true);
+    return super.stream(...call);
+  }
+
+  /** Closes the link once its calls in flight have ended. */
+  closeWhenIdle(): void {
+    this.#closesWhenIdle = true;
+    // Not at once: the last call's response may still be in the middle of being processed.
+    this.#clock.endOfTurn(() => {
+      if (this.connection.streams.size === 0) this.close();
+    });
   }
 
   /** Records that a request was sent, which starts the timer for the health check. */
@@ -60,6 +94,10 @@ export class MemberLink extends GrpcClient {
 
   override onCapacity(): void {
     super.onCapacity();
+    if (this.connection.streams.size === 0) {
+      this.#setBusy(false);
+      if (this.#closesWhenIdle) this.closeWhenIdle();
+    }
     if (!this.isUsable) return;
     this.#onConnected?.();
     this.#onConnected = undefined;
@@ -68,6 +106,12 @@ export class MemberLink extends GrpcClient {
   override onClosed(reason: string): void {
     this.#timer?.cancel();
     super.onClosed(reason);
+  }
+
+  #setBusy(isBusy: boolean): void {
+    if (this.#isBusy === isBusy) return;
+    this.#isBusy = isBusy;
+    this.#stream.setRef?.(isBusy);
   }
 
   #check(): void {
@@ -97,4 +141,18 @@ export class MemberLink extends GrpcClient {
       }),
     );
   }
+}
+
+/** Returns a clock whose timers do not keep the process alive. */
+function withoutRef(clock: WireClock): WireClock {
+  return {
+    nowMs: () => clock.nowMs(),
+    endOfTurn: (run) => clock.endOfTurn(run),
+    afterTurn: (run) => clock.afterTurn(run),
+    setTimer: (delayMs, run) => {
+      const timer = clock.setTimer(delayMs, run);
+      timer.unref?.();
+      return timer;
+    },
+  };
 }

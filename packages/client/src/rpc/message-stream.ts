@@ -3,7 +3,7 @@
  * slow reader applies backpressure to the member, so that only a few responses are buffered.
  */
 import { grpcCodes } from "@etcd-ts/proto";
-import { EtcdError } from "./etcd-error.ts";
+import { EtcdError, throwAtCaller } from "./etcd-error.ts";
 import type { StreamCall, StreamListener } from "./stream-call.ts";
 
 const waitingCountMax = 16;
@@ -53,11 +53,11 @@ export class MessageStream<Request, Response> implements AsyncIterableIterator<R
       if (this.#waiting.length < waitingCountMax) this.#call.resume();
       return Promise.resolve({ done: false, value });
     }
-    if (this.#end?.error !== undefined) return Promise.reject(this.#end.error);
+    if (this.#end?.error !== undefined) return Promise.reject(this.#end.error).catch(throwAtCaller);
     if (this.#end !== undefined) return Promise.resolve({ done: true, value: undefined });
-    return new Promise((resolve, reject) => {
+    return new Promise<IteratorResult<Response, undefined>>((resolve, reject) => {
       this.#reader = { resolve, reject };
-    });
+    }).catch(throwAtCaller);
   }
 
   /** Cancels the call. `for await` calls this when the loop exits early. */

@@ -1,16 +1,18 @@
 /** The event that a watch yields for each change of a key. */
 import { type Event, EventType } from "@etcd-ts/proto";
-import { Entry, type KeySpace } from "../kv/index.ts";
+import { Entry, type EntryJson, Inspectable, type KeySpace } from "../kv/index.ts";
 
 /** A put or a deletion of one key. The expiry of a lease produces delete events for its keys. */
-export class WatchEvent {
+export class WatchEvent extends Inspectable {
   readonly type: "put" | "delete";
   /** The entry after the change. For a deletion, only the key and `modRevision` are set. */
   readonly entry: Entry;
   /** The entry before the change, if `wantsPrevious` was set and that revision is not compacted. */
   readonly previous: Entry | undefined;
 
+  /** @internal */
   constructor({ type, kv, prevKv }: Event, keys: KeySpace) {
+    super();
     this.type = type === EventType.DELETE ? "delete" : "put";
     this.entry = new Entry(kv!, keys);
     this.previous = prevKv === undefined ? undefined : new Entry(prevKv, keys);
@@ -34,5 +36,11 @@ export class WatchEvent {
   /** Whether this put created the key. */
   get isCreated(): boolean {
     return this.type === "put" && this.entry.version === 1;
+  }
+
+  /** Returns the type and the entries, for `JSON.stringify` and `console.log`. */
+  toJSON(): { type: "put" | "delete"; entry: EntryJson; previous?: EntryJson } {
+    const { type, entry, previous } = this;
+    return { type, entry: entry.toJSON(), ...(previous && { previous: previous.toJSON() }) };
   }
 }

@@ -5,7 +5,7 @@
 import { type Event, FilterType, grpcCodes, WatchCreateRequest } from "@etcd-ts/proto";
 import { checkBoolean, checkCount, checkSignal, oneOf, optionsCheck } from "../arguments/index.ts";
 import { type KeySpace, type KeyTarget, rangeHints } from "../kv/index.ts";
-import { EtcdError } from "../rpc/index.ts";
+import { type Caller, EtcdError, isStaleToken, throwAtCaller } from "../rpc/index.ts";
 import { Subscription } from "./subscription.ts";
 import { WatchEvent } from "./watch-event.ts";
 import type { WatchHub } from "./watch-hub.ts";
@@ -31,10 +31,11 @@ const waitingEventsMax = 10_000;
 const waitingBytesMax = 16 * 1024 * 1024;
 
 /**
- * Yields each event exactly once, in revision order. Leaving the loop cancels the watch. Throws an EtcdError if the
- * watch cannot be resumed.
+ * Yields each event exactly once, in revision order. Leaving the loop cancels the watch, and closing the client ends the
+ * loop. Throws an EtcdError if the watch cannot be resumed.
  */
 export class Watcher implements AsyncIterableIterator<WatchEvent> {
+  readonly #caller: Caller;
   readonly #hub: WatchHub;
   readonly #keys: KeySpace;
   readonly #subscription: Subscription;
@@ -47,13 +48,21 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   #isParked = false;
   #isStarted = false;
   #revision = 0;
+  /** Why the last attempt to establish the watch failed. */
+  #startError: EtcdError | undefined;
+  #hasLoggedInAgain = false;
   #end: { readonly error: EtcdError | undefined } | undefined;
   /** One-shot callbacks that run on the next event or state change. */
   #wakers: (() => void)[] = [];
   readonly #onAbort = (): void => this.cancel();
 
-  constructor(hub: WatchHub, { keys, target, options }: { keys: KeySpace; target: KeyTarget; options: WatchOptions }) {
+  /** @internal */
+  constructor(
+    { caller, hub }: { caller: Caller; hub: WatchHub },
+    { keys, target, options }: { keys: KeySpace; target: KeyTarget; options: WatchOptions },
+  ) {
     const { startRevision = 0, wantsPrevious = false, only, signal } = checkWatchOptions(options);
+    this.#caller = caller;
     this.#hub = hub;
     this.#keys = keys;
     this.#signal = signal;
@@ -70,6 +79,7 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
       onStart: (revision) => this.#start(revision),
       onEvents: (events) => this.#receive(events),
       onProgress: () => this.#wake(),
+      onInterrupted: (error) => this.#interrupt(error),
       onEnd: (error) => this.#finish(error),
     });
     if (signal?.aborted === true) this.#end = { error: undefined };
@@ -81,13 +91,22 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
 
   /**
    * Resolves once the watch is established, to the revision after which all events are reported. Rejects if the watch
-   * ends first.
+   * ends first. If no member is available within the client's `retryTimeoutMs`, the watch ends with the last error.
    */
   async started(): Promise<number> {
-    while (!this.#isStarted) {
-      if (this.#end !== undefined) throw this.#end.error ?? canceledError(this.#signal);
-      await this.#nextUpdate();
+    if (this.#isStarted) return this.#revision;
+    let hasTimedOut = false;
+    const timer = this.#caller.ports.clock.setTimer(this.#caller.retryTimeoutMs, () => {
+      hasTimedOut = true;
+      this.#wake();
+    });
+    while (!this.#isStarted && this.#end === undefined) {
+      // As for a call, the timeout limits the retries and not the first attempt.
+      if (hasTimedOut && this.#startError !== undefined) this.#finish(this.#startError);
+      else await this.#nextUpdate();
     }
+    timer.cancel();
+    if (!this.#isStarted) throwAtCaller(this.#end?.error ?? canceledError(this.#signal));
     return this.#revision;
   }
 
@@ -101,10 +120,24 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
         return { done: false, value: event };
       }
       if (this.#isParked) this.#unpark();
-      if (this.#end?.error !== undefined) throw this.#end.error;
+      if (this.#end?.error !== undefined) throwAtCaller(this.#end.error);
       if (this.#end !== undefined) return { done: true, value: undefined };
       await this.#nextUpdate();
     }
+  }
+
+  /**
+   * Resolves to all events that have arrived, at least one, or to none when the watch has ended. The events of one
+   * transaction are never split over two batches.
+   */
+  async nextBatch(): Promise<WatchEvent[]> {
+    const first = await this.next();
+    if (first.done === true) return [];
+    const others = this.#waiting.slice(this.#takenCount) as WatchEvent[];
+    this.#waiting = [];
+    this.#takenCount = 0;
+    this.#waitingBytes = 0;
+    return [first.value, ...others];
   }
 
   /** Cancels the watch. `for await` calls this when the loop exits early. */
@@ -118,7 +151,6 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
     this.#waiting = [];
     this.#takenCount = 0;
     this.#finish(undefined);
-    this.#hub.remove(this.#subscription);
   }
 
   [Symbol.asyncIterator](): this {
@@ -133,6 +165,14 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   #start(revision: number): void {
     if (!this.#isStarted) this.#revision = revision;
     this.#isStarted = true;
+    this.#wake();
+  }
+
+  #interrupt(error: EtcdError | undefined): void {
+    if (this.#isStarted) return;
+    if (error !== undefined && isStaleToken(error) && !this.#hasLoggedInAgain) this.#hasLoggedInAgain = true;
+    else
+      this.#startError = error ?? new EtcdError({ grpc: grpcCodes.unavailable, text: "the member ended the stream" });
     this.#wake();
   }
 
@@ -162,7 +202,8 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   }
 
   #finish(error: EtcdError | undefined): void {
-    this.#end ??= { error };
+    this.#end ??= { error: this.#caller.isClosed ? undefined : error };
+    this.#hub.remove(this.#subscription);
     this.#signal?.removeEventListener("abort", this.#onAbort);
     this.#wake();
   }

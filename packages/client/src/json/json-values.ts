@@ -1,0 +1,145 @@
+/** The key-value API for values that are JSON, typed and optionally validated. */
+import { checkFunction, copyBytes } from "../arguments/index.ts";
+import type {
+  Bytes,
+  Entry,
+  KeyRange,
+  KeyTarget,
+  PutOptions,
+  PutResult,
+  RangeOptions,
+  ReadOptions,
+} from "../kv/index.ts";
+import {
+  Mirror,
+  type MirrorOptions,
+  type RecipeParts,
+  Registration,
+  type RegistrationOptions,
+} from "../recipes/index.ts";
+import type { CallOptions } from "../rpc/index.ts";
+import type { WatchEvent, WatchOptions } from "../watch/index.ts";
+import { type InvalidValueError, JsonEntry, parseValue, stringifyValue } from "./json-entry.ts";
+import type { StandardSchema } from "./standard-schema.ts";
+
+const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** A change of one key. A put of an invalid value is an event of its own, so that one bad write ends no watch. */
+export type JsonEvent<Value> = { readonly key: string; readonly revision: number } & (
+  | { readonly type: "put"; readonly value: Value }
+  | { readonly type: "delete" }
+  | { readonly type: "invalid"; readonly error: InvalidValueError }
+);
+
+/** A watch of JSON values. Its methods are those of a `Watcher`. */
+export interface JsonWatcher<Value> extends AsyncIterableIterator<JsonEvent<Value>> {
+  started(): Promise<number>;
+  cancel(): void;
+}
+
+/**
+ * Reads and writes JSON values. With a schema, every value is validated before it is written and after it is read.
+ * `Input` is what is stored, and `Output` is what the schema makes of it.
+ */
+export class JsonValues<Input, Output = Input> {
+  readonly #parts: RecipeParts;
+  readonly #schema: StandardSchema<Input, Output> | undefined;
+
+  /** @internal */
+  constructor(parts: RecipeParts, schema: StandardSchema<Input, Output> | undefined) {
+    this.#parts = parts;
+    this.#schema = schema;
+  }
+
+  /** Reads a key. Resolves to undefined if it does not exist, and rejects with an InvalidValueError for a bad value. */
+  async get(key: Bytes, options?: ReadOptions & CallOptions): Promise<JsonEntry<Output> | undefined> {
+    const entry = await this.#parts.values.get(key, options);
+    return entry && (await this.#decode(entry));
+  }
+
+  /** Reads the entries of a range. Rejects with an InvalidValueError if any value is bad. */
+  async getAll(range: KeyRange, options?: Omit<RangeOptions, "keysOnly"> & CallOptions): Promise<JsonEntry<Output>[]> {
+    const { entries } = await this.#parts.values.getAll(range, options);
+    return await Promise.all(entries.map((entry) => this.#decode(entry)));
+  }
+
+  /** Stores a value as JSON. Rejects with an InvalidValueError, and writes nothing, if reading it back would fail. */
+  async put(key: Bytes, value: Input, options?: PutOptions & CallOptions): Promise<PutResult> {
+    const ownKey = copyBytes(key, "key");
+    return await this.#parts.values.put(ownKey, await this.#encode(ownKey, value), options);
+  }
+
+  /**
+   * Replaces a value with what `change` makes of it, atomically: `change` runs again if the key was modified meanwhile.
+   * It gets undefined if the key does not exist. The key keeps its lease. Resolves to the value that was stored.
+   */
+  async update(
+    key: Bytes,
+    change: (current: Output | undefined) => Input | Promise<Input>,
+    options?: CallOptions,
+  ): Promise<Input> {
+    checkFunction(change, "change");
+    const ownKey = copyBytes(key, "key");
+    return await this.#parts.values.transact(async (attempt) => {
+      const json = await attempt.getBytes(ownKey);
+      const value = await change(json && (await parseValue(this.#schema, { key: utf8.decode(ownKey), json })));
+      attempt.put(ownKey, await this.#encode(ownKey, value), { keepsLease: json !== undefined });
+      return value;
+    }, options);
+  }
+
+  /** Watches a key or a range, as `client.watch` does. */
+  watch(target: KeyTarget, options: Omit<WatchOptions, "wantsPrevious"> = {}): JsonWatcher<Output> {
+    const watcher = this.#parts.watch(target, options);
+    return {
+      started: () => watcher.started(),
+      cancel: () => watcher.cancel(),
+      return: () => {
+        watcher.cancel();
+        return Promise.resolve({ done: true, value: undefined });
+      },
+      next: async () => {
+        const result = await watcher.next();
+        return result.done === true ? result : { done: false, value: await this.#decodeEvent(result.value) };
+      },
+      [Symbol.asyncIterator]() {
+        return this;
+      },
+    };
+  }
+
+  /** Loads a range and keeps it up to date, as `client.mirror` does. Keys with invalid values are left out. */
+  mirror(range: KeyRange, options: MirrorOptions = {}): Promise<Mirror<JsonEntry<Output>>> {
+    return Mirror.open(this.#parts, { range, options, decode: (entry) => this.#decode(entry) });
+  }
+
+  /** Keeps a key registered, as `client.register` does. */
+  register(key: Bytes, value: Input, options: RegistrationOptions = {}): Promise<Registration<Input>> {
+    return Registration.open(this.#parts, {
+      key,
+      value,
+      options,
+      encode: (item, ownKey) => this.#encode(ownKey, item),
+    });
+  }
+
+  async #encode(key: Uint8Array, value: Input): Promise<string> {
+    const json = stringifyValue(value);
+    // Validates what readers will parse, which may differ from the value: a Date becomes a string, for example.
+    if (this.#schema !== undefined) await parseValue(this.#schema, { key: utf8.decode(key), json });
+    return json;
+  }
+
+  async #decode(entry: Entry): Promise<JsonEntry<Output>> {
+    return new JsonEntry(entry, await parseValue(this.#schema, { key: entry.key, json: entry.valueBytes }));
+  }
+
+  async #decodeEvent({ type, key, revision, entry }: WatchEvent): Promise<JsonEvent<Output>> {
+    if (type === "delete") return { type, key, revision };
+    try {
+      return { type, key, revision, value: (await this.#decode(entry)).value };
+    } catch (error) {
+      return { type: "invalid", key, revision, error: error as InvalidValueError };
+    }
+  }
+}

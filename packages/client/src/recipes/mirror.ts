@@ -1,0 +1,276 @@
+/**
+ * A live local copy of a range: loads it page by page at one revision, follows it with a watch from the next revision,
+ * and loads it again if that watch falls behind a compaction.
+ */
+import { borrowBytes, checkFunction, checkMilliseconds, checkSignal, optionsCheck } from "../arguments/index.ts";
+import { type Bytes, checkRange, type Entry, type KeyRange } from "../kv/index.ts";
+import { Deadline, errorOf } from "../lock/index.ts";
+import { Backoff, type CallOptions, checkCallOptions, EtcdError, isTransient, throwAtCaller } from "../rpc/index.ts";
+import type { WatchEvent, Watcher } from "../watch/index.ts";
+import { checkErrorCallback, lifetimeOf, notify, type RecipeParts } from "./recipe-parts.ts";
+
+/** Attempts of the first load, each of which a compaction can interrupt. */
+const loadAttemptsMax = 5;
+const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
+const checkOptions = optionsCheck({ signal: checkSignal, timeoutMs: checkMilliseconds, onError: checkErrorCallback });
+
+/** Options of a mirror: cancellation, timeout and error reporting. */
+export interface MirrorOptions {
+  /** Closes the mirror when aborted. */
+  readonly signal?: AbortSignal | undefined;
+  /** Timeout of each request that loads a page. */
+  readonly timeoutMs?: number | undefined;
+  /** Called with each invalid value, each failed reload, and the error that ends the mirror. */
+  readonly onError?: ((error: Error) => void) | undefined;
+}
+
+/** A change of one key in a mirror. */
+export interface MirrorChange<Item> {
+  readonly key: string;
+  /** The entry after the change; undefined if the key was deleted or its value became invalid. */
+  readonly entry: Item | undefined;
+  /** The entry before the change; undefined if the key is new. */
+  readonly previous: Item | undefined;
+}
+
+interface MirrorRequest<Item> {
+  readonly range: KeyRange;
+  readonly options: MirrorOptions;
+  /** Converts a stored entry. Rejects if its value is invalid. */
+  readonly decode: (entry: Entry) => Item | Promise<Item>;
+}
+
+/** One stored key. Its item is undefined if its value is invalid. */
+interface Slot<Item> {
+  readonly key: string;
+  readonly modRevision: number;
+  readonly item: Item | undefined;
+}
+
+/** A key's id with its new slot, or with undefined for a deletion. */
+type Update<Item> = readonly [id: string, slot: Slot<Item> | undefined];
+
+/**
+ * The entries of a range, in memory and kept up to date. Its contents are always those of one revision. During an outage
+ * it keeps the last ones. After an error that it cannot recover from, such as `permissionDenied`, reads throw that error.
+ */
+export class Mirror<Item = Entry> implements Iterable<Item> {
+  readonly #parts: RecipeParts;
+  readonly #request: MirrorRequest<Item>;
+  readonly #lifetime: AbortController;
+  readonly #slots = new Map<string, Slot<Item>>();
+  readonly #listeners = new Set<(changes: readonly MirrorChange<Item>[]) => void>();
+  /** Callbacks of `sync`, which run after every update. */
+  readonly #waiters = new Set<() => void>();
+  #size = 0;
+  #revision = 0;
+  #failure: Error | undefined;
+
+  private constructor(parts: RecipeParts, { range, options, decode }: MirrorRequest<Item>) {
+    this.#parts = parts;
+    this.#request = { range: checkRange(range, "range"), options: checkOptions(options), decode };
+    this.#lifetime = lifetimeOf(parts.caller, this.#request.options.signal);
+  }
+
+  /**
+   * Resolves to a mirror once its range is loaded.
+   * @internal
+   */
+  static async open<Item>(parts: RecipeParts, request: MirrorRequest<Item>): Promise<Mirror<Item>> {
+    const mirror = new Mirror(parts, request);
+    for (let count = 1; mirror.#revision === 0; count++) {
+      try {
+        await mirror.#load();
+      } catch (error) {
+        if (isCompacted(error) && count < loadAttemptsMax) continue;
+        mirror.close();
+        throw error;
+      }
+    }
+    void mirror.#follow();
+    return mirror;
+  }
+
+  /** The revision of the store that the contents are from. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** The number of entries, without keys whose value is invalid. */
+  get size(): number {
+    this.#checkLive();
+    return this.#size;
+  }
+
+  /** Aborts when the mirror stops following the range: it was closed, or has failed with the signal's reason. */
+  get signal(): AbortSignal {
+    return this.#lifetime.signal;
+  }
+
+  /** Returns the entry of a key, or undefined. The key includes the mirrored prefix. Sends no request. */
+  get(key: Bytes): Item | undefined {
+    this.#checkLive();
+    return this.#slots.get(idOf(borrowBytes(key, "key")))?.item;
+  }
+
+  /** Whether there is an entry for a key. */
+  has(key: Bytes): boolean {
+    return this.get(key) !== undefined;
+  }
+
+  /** Returns the current entries, sorted by key. */
+  entries(): Item[] {
+    this.#checkLive();
+    const slots = [...this.#slots.values()].sort((one, two) => (one.key < two.key ? -1 : 1));
+    return slots.flatMap(({ item }) => (item === undefined ? [] : [item]));
+  }
+
+  [Symbol.iterator](): Iterator<Item> {
+    return this.entries()[Symbol.iterator]();
+  }
+
+  /**
+   * Calls `listener` after each update with its changes, in order. After a reload these are the differences from the
+   * earlier contents. Returns a function that removes the listener.
+   */
+  onChange(listener: (changes: readonly MirrorChange<Item>[]) => void): () => void {
+    checkFunction(listener, "listener");
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Resolves once the mirror contains every change that was committed before this call, such as your own writes. */
+  async sync(options: CallOptions = {}): Promise<void> {
+    const deadline = new Deadline(this.#parts.caller.ports.clock, checkCallOptions(options));
+    deadline.endWith(this.signal, () => errorOf("contextCanceled", this.signal.reason));
+    try {
+      const newest = { sortBy: "modRevision", descending: true, limit: 1, keysOnly: true } as const;
+      const page = await this.#parts.values.getAll(this.#request.range, { ...newest, ...deadline.callOptions });
+      const lastPut = page.entries[0]?.modRevision ?? 0;
+      // The store's revision may be that of a key outside the range, which the watch never reports. Once the last put
+      // has arrived only deletions can be missing, and then the mirror has too many keys.
+      const isCurrent = (): boolean =>
+        this.#revision >= page.revision || (this.#revision >= lastPut && this.#slots.size === page.count);
+      while (!isCurrent()) await this.#nextUpdate(deadline);
+    } catch (error) {
+      throwAtCaller(this.#failure ?? (deadline.signal.aborted ? deadline.signal.reason : error));
+    } finally {
+      deadline.end();
+    }
+  }
+
+  /** Stops following the range. The last contents remain readable. */
+  close(): void {
+    this.#lifetime.abort(errorOf("contextCanceled"));
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  #checkLive(): void {
+    if (this.#failure !== undefined) throwAtCaller(this.#failure);
+  }
+
+  async #nextUpdate(deadline: Deadline): Promise<void> {
+    deadline.check();
+    await new Promise<void>((resolve) => {
+      const wake = (): void => {
+        this.#waiters.delete(wake);
+        deadline.signal.removeEventListener("abort", wake);
+        resolve();
+      };
+      this.#waiters.add(wake);
+      deadline.signal.addEventListener("abort", wake);
+    });
+  }
+
+  /** Runs until the mirror is closed or fails, and never rejects. */
+  async #follow(): Promise<void> {
+    const { signal } = this;
+    const { caller, watch } = this.#parts;
+    const backoff = new Backoff(caller.ports.random, { minMs: 100, maxMs: 2_000 });
+    for (let isLoaded = true; !signal.aborted; isLoaded = false) {
+      try {
+        if (!isLoaded) {
+          await caller.pause(backoff.next(), signal);
+          await this.#load();
+        }
+        await this.#consume(watch(this.#request.range, { startRevision: this.#revision + 1, signal }), backoff);
+      } catch (error) {
+        if (signal.aborted || isCompacted(error)) continue;
+        if (!(error instanceof EtcdError && isTransient(error))) {
+          this.#failure = error as Error;
+          this.#lifetime.abort(error);
+        }
+        notify(this.#request.options.onError, error as Error);
+      }
+    }
+  }
+
+  async #consume(watcher: Watcher, backoff: Backoff): Promise<void> {
+    for (let events = await watcher.nextBatch(); events.length > 0; events = await watcher.nextBatch()) {
+      backoff.reset();
+      this.#apply(await Promise.all(events.map((event) => this.#updateOf(event))), events.at(-1)!.revision);
+    }
+  }
+
+  /** Reads the whole range, and applies its differences from the current contents in one step. */
+  async #load(): Promise<void> {
+    const { range, options } = this.#request;
+    const updates: Update<Item>[] = [];
+    const missing = new Set(this.#slots.keys());
+    let revision = 0;
+    for await (const page of this.#parts.values.pages(range, { signal: this.signal, timeoutMs: options.timeoutMs })) {
+      // Later pages are read at the revision of the first, but report the store's current one.
+      revision ||= page.revision;
+      for (const entry of page.entries) {
+        const id = idOf(entry.keyBytes);
+        missing.delete(id);
+        if (this.#slots.get(id)?.modRevision !== entry.modRevision) updates.push([id, await this.#slotOf(entry)]);
+      }
+    }
+    for (const id of missing) updates.push([id, undefined]);
+    this.#apply(updates, revision);
+  }
+
+  async #updateOf({ type, entry }: WatchEvent): Promise<Update<Item>> {
+    return [idOf(entry.keyBytes), type === "delete" ? undefined : await this.#slotOf(entry)];
+  }
+
+  async #slotOf(entry: Entry): Promise<Slot<Item>> {
+    const { key, modRevision } = entry;
+    try {
+      return { key, modRevision, item: await this.#request.decode(entry) };
+    } catch (error) {
+      notify(this.#request.options.onError, error as Error);
+      return { key, modRevision, item: undefined };
+    }
+  }
+
+  #apply(updates: readonly Update<Item>[], revision: number): void {
+    const changes: MirrorChange<Item>[] = [];
+    for (const [id, slot] of updates) {
+      const before = this.#slots.get(id);
+      if (slot === undefined) this.#slots.delete(id);
+      else this.#slots.set(id, slot);
+      const [entry, previous] = [slot?.item, before?.item];
+      this.#size += Number(entry !== undefined) - Number(previous !== undefined);
+      if (entry !== undefined || previous !== undefined) changes.push({ key: (slot ?? before)!.key, entry, previous });
+    }
+    this.#revision = revision;
+    for (const wake of [...this.#waiters]) wake();
+    if (changes.length === 0 || this.signal.aborted) return;
+    for (const listener of [...this.#listeners]) notify(listener, changes);
+  }
+}
+
+function isCompacted(error: unknown): boolean {
+  return error instanceof EtcdError && error.code === "compacted";
+}
+
+/** Returns a string that is unique to a key. Binary keys can decode to the same text, so they are spelled as numbers. */
+function idOf(key: Uint8Array): string {
+  const text = utf8.decode(key);
+  return text.includes("\uFFFD") ? `\uFFFD${key.join()}` : text;
+}

@@ -1,0 +1,101 @@
+/** The client on an embedded server: closing, printing, stack traces, clock jumps and changes of endpoints. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { inspect } from "node:util";
+import { EtcdClient, services } from "@etcd-ts/client";
+import { EtcdServer } from "./index.ts";
+
+test("entries, events, leases and locks can be printed and converted to JSON", async () => {
+  await using server = await EtcdServer.start();
+  const client = server.client();
+  const lease = await client.lease(60);
+  await client.put("a", "hello", { lease });
+  await client.put("b", Uint8Array.of(0xff, 1));
+  const [text, binary] = (await client.getAll({ prefix: "" })).entries;
+  assert.match(inspect(text), /^Entry \{\s+key: 'a',\s+value: 'hello',/);
+  const expected = { key: "a", value: "hello", createRevision: 2, modRevision: 2, version: 1, lease: `${lease.id}` };
+  assert.deepEqual(JSON.parse(JSON.stringify(text)), expected);
+  assert.equal(JSON.parse(JSON.stringify(binary)).valueBase64, "/wE=");
+  const { value: event } = await client.watch("a", { startRevision: 2 }).next();
+  assert.deepEqual(JSON.parse(JSON.stringify(event)), { type: "put", entry: expected });
+  assert.equal(JSON.parse(JSON.stringify(lease)).id, `${lease.id}`);
+  assert.match(inspect(await client.lock("l")), /^Lock \{ key: 'l\//);
+});
+
+test("close ends watch loops quietly, releases locks and leaderships, and leaves plain leases", async () => {
+  await using server = await EtcdServer.start();
+  const [client, other] = [server.client(), server.client()];
+  await client.put("plain", "", { lease: await client.lease(600) });
+  const lock = await client.lock("lock", { ttlSeconds: 600 });
+  await client.election("election").campaign("me", { ttlSeconds: 600 });
+  await client.register("service", "", { ttlSeconds: 600 });
+  const derived = client.as(undefined);
+  await derived.lock("derived", { ttlSeconds: 600 });
+  const releasing = (await client.lock("releasing", { ttlSeconds: 600 })).release().catch(() => {});
+  const observer = client.election("election").observe();
+  const loops = [client.watch("quiet").next(), observer.next().then(() => observer.next())];
+  void derived.close();
+  await client.close();
+  await releasing;
+  for (const loop of loops) assert.equal((await loop).done, true);
+  assert.equal(lock.signal.aborted, true);
+  const { entries } = await other.getAll({ prefix: "" });
+  assert.deepEqual(
+    entries.map(({ key }) => key),
+    ["plain"],
+  );
+});
+
+test("errors name the function that awaited the operation", async () => {
+  await using server = await EtcdServer.start();
+  const client = server.client();
+  await client.put("a", "1");
+  await client.compact((await client.put("a", "2")).revision);
+  await client.lock("taken");
+  const operations = [
+    () => client.put("", "x"),
+    () => client.members.remove(1n),
+    () => client.watch("a", { startRevision: 1 }).next(),
+    () => client.lock("taken", { timeoutMs: 1 }),
+    () => client.stream(services.Watch.Watch, { signal: AbortSignal.abort() }).next(),
+  ];
+  async function userFunction(operation: () => Promise<unknown>): Promise<void> {
+    await operation();
+  }
+  for (const operation of operations) await assert.rejects(userFunction(operation), { stack: /userFunction/ });
+});
+
+test("started fails after the retry timeout when no member is reachable, and ends the watch", async () => {
+  const transport = { connect: () => Promise.reject(new Error("refused")) };
+  await using client = new EtcdClient({ endpoints: "nowhere", retryTimeoutMs: 30, ports: { transport } });
+  const watcher = client.watch("a");
+  await assert.rejects(watcher.started(), { code: "unavailable", message: /refused/ });
+  await assert.rejects(watcher.next(), { code: "unavailable" });
+});
+
+test("after advance, exactly the leases and locks that the server has expired are lost", async () => {
+  await using server = await EtcdServer.start();
+  const client = server.client();
+  await using derived = client.as(undefined);
+  const [short, long] = [await client.lease(600), await derived.lease(3_600)];
+  const lock = await client.lock("a", { ttlSeconds: 600 });
+  await server.advance(601_000);
+  assert.deepEqual([short.isHeld, lock.isHeld, long.isHeld], [false, false, true]);
+  assert.equal(short.signal.reason.code, "leaseNotFound");
+  await server.advance(3_000_000);
+  assert.equal(long.isHeld, false);
+});
+
+test("syncEndpoints lets a call finish on an endpoint that it drops", async () => {
+  await using server = await EtcdServer.start({ listen: true });
+  await using client = new EtcdClient({ endpoints: server.urls[0]!.replace("http://127.0.0.1", "localhost") });
+  const holder = await server.client().lock("a");
+  const queue = server.client().watch({ prefix: "a/" }, { startRevision: holder.revision + 1 });
+  const { id } = await client.lease(600);
+  const waiting = client.call(services.Lock.Lock, { name: Uint8Array.of(97), lease: id });
+  await queue.next();
+  await client.syncEndpoints();
+  assert.deepEqual(client.endpoints, server.urls);
+  await holder.release();
+  assert.ok((await waiting).key.length > 0);
+});
