@@ -27,6 +27,7 @@ const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "ut
 const { metafile } = await build({
   entryPoints: Object.fromEntries(entries.map((entry) => entry.split("="))),
   external: Object.keys(dependencies).filter((name) => !bundledLibraries.includes(name)),
+  conditions: ["etcd-ts-workspace"],
   bundle: true,
   platform: "node",
   format: "cjs",

@@ -1,6 +1,6 @@
-// Makes `dist/`, which is what `npm install` gives its users: each command and each entry of `exports` in package.json as one file beside
-// the pieces that they share, the dashboard's page, and the types. Loading four hundred modules one by one would take as long as everything
-// else at a start. Libraries stay outside those for programs, and are the same ones.
+// Makes `dist/`, which is what `npm install` gives its users: each command and each entry of `exports` in package.json as one file plus
+// shared chunks, the dashboard's page, and the types. Loading four hundred modules one by one would double the start time. Also makes
+// the client's own package. See docs/adr/0010-one-package.md and docs/adr/0025-client-package.md.
 import { spawnSync } from "node:child_process";
 import {
   cpSync,
@@ -20,6 +20,8 @@ import { copyPage, madePage } from "./page.mjs";
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const packages = join(root, "packages");
 const made = join(root, "dist");
+/** The folder that `npm pack` ships as the package `@etcd-ts/client`. */
+const clientBundle = join(packages, "client/dist/bundle");
 /** The .proto files of the public API, shipped as `dist/proto/`. */
 const protoFolder = join(packages, "proto/schema/api");
 
@@ -40,78 +42,91 @@ const libraries = {
   proto: "proto/dist/index",
 };
 
-/** The entry without a subpath: client and server. */
+/** The entry without a subpath: client and embedded server. */
 const whole = `export * from "./client.js";\nexport * from "./embedded.js";\n`;
+const wholeAsCommonJs = `module.exports = { ...require("./client.js"), ...require("./embedded.js") };\n`;
 
-/** Makes `dist/` anew when a package was compiled since. */
+/** Rebuilds `dist/` and the client's own package if a package was compiled since. */
 export function bundle() {
   if (isFresh()) return;
-  const fresh = `${made}.${process.pid}`;
+  replaceFolder(clientBundle, (folder) => {
+    runBundler("bundle-client.mjs", folder, { client: libraries.client });
+    copyTypes(join(folder, "types"), { client: libraries.client });
+    // The client's types mention these, but its users never read their documentation.
+    removeComments(join(folder, "types/wire"));
+    cpSync(join(root, "LICENSE"), join(folder, "LICENSE"));
+  });
+  replaceFolder(made, (folder) => {
+    runBundler("bundle-commands.mjs", folder, commands);
+    runBundler("bundle-libraries.mjs", folder, { ...libraries, server: "server/dist/index" });
+    writeFileSync(join(folder, "index.js"), whole);
+    writeFileSync(join(folder, "cjs/index.js"), wholeAsCommonJs);
+    copyPage(join(folder, "dashboard"));
+    cpSync(protoFolder, join(folder, "proto"), { recursive: true });
+    copyTypes(join(folder, "types"), libraries);
+    writeTypesEntry(join(folder, "types"), "index", whole);
+  });
+}
+
+/** Fills a new folder and then renames it to `path`, because servers may be starting from the earlier files. */
+function replaceFolder(path, fill) {
+  const fresh = `${path}.${process.pid}`;
   try {
     mkdirSync(fresh);
-    bundleCommands(fresh);
-    // Who imports two of them gets the same classes from both.
-    bundleModules(libraries, fresh, ["--splitting", "--chunk-names=parts/[hash]"]);
-    writeFileSync(join(fresh, "index.js"), whole);
-    copyPage(join(fresh, "dashboard"));
-    cpSync(protoFolder, join(fresh, "proto"), { recursive: true });
-    copyTypes(join(fresh, "types"));
-    // Servers may be starting from the files of before.
-    if (existsSync(made)) renameSync(made, `${fresh}.before`);
-    renameSync(fresh, made);
+    fill(fresh);
+    if (existsSync(path)) renameSync(path, `${fresh}.before`);
+    renameSync(fresh, path);
   } finally {
     for (const left of [fresh, `${fresh}.before`]) rmSync(left, { recursive: true, force: true });
   }
 }
 
 function isFresh() {
-  const madeMs = modifiedMs(join(made, "types"));
-  const isOlder = (path) => (modifiedMs(path) ?? 0) < madeMs;
+  const madeMs = Math.min(...[made, clientBundle].map((folder) => modifiedMs(join(folder, "types"))));
   const compiled = readdirSync(packages).map((name) => join(packages, name, "tsconfig.tsbuildinfo"));
-  const ours = ["bundle.mjs", "bundle-commands.mjs"].map((name) => join(root, "scripts", name));
+  const ours = ["", "-client", "-commands", "-libraries"].map((name) => join(root, "scripts", `bundle${name}.mjs`));
   const protoFiles = readdirSync(protoFolder).map((name) => join(protoFolder, name));
-  return madeMs !== undefined && [...compiled, ...ours, ...protoFiles, madePage].every(isOlder);
+  return [...compiled, ...ours, ...protoFiles, madePage].every((path) => modifiedMs(path) < madeMs);
 }
 
+/** Returns 0 for a missing file. */
 function modifiedMs(path) {
-  return statSync(path, { throwIfNoEntry: false })?.mtimeMs;
+  return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }
 
-function bundleCommands(folder) {
-  const entries = Object.entries(commands).map(([name, path]) => `${name}=${join(packages, path)}.js`);
-  run(process.execPath, [join(root, "scripts/bundle-commands.mjs"), folder, ...entries]);
-}
-
-function bundleModules(entries, folder, options = []) {
-  const tool = join(root, "node_modules/esbuild/bin/esbuild");
-  const sources = Object.entries(entries).map(([name, path]) => `${name}=${join(packages, path)}.js`);
-  const form = ["--bundle", "--platform=node", "--format=esm", "--target=node20", "--log-level=warning"];
-  const args = [...sources, ...form, ...options, ...outside(), `--outdir=${folder}`];
-  run(tool, args);
-}
-
-function run(program, args) {
-  const done = spawnSync(program, args, { cwd: root, stdio: "inherit" });
+/** Runs a bundling script in a process of its own: this module is loaded before esbuild is installed. */
+function runBundler(script, folder, entries) {
+  const args = Object.entries(entries).map(([name, path]) => `${name}=${join(packages, path)}.js`);
+  const done = spawnSync(process.execPath, [join(root, "scripts", script), folder, ...args], { stdio: "inherit" });
   if (done.error) throw done.error;
-  if (done.status !== 0) throw new Error("the modules could not be put together");
+  if (done.status !== 0) throw new Error(`scripts/${script} failed`);
 }
 
-/** Names the libraries that are installed beside us. */
-function outside() {
-  const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-  return Object.keys(dependencies).map((name) => `--external:${name}`);
-}
-
-/** Copies the declarations that the libraries' own refer to, with our packages found by their place instead of their name. */
-function copyTypes(folder) {
+/**
+ * Copies the declarations that the entries refer to, with workspace names replaced by relative paths. They are marked as CommonJS,
+ * which both kinds of module can import under `module: node16`, so `.mts` and `.cts` files share one set of types.
+ */
+function copyTypes(folder, entries) {
   const placeOf = (path) => join(folder, relative(packages, path).replace("/dist/", "/"));
-  const wanted = Object.values(libraries).map((path) => join(packages, `${path}.d.ts`));
-  for (const path of new Set(wanted)) copyWithImports(path, { placeOf, done: new Set() });
-  // `await using` is newer than what compilers take for granted.
+  const done = new Set();
+  // `await using` is newer than the default libraries of compilers.
   const reference = '/// <reference lib="esnext.disposable" />\n';
-  for (const [name, path] of Object.entries(libraries))
-    writeFileSync(join(folder, `${name}.d.ts`), `${reference}export * from "./${path.replace("/dist/", "/")}.js";\n`);
-  writeFileSync(join(folder, "index.d.ts"), whole);
+  for (const [name, path] of Object.entries(entries)) {
+    copyWithImports(join(packages, `${path}.d.ts`), { placeOf, done });
+    writeTypesEntry(folder, name, `${reference}export * from "./${path.replace("/dist/", "/")}.js";\n`);
+  }
+  writeFileSync(join(folder, "package.json"), '{ "type": "commonjs" }\n');
+}
+
+function writeTypesEntry(folder, name, text) {
+  for (const ending of ["d.ts", "d.mts"]) writeFileSync(join(folder, `${name}.${ending}`), text);
+}
+
+function removeComments(folder) {
+  for (const name of readdirSync(folder, { recursive: true }).filter((one) => one.endsWith(".d.ts"))) {
+    const path = join(folder, name);
+    writeFileSync(path, readFileSync(path, "utf8").replace(/^ *\/\*\*.*?\*\/\n/gms, ""));
+  }
 }
 
 function copyWithImports(path, { placeOf, done }) {

@@ -1,129 +1,137 @@
 /**
- * The package as its users get it: installed in an empty folder, from the tarball that `npm pack` makes or from git, without running any
- * script of a library. Then the server, the command line, and a program of ten lines, under one or more releases of Node.
+ * The packages as users get them: installed into an empty folder by a package manager, from a tarball of `npm pack` or from git.
+ * Each installation then runs the server, the command line, and programs that are type-checked and bundled.
  */
 import assert from "node:assert/strict";
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
-import { promisify } from "node:util";
 import { ServerProcess } from "../harness/index.ts";
+import { add, createProject, type Manager, type Project, run } from "./managers.ts";
+import { checkBundled, checkCompiled, checkTestFrameworks } from "./programs.ts";
 
-const runFile = promisify(execFile);
-const sources = ["tarball", "git"] as const;
-const installTimeoutMs = 10 * 60_000;
+const managers: readonly Manager[] = ["npm", "pnpm", "yarn 1", "yarn 4"];
+const sources = ["tarball", "client tarball", "git"] as const;
+/** The cases that run without `--all`. */
+const sample = ["npm, tarball", "npm, client tarball", "npm, git", "pnpm, tarball", "yarn 4, client tarball"];
+const clientBytesMax = 1_000_000;
 const commandTimeoutMs = 60_000;
 
-/** The first program of somebody who reads the manual. */
-const program = `import { EtcdClient, EtcdServer } from "etcd-ts";
-
-await using server = await EtcdServer.start({ listen: true });
-const client = new EtcdClient({ endpoints: server.urls });
-await client.put("greeting", "hello");
-const entry = await client.get("greeting");
-const greeting: string = entry?.value ?? "nobody greets";
-console.log(greeting);
-client.close();
-`;
-
-/** A folder with the package in it, and the environment in which its commands find their Node. */
-interface Installation {
-  readonly folder: string;
-  readonly env: NodeJS.ProcessEnv;
+/** Selects the cases and the releases of Node to run. */
+export interface InstalledOptions {
+  /** Releases of Node besides this one, such as `22`. */
+  readonly nodes: readonly string[];
+  /** Every manager with every source, and the test frameworks. */
+  readonly all: boolean;
+  /** Only the cases whose name contains this text. */
+  readonly only: string | undefined;
 }
 
-/** Runs the checks for each source; `nodes` are releases of Node besides this one, such as `22`. Returns the exit code. */
-export async function main(root: string, { nodes }: { readonly nodes: readonly string[] }): Promise<number> {
-  for (const source of sources) {
-    const folder = await mkdtemp(join(tmpdir(), "etcd-installed-"));
-    try {
-      await install(root, { source, folder });
-      console.log(`installed from ${source}`);
-      // What runs is the same; the second source only has to arrive whole.
-      for (const node of source === "tarball" ? [undefined, ...nodes] : [undefined]) {
-        const env = node === undefined ? process.env : await environmentOf(node, folder);
-        const version = await checkAll({ folder, env });
-        console.log(`  serves, is scripted and embedded under Node ${version}`);
-      }
-    } finally {
-      await rm(folder, { recursive: true, force: true });
-    }
-  }
-  return 0;
-}
-
-async function install(
-  root: string,
-  { source, folder }: { readonly source: (typeof sources)[number]; readonly folder: string },
-): Promise<void> {
-  await writeFile(join(folder, "package.json"), JSON.stringify({ private: true, type: "module" }));
-  const { devDependencies } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
-  const npm = (args: readonly string[], cwd = folder) => runFile("npm", args, { cwd, timeout: installTimeoutMs });
-  if (source === "git") await npm(["install", `git+file://${root}`]);
-  else {
-    const { stdout } = await npm(["pack", "--silent", "--pack-destination", folder], root);
-    await npm(["install", "--ignore-scripts", join(folder, stdout.trim().split("\n").at(-1)!)]);
-  }
-  await checkContent(join(folder, "node_modules/etcd-ts"));
-  await npm(["install", "--ignore-scripts", "--no-save", `typescript@${devDependencies.typescript}`]);
-}
-
-/** Users get what runs, its types and what they may read; nobody needs our tests, or what builds us. */
-async function checkContent(folder: string): Promise<void> {
-  const files = await readdir(folder, { recursive: true });
-  const strays = files.filter((file) => /\.test\.|testdata|tsbuildinfo|(^|\/)src\//.test(file));
-  assert.deepEqual(strays, []);
-  for (const file of ["LICENSE", "README.md", "bin/etcd", "bin/etcdctl", "dist/index.js", "dist/types/index.d.ts"])
-    assert.ok(files.includes(file), `${file} is missing`);
-  const installed = await readdir(join(folder, ".."));
-  for (const name of ["esbuild", "typescript", "fast-check"])
-    assert.ok(!installed.includes(name), `${name} came along`);
-}
-
-/** Installs another release of Node beside the package; returns the environment in which commands run on it. */
-async function environmentOf(release: string, folder: string): Promise<NodeJS.ProcessEnv> {
-  const name = `node-${process.platform}-${process.arch}`;
-  const apart = join(folder, `node-${release}`);
-  await runFile("npm", ["install", "--prefix", apart, "--no-save", `${name}@${release}`], {
-    timeout: installTimeoutMs,
-  });
-  return { ...process.env, PATH: [join(apart, "node_modules", name, "bin"), process.env["PATH"]].join(delimiter) };
-}
-
-/** Goes through everything that the package is for; returns the version of Node that did it. */
-async function checkAll(installed: Installation): Promise<string> {
-  const version = /Node Version: v(\S+)/.exec(await npx(installed, ["etcd", "--version"]))?.[1];
-  assert.ok(version, "etcd --version names its Node");
-  const binary = join(installed.folder, "node_modules/.bin/etcd");
-  const env = { PATH: installed.env["PATH"] ?? "" };
-  const server = await ServerProcess.start({ binary, env });
+/** Runs the cases, each to its first failure. Returns the exit code. */
+export async function main(root: string, { nodes, all, only }: InstalledOptions): Promise<number> {
+  const cases = sources
+    .flatMap((source) => managers.map((manager) => ({ manager, source, title: `${manager}, ${source}` })))
+    .filter(({ title }) => (only === undefined ? all || sample.includes(title) : title.includes(only)));
+  assert.ok(cases.length > 0, `no case is named ${only}`);
+  const folder = await mkdtemp(join(tmpdir(), "etcd-installed-"));
+  let exitCode = 0;
   try {
-    await checkCommandLine(installed, server.endpoint);
+    const tools = await createProject(join(folder, "tools"));
+    const places = { ...(await pack(root, tools)), git: `git+file://${root}` };
+    for (const { manager, source, title } of cases) {
+      const startedMs = performance.now();
+      const project = await createProject(join(folder, title.replace(/\W+/g, "-")));
+      const name = source === "client tarball" ? "@etcd-ts/client" : "etcd-ts";
+      try {
+        await add(project, { manager, name, source: places[source], tools });
+        await checkContent(project, name);
+        await checkAll(project, { root, name, usesFrameworks: all && manager === "npm" && source !== "git" });
+        for (const node of title === "npm, tarball" ? nodes : [])
+          await checkAll(await withNode(project, node), { root, name, usesFrameworks: false });
+        console.log(`ok     ${title} (${Math.round((performance.now() - startedMs) / 1000)} s)`);
+      } catch (error) {
+        console.log(`FAILED ${title}:`, error);
+        exitCode = 1;
+      }
+      await rm(project.folder, { recursive: true });
+    }
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+  return exitCode;
+}
+
+/** Packs both packages into the tools' folder, and returns their paths. */
+async function pack(root: string, tools: Project): Promise<{ tarball: string; "client tarball": string }> {
+  const packIn = async (folder: string) => {
+    const printed = await run({ ...tools, folder }, ["npm", "pack", "--json", "--pack-destination", tools.folder]);
+    const [packed] = JSON.parse(printed.slice(printed.search(/^\[/m))) as [{ filename: string; unpackedSize: number }];
+    return { path: join(tools.folder, packed.filename), sizeBytes: packed.unpackedSize };
+  };
+  const [whole, client] = [await packIn(root), await packIn(join(root, "packages/client"))];
+  console.log(`the client's package has ${client.sizeBytes} bytes unpacked`);
+  assert.ok(client.sizeBytes < clientBytesMax, "the client's package is under 1 MB");
+  return { tarball: whole.path, "client tarball": client.path };
+}
+
+/** Users get the code, its types and the license, but no tests and no build tools. The client comes alone. */
+async function checkContent({ folder }: Project, name: string): Promise<void> {
+  const all = await readdir(join(folder, "node_modules", name), { recursive: true });
+  const files = all.filter((file) => !file.startsWith("node_modules"));
+  const strays = files.filter((file) => /\.test\.|\.node$|testdata|tsbuildinfo|(^|\/)src\//.test(file));
+  assert.deepEqual(strays, []);
+  const wanted = name === "etcd-ts" ? ["LICENSE", "bin/etcd", "examples/README.md"] : ["dist/bundle/LICENSE"];
+  for (const file of ["README.md", ...wanted]) assert.ok(files.includes(file), `${file} is missing`);
+  const installed = (await readdir(join(folder, "node_modules"))).filter((one) => !one.startsWith("."));
+  if (name !== "etcd-ts") assert.deepEqual(installed, ["@etcd-ts"]);
+  for (const tool of ["esbuild", "typescript", "fast-check"])
+    assert.ok(!installed.includes(tool), `${tool} is installed`);
+}
+
+/** Installs another release of Node, and returns the project with an environment that uses it. */
+async function withNode(project: Project, release: string): Promise<Project> {
+  const name = `node-${process.platform}-${process.arch}`;
+  const prefix = join(project.folder, `node-${release}`);
+  await run(project, ["npm", "install", "--prefix", prefix, "--no-save", `${name}@${release}`]);
+  const path = [join(prefix, "node_modules", name, "bin"), project.env["PATH"]].join(delimiter);
+  return { ...project, env: { ...project.env, PATH: path } };
+}
+
+/** Uses everything that the package is for. The client's own package talks to the checkout's server. */
+async function checkAll(
+  project: Project,
+  { root, name, usesFrameworks }: { root: string; name: string; usesFrameworks: boolean },
+): Promise<void> {
+  const hasServer = name === "etcd-ts";
+  const binary = hasServer ? join(project.folder, "node_modules/.bin/etcd") : join(root, "bin/etcd");
+  const server = await ServerProcess.start({ binary, env: { PATH: project.env["PATH"] ?? "" } });
+  try {
+    const subject = { ...project, name, root, endpoint: server.endpoint };
+    if (hasServer) await checkCommandLine(project, server.endpoint);
+    await checkCompiled(subject);
+    await checkBundled(subject);
+    if (usesFrameworks) await checkTestFrameworks(subject);
   } finally {
     await server.stop();
   }
-  await checkProgram(installed);
-  return version;
 }
 
-async function checkCommandLine(installed: Installation, endpoint: string): Promise<void> {
-  const etcdctl = ["etcdctl", "--endpoints", endpoint];
-  assert.equal(await npx(installed, [...etcdctl, "put", "a", "b"]), "OK\n");
-  assert.equal(await npx(installed, [...etcdctl, "get", "a"]), "a\nb\n");
-  const watch = spawn(
-    join(installed.folder, "node_modules/.bin/etcdctl"),
-    [...etcdctl.slice(1), "watch", "a", "--rev", "1"],
-    {
-      env: installed.env,
-      stdio: ["ignore", "pipe", "inherit"],
-      timeout: commandTimeoutMs,
-    },
-  );
+async function checkCommandLine(project: Project, endpoint: string): Promise<void> {
+  assert.match(await run(project, ["npx", "--no", "--", "etcd", "--version"]), /Node Version: v/);
+  const binary = join(project.folder, "node_modules/.bin/etcdctl");
+  const etcdctl = (...args: string[]) => run(project, [binary, "--endpoints", endpoint, ...args]);
+  assert.equal(await etcdctl("put", "a", "b"), "OK\n");
+  assert.equal(await etcdctl("get", "a"), "a\nb\n");
+  const watch = spawn(binary, ["--endpoints", endpoint, "watch", "a", "--rev", "1"], {
+    env: project.env,
+    stdio: ["ignore", "pipe", "inherit"],
+    timeout: commandTimeoutMs,
+  });
   assert.deepEqual(await firstLines(watch, 3), ["PUT", "a", "b"]);
-  assert.match(await npx(installed, [...etcdctl, "lock", "l", "echo", "held"]), /held/);
+  assert.match(await etcdctl("lock", "l", "echo", "held"), /held/);
 }
 
 /** Reads so many lines of a command's output, fewer when it ends before, then ends it. */
@@ -136,27 +144,4 @@ async function firstLines(child: ChildProcess, count: number): Promise<string[]>
   child.kill();
   await exited;
   return lines;
-}
-
-async function checkProgram(installed: Installation): Promise<void> {
-  const { folder, env } = installed;
-  await writeFile(join(folder, "program.ts"), program);
-  await npx(installed, ["tsc", "--strict", "--module", "nodenext", "--target", "es2022", "program.ts"]);
-  const { stdout } = await runFile("node", ["program.js"], { cwd: folder, env, timeout: commandTimeoutMs });
-  assert.equal(stdout, "hello\n");
-}
-
-async function npx({ folder, env }: Installation, command: readonly string[]): Promise<string> {
-  try {
-    const { stdout } = await runFile("npx", ["--no", "--", ...command], {
-      cwd: folder,
-      env,
-      timeout: commandTimeoutMs,
-    });
-    return stdout;
-  } catch (error) {
-    // A compiler complains on its ordinary output.
-    const { stdout, stderr } = error as { stdout?: string; stderr?: string };
-    throw new Error(`npx ${command.join(" ")} failed: ${stdout}${stderr}`, { cause: error });
-  }
 }

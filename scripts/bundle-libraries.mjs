@@ -1,0 +1,67 @@
+// `node scripts/bundle-libraries.mjs FOLDER NAME=FILE…`: bundles the modules that programs import, one file for each entry plus shared
+// chunks, so that a class has the same identity in every entry. `FOLDER/cjs` gets the same files as CommonJS, for loaders that cannot
+// `require` an ES module, such as Jest's. Third-party libraries are not bundled.
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { fileURLToPath } from "node:url";
+import { build, transform } from "esbuild";
+
+const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const forNode = { platform: "node", target: "node20", logLevel: "warning" };
+
+/**
+ * Makes `EtcdServer` import the server by a computed name, which the bundlers of users do not follow. The server needs native modules
+ * and the dashboard's files, so it is always loaded from the installed package, and a bundle of the client contains none of it.
+ */
+const hideServer = {
+  name: "hide-server",
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /\/packages\/embedded\/dist\/.*\.js$/ }, ({ path }) => ({
+      contents: readFileSync(path, "utf8").replace(
+        'import("@etcd-ts/server")',
+        'import(/* webpackIgnore: true */ /* @vite-ignore */ ["etcd-ts", "internal/server"].join("/"))',
+      ),
+      loader: "js",
+    })),
+};
+
+const [folder, ...entries] = process.argv.slice(2);
+const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+const { outputFiles } = await build({
+  ...forNode,
+  entryPoints: Object.fromEntries(entries.map((entry) => entry.split("="))),
+  external: Object.keys(dependencies),
+  conditions: ["etcd-ts-workspace"],
+  bundle: true,
+  format: "esm",
+  splitting: true,
+  chunkNames: "parts/[hash]",
+  outdir: folder,
+  plugins: [hideServer],
+  absWorkingDir: root,
+  write: false,
+});
+for (const { path, text } of outputFiles) {
+  const twin = join(folder, "cjs", relative(folder, path));
+  write(path, text);
+  write(twin, await toCommonJs(text, relative(dirname(twin), path)));
+}
+write(join(folder, "cjs/package.json"), '{ "type": "commonjs", "sideEffects": false }\n');
+
+/** Converts a module. Its `import.meta.url` remains that of the original, because files are located relative to it. */
+async function toCommonJs(text, originalPath) {
+  const url = `require("node:url").pathToFileURL(require("node:path").join(__dirname, "${originalPath}")).href`;
+  const { code } = await transform(text, {
+    ...forNode,
+    format: "cjs",
+    supported: { "dynamic-import": false },
+    define: { "import.meta.url": "importMetaUrl" },
+    banner: `"use strict";${text.includes("import.meta.url") ? `\nconst importMetaUrl = ${url};` : ""}`,
+  });
+  return code;
+}
+
+function write(path, text) {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text);
+}

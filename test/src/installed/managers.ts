@@ -1,0 +1,70 @@
+/** The package managers that users install with, and how a command is run outside the checkout. */
+import { execFile } from "node:child_process";
+import { mkdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { promisify } from "node:util";
+
+const runFile = promisify(execFile);
+const timeoutMs = 10 * 60_000;
+
+/** A project folder, and the environment of the commands that run in it. */
+export interface Project {
+  readonly folder: string;
+  readonly env: NodeJS.ProcessEnv;
+}
+
+/** The npm package and the script of each manager other than npm. */
+const managers = {
+  pnpm: { release: "pnpm@10", script: "pnpm/bin/pnpm.cjs" },
+  "yarn 1": { release: "yarn@1", script: "yarn/bin/yarn.js" },
+  "yarn 4": { release: "@yarnpkg/cli-dist@4", script: "@yarnpkg/cli-dist/bin/yarn.js" },
+} as const;
+
+/** The name of a package manager. */
+export type Manager = "npm" | keyof typeof managers;
+
+/** Runs a command in a project and returns its standard output. A failure's message has all of its output. */
+export async function run({ folder, env }: Project, [program, ...args]: readonly string[]): Promise<string> {
+  try {
+    return (await runFile(program!, args, { cwd: folder, env, timeout: timeoutMs, maxBuffer: 2 ** 26 })).stdout;
+  } catch (error) {
+    const { stdout, stderr } = error as { stdout?: string; stderr?: string };
+    throw new Error(`${program} ${args.join(" ")} failed: ${stdout}${stderr}`);
+  }
+}
+
+/** Creates an empty project. Its environment has none of the variables with which `npm run` describes the checkout. */
+export async function createProject(folder: string): Promise<Project> {
+  await mkdir(folder);
+  await writeFile(join(folder, "package.json"), JSON.stringify({ name: "user", private: true, type: "module" }));
+  const isOfCheckout = /^npm_(package|lifecycle|execpath|command|config_(local_prefix|user_agent|loglevel))/;
+  return { folder, env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !isOfCheckout.test(name))) };
+}
+
+/** Adds the package `name` from a tarball or git URL to a project. The manager itself is installed into `tools` first. */
+export async function add(
+  project: Project,
+  { manager, name, source, tools }: { manager: Manager; name: string; source: string; tools: Project },
+): Promise<void> {
+  const isGit = source.startsWith("git+");
+  if (manager === "npm") {
+    await run(project, ["npm", "install", "--no-audit", ...(isGit ? [] : ["--ignore-scripts"]), source]);
+    return;
+  }
+  const { release, script } = managers[manager];
+  await run(tools, ["npm", "install", "--no-audit", "--ignore-scripts", "--force", release]);
+  const registry = (await run(tools, ["npm", "config", "get", "registry"])).trim();
+  const command = ["node", join(tools.folder, "node_modules", script), "add"];
+  // The caches are private to this run, because Yarn 1 would reuse an older tarball of the same name and version.
+  const cache = join(tools.folder, `cache-${manager.replace(" ", "")}`);
+  const settings = {
+    pnpm: { npm_config_store_dir: cache },
+    "yarn 1": { YARN_REGISTRY: registry, YARN_CACHE_FOLDER: cache },
+    "yarn 4": { YARN_NPM_REGISTRY_SERVER: registry, YARN_GLOBAL_FOLDER: cache, YARN_NODE_LINKER: "node-modules" },
+  }[manager];
+  const args =
+    manager === "pnpm"
+      ? [...(isGit ? [`--allow-build=${name}`] : []), source]
+      : [`${name}@${isGit ? "" : "file:"}${source}`];
+  await run({ ...project, env: { ...project.env, ...settings } }, [...command, ...args]);
+}
