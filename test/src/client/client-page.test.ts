@@ -1,4 +1,4 @@
-/** Runs what docs/client.md shows, as one program on a server: it must compile, and print what the page says. */
+/** Runs what docs/client.md shows, as one program on a server: it must type-check, run uncompiled, print what the page says, and exit. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -20,7 +20,7 @@ test("the examples of docs/client.md compile and do what they say", async () => 
   try {
     const opening = first.replace('"etcd-ts"', '"@etcd-ts/client"').replace("http://127.0.0.1:2379", server.endpoint);
     const source = join(folder, "page.mts");
-    writeFileSync(source, [opening, ...others.map((block) => `{\n${block}}`), "client.close();"].join("\n"));
+    for (const file of [source, join(folder, "page.mjs")]) writeFileSync(file, [opening, ...others].join("\n"));
     const program = ts.createProgram([source], {
       strict: true,
       target: ts.ScriptTarget.ES2022,
@@ -33,13 +33,13 @@ test("the examples of docs/client.md compile and do what they say", async () => 
       .getPreEmitDiagnostics(program)
       .map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, "\n"));
     assert.deepEqual(problems, []);
-    program.emit();
-    const { stdout, stderr } = spawnSync(process.execPath, [join(folder, "page.mjs")], {
+    const { stdout, stderr, status } = spawnSync(process.execPath, [join(folder, "page.mjs")], {
       encoding: "utf8",
       timeout: 30_000,
     });
     const wanted = [first, ...others].flatMap((block) => [...block.matchAll(printed)].map((match) => match[1]));
     assert.deepEqual(stdout.trim().split("\n"), wanted, stderr);
+    assert.equal(status, 0);
   } finally {
     await server.stop();
     rmSync(folder, { recursive: true });

@@ -4,7 +4,6 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import ts from "typescript";
 import { freshDirectory } from "./etcd-process.ts";
 
 const page = readFileSync(new URL("../../../docs/embedding.md", import.meta.url), "utf8");
@@ -14,10 +13,8 @@ const installed = new URL("../../../dist/index.js", import.meta.url).href;
 function runExample(at: number, folder: string): string {
   const example = [...page.matchAll(/^```ts\n(.*?)^```$/gms)][at]?.[1];
   assert.ok(example, "the page has this example");
-  const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
-  const { outputText } = ts.transpileModule(example, { compilerOptions });
   const file = join(folder, "example.mjs");
-  writeFileSync(file, outputText.replace('"etcd-ts"', JSON.stringify(installed)));
+  writeFileSync(file, example.replace('"etcd-ts"', JSON.stringify(installed)));
   // Inside a test Node would take the example's own tests for a part of it.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   return execFileSync(process.execPath, [file], { encoding: "utf8", env, timeout: 60_000 });

@@ -1,0 +1,31 @@
+// Runs a job every second in exactly one of several processes. When the leader stops, the next candidate takes over.
+import { setTimeout as sleep } from "node:timers/promises";
+import { EtcdClient, op } from "etcd-ts";
+
+const client = new EtcdClient({ endpoints: process.env.ETCD_ENDPOINTS ?? "http://127.0.0.1:2379" });
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => client.close());
+
+const name = process.argv[2] ?? `process-${process.pid}`;
+
+async function lead(leadership) {
+  console.log(`${name} is the leader`);
+  while (!leadership.signal.aborted) {
+    // The guard rejects the write if this process was paused and another has become the leader.
+    const { succeeded } = await client.if(leadership.guard).do(op.put("reports/last-author", name)).commit();
+    if (!succeeded) return;
+    console.log(`${name} ran the job`);
+    await sleep(1000, undefined, { signal: leadership.signal });
+  }
+}
+
+while (!client.isClosed) {
+  try {
+    console.log(`${name} is a candidate`);
+    const leadership = await client.election("reports/leader").campaign(name);
+    await lead(leadership).finally(() => leadership.resign());
+  } catch (error) {
+    if (client.isClosed) break;
+    console.error(`${name} will campaign again: ${error.message}`);
+    await sleep(1000);
+  }
+}

@@ -1,0 +1,95 @@
+// `npm run api`: generates docs/api.md from the declarations that users get, with TypeDoc. With `--check`, fails if it is out of date.
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { build, install, root } from "./setup.mjs";
+
+install();
+build();
+const { Application, Comment, ReflectionKind } = await import("typedoc");
+const { default: ts } = await import("typescript");
+
+const page = join(root, "docs/api.md");
+const sections = [
+  ["Classes", ReflectionKind.Class],
+  ["Options and results", ReflectionKind.Interface],
+  ["Types", ReflectionKind.TypeAlias],
+  ["Functions and constants", ReflectionKind.Function | ReflectionKind.Variable],
+];
+
+const { children } = await readDeclarations(join(root, "dist/types/index.d.ts"));
+const groups = sections.map(([title, kind]) => [title, children.filter((child) => child.kindOf(kind))]);
+const text = `${[
+  "# API reference",
+  "Everything that `etcd-ts` exports. `@etcd-ts/client` exports the same, without the embedded server. For an introduction, see [the client](client.md) and [embedding](embedding.md).",
+  "This page is generated from the doc comments by `npm run api`.",
+  ...groups.map(
+    ([title, all]) => `**${title}:** ${all.map(({ name }) => `[${name}](#${name.toLowerCase()})`).join(", ")}`,
+  ),
+  ...groups.flatMap(([title, all]) => [`## ${title}`, ...all.flatMap(describeExport)]),
+].join("\n\n")}\n`;
+
+if (!process.argv.includes("--check")) writeFileSync(page, text);
+else if (readFileSync(page, "utf8") !== text) {
+  console.error("docs/api.md is out of date: run `npm run api`");
+  process.exit(1);
+}
+
+async function readDeclarations(entry) {
+  const options = { entryPoints: [entry], excludeInternal: true, excludeExternals: true, sort: ["source-order"] };
+  const app = await Application.bootstrap(
+    { ...options, readme: "none", skipErrorChecking: true, logLevel: "Error" },
+    [],
+  );
+  const compilerOptions = { strict: true, module: ts.ModuleKind.NodeNext, target: ts.ScriptTarget.ES2023, types: [] };
+  app.options.setCompilerOptions([entry], compilerOptions, undefined);
+  const project = await app.convert();
+  if (project === undefined) throw new Error(`TypeDoc could not read ${entry}`);
+  return { children: project.children.toSorted((one, two) => one.name.localeCompare(two.name, "en")) };
+}
+
+/** Returns the paragraphs of one export: its comment, its base types, and a list of its own members. */
+function describeExport(declaration) {
+  const { name, type, signatures, extendedTypes = [], typeParameters } = declaration;
+  const bases = extendedTypes.filter((base) => base.reflection !== undefined || base.name === "Error");
+  const isListedAtBase = (member) => bases.some((base) => member.inheritedFrom?.name.startsWith(`${base.name}.`));
+  const members = (declaration.children ?? type?.declaration?.children ?? []).filter((one) => !isListedAtBase(one));
+  const definition = type !== undefined && members.length === 0 ? `${name}${generics(typeParameters)}: ${type}` : "";
+  return [
+    `### ${name}`,
+    definition !== "" ? `\`${definition}\`` : "",
+    signatures === undefined ? summaryOf(declaration) : describeMember(declaration).join("\n"),
+    bases.length > 0 ? `Also has the members of ${bases.map((base) => `\`${base}\``).join(" and ")}.` : "",
+    members.flatMap(describeMember).join("\n"),
+  ].filter((paragraph) => paragraph !== "");
+}
+
+function describeMember(member) {
+  const { name, flags, getSignature, type } = member;
+  const item = (code, ...commented) => `- \`${code}\` ${commented.map(summaryOf).find(Boolean) ?? ""}`.trimEnd();
+  // The types of `services` spell out every path and message. The names of the methods are enough.
+  if (member.parent.name === "services")
+    return [`- \`${name}\`: ${type.declaration.children.map((method) => `\`${method.name}\``).join(", ")}`];
+  const signatures = member.signatures ?? (flags.isOptional ? undefined : type?.declaration?.signatures);
+  if (signatures === undefined)
+    return [item(`${name}${flags.isOptional ? "?" : ""}: ${type ?? getSignature.type}`, member, getSignature)];
+  return signatures.map((signature) => {
+    const parameters = (signature.parameters ?? []).map(
+      (one) =>
+        `${one.flags.isRest ? "..." : ""}${one.name.replace("__namedParameters", "options")}${one.flags.isOptional ? "?" : ""}: ${one.type}`,
+    );
+    const isConstructor = member.kindOf(ReflectionKind.Constructor);
+    const head = isConstructor
+      ? signature.name.replace(/^(new )?/, "new ")
+      : `${flags.isStatic ? "static " : ""}${name}`;
+    const call = `${head}${generics(signature.typeParameters)}(${parameters.join(", ")})`;
+    return item(isConstructor ? call : `${call}: ${signature.type}`, signature, member);
+  });
+}
+
+function generics(parameters = []) {
+  return parameters.length === 0 ? "" : `<${parameters.map(({ name }) => name).join(", ")}>`;
+}
+
+function summaryOf(reflection) {
+  return Comment.combineDisplayParts(reflection?.comment?.summary).replace(/\s+/g, " ");
+}
