@@ -2,6 +2,7 @@
  * Cuts a command line into flags as Go's `flag` package does: `-x v`, `--x v`, `-x=v`; a switch takes its value only
  * after `=`; the first word that is no flag ends the flags. Values are not read here, only found.
  */
+import { redactDatabaseUrl } from "../lib/redact-url.ts";
 import type { Parsed } from "../membership/index.ts";
 import { quote } from "../membership/index.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";
@@ -27,10 +28,11 @@ export function parseCommandLine(
   for (let at = 0; at < argv.length; ) {
     const word = argv[at]!;
     if (word === "--" ? at + 1 < argv.length : !isFlag(word))
-      return refuse(`${quote(word === "--" ? argv[at + 1]! : word)} is not a valid flag`);
+      return refuse(`${quote(redactDatabaseUrl(word === "--" ? argv[at + 1]! : word))} is not a valid flag`);
     if (word === "--") break;
     const { name, value } = split(word);
-    if (name === "" || name.startsWith("-") || name.startsWith("=")) return refuse(`bad flag syntax: ${word}`);
+    if (name === "" || name.startsWith("-") || name.startsWith("="))
+      return refuse(`bad flag syntax: ${redactDatabaseUrl(word)}`);
     const row = rowOf(name);
     if (row === undefined && (name === "help" || name === "h")) return accept({ kind: "help" });
     if (row === undefined && name !== "config-file" && name !== "version") return refuse(notDefined(name));
@@ -51,7 +53,7 @@ export function namesOf(argv: readonly string[]): string[] {
 
 /** Go's answer to a flag it does not know. */
 export function notDefined(name: string): string {
-  return `flag provided but not defined: -${name}`;
+  return `flag provided but not defined: -${redactDatabaseUrl(name)}`;
 }
 
 function isFlag(word: string): boolean {

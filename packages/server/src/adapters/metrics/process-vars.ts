@@ -3,6 +3,7 @@
  * equivalent in Node, and the open file limit. Statistics specific to Go's garbage collector are omitted.
  */
 import { getHeapStatistics } from "node:v8";
+import { redactDatabaseUrl } from "../../lib/redact-url.ts";
 import { limitOf } from "./prom-metrics.ts";
 import { residentBytes } from "./resident-memory.ts";
 
@@ -14,7 +15,7 @@ export function processVars(): Readonly<Record<string, unknown>> {
   const { total_heap_size: heapTotal, used_heap_size: heapUsed } = getHeapStatistics();
   const rss = residentBytes();
   const memstats = { Alloc: heapUsed, Sys: rss, HeapAlloc: heapUsed, HeapSys: heapTotal, HeapInuse: heapUsed };
-  return { cmdline: process.argv, memstats, file_descriptor_limit: limitOf("Max open files") };
+  return { cmdline: process.argv.map(redactDatabaseUrl), memstats, file_descriptor_limit: limitOf("Max open files") };
 }
 
 /** Memory usage and CPU time of this process, for the dashboard's graphs. */

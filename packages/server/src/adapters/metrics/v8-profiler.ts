@@ -2,7 +2,9 @@
  * CPU and heap profiles from V8's sampling profilers, in the formats that Chrome DevTools and speedscope open:
  * `.cpuprofile` and `.heapprofile`. The inspector is loaded, and sampling runs, only on request.
  */
+
 import type { Session } from "node:inspector/promises";
+import { redactDatabaseUrl } from "../../lib/redact-url.ts";
 import type { ClientSignal, ProfileKind, Profiler } from "../../ports/index.ts";
 
 /** CPU sampling interval. At this rate a profile of several minutes still fits in memory. */
@@ -11,7 +13,7 @@ const heapIntervalBytes = 128 * 1024;
 
 /** The `Profiler` of a running server. */
 export class V8Profiler implements Profiler {
-  readonly commandLine = process.argv;
+  readonly commandLine = process.argv.map(redactDatabaseUrl);
   #isBusy = false;
 
   async take(

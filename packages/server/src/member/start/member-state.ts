@@ -39,14 +39,19 @@ export interface MemberState {
 export interface StateSource {
   readonly backend: Backend;
   readonly identity: Identity;
+  /** The membership, loaded from the same backend. Default: the stored members. */
+  readonly membership?: Membership;
   /** Returns the current Raft term, for watch response headers. */
   term(): number;
   /** Returns the current leader for watch response headers, or 0n if there is none. */
   leaderId?(): bigint;
 }
 
+/** The ports that the state needs. */
+export type StatePorts = Pick<MemberPorts, "clock" | "random" | "log" | "metrics" | "passwords">;
+
 /** Opens all components of the state. Throws if the stored state cannot be read. */
-export function openState(ports: MemberPorts, options: MemberOptions, source: StateSource): MemberState {
+export function openState(ports: StatePorts, options: MemberOptions, source: StateSource): MemberState {
   const { backend } = source;
   const { clock, log, metrics } = ports;
   const store = MvccStore.open(
@@ -57,7 +62,7 @@ export function openState(ports: MemberPorts, options: MemberOptions, source: St
   const lessor = Lessor.open({ backend, clock, log, metrics, options: { minTtl } });
   attachLeases(store, lessor);
   const alarms = new Alarms({ backend, metrics });
-  const membership = new Membership({ backend, maxLearners: options.maxLearners });
+  const membership = source.membership ?? new Membership({ backend, maxLearners: options.maxLearners });
   const v2 = V2Store.open({ backend });
   declareV2Metrics(metrics, v2);
   const { memberId, clusterId } = source.identity;

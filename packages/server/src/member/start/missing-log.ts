@@ -1,5 +1,6 @@
 /** Errors for a data directory that has a store but no WAL. The usual cause is a missing `--wal-dir`. */
 import { readAppliedIndex } from "../../mvcc/index.ts";
+import { refuseJournalDirectory } from "../journal/journal-directory.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 
 /** Returns the error for member data at `path` whose WAL is not in `wal`. */
@@ -15,6 +16,7 @@ export async function refuseStoreWithoutLog(
   { disk, openBackend }: Pick<MemberPorts, "disk" | "openBackend">,
   options: Pick<MemberOptions, "dataDir" | "walDir">,
 ): Promise<void> {
+  await refuseJournalDirectory(disk, options);
   const { member, store, wal } = memberPaths(options);
   // Check first, because opening the backend would create the store.
   if ((await disk.stat(store)) === undefined) return;

@@ -102,7 +102,11 @@ function parentOf(path: string): string {
 const lockPauseMs = 200;
 
 /** Retries `attempt` while another process holds the lock, because the previous process may still be shutting down. */
-async function whenFree<T>({ clock, log }: StoragePorts, dataDir: string, attempt: () => Promise<T>): Promise<T> {
+export async function whenFree<T>(
+  { clock, log }: StoragePorts,
+  dataDir: string,
+  attempt: () => Promise<T>,
+): Promise<T> {
   for (let isTold = false; ; isTold = true) {
     try {
       return await attempt();

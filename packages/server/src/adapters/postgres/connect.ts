@@ -1,0 +1,134 @@
+/** Opens a connection to the primary: tries the hosts in order, with and without TLS as `sslmode` says, and skips standbys. */
+import { createRequire } from "node:module";
+import { Socket } from "node:net";
+import type { Client } from "pg";
+import { JournalError, JournalUnavailableError } from "../../journal/index.ts";
+import { type ConnectionSettings, formatHost, type PostgresHost } from "./connection-settings.ts";
+import { passwordFor, tlsOptionsFor } from "./credentials.ts";
+
+/** The `application_name` of this server's connections, unless the settings give another. */
+export const defaultApplicationName = "etcd-journal";
+
+/** A connection to a server that accepts writes. */
+export interface OpenConnection {
+  readonly client: Client;
+  readonly socket: Socket;
+  readonly host: PostgresHost;
+  /** Whether statements stay in one session, so that LISTEN and prepared statements work. False behind a pooler. */
+  readonly hasSession: boolean;
+}
+
+/** Returns the SQLSTATE of an error that the server has sent; undefined for any other error. */
+export function sqlStateOf(error: unknown): string | undefined {
+  const { code, severity } = error as { code?: string; severity?: string };
+  return severity === undefined ? undefined : code;
+}
+
+/** Returns the message of a connection or SQL error. */
+export function messageOf(error: unknown): string {
+  // Node tries all addresses of a name, and reports their errors without a message of its own.
+  if (error instanceof AggregateError) return error.errors.map(messageOf).join(", ");
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** Thrown for a server that accepts no writes. */
+class StandbyError extends Error {}
+
+/**
+ * Connects to the first host that is a primary, starting with `preferred`. Rejects with a `JournalError` if every host refuses the
+ * settings, and with a `JournalUnavailableError` if a retry may succeed. `onSocket` receives each socket, so that it can be closed.
+ */
+export async function connectToPrimary(
+  settings: ConnectionSettings,
+  { preferred, onSocket }: { readonly preferred: PostgresHost | undefined; onSocket(socket: Socket): void },
+): Promise<OpenConnection> {
+  const hosts = settings.hosts.toSorted((left, right) => Number(right === preferred) - Number(left === preferred));
+  const failures: string[] = [];
+  let mayRecover = false;
+  for (const host of hosts) {
+    const errors: unknown[] = [];
+    for (const usesTls of tlsAttemptsOf(host, settings)) {
+      const socket = new Socket();
+      onSocket(socket);
+      try {
+        return await connectOnce({ host, usesTls, socket }, settings);
+      } catch (error) {
+        socket.destroy();
+        errors.push(error);
+        if (isTransient(error)) break;
+      }
+    }
+    mayRecover ||= isTransient(errors.at(-1));
+    // Of two attempts, the one that reached the server's authentication names the cause.
+    const cause = errors.find((error) => sqlStateOf(error) !== undefined || error instanceof JournalError);
+    failures.push(
+      `${formatHost(host)}: ${messageOf(isTransient(errors.at(-1)) ? errors.at(-1) : (cause ?? errors.at(-1)))}`,
+    );
+  }
+  if (mayRecover) throw new JournalUnavailableError(failures.join("; "));
+  throw new JournalError(`cannot connect to the journal at ${settings.location}: ${failures.join("; ")}`);
+}
+
+function tlsAttemptsOf({ address }: PostgresHost, { sslMode }: ConnectionSettings): readonly boolean[] {
+  if (sslMode === "disable" || address.startsWith("/")) return [false];
+  return sslMode === "allow" ? [false, true] : sslMode === "prefer" ? [true, false] : [true];
+}
+
+/** Returns whether a failure to connect is due to the network or the server's state, and not to the settings. */
+function isTransient(error: unknown): boolean {
+  if (error instanceof StandbyError || error instanceof AggregateError) return true;
+  // Too many connections; starting up or shutting down.
+  if (/^(53|57)/.test(sqlStateOf(error) ?? "")) return true;
+  return (error as NodeJS.ErrnoException).syscall !== undefined;
+}
+
+async function connectOnce(
+  { host, usesTls, socket }: { readonly host: PostgresHost; readonly usesTls: boolean; readonly socket: Socket },
+  settings: ConnectionSettings,
+): Promise<OpenConnection> {
+  const { given, user, database, connectTimeoutMs } = settings;
+  const pg = createRequire(import.meta.url)("pg") as typeof import("pg");
+  let isBound = false;
+  // The driver uses channel binding if the server offers it, but cannot insist on it.
+  const checkBinding = () => {
+    if (given.channel_binding === "require" && !isBound)
+      throw new JournalError("channel_binding is required, but the server does not offer it");
+  };
+  const client = new pg.Client({
+    host: host.address,
+    port: host.port,
+    user,
+    database,
+    password: () => {
+      checkBinding();
+      return passwordFor(host, settings);
+    },
+    ssl: usesTls && tlsOptionsFor(host, settings),
+    enableChannelBinding: given.channel_binding !== "disable",
+    options: given.options,
+    application_name: given.application_name ?? defaultApplicationName,
+    keepAlive: true,
+    stream: () => socket,
+  });
+  // The query in progress is rejected with the same error.
+  client.on("error", () => {});
+  client.connection.once("authenticationSASL", ({ mechanisms }: { mechanisms: string[] }) => {
+    isBound = usesTls && mechanisms.includes("SCRAM-SHA-256-PLUS");
+  });
+  const timeout = Object.assign(new Error(`no response within ${connectTimeoutMs} ms`), { syscall: "connect" });
+  const timer = setTimeout(() => socket.destroy(timeout), connectTimeoutMs);
+  try {
+    await client.connect();
+    checkBinding();
+    const { rows } = await client.query<{ pid: number; read_only: string }>(
+      "SELECT pg_backend_pid() AS pid, current_setting('transaction_read_only') AS read_only",
+    );
+    if (rows[0]!.read_only === "on")
+      throw new StandbyError("the server is read-only (a standby), but the journal needs the primary");
+    // A pooler makes up the process ID that it announces.
+    const hasSession = Number(rows[0]!.pid) === (client as Client & { processID?: number }).processID;
+    return { client, socket, host, hasSession };
+  } finally {
+    clearTimeout(timer);
+  }
+}

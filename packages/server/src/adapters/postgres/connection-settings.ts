@@ -1,0 +1,162 @@
+/**
+ * Reads the settings of a PostgreSQL connection as libpq does: from the URL, then the service file, then the `PG*` environment
+ * variables. The `pg` driver's own parser is not used, because it takes one host only and gives `sslmode` other meanings.
+ *
+ * No error message quotes the URL or a value from its user information, which may be part of a password.
+ */
+import { existsSync, readFileSync } from "node:fs";
+import { homedir, userInfo } from "node:os";
+import { JournalError } from "../../journal/index.ts";
+
+const sslModes = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
+/** Where libpq builds look for the Unix socket when no host is given. */
+const socketDirectories = ["/var/run/postgresql", "/tmp"];
+
+/** The supported keywords, and their environment variables. */
+const variables = {
+  host: "PGHOST",
+  hostaddr: "PGHOSTADDR",
+  port: "PGPORT",
+  dbname: "PGDATABASE",
+  user: "PGUSER",
+  password: "PGPASSWORD",
+  passfile: "PGPASSFILE",
+  service: "PGSERVICE",
+  options: "PGOPTIONS",
+  application_name: "PGAPPNAME",
+  connect_timeout: "PGCONNECT_TIMEOUT",
+  channel_binding: "PGCHANNELBINDING",
+  sslmode: "PGSSLMODE",
+  sslcert: "PGSSLCERT",
+  sslkey: "PGSSLKEY",
+  sslpassword: "",
+  sslrootcert: "PGSSLROOTCERT",
+  sslcrl: "PGSSLCRL",
+  ssl_min_protocol_version: "PGSSLMINPROTOCOLVERSION",
+  target_session_attrs: "PGTARGETSESSIONATTRS",
+} as const;
+type Keyword = keyof typeof variables;
+/** Accepted without effect: they tune what this server decides for itself. */
+const ignored =
+  /^(keepalives.*|tcp_user_timeout|client_encoding|fallback_application_name|sslcompression|sslsni|gssencmode|load_balance_hosts)$/;
+
+/** One server to try. A `host` that starts with `/` is the directory of a Unix socket. */
+export interface PostgresHost {
+  /** The name for TLS verification and the password file. */
+  readonly host: string;
+  /** The address to connect to. */
+  readonly address: string;
+  readonly port: number;
+}
+
+/** Everything that is needed to connect. */
+export interface ConnectionSettings {
+  readonly hosts: readonly PostgresHost[];
+  readonly user: string;
+  readonly database: string;
+  readonly sslMode: (typeof sslModes)[number];
+  readonly connectTimeoutMs: number;
+  readonly home: string;
+  /** The keywords as they were given, including secrets. */
+  readonly given: Readonly<Partial<Record<Keyword, string>>>;
+  /** A URL for messages, without secrets. */
+  readonly location: string;
+}
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+function invalid(problem: string): JournalError {
+  return new JournalError(`invalid --journal-url: ${problem}`);
+}
+
+/** Returns the settings for a `postgres://` URL. Throws a `JournalError` if they are invalid. */
+export function readConnectionSettings(url: string, env: Environment): ConnectionSettings {
+  const home = env["HOME"] ?? homedir();
+  const inUrl = keywordsOfUrl(url.trim());
+  const service = inUrl.get("service") ?? env[variables.service];
+  const inService = service ? keywordsOfService(service, { env, home }) : new Map<string, string>();
+  for (const keyword of [...inUrl.keys(), ...inService.keys()]) {
+    if (Object.hasOwn(variables, keyword) || ignored.test(keyword)) continue;
+    throw invalid(`unknown parameter ${/^[a-z_]+$/.test(keyword) ? `"${keyword}"` : "in the query"}`);
+  }
+  const given: Partial<Record<Keyword, string>> = {};
+  for (const [keyword, variable] of Object.entries(variables)) {
+    const value = inUrl.get(keyword) || inService.get(keyword) || env[variable];
+    if (value) given[keyword as Keyword] = value;
+  }
+  const sslMode = sslModes.find(
+    (mode) => mode === (given.sslmode ?? (given.sslrootcert === "system" ? "verify-full" : "prefer")),
+  );
+  if (sslMode === undefined) throw invalid(`sslmode "${given.sslmode}" is not one of ${sslModes.join(", ")}`);
+  if (!["any", "read-write", "primary"].includes(given.target_session_attrs ?? "any"))
+    throw invalid(`target_session_attrs is "${given.target_session_attrs}", but the journal needs the primary`);
+  const timeoutSeconds = Number(given.connect_timeout ?? 0);
+  if (!Number.isInteger(timeoutSeconds)) throw invalid("connect_timeout is not a whole number of seconds");
+  const user = given.user ?? userInfo().username;
+  const database = given.dbname ?? user;
+  const hosts = hostsOf(given);
+  const location = `postgres://${user}@${hosts.map(formatHost).join(",")}/${database}`;
+  const connectTimeoutMs = 1000 * (timeoutSeconds > 0 ? timeoutSeconds : 3);
+  return { hosts, user, database, sslMode, connectTimeoutMs, home, given, location };
+}
+
+/** Formats a host and its port as in a URL. */
+export function formatHost({ host, port }: PostgresHost): string {
+  return `${host.startsWith("/") ? encodeURIComponent(host) : host.includes(":") ? `[${host}]` : host}:${port}`;
+}
+
+function keywordsOfUrl(url: string): Map<string, string> {
+  const parts = /^postgres(?:ql)?:\/\/(?:([^/:?]*?)(?::([^/]*))?@)?([^/?@]*)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(url);
+  if (parts === null) throw invalid("it must have the form postgres://USER:PASSWORD@HOST:PORT/DATABASE");
+  const [, user = "", password = "", hostList = "", dbname = "", query = ""] = parts;
+  const advice = "percent-encode the characters / ? @ % in a password, or use PGPASSWORD";
+  const pairs = hostList.split(",").map((one) => /^(?:\[([^\]]+)\]|([^:]*))(?::(\d*))?$/.exec(one));
+  if (pairs.includes(null) || dbname.includes("@")) throw invalid(`the host, port or database is malformed; ${advice}`);
+  const hosts = pairs.map((pair) => pair?.[1] ?? pair?.[2] ?? "").join(",");
+  const ports = pairs.some((pair) => pair?.[3]) ? pairs.map((pair) => pair?.[3] ?? "").join(",") : "";
+  const keywords = Object.entries({ user, password, host: hosts, port: ports, dbname }).filter(([, value]) => value);
+  for (const parameter of query.split("&").filter(Boolean)) {
+    const at = parameter.indexOf("=");
+    if (at < 0) throw invalid(`a parameter in the query has no value; ${advice}`);
+    keywords.push(
+      parameter === "ssl=true" ? ["sslmode", "require"] : [parameter.slice(0, at), parameter.slice(at + 1)],
+    );
+  }
+  try {
+    return new Map(keywords.map(([keyword, value]) => [decodeURIComponent(keyword), decodeURIComponent(value)]));
+  } catch {
+    throw invalid(`it has an invalid percent-encoding; ${advice}`);
+  }
+}
+
+function keywordsOfService(name: string, { env, home }: { env: Environment; home: string }): Map<string, string> {
+  const paths = [
+    env["PGSERVICEFILE"] ?? `${home}/.pg_service.conf`,
+    `${env["PGSYSCONFDIR"] ?? "/etc/postgresql-common"}/pg_service.conf`,
+  ];
+  for (const path of paths.filter((one) => existsSync(one))) {
+    const lines = readFileSync(path, "utf8")
+      .split("\n")
+      .map((line) => line.trim());
+    const start = lines.indexOf(`[${name}]`);
+    if (start < 0) continue;
+    const end = lines.findIndex((line, at) => at > start && line.startsWith("["));
+    const settings = lines.slice(start + 1, end < 0 ? undefined : end).map((line) => /^(\w+)=(.*)$/.exec(line));
+    return new Map(settings.flatMap((match) => (match === null ? [] : [[match[1]!, match[2]!]])));
+  }
+  throw invalid(`the service "${name}" is not defined in ${paths.join(" or ")}`);
+}
+
+function hostsOf(given: ConnectionSettings["given"]): PostgresHost[] {
+  const addresses = given.hostaddr?.split(",") ?? [];
+  const names = given.host?.split(",") ?? (addresses.length > 0 ? addresses : [""]);
+  const ports = (given.port ?? "").split(",");
+  if (ports.length !== 1 && ports.length !== names.length)
+    throw invalid(`there are ${ports.length} ports for ${names.length} hosts`);
+  return names.map((name, at) => {
+    const port = Number((ports[at] ?? ports[0]) || 5432);
+    if (!Number.isInteger(port) || port < 1 || port > 65_535) throw invalid("a port is not a number from 1 to 65535");
+    const host = name || (socketDirectories.find((path) => existsSync(`${path}/.s.PGSQL.${port}`)) ?? "localhost");
+    return { host, address: addresses[at] || host, port };
+  });
+}

@@ -1,0 +1,137 @@
+/**
+ * One connection to the primary, opened on demand and again after any failure. Statements run one at a time, each as its own
+ * transaction. A statement is never cancelled: PostgreSQL would then report a commit that no standby has confirmed as a success.
+ * The connection is closed instead, and the outcome is unknown.
+ */
+import type { Socket } from "node:net";
+import { JournalError, JournalUnavailableError } from "../../journal/index.ts";
+import { connectToPrimary, messageOf, type OpenConnection, sqlStateOf } from "./connect.ts";
+import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts";
+
+/** Serialization failures and deadlocks. The statement had no effect, and is run again at once. */
+const conflictStates = new Set(["40001", "40P01"]);
+const conflictRetriesMax = 20;
+
+/** A statement. One with a name is prepared once per session. */
+export interface Statement {
+  readonly text: string;
+  readonly name?: string;
+}
+
+/** A statement has failed, or its outcome is unknown. */
+export class StatementError extends JournalUnavailableError {
+  /** The SQLSTATE, if the server has rejected the statement. */
+  readonly state: string | undefined;
+
+  constructor(cause: unknown) {
+    super(messageOf(cause));
+    this.state = sqlStateOf(cause);
+  }
+}
+
+/** State that all connections to one database share. */
+export interface Primary {
+  readonly settings: ConnectionSettings;
+  /** The host that was last found to be the primary. */
+  host: PostgresHost | undefined;
+}
+
+/** The behaviour of one connection. */
+export interface ConnectionOptions {
+  /** The connection is closed if no byte is sent or received for this long during a statement. */
+  readonly silenceMs: number;
+  /** Runs on each new connection, before its first statement. */
+  onOpen?(connection: OpenConnection): Promise<void>;
+}
+
+/** A connection that reopens itself. See the top of this file. */
+export class Connection {
+  readonly #primary: Primary;
+  readonly #options: ConnectionOptions;
+  #open: OpenConnection | undefined;
+  #socket: Socket | undefined;
+  #last: Promise<unknown> = Promise.resolve();
+  #isRunning = false;
+  #isClosed = false;
+
+  constructor(primary: Primary, options: ConnectionOptions) {
+    this.#primary = primary;
+    this.#options = options;
+  }
+
+  /** Runs a statement after the earlier ones. Rejects with a `StatementError`, or with the error of `connectToPrimary`. */
+  query<Row>(statement: Statement, values: readonly unknown[] = []): Promise<Row[]> {
+    const result = this.#last.then(() => this.#query<Row>(statement, values));
+    this.#last = result.catch(() => {});
+    return result;
+  }
+
+  /** Closes the connection after the earlier statements. The next statement opens it again. */
+  release(): void {
+    this.#last = this.#last.then(() => this.#end());
+  }
+
+  /** Closes the connection permanently. A statement in progress rejects. */
+  close(): void {
+    this.#isClosed = true;
+    this.#end();
+  }
+
+  #end(): void {
+    if (this.#open === undefined || this.#isRunning) this.#socket?.destroy();
+    else {
+      // A server that does not respond to the goodbye must not keep the process alive.
+      this.#open.socket.unref();
+      this.#open.client.end().catch(() => {});
+    }
+    this.#open = undefined;
+    this.#socket = undefined;
+  }
+
+  async #query<Row>({ text, name }: Statement, values: readonly unknown[]): Promise<Row[]> {
+    const isUsable = this.#open?.socket.destroyed === false && this.#open.host === this.#primary.host;
+    const { client, hasSession } = isUsable ? this.#open! : await this.#connect();
+    const query = { text, values: values as unknown[], ...(hasSession && name !== undefined ? { name } : {}) };
+    this.#isRunning = true;
+    try {
+      for (let retries = 0; ; retries++) {
+        try {
+          return (await client.query(query)).rows;
+        } catch (error) {
+          if (!conflictStates.has(sqlStateOf(error) ?? "") || retries === conflictRetriesMax) throw error;
+        }
+      }
+    } catch (error) {
+      // After a constraint violation, a lock timeout or a missing object, the session is intact and still on the primary.
+      if (!/^(23|42|55)/.test(sqlStateOf(error) ?? "")) this.#end();
+      throw new StatementError(error);
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  async #connect(): Promise<OpenConnection> {
+    const { silenceMs, onOpen } = this.#options;
+    this.#end();
+    const onSocket = (socket: Socket) => {
+      if (this.#isClosed) throw new JournalUnavailableError("the connection has been closed");
+      this.#socket = socket;
+    };
+    const isFirst = this.#primary.host === undefined;
+    const open = await connectToPrimary(this.#primary.settings, { preferred: this.#primary.host, onSocket }).catch(
+      (error: Error) => {
+        // Settings that have worked are retried: a password or certificate may be in the middle of a rotation.
+        throw error instanceof JournalError && !isFirst ? new JournalUnavailableError(error.message) : error;
+      },
+    );
+    this.#primary.host = open.host;
+    this.#open = open;
+    open.socket.setTimeout(silenceMs);
+    open.socket.on("timeout", () => {
+      if (this.#isRunning && this.#open === open) open.socket.destroy(new Error(`no response within ${silenceMs} ms`));
+    });
+    this.#isRunning = true;
+    await onOpen?.(open);
+    return open;
+  }
+}

@@ -1,0 +1,57 @@
+/** Reads the password file and the TLS files as libpq does. They are read for each connection, so they can be rotated. */
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { type ConnectionOptions, checkServerIdentity, type SecureVersion } from "node:tls";
+import { JournalError } from "../../journal/index.ts";
+import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts";
+
+/** Returns the password for a server that asks for one. Throws a `JournalError` if there is none. */
+export function passwordFor({ host, port }: PostgresHost, settings: ConnectionSettings): string {
+  const { given, home, user, database } = settings;
+  if (given.password !== undefined) return given.password;
+  const path = given.passfile ?? `${home}/.pgpass`;
+  const missing = (why: string) =>
+    new JournalError(`the server asks for the password of "${user}", but the URL and PGPASSWORD have none, and ${why}`);
+  const stat = statSync(path, { throwIfNoEntry: false });
+  if (stat?.isFile() !== true) throw missing(`there is no password file ${path}`);
+  if ((stat.mode & 0o077) !== 0)
+    throw missing(`the password file ${path} has group or world access: run chmod 600 on it`);
+  const wanted = [host.startsWith("/") ? [host, "localhost"] : [host], [String(port)], [database], [user]];
+  for (const line of readFile(path, "password file").split(/\r?\n/)) {
+    const fields = [...`${line}:`.matchAll(/((?:\\.|[^\\:])*):/g)].map((match) => match[1]!);
+    if (line.startsWith("#") || fields.length < 5) continue;
+    const values = fields.map((field) => field.replace(/\\(.)/g, "$1"));
+    if (wanted.every((choices, at) => fields[at] === "*" || choices.includes(values[at]!))) return values[4]!;
+  }
+  throw missing(`the password file ${path} has no line for ${host}:${port}:${database}:${user}`);
+}
+
+/** Returns the TLS options for a server. Throws a `JournalError` if a file that the settings need cannot be read. */
+export function tlsOptionsFor({ host }: PostgresHost, { given, home, sslMode }: ConnectionSettings): ConnectionOptions {
+  const fileOf = (keyword: "sslcert" | "sslkey" | "sslrootcert" | "sslcrl", name: string, isNeeded = false) => {
+    const path = given[keyword] ?? `${home}/.postgresql/${name}`;
+    return isNeeded || existsSync(path) ? readFile(path, keyword) : undefined;
+  };
+  const trustsSystem = given.sslrootcert === "system";
+  // As in libpq, every mode verifies the chain if there is a root certificate.
+  const ca = trustsSystem ? undefined : fileOf("sslrootcert", "root.crt", sslMode.startsWith("verify-"));
+  const cert = fileOf("sslcert", "postgresql.crt", given.sslcert !== undefined);
+  return {
+    ca,
+    crl: fileOf("sslcrl", "root.crl"),
+    cert,
+    key: cert === undefined ? undefined : fileOf("sslkey", "postgresql.key", true),
+    passphrase: given.sslpassword,
+    minVersion: (given.ssl_min_protocol_version ?? "TLSv1.2") as SecureVersion,
+    rejectUnauthorized: trustsSystem || ca !== undefined,
+    checkServerIdentity: (_name, certificate) =>
+      sslMode === "verify-full" || trustsSystem ? checkServerIdentity(host, certificate) : undefined,
+  };
+}
+
+function readFile(path: string, role: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch (error) {
+    throw new JournalError(`cannot read the ${role} ${path}: ${(error as NodeJS.ErrnoException).code}`);
+  }
+}

@@ -1,0 +1,249 @@
+/**
+ * Implements the journal's database port on PostgreSQL. A server keeps three connections, so that none of appending, reading and
+ * heartbeats waits for another, and opens a fourth while it writes or loads a checkpoint. The driver is loaded at the first connection.
+ */
+import {
+  type AppendRequest,
+  type AppendResult,
+  type CheckpointDraft,
+  type CheckpointPublication,
+  type Heartbeat,
+  type JournalDatabase,
+  JournalError,
+  type JournalHead,
+  type JournalReading,
+  JournalUnavailableError,
+  journalFormat,
+  type ServerRecord,
+} from "../../journal/index.ts";
+import type { Logger } from "../../ports/index.ts";
+import type { OpenConnection } from "./connect.ts";
+import { Connection, type Primary, type Statement, StatementError } from "./connection.ts";
+import { readConnectionSettings } from "./connection-settings.ts";
+import { type BatchRow, batchOf, bytesOf, type HeadRow, headOf, type ReadRow, signed, unsigned } from "./rows.ts";
+import { createTables, hintChannel, lockTimeoutMs, optional, statementsFor, tables, trimStep } from "./statements.ts";
+
+const sqlStates = {
+  uniqueViolation: "23505",
+  lockTimeout: "55P03",
+  noTable: "42P01",
+  noPrivilege: "42501",
+  noSchema: "3F000",
+};
+const silenceMs = lockTimeoutMs + 1_000;
+const bulkSilenceMs = 120_000;
+const bulkIdleMs = 2_000;
+
+function hasState(error: unknown, state: string): error is StatementError {
+  return error instanceof StatementError && error.state === state;
+}
+
+/** A journal in PostgreSQL. `JournalDatabase` documents the methods. */
+export class PostgresJournal implements JournalDatabase {
+  readonly location: string;
+  readonly #log: Logger;
+  readonly #writer: Connection;
+  readonly #reader: Connection;
+  readonly #control: Connection;
+  readonly #bulk: Connection;
+  #bulkTimer: NodeJS.Timeout | undefined;
+  #sql = statementsFor({ isPostgres: false });
+  #isPostgres = false;
+  #isListening = false;
+  #clusterId = 0n;
+  #onHint: Parameters<JournalDatabase["onHint"]>[0] = () => {};
+
+  /** Does not connect yet. Throws a `JournalError` if the URL or a `PG*` variable is invalid. */
+  constructor(url: string, { log, env = process.env }: { readonly log: Logger; readonly env?: NodeJS.ProcessEnv }) {
+    const primary: Primary = { settings: readConnectionSettings(url, env), host: undefined };
+    this.location = primary.settings.location;
+    this.#log = log;
+    this.#writer = new Connection(primary, { silenceMs });
+    this.#reader = new Connection(primary, { silenceMs, onOpen: (open) => this.#listen(open) });
+    this.#control = new Connection(primary, { silenceMs });
+    this.#bulk = new Connection(primary, { silenceMs: bulkSilenceMs });
+  }
+
+  get hasHints(): boolean {
+    return this.#isListening && this.#isPostgres;
+  }
+
+  onHint(listener: Parameters<JournalDatabase["onHint"]>[0]): void {
+    this.#onHint = listener;
+  }
+
+  async open(): Promise<JournalHead | undefined> {
+    this.#isPostgres = (await this.#tryOptional(optional.probe)) !== undefined;
+    this.#sql = statementsFor({ isPostgres: this.#isPostgres });
+    const [row] = await this.#control.query<HeadRow>(this.#sql.head).catch((error) => {
+      if (hasState(error, sqlStates.noTable)) return [];
+      throw hasState(error, sqlStates.noPrivilege) ? this.#noPrivilege(error.message) : error;
+    });
+    if (row === undefined) return undefined;
+    const missing = await this.#tryOptional<{ name: string; privilege: string }>(optional.missingPrivileges, [tables]);
+    if (missing?.[0] !== undefined)
+      throw this.#noPrivilege(`no ${missing[0].privilege} privilege on ${missing[0].name}`);
+    const [durability = {}] = (await this.#tryOptional<Record<string, string>>(optional.durability)) ?? [];
+    for (const setting of Object.keys(durability).filter((name) => durability[name] === "off"))
+      this.#log.warn(`PostgreSQL has ${setting} = off: a crash of the database can lose acknowledged writes`);
+    this.#clusterId = unsigned(row.cluster_id);
+    return headOf(row);
+  }
+
+  async create({ clusterId, hash, stopReason }: Parameters<JournalDatabase["create"]>[0]): Promise<void> {
+    try {
+      for (const statement of createTables) {
+        // IF NOT EXISTS does not cover a table that another server is creating. That one has committed when this fails.
+        await this.#control.query(statement).catch(() => this.#control.query(statement));
+      }
+      for (const statement of optional.tuning) await this.#tryOptional(statement);
+      await this.#control.query(this.#sql.createHead, [journalFormat, signed(clusterId), hash, stopReason]);
+    } catch (error) {
+      if (!hasState(error, sqlStates.noPrivilege) && !hasState(error, sqlStates.noSchema)) throw error;
+      throw new JournalError(
+        `cannot create the journal's tables at ${this.location}: ${error.message}. The first schema of the search_path must exist, ` +
+          "and the user needs CREATE and USAGE on it: GRANT CREATE, USAGE ON SCHEMA public TO the user, or make it the database's owner",
+      );
+    }
+  }
+
+  async append(request: AppendRequest): Promise<AppendResult> {
+    const { clusterId, writer, sequence, entryCount, data, digest, afterIndex, claim, notifies } = request;
+    const batch = [signed(clusterId), signed(writer), sequence, entryCount, data, digest];
+    const values = [...batch, afterIndex, claim?.term, claim && signed(claim.holder), notifies];
+    try {
+      const [row] = await this.#writer.query<BatchRow>(this.#sql.append, values);
+      return row === undefined ? "refused" : batchOf(row);
+    } catch (error) {
+      if (hasState(error, sqlStates.uniqueViolation)) return "duplicate";
+      throw await this.#afterEviction(error);
+    }
+  }
+
+  async read(afterIndex: number): Promise<JournalReading> {
+    const rows = await this.#reader.query<ReadRow>(this.#sql.read, [afterIndex]).catch((error) => {
+      if (hasState(error, sqlStates.noTable)) return [];
+      throw error;
+    });
+    const [first] = rows;
+    if (first === undefined) throw new JournalError(`the journal at ${this.location} has been deleted`);
+    // A pooler can move a connection to a standby, whose head may be stale.
+    if (first.read_only === "on") {
+      this.#reader.release();
+      throw new JournalUnavailableError("the server has become read-only, but the journal needs the primary");
+    }
+    const batches = rows.flatMap(({ batch_index, batch_hash, batch_term, batch_holder, data }) => {
+      if (data === null) return [];
+      const batch = batchOf({ last_index: batch_index, hash: batch_hash, term: batch_term, holder: batch_holder });
+      return [{ ...batch, data: bytesOf(data) }];
+    });
+    return { head: headOf(first), batches: batches.sort((left, right) => left.index - right.index) };
+  }
+
+  async stopJournal(clusterId: bigint, reason: string): Promise<void> {
+    await this.#control.query(this.#sql.stop, [signed(clusterId), reason]);
+  }
+
+  async heartbeat({ id, session, info, ttlMs, takesOver }: Heartbeat): Promise<readonly ServerRecord[] | "taken"> {
+    const values = [signed(id), signed(session), info, ttlMs, takesOver];
+    const rows = await this.#control
+      .query<Record<keyof ServerRecord, string>>(this.#sql.heartbeat, values)
+      .catch(async (error) => Promise.reject(await this.#afterEviction(error)));
+    const servers = rows.map((row) => ({ id: unsigned(row.id), session: unsigned(row.session), info: row.info }));
+    const others = servers.filter((server) => server.id !== id);
+    return others.length < servers.length ? others : "taken";
+  }
+
+  async removeServers(self?: Pick<ServerRecord, "id" | "session">): Promise<void> {
+    await this.#control.query(this.#sql.removeServers, [self && signed(self.id), self && signed(self.session)]);
+  }
+
+  async beginCheckpoint({ clusterId, term }: Omit<CheckpointDraft, "id">): Promise<CheckpointDraft | undefined> {
+    type Row = { draft_id: string; checkpoint_id: string };
+    const [row] = await this.#queryBulk<Row>(this.#sql.beginCheckpoint, [signed(clusterId), term]);
+    if (row === undefined) return undefined;
+    await this.#queryBulk(this.#sql.deleteChunks, [row.draft_id, row.checkpoint_id]);
+    return { clusterId, term, id: Number(row.draft_id) };
+  }
+
+  async writeChunk(draft: CheckpointDraft, { number, data }: { number: number; data: Uint8Array }): Promise<boolean> {
+    const values = [signed(draft.clusterId), draft.term, draft.id, number, data];
+    return (await this.#queryBulk(this.#sql.writeChunk, values)).length > 0;
+  }
+
+  async publishCheckpoint(draft: CheckpointDraft, publication: CheckpointPublication): Promise<boolean> {
+    const { checkpoint, trimmedIndex, initialHash } = publication;
+    const extent = [checkpoint.index, checkpoint.chunkCount, checkpoint.sizeBytes];
+    const values = [signed(draft.clusterId), draft.term, draft.id, ...extent, trimmedIndex, initialHash];
+    return (await this.#queryBulk(this.#sql.publishCheckpoint, values)).length > 0;
+  }
+
+  async readChunk(checkpointId: number, number: number): Promise<Uint8Array | undefined> {
+    const [row] = await this.#queryBulk<{ data: Buffer }>(this.#sql.readChunk, [checkpointId, number]);
+    return row && bytesOf(row.data);
+  }
+
+  async trim(): Promise<void> {
+    const [head] = await this.#queryBulk<HeadRow>(this.#sql.head);
+    const [first] = await this.#queryBulk<{ last_index: string | null }>(this.#sql.firstBatch);
+    if (head === undefined) return;
+    const [from, to] = [Number(first?.last_index ?? Number.POSITIVE_INFINITY), Number(head.trimmed_index)];
+    for (let index = from; index <= to; index += trimStep)
+      await this.#queryBulk(this.#sql.deleteBatches, [index + trimStep]);
+    await this.#queryBulk(this.#sql.deleteChunks, [head.checkpoint_id, head.checkpoint_id]);
+    // Autovacuum would get to it too, but a busy journal would have grown by then.
+    if (this.#isPostgres && from <= to) await this.#queryBulk(optional.vacuum).catch(() => {});
+  }
+
+  async close(): Promise<void> {
+    clearTimeout(this.#bulkTimer);
+    for (const connection of [this.#writer, this.#reader, this.#control, this.#bulk]) connection.close();
+  }
+
+  async #queryBulk<Row>(statement: Statement, values?: readonly unknown[]): Promise<Row[]> {
+    clearTimeout(this.#bulkTimer);
+    try {
+      return await this.#bulk.query<Row>(statement, values);
+    } finally {
+      this.#bulkTimer = setTimeout(() => this.#bulk.release(), bulkIdleMs).unref();
+    }
+  }
+
+  /** Returns undefined if the server rejects the statement. Throws if the connection fails. */
+  async #tryOptional<Row>(statement: Statement, values?: readonly unknown[]): Promise<Row[] | undefined> {
+    return this.#control.query<Row>(statement, values).catch((error) => {
+      if (error instanceof StatementError && error.state !== undefined) return undefined;
+      throw error;
+    });
+  }
+
+  /** After a lock timeout, ends the session of a frozen server that may hold the lock. Returns the error. */
+  async #afterEviction(error: unknown): Promise<unknown> {
+    if (!hasState(error, sqlStates.lockTimeout)) return error;
+    const evicted = await this.#control.query(optional.evictFrozen).catch(() => []);
+    if (evicted.length > 0)
+      this.#log.warn("ended the database session of a frozen server, which held a lock on the journal");
+    return error;
+  }
+
+  async #listen({ client, hasSession }: OpenConnection): Promise<void> {
+    this.#isListening = false;
+    if (!hasSession) return;
+    client.on("notification", ({ payload = "" }) => {
+      const [, cluster, writer, index] = /^(-?\d+):(-?\d+):(\d+)$/.exec(payload) ?? [];
+      if (writer === undefined || unsigned(cluster!) !== this.#clusterId) return;
+      this.#onHint({ writer: unsigned(writer), index: Number(index) });
+    });
+    // A prepared statement keeps its plan, and one that was made for a table of a few rows would scan all of a large one.
+    this.#isListening = await client.query(`SET enable_seqscan = off; LISTEN ${hintChannel}`).then(
+      () => true,
+      () => false,
+    );
+  }
+
+  #noPrivilege(cause: string): JournalError {
+    return new JournalError(
+      `cannot use the journal at ${this.location}: ${cause}. Run GRANT SELECT, INSERT, UPDATE, DELETE ON ${tables.join(", ")} TO the user`,
+    );
+  }
+}

@@ -1,0 +1,72 @@
+/** Converts rows of the journal's tables, as the driver returns them, to the types of the port. A bigint column arrives as text. */
+import type { JournalHead, StoredBatch } from "../../journal/index.ts";
+
+/** The columns that the head and a batch have in common. */
+export interface BatchRow {
+  readonly last_index: string;
+  readonly hash: Buffer;
+  readonly term: string;
+  readonly holder: string;
+}
+
+/** The row of `etcd_head`, and whether the server is read-only. */
+export interface HeadRow extends BatchRow {
+  readonly format: string;
+  readonly cluster_id: string;
+  readonly stop_reason: string | null;
+  readonly trimmed_index: string;
+  readonly checkpoint_id: string;
+  readonly checkpoint_index: string;
+  readonly checkpoint_chunks: string;
+  readonly checkpoint_bytes: string;
+  readonly appended_bytes: string;
+  readonly read_only: string;
+}
+
+/** The head joined with one batch. The batch's columns are null if there is none. */
+export interface ReadRow extends HeadRow {
+  readonly batch_index: string;
+  readonly batch_hash: Buffer;
+  readonly batch_term: string;
+  readonly batch_holder: string;
+  readonly data: Buffer | null;
+}
+
+/** Returns an unsigned 64-bit ID as the value of a bigint column. */
+export function signed(id: bigint): string {
+  return BigInt.asIntN(64, id).toString();
+}
+
+/** Returns the ID that a bigint column holds. */
+export function unsigned(column: string): bigint {
+  return BigInt.asUintN(64, BigInt(column));
+}
+
+/** Returns a plain view of a buffer, whose `slice` copies as the rest of the server expects. */
+export function bytesOf(buffer: Buffer): Uint8Array {
+  return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
+}
+
+/** Returns the position and term of a row. */
+export function batchOf({ last_index, hash, term, holder }: BatchRow): Omit<StoredBatch, "data"> {
+  return { index: Number(last_index), hash: bytesOf(hash), term: Number(term), holder: unsigned(holder) };
+}
+
+/** Returns the head that a row describes. */
+export function headOf(row: HeadRow): JournalHead {
+  const checkpoint = {
+    id: Number(row.checkpoint_id),
+    index: Number(row.checkpoint_index),
+    chunkCount: Number(row.checkpoint_chunks),
+    sizeBytes: Number(row.checkpoint_bytes),
+  };
+  return {
+    ...batchOf(row),
+    format: Number(row.format),
+    clusterId: unsigned(row.cluster_id),
+    trimmedIndex: Number(row.trimmed_index),
+    checkpoint: checkpoint.id === 0 ? undefined : checkpoint,
+    appendedBytes: Number(row.appended_bytes),
+    stopReason: row.stop_reason ?? undefined,
+  };
+}

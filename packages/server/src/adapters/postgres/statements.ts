@@ -1,0 +1,159 @@
+/**
+ * The journal's tables and statements. Every operation is one statement and so one transaction: no lock is held while the database
+ * waits for a server. They use no sequences, advisory locks, extensions or session state, and are correct at every isolation level
+ * from READ COMMITTED up. Statements under `optional` need PostgreSQL itself, and the journal works without them.
+ *
+ * IDs are unsigned 64-bit integers, stored as the signed ones with the same bits.
+ */
+import type { Statement } from "./connection.ts";
+
+/** The names of the journal's tables, in the first schema of the `search_path`. */
+export const tables = ["etcd_head", "etcd_batches", "etcd_checkpoints", "etcd_servers"] as const;
+
+/** Creates the tables. The head comes last, so the others exist if it does. */
+export const createTables = [
+  `CREATE TABLE IF NOT EXISTS etcd_batches (
+    last_index bigint PRIMARY KEY, hash bytea NOT NULL, term bigint NOT NULL, holder bigint NOT NULL,
+    writer bigint NOT NULL, sequence bigint NOT NULL, data bytea NOT NULL, UNIQUE (writer, sequence))`,
+  `CREATE TABLE IF NOT EXISTS etcd_checkpoints (
+    checkpoint_id bigint NOT NULL, chunk bigint NOT NULL, data bytea NOT NULL, PRIMARY KEY (checkpoint_id, chunk))`,
+  `CREATE TABLE IF NOT EXISTS etcd_servers (
+    id bigint PRIMARY KEY, session bigint NOT NULL, expires_at timestamptz NOT NULL, info text NOT NULL)`,
+  `CREATE TABLE IF NOT EXISTS etcd_head (
+    id bigint PRIMARY KEY CHECK (id = 1), format bigint NOT NULL, cluster_id bigint NOT NULL, stop_reason text,
+    trimmed_index bigint NOT NULL DEFAULT 0, draft_id bigint NOT NULL DEFAULT 0, checkpoint_id bigint NOT NULL DEFAULT 0,
+    checkpoint_index bigint NOT NULL DEFAULT 0, checkpoint_chunks bigint NOT NULL DEFAULT 0, checkpoint_bytes bigint NOT NULL DEFAULT 0,
+    term bigint NOT NULL DEFAULT 0, holder bigint NOT NULL DEFAULT 0,
+    last_index bigint NOT NULL DEFAULT 0, appended_bytes bigint NOT NULL DEFAULT 0, hash bytea NOT NULL)`,
+].map((text): Statement => ({ text }));
+
+/** The channel of the hints. Their payload is `cluster:writer:index`. */
+export const hintChannel = "etcd_journal";
+/** A statement gives up waiting for a row lock after this long, so that waiting sessions cannot pile up. */
+export const lockTimeoutMs = 2_000;
+
+const readBatchesMax = 1_000;
+const readBytesMax = 4 * 1024 * 1024;
+/** Indexes, and so at most as many rows, that one statement deletes. */
+export const trimStep = 20_000;
+
+const withLockTimeout = `set_config('lock_timeout', '${lockTimeoutMs}', true) <> ''`;
+/** A lost heartbeat is harmless, so its commit waits neither for the disk nor for a standby. */
+const withoutWaiting = `${withLockTimeout} AND set_config('synchronous_commit', 'off', true) <> ''`;
+const isOwnDraft = "id = 1 AND cluster_id = $1 AND term = $2 AND draft_id = $3";
+
+/** The statements, by operation. */
+export type Statements = ReturnType<typeof statementsFor>;
+
+/** Returns the statements. With `isPostgres` they also send hints and bound their wait for locks. */
+export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) {
+  const bounded = isPostgres ? withLockTimeout : "true";
+  const hint = `CASE WHEN $10::boolean THEN pg_notify('${hintChannel}', $1::text || ':' || $2::text || ':' || last_index::text) END`;
+  return {
+    // The update's row lock orders concurrent appends. A repeated batch violates the unique constraint, which undoes the update.
+    append: {
+      name: "etcd_append",
+      text: `WITH head AS (
+        UPDATE etcd_head SET last_index = last_index + $4::bigint, hash = sha256(hash || $6::bytea),
+          appended_bytes = appended_bytes + octet_length($5::bytea), term = coalesce($8::bigint, term), holder = coalesce($9::bigint, holder)
+        WHERE id = 1 AND cluster_id = $1::bigint AND stop_reason IS NULL AND $7::bigint BETWEEN trimmed_index AND last_index
+          AND term + 1 = coalesce($8::bigint, term + 1) AND ${bounded}
+        RETURNING last_index, hash, term, holder)
+      INSERT INTO etcd_batches (last_index, hash, term, holder, writer, sequence, data)
+      SELECT last_index, hash, term, holder, $2::bigint, $3::bigint, $5::bytea FROM head
+      RETURNING last_index, hash, term, holder, ${isPostgres ? hint : "$10::boolean"} AS hint`,
+    },
+    head: { text: "SELECT *, current_setting('transaction_read_only') AS read_only FROM etcd_head WHERE id = 1" },
+    read: {
+      name: "etcd_read",
+      text: `SELECT head.*, current_setting('transaction_read_only') AS read_only,
+        batch.last_index AS batch_index, batch.hash AS batch_hash, batch.term AS batch_term, batch.holder AS batch_holder, batch.data
+      FROM etcd_head head LEFT JOIN (
+        SELECT next.*, sum(octet_length(data)) OVER (ORDER BY last_index) - octet_length(data) AS bytes_before
+        FROM (SELECT * FROM etcd_batches WHERE last_index > $1::bigint ORDER BY last_index LIMIT ${readBatchesMax}) next
+      ) batch ON batch.bytes_before < ${readBytesMax} AND head.trimmed_index <= $1::bigint
+      WHERE head.id = 1`,
+    },
+    heartbeat: {
+      name: "etcd_heartbeat",
+      text: `WITH own AS (
+        INSERT INTO etcd_servers AS kept (id, session, expires_at, info)
+        SELECT $1::bigint, $2::bigint, now() + $4::bigint * interval '1 millisecond', $3::text WHERE ${isPostgres ? withoutWaiting : "true"}
+        ON CONFLICT (id) DO UPDATE SET session = excluded.session, expires_at = excluded.expires_at, info = excluded.info
+        WHERE kept.session = excluded.session OR $5::boolean
+        RETURNING id, session, info)
+      SELECT id, session, info FROM own UNION ALL SELECT id, session, info FROM etcd_servers WHERE id <> $1::bigint AND expires_at > now()`,
+    },
+    removeServers: {
+      text: `DELETE FROM etcd_servers WHERE ((id = $1 AND session = $2) OR expires_at < now() - interval '1 minute')
+        AND ${isPostgres ? withoutWaiting : "true"}`,
+    },
+    createHead: {
+      text: "INSERT INTO etcd_head (id, format, cluster_id, hash, stop_reason) VALUES (1, $1, $2, $3, $4) ON CONFLICT (id) DO NOTHING",
+    },
+    stop: {
+      text: `UPDATE etcd_head SET stop_reason = $2 WHERE cluster_id = $1 AND stop_reason IS NULL AND ${bounded}`,
+    },
+    ...checkpointStatements(bounded),
+  } satisfies Record<string, Statement>;
+}
+
+function checkpointStatements(bounded: string) {
+  return {
+    beginCheckpoint: {
+      text: `UPDATE etcd_head SET draft_id = draft_id + 1 WHERE id = 1 AND cluster_id = $1 AND term = $2 AND ${bounded}
+        RETURNING draft_id, checkpoint_id`,
+    },
+    // Only the newest draft can still be published, so the chunks of earlier ones are never needed again.
+    deleteChunks: { text: "DELETE FROM etcd_checkpoints WHERE checkpoint_id < $1 AND checkpoint_id <> $2" },
+    writeChunk: {
+      text: `INSERT INTO etcd_checkpoints (checkpoint_id, chunk, data) SELECT draft_id, $4::bigint, $5::bytea FROM etcd_head WHERE ${isOwnDraft}
+        ON CONFLICT (checkpoint_id, chunk) DO UPDATE SET data = excluded.data RETURNING chunk`,
+    },
+    // The count guards against chunks that a failover has lost.
+    publishCheckpoint: {
+      text: `UPDATE etcd_head SET checkpoint_id = draft_id, checkpoint_index = $4, checkpoint_chunks = $5, checkpoint_bytes = $6,
+          trimmed_index = greatest(trimmed_index, $7), appended_bytes = 0, last_index = greatest(last_index, $4),
+          hash = coalesce($8::bytea, hash), stop_reason = NULL
+        WHERE ${isOwnDraft} AND (SELECT count(*) FROM etcd_checkpoints WHERE checkpoint_id = $3) = $5 AND ${bounded}
+          AND CASE WHEN $8::bytea IS NULL THEN stop_reason IS NULL AND last_index >= $4 ELSE last_index = 0 END
+        RETURNING checkpoint_id`,
+    },
+    readChunk: { text: "SELECT data FROM etcd_checkpoints WHERE checkpoint_id = $1 AND chunk = $2" },
+    firstBatch: { text: "SELECT min(last_index) AS last_index FROM etcd_batches" },
+    deleteBatches: {
+      text: "DELETE FROM etcd_batches WHERE last_index <= $1 AND last_index <= (SELECT trimmed_index FROM etcd_head WHERE id = 1)",
+    },
+  };
+}
+
+/** Statements whose failure is ignored. */
+export const optional = {
+  /** Succeeds on an engine that has the functions that `isPostgres` stands for. */
+  probe: { text: `SELECT ${withoutWaiting}, 'pg_notify(text, text)'::regprocedure` },
+  durability: {
+    text: "SELECT current_setting('fsync') AS fsync, current_setting('synchronous_commit') AS synchronous_commit",
+  },
+  missingPrivileges: {
+    text: `SELECT name, privilege FROM unnest($1::text[]) name, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) privilege
+      WHERE NOT has_table_privilege(name, privilege)`,
+  },
+  /** Compression would take place while the head is locked. Vacuum must not truncate, which needs an exclusive lock. */
+  tuning: [
+    "ALTER TABLE etcd_batches ALTER data SET STORAGE EXTERNAL, SET (toast_tuple_target = 8160, vacuum_truncate = false)",
+    "ALTER TABLE etcd_checkpoints ALTER data SET STORAGE EXTERNAL",
+    "ALTER TABLE etcd_head SET (fillfactor = 20, vacuum_truncate = false)",
+    "ALTER TABLE etcd_servers SET (fillfactor = 20, vacuum_truncate = false)",
+  ].map((text): Statement => ({ text })),
+  vacuum: { text: `VACUUM (SKIP_LOCKED, TRUNCATE false) ${tables.join(", ")}` },
+  /**
+   * A statement commits when the last message of its request arrives. If a server freezes or is cut off just before that message,
+   * its session keeps the lock. This ends such a session of another journal server, which rolls its statement back.
+   */
+  evictFrozen: {
+    text: `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+      WHERE usename = current_user AND datname = current_database() AND application_name = current_setting('application_name')
+        AND state = 'active' AND wait_event = 'ClientRead' AND backend_xid IS NOT NULL AND xact_start < now() - interval '${lockTimeoutMs} milliseconds'
+        AND pid IN (SELECT pid FROM pg_locks WHERE mode = 'RowExclusiveLock' AND relation IN ('etcd_head'::regclass, 'etcd_servers'::regclass))`,
+  },
+} as const;

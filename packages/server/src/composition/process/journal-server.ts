@@ -1,0 +1,30 @@
+/** The parts of a server that differ with `--journal-url`: its member runs on PostgreSQL, and it has no peer listeners. */
+import { openSha256, PostgresJournal } from "../../adapters/index.ts";
+import type { JournalConfig } from "../../config/index.ts";
+import { type LocalPorts, type Member, type MemberOptions, startJournalMember } from "../../member/index.ts";
+import type { PeerSide } from "../peer/peer-server.ts";
+
+/** The peer side of a server that opens no peer port. */
+export const noPeers: PeerSide = {
+  client: { ask: () => Promise.reject(new Error("a journal server has no peer connections")) },
+  openNetwork: () => {
+    throw new Error("a journal server has no peer network");
+  },
+  reaches: () => false,
+  stats: undefined,
+  showPages: () => {},
+  close: async () => {},
+};
+
+/** Starts a member on the configured journal. */
+export async function startOnJournal(
+  { url, checkpointIntervalMs }: JournalConfig,
+  {
+    ports,
+    options,
+    onFatal,
+  }: { readonly ports: LocalPorts; readonly options: MemberOptions; onFatal(error: Error): void },
+): Promise<Member> {
+  const database = new PostgresJournal(url, ports);
+  return startJournalMember(ports, options, { database, openDigest: openSha256, checkpointIntervalMs, onFatal });
+}

@@ -1,0 +1,160 @@
+/**
+ * Appends records to the journal, one batch at a time. Records that arrive meanwhile form the next batch, so the database sees one
+ * commit per server and round trip, not one per request.
+ *
+ * A batch with an unknown outcome is sent again under the same ID, which the database stores at most once. After `giveUpMs` it is
+ * abandoned: its requests have timed out by then, and it is applied if the tail finds it.
+ *
+ * Bound: records are refused while `batchBytesMax` are queued.
+ */
+import { waitMs } from "../lib/wait.ts";
+import type { Clock, OpenDigest } from "../ports/index.ts";
+import { encodeBatch, type JournalRecord, recordKinds, sha256 } from "./batch.ts";
+import {
+  type AppendRequest,
+  type AppendResult,
+  type JournalDatabase,
+  type JournalTerm,
+  JournalUnavailableError,
+  type StoredBatch,
+} from "./database.ts";
+
+const batchBytesMax = 4 * 1024 * 1024;
+/** Counted for every record, so that empty ones are bounded too. */
+const recordOverheadBytes = 64;
+const firstRetryMs = 10;
+const retryMsMax = 250;
+
+/** Dependencies and callbacks of `Appender`. */
+export interface AppenderParts {
+  readonly database: Pick<JournalDatabase, "append">;
+  readonly clock: Clock;
+  readonly openDigest: OpenDigest;
+  readonly clusterId: bigint;
+  /** A random ID of this process. */
+  readonly writer: bigint;
+  readonly giveUpMs: number;
+  /** Returns the last index that this server has read. */
+  readIndex(): number;
+  /** Returns whether other servers are waiting for hints. */
+  hasReaders(): boolean;
+  /** Called when an append has ended: with the batch if this attempt stored it, otherwise only the journal knows the outcome. */
+  onAppended(batch: (StoredBatch & { readonly digest: Uint8Array }) | undefined, tookMs: number): void;
+  onUnavailable(error: JournalUnavailableError): void;
+  onFatal(error: Error): void;
+}
+
+/** Batches records and appends each batch at most once. */
+export class Appender {
+  readonly #parts: AppenderParts;
+  #queue: JournalRecord[] = [];
+  #queuedBytes = 0;
+  #claim: JournalTerm | undefined;
+  #collectors: (() => void)[] = [];
+  #sequence = 0;
+  /** Whether a batch is in flight, or is due at the end of this turn. */
+  #isBusy = false;
+  #isStopped = false;
+
+  constructor(parts: AppenderParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether nothing is queued or in flight. */
+  get isIdle(): boolean {
+    return !this.#isBusy;
+  }
+
+  /** Queues records for the next batch, all or none. Returns false if the queue is full or the appender has stopped. */
+  add(records: readonly JournalRecord[]): boolean {
+    if (this.#isStopped || this.#queuedBytes >= batchBytesMax) return false;
+    for (const record of records) {
+      this.#queue.push(record);
+      this.#queuedBytes += record.data.length + recordOverheadBytes;
+    }
+    this.#schedule();
+    return true;
+  }
+
+  /** Tries to begin a term, in a batch of its own ahead of the queue. Replaces a claim that has not been sent. */
+  claim(term: JournalTerm): void {
+    this.#claim = term;
+    this.#schedule();
+  }
+
+  /** Runs `collect` just before the next batch is closed. */
+  beforeNextBatch(collect: () => void): void {
+    this.#collectors.push(collect);
+    this.#schedule();
+  }
+
+  /** Stops permanently. A batch in flight may still be committed. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  #schedule(): void {
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    this.#parts.clock.endOfTurn(() => this.#sendNext());
+  }
+
+  #sendNext(): void {
+    const request = this.#isStopped ? undefined : this.#closeBatch();
+    this.#isBusy = false;
+    if (request === undefined) {
+      if (this.#collectors.length > 0 && !this.#isStopped) this.#schedule();
+      return;
+    }
+    this.#isBusy = true;
+    const { clock, onAppended, onFatal } = this.#parts;
+    const startedMs = clock.nowMs();
+    this.#append(request)
+      .then((result) => {
+        if (this.#isStopped) return;
+        // The database works on the next batch while this one is applied.
+        this.#sendNext();
+        const { data, digest } = request;
+        onAppended(typeof result === "object" ? { ...result, data, digest } : undefined, clock.nowMs() - startedMs);
+      })
+      .catch(onFatal);
+  }
+
+  #closeBatch(): AppendRequest | undefined {
+    const { clusterId, writer, openDigest, readIndex, hasReaders } = this.#parts;
+    const claim = this.#claim;
+    this.#claim = undefined;
+    const records = claim === undefined ? this.#collect() : [emptyEntry];
+    if (records.length === 0) return undefined;
+    const sequence = ++this.#sequence;
+    const data = encodeBatch(records, { writer, sequence });
+    const content = { entryCount: records.length, data, digest: sha256(openDigest, data) };
+    return { clusterId, writer, sequence, ...content, afterIndex: readIndex(), claim, notifies: hasReaders() };
+  }
+
+  #collect(): JournalRecord[] {
+    for (const collect of this.#collectors.splice(0)) collect();
+    const records = this.#queue;
+    this.#queue = [];
+    this.#queuedBytes = 0;
+    return records;
+  }
+
+  async #append(request: AppendRequest): Promise<AppendResult | "unknown"> {
+    const { database, clock, giveUpMs, onUnavailable } = this.#parts;
+    const deadlineMs = clock.nowMs() + giveUpMs;
+    for (let pauseMs = firstRetryMs; ; pauseMs = Math.min(2 * pauseMs, retryMsMax)) {
+      try {
+        return await database.append(request);
+      } catch (error) {
+        if (this.#isStopped) return "unknown";
+        if (!(error instanceof JournalUnavailableError)) throw error;
+        onUnavailable(error);
+      }
+      await waitMs(clock, pauseMs);
+      if (this.#isStopped || clock.nowMs() >= deadlineMs) return "unknown";
+    }
+  }
+}
+
+const emptyEntry: JournalRecord = { kind: recordKinds.entry, term: 0, data: new Uint8Array(0) };

@@ -1,0 +1,153 @@
+/**
+ * The port to the database that holds a journal. Each method is atomic, and holds no lock while it waits for this server.
+ *
+ * Any method may reject with `JournalUnavailableError`. The outcome is then unknown: the operation may have taken effect, and may
+ * still do so later. Every operation is therefore safe to repeat. Any other rejection is permanent.
+ */
+
+/** The version of the tables and of the batch encoding. */
+export const journalFormat = 1;
+
+/** A batch boundary: the index of an entry, and the chain hash of all batches up to it. */
+export interface JournalPosition {
+  readonly index: number;
+  readonly hash: Uint8Array;
+}
+
+/** A leader's term. Before the first one, both fields are zero. */
+export interface JournalTerm {
+  readonly term: number;
+  readonly holder: bigint;
+}
+
+/** A complete copy of the state at `index`, stored in chunks. */
+export interface Checkpoint {
+  readonly id: number;
+  readonly index: number;
+  readonly chunkCount: number;
+  readonly sizeBytes: number;
+}
+
+/** The one row that describes the journal. Its position is that of the last batch. */
+export interface JournalHead extends JournalPosition, JournalTerm {
+  readonly format: number;
+  readonly clusterId: bigint;
+  /** Batches that end at or before this index may have been deleted. Never greater than the checkpoint's index. */
+  readonly trimmedIndex: number;
+  readonly checkpoint: Checkpoint | undefined;
+  /** The size of the batches that were appended since the last checkpoint was published. */
+  readonly appendedBytes: number;
+  /** If set, no server may use the journal, and nothing can be appended. */
+  readonly stopReason: string | undefined;
+}
+
+/** A committed batch. Its position is that of its last entry, and its term is the one that it was committed in or began. */
+export interface StoredBatch extends JournalPosition, JournalTerm {
+  readonly data: Uint8Array;
+}
+
+/** A batch to append. `writer` and `sequence` identify it: it is stored at most once, however often it is sent. */
+export interface AppendRequest {
+  readonly clusterId: bigint;
+  readonly writer: bigint;
+  readonly sequence: number;
+  readonly entryCount: number;
+  readonly data: Uint8Array;
+  /** The SHA-256 of `data`. The new chain hash is the SHA-256 of the previous one followed by this. */
+  readonly digest: Uint8Array;
+  /**
+   * An index that the writer had read before its first attempt. The append is refused if the journal ends before it, or is trimmed
+   * beyond it: an earlier attempt could then no longer be recognized.
+   */
+  readonly afterIndex: number;
+  /** Begins this term. The append is refused unless the current term is the one before it. */
+  readonly claim: JournalTerm | undefined;
+  /** Whether to send a hint to the other servers. */
+  readonly notifies: boolean;
+}
+
+/** The new batch without its data, or why this attempt stored nothing. */
+export type AppendResult = Omit<StoredBatch, "data"> | "duplicate" | "refused";
+
+/** The head and the batches after an index, both as of one moment on the primary. */
+export interface JournalReading {
+  readonly head: JournalHead;
+  /** Consecutive batches. They may end before the head, to bound the size of a reading. */
+  readonly batches: readonly StoredBatch[];
+}
+
+/** A server's row in the list of live servers. */
+export interface ServerRecord {
+  readonly id: bigint;
+  /** Identifies the process, so that two processes with one ID are detected. */
+  readonly session: bigint;
+  /** Opaque to the database. */
+  readonly info: string;
+}
+
+/** Keeps a server's row alive for `ttlMs` on the database's clock. */
+export interface Heartbeat extends ServerRecord {
+  readonly ttlMs: number;
+  /** Whether to replace a row of another session. */
+  readonly takesOver: boolean;
+}
+
+/** Identifies a checkpoint that is being written. It is fenced: a later term or draft invalidates it. */
+export interface CheckpointDraft {
+  readonly clusterId: bigint;
+  readonly term: number;
+  readonly id: number;
+}
+
+/** Makes a draft the journal's checkpoint. */
+export interface CheckpointPublication {
+  readonly checkpoint: Checkpoint;
+  /** The new `trimmedIndex`, unless the current one is greater. */
+  readonly trimmedIndex: number;
+  /** For a restore: the journal begins at the checkpoint with this chain hash, and its stop reason is cleared. */
+  readonly initialHash?: Uint8Array;
+}
+
+/** One server's connections to the database. See the top of this file for errors. */
+export interface JournalDatabase {
+  /** Names the database in messages. It contains no password. */
+  readonly location: string;
+  /** Whether hints are being delivered. Without them, a reader must poll more often. */
+  readonly hasHints: boolean;
+  /** Sets the listener for hints that another writer has appended up to an index. Hints may be lost. */
+  onHint(listener: (hint: { readonly writer: bigint; readonly index: number }) => void): void;
+  /** Returns the head, or undefined if the database holds no journal. Checks that this server has the privileges it needs. */
+  open(): Promise<JournalHead | undefined>;
+  /** Creates an empty journal unless there is one. Concurrent calls are safe: the first one decides. */
+  create(initial: Pick<JournalHead, "clusterId" | "hash" | "stopReason">): Promise<void>;
+  append(request: AppendRequest): Promise<AppendResult>;
+  read(afterIndex: number): Promise<JournalReading>;
+  /** Sets the stop reason, unless there is one. */
+  stopJournal(clusterId: bigint, reason: string): Promise<void>;
+  /** Writes this server's row. Returns the rows of all other live servers, or "taken" if another session owns the ID. */
+  heartbeat(heartbeat: Heartbeat): Promise<readonly ServerRecord[] | "taken">;
+  /** Deletes this server's row, and the rows that have expired. */
+  removeServers(self?: Pick<ServerRecord, "id" | "session">): Promise<void>;
+  /** Begins a draft and deletes the chunks of abandoned ones. Returns undefined if the term is over. */
+  beginCheckpoint(leader: Omit<CheckpointDraft, "id">): Promise<CheckpointDraft | undefined>;
+  /** Stores a chunk. Returns false if the draft is no longer valid. */
+  writeChunk(draft: CheckpointDraft, chunk: { readonly number: number; readonly data: Uint8Array }): Promise<boolean>;
+  /** Returns false, and changes nothing, if the draft is no longer valid. */
+  publishCheckpoint(draft: CheckpointDraft, publication: CheckpointPublication): Promise<boolean>;
+  /** Returns undefined if the chunk has been deleted, because there is a newer checkpoint. */
+  readChunk(checkpointId: number, number: number): Promise<Uint8Array | undefined>;
+  /** Deletes the batches up to `trimmedIndex` and the chunks of older checkpoints, and lets their space be reused. */
+  trim(): Promise<void>;
+  /** Closes all connections. Operations in progress reject. */
+  close(): Promise<void>;
+}
+
+/** The database did not respond, or cannot serve now. The operation may have taken effect. */
+export class JournalUnavailableError extends Error {
+  override readonly name = "JournalUnavailableError";
+}
+
+/** The journal cannot be used until an operator acts. The message names the cause and the remedy. */
+export class JournalError extends Error {
+  override readonly name = "JournalError";
+}

@@ -1,0 +1,269 @@
+/**
+ * Implements the replicated log with a journal in a database. Proposals go through the `Appender`, and committed entries and read
+ * indexes come from the `Tail`. Messages, and duties that were committed after their term, are delivered as empty entries.
+ *
+ * The journal is polled on every tick. Hints make that faster; without them it is polled every `activePollMs` while it changes.
+ */
+import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
+import {
+  Appender,
+  type JournalDatabase,
+  type JournalHead,
+  type JournalPosition,
+  type JournalUnavailableError,
+  recordKinds,
+  Tail,
+  type VerifiedBatch,
+} from "../../journal/index.ts";
+import { assert } from "../../lib/assert.ts";
+import type { Clock, Logger, OpenDigest, Timer } from "../../ports/index.ts";
+import type { LogConsumer, ReplicatedLog } from "../replicated-log.ts";
+import type { JournalLeader } from "./journal-leader.ts";
+import type { JournalMetrics } from "./journal-metrics.ts";
+
+const activePollMs = 5;
+/** How long after the last batch the journal counts as changing. */
+const activeMs = 1_000;
+const warningPauseMs = 5_000;
+
+/** The position of the local state, which is stored together with that state. */
+export interface PositionRecord {
+  read(): JournalPosition;
+  write(position: JournalPosition): void;
+}
+
+/** Dependencies and callbacks of `JournalLog`. */
+export interface JournalLogParts {
+  readonly database: JournalDatabase;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly openDigest: OpenDigest;
+  readonly metrics: JournalMetrics;
+  readonly leader: JournalLeader;
+  readonly position: PositionRecord;
+  /** The head when this server started. Messages up to it are not delivered. */
+  readonly head: JournalHead;
+  readonly serverName: string;
+  /** A random ID of this process. */
+  readonly writer: bigint;
+  /** Without a successful read for this long, the server has no leader. */
+  readonly contactTimeoutMs: number;
+  readonly requestTimeoutMs: number;
+  /** Returns whether the local store is too far behind to take more entries. */
+  isPaused(): boolean;
+  hasOtherServers(): boolean;
+  /** Receives a message, after the entries before it have been applied. */
+  onMessage(data: Uint8Array): void;
+  /** Called when proposals that were dropped because the queue was full can be made again. */
+  onReady(): void;
+  onFatal(error: Error): void;
+}
+
+/** One server's view of the journal. `ReplicatedLog` documents the methods that it declares. */
+export class JournalLog implements ReplicatedLog {
+  readonly leader: JournalLeader;
+  readonly #parts: JournalLogParts;
+  readonly #appender: Appender;
+  readonly #tail: Tail;
+  #attached: LogConsumer | undefined;
+  #head: JournalHead;
+  /** The server has caught up once it has applied this index: the head of its first read after it lost contact. */
+  #catchUpIndex: number | undefined;
+  #contactMs = 0;
+  #changedMs = Number.NEGATIVE_INFINITY;
+  #warnedMs: number | undefined;
+  #pollTimer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(parts: JournalLogParts) {
+    this.#parts = parts;
+    this.leader = parts.leader;
+    this.#head = parts.head;
+    const { database, writer, metrics } = parts;
+    const shared = {
+      ...parts,
+      clusterId: parts.head.clusterId,
+      onUnavailable: (error: JournalUnavailableError) => this.reportUnavailable(error),
+    };
+    this.#tail = new Tail(
+      {
+        ...shared,
+        deliver: (batches) => this.#deliver(batches),
+        loadCheckpoint: (head) => this.#loadCheckpoint(head),
+        onHead: (head) => this.#onHead(head),
+      },
+      parts.position.read(),
+    );
+    this.#appender = new Appender({
+      ...shared,
+      giveUpMs: parts.requestTimeoutMs,
+      readIndex: () => this.#tail.knownIndex,
+      hasReaders: parts.hasOtherServers,
+      onAppended: (batch, tookMs) => {
+        parts.onReady();
+        if (batch === undefined) return this.#tail.poll();
+        metrics.appendSeconds.observe(tookMs / 1000);
+        metrics.appendedBytes.inc(batch.data.length);
+        this.#tail.offer(batch);
+      },
+    });
+    database.onHint((hint) => {
+      if (hint.writer !== writer && hint.index > this.#tail.position.index) this.#tail.poll();
+    });
+  }
+
+  get applyLag(): number {
+    return this.#tail.knownIndex - this.#tail.position.index;
+  }
+
+  /** The highest index that is known to be committed. */
+  get committedIndex(): number {
+    return this.#tail.knownIndex;
+  }
+
+  /** The head as of the last read. While a checkpoint is being installed, it names that checkpoint. */
+  get head(): JournalHead {
+    return this.#head;
+  }
+
+  /** Whether everything that was proposed or sent has been appended or abandoned. */
+  get isFlushed(): boolean {
+    return this.#appender.isIdle;
+  }
+
+  get #consumer(): LogConsumer {
+    assert(this.#attached !== undefined, "a consumer is attached before the log is used");
+    return this.#attached;
+  }
+
+  attach(consumer: LogConsumer): void {
+    this.#attached = consumer;
+  }
+
+  /** Reads the journal now. */
+  poll(): void {
+    this.#tail.poll();
+  }
+
+  propose(batch: readonly Uint8Array[], term?: number): ProposeResult {
+    const kind = term === undefined ? recordKinds.entry : recordKinds.duty;
+    return this.#appender.add(batch.map((data) => ({ kind, term: term ?? 0, data }))) ? "accepted" : "dropped";
+  }
+
+  /** Sends a message to all servers, including this one. Returns false if it was dropped; it can also be lost later. */
+  send(data: Uint8Array): boolean {
+    return this.#appender.add([{ kind: recordKinds.message, term: 0, data }]);
+  }
+
+  /** Tries to begin the term after `afterTerm`. It has no effect if that term has begun already. */
+  claim(afterTerm: number, holder: bigint): void {
+    this.#appender.claim({ term: afterTerm + 1, holder });
+  }
+
+  withNextBatch(propose: () => void): void {
+    this.#appender.beforeNextBatch(propose);
+  }
+
+  requestReadIndex(context: Uint8Array): void {
+    this.#tail.readHead((index) => this.#consumer.confirmReads([{ index, context }]));
+  }
+
+  atEndOfTurn(input: () => void): void {
+    this.#parts.clock.endOfTurn(input);
+  }
+
+  tick(): void {
+    if (this.#isStopped) return;
+    this.#checkContact();
+    this.#tail.poll();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#pollTimer?.cancel();
+    this.#appender.stop();
+    this.#tail.stop();
+  }
+
+  /** Resolves when no read and no checkpoint load is in progress. */
+  idle(): Promise<void> {
+    return this.#tail.idle();
+  }
+
+  /** Counts a failed database operation, and logs it unless another was logged recently. */
+  reportUnavailable(error: JournalUnavailableError): void {
+    const { clock, log, metrics, database } = this.#parts;
+    metrics.failures.inc();
+    if (this.#warnedMs !== undefined && clock.nowMs() - this.#warnedMs < warningPauseMs) return;
+    this.#warnedMs = clock.nowMs();
+    log.warn("journal operation failed; retrying", { journal: database.location, error: error.message });
+  }
+
+  #checkContact(): void {
+    const { clock, contactTimeoutMs } = this.#parts;
+    if (this.leader.isCurrent && clock.nowMs() - this.#contactMs > contactTimeoutMs) this.#lose();
+  }
+
+  #lose(): void {
+    this.#catchUpIndex = undefined;
+    this.leader.lose();
+  }
+
+  #onHead(head: JournalHead): void {
+    // After a pause of this process, a response can arrive before the tick that would notice the pause.
+    this.#checkContact();
+    this.#parts.metrics.reads.inc();
+    this.#head = head;
+    this.#contactMs = this.#parts.clock.nowMs();
+    const { index } = this.#tail.position;
+    if (index >= head.index) this.leader.observe(head);
+    this.#catchUpIndex ??= head.index;
+    if (index >= this.#catchUpIndex) this.leader.caughtUp();
+    this.#pollSoon();
+  }
+
+  #pollSoon(): void {
+    const { clock, database, hasOtherServers } = this.#parts;
+    if (this.#pollTimer !== undefined || this.#isStopped || database.hasHints || !hasOtherServers()) return;
+    if (clock.nowMs() - this.#changedMs > activeMs) return;
+    this.#pollTimer = clock.setTimer(activePollMs, () => {
+      this.#pollTimer = undefined;
+      this.#tail.poll();
+    });
+  }
+
+  #deliver(batches: readonly VerifiedBatch[]): void {
+    const { clock, position, head: headAtStart, onMessage } = this.#parts;
+    const entries: Entry[] = [];
+    const messages: Uint8Array[] = [];
+    for (const { index: lastIndex, term, records } of batches) {
+      let index = lastIndex - records.length;
+      for (const { kind, term: dutyTerm, data } of records) {
+        const isApplied = kind === recordKinds.entry || (kind === recordKinds.duty && dutyTerm === term);
+        entries.push({ index: ++index, term, type: EntryType.normal, data: isApplied ? data : noBytes });
+        if (kind === recordKinds.message && index > headAtStart.index) messages.push(data);
+      }
+    }
+    const last = batches.at(-1)!;
+    const before = position.read();
+    position.write(last);
+    this.#consumer.apply(entries);
+    // An entry could not be applied. The next start must read its batch again.
+    if (this.#consumer.appliedIndex() !== last.index) return position.write(before);
+    this.#changedMs = clock.nowMs();
+    this.leader.observe(last);
+    for (const message of messages) onMessage(message);
+    this.#pollSoon();
+  }
+
+  async #loadCheckpoint(head: JournalHead): Promise<JournalPosition> {
+    assert(head.checkpoint !== undefined, "a trimmed journal has a checkpoint");
+    const { index } = head.checkpoint;
+    const { term } = head;
+    this.#head = head;
+    this.#lose();
+    const snapshot = { data: noBytes, metadata: { index, term, confState: emptyConfState() } };
+    await this.#consumer.installSnapshot(snapshot, { term, vote: noNode, commit: index });
+    return this.#parts.position.read();
+  }
+}

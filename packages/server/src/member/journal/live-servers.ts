@@ -1,0 +1,163 @@
+/**
+ * Keeps this server's row in the database alive, and tracks the other live servers. A row expires on the database's clock, so
+ * servers never compare their own clocks. When the leader's row has expired, every server that has caught up claims the next term,
+ * and the first claim to commit wins.
+ *
+ * A server also announces in the journal that it has become ready or is leaving, so that a linearizable member list is current.
+ */
+import { type JournalDatabase, JournalError, JournalUnavailableError } from "../../journal/index.ts";
+import { formatId } from "../../membership/index.ts";
+import type { Clock, Logger, Timer } from "../../ports/index.ts";
+import type { JournalLog } from "./journal-log.ts";
+import type { LiveMembership } from "./live-membership.ts";
+
+/** Heartbeats per lifetime of a row. */
+const heartbeatsPerTtl = 8;
+
+/** The description that a server publishes in its row, as JSON. A newer release may add fields. */
+export interface ServerInfo {
+  readonly name: string;
+  /** Undefined until the server has caught up. It is not listed as a member before. */
+  readonly clientUrls?: readonly string[] | undefined;
+  readonly version: string;
+  /** The kinds of extension entries that the server can apply. */
+  readonly extensions: readonly string[];
+  readonly appliedIndex: number;
+  readonly revision: number;
+  readonly dbBytes: number;
+  readonly dbInUseBytes: number;
+}
+
+/** Dependencies and callbacks of `LiveServers`. */
+export interface LiveServersParts {
+  readonly database: Pick<JournalDatabase, "heartbeat" | "removeServers">;
+  readonly journal: Pick<JournalLog, "leader" | "claim" | "reportUnavailable">;
+  readonly membership: LiveMembership;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly memberId: bigint;
+  readonly session: bigint;
+  readonly ttlMs: number;
+  describeSelf(): Omit<ServerInfo, "clientUrls">;
+  announce(body: Uint8Array): void;
+  onFatal(error: Error): void;
+}
+
+/** The live servers of a journal, as of this server's last heartbeat and the announcements since. */
+export class LiveServers {
+  readonly #parts: LiveServersParts;
+  #others = new Map<bigint, ServerInfo>();
+  #clientUrls: readonly string[] | undefined;
+  #announcementCount = 0;
+  #isRegistered = false;
+  #isStopped = false;
+  #timer: Timer | undefined;
+  #beating: Promise<boolean> = Promise.resolve(false);
+
+  constructor(parts: LiveServersParts) {
+    this.#parts = parts;
+    this.#updateMembership();
+  }
+
+  /** The other live servers, including those that are still catching up. */
+  get others(): ReadonlyMap<bigint, ServerInfo> {
+    return this.#others;
+  }
+
+  /** Sends a heartbeat after the one in progress, and periodically from then on. Resolves with whether it succeeded. */
+  beat(): Promise<boolean> {
+    this.#beating = this.#beating.then(() => this.#beatOnce());
+    return this.#beating;
+  }
+
+  /** Lists this server as a member. Resolves with false if the database was unavailable. */
+  async publish(clientUrls: readonly string[]): Promise<boolean> {
+    this.#clientUrls = clientUrls;
+    if (!(await this.beat())) return false;
+    this.#parts.announce(new TextEncoder().encode(JSON.stringify(this.#self())));
+    return true;
+  }
+
+  /** Stops the heartbeats. The row then expires. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** Stops the heartbeats, deletes this server's row and announces that. */
+  async leave(): Promise<void> {
+    const { database, memberId, session, announce } = this.#parts;
+    this.stop();
+    await this.#beating;
+    // The row expires if it cannot be deleted.
+    await database.removeServers({ id: memberId, session }).catch(() => {});
+    announce(new Uint8Array(0));
+  }
+
+  /** Handles the announcement of a server: its description, or nothing if it is leaving. */
+  onAnnouncement(from: bigint, body: Uint8Array): void {
+    if (from === this.#parts.memberId) return;
+    this.#announcementCount++;
+    if (body.length === 0) this.#others.delete(from);
+    else this.#others.set(from, JSON.parse(new TextDecoder().decode(body)) as ServerInfo);
+    this.#updateMembership();
+  }
+
+  async #beatOnce(): Promise<boolean> {
+    const { clock, ttlMs, journal, onFatal } = this.#parts;
+    if (this.#isStopped) return false;
+    this.#timer?.cancel();
+    try {
+      await this.#exchange();
+      return true;
+    } catch (error) {
+      if (this.#isStopped) return false;
+      if (error instanceof JournalUnavailableError) journal.reportUnavailable(error);
+      else onFatal(error as Error);
+      return false;
+    } finally {
+      if (!this.#isStopped) this.#timer = clock.setTimer(ttlMs / heartbeatsPerTtl, () => void this.beat());
+    }
+  }
+
+  async #exchange(): Promise<void> {
+    const { database, journal, memberId: id, session, ttlMs } = this.#parts;
+    const { term, id: leaderId, isCurrent } = journal.leader;
+    const announcementCount = this.#announcementCount;
+    const info = JSON.stringify(this.#self());
+    const rows = await database.heartbeat({ id, session, info, ttlMs, takesOver: !this.#isRegistered });
+    if (this.#isStopped) return;
+    if (rows === "taken") {
+      throw new JournalError(
+        `another server has started with this server's ID ${formatId(id)}, on a copy of its data directory. ` +
+          "Start each server with an empty data directory of its own",
+      );
+    }
+    this.#isRegistered = true;
+    // The rows may be older than an announcement that arrived meanwhile.
+    if (announcementCount === this.#announcementCount) {
+      this.#others = new Map(rows.map((row) => [row.id, JSON.parse(row.info) as ServerInfo]));
+      this.#updateMembership();
+    }
+    const hasLeader = leaderId === id || rows.some((row) => row.id === leaderId);
+    if (isCurrent && !hasLeader) journal.claim(term, id);
+  }
+
+  #self(): ServerInfo {
+    return { ...this.#parts.describeSelf(), clientUrls: this.#clientUrls };
+  }
+
+  #updateMembership(): void {
+    const { membership, memberId, log } = this.#parts;
+    const before = membership.members;
+    const ready = [...this.#others].filter(([, { clientUrls }]) => clientUrls !== undefined);
+    membership.setLive(
+      [[memberId, this.#self()] as const, ...ready].map(([id, { name, clientUrls = [] }]) => {
+        return { id, name, clientUrls, peerUrls: [], isLearner: false };
+      }),
+    );
+    const { members } = membership;
+    if (members !== before && members.length !== before.length && before.length > 0)
+      log.info("live servers changed", { servers: members.map(({ id, name }) => `${name} (${formatId(id)})`) });
+  }
+}

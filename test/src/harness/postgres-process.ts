@@ -1,0 +1,182 @@
+/**
+ * A private PostgreSQL server on loopback, in a temporary directory. Its programs are looked for on the PATH and in Debian's
+ * folders. PostgreSQL refuses to run as root, so under root it runs as the user `nobody`.
+ */
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { appendFileSync, chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import pg from "pg";
+import { freePorts } from "./free-ports.ts";
+
+/** The `uid` and `gid` options for spawning PostgreSQL's programs. */
+export const postgresUser: { uid?: number; gid?: number } =
+  process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
+
+const startTimeoutMs = 60_000;
+const running = new Set<ChildProcess>();
+process.on("exit", () => {
+  for (const child of running) child.kill("SIGQUIT");
+});
+
+/** Returns the path of one of PostgreSQL's programs, or of `pgbouncer`. Throws if it is not installed. */
+export function postgresProgram(name: string): string {
+  const debian = "/usr/lib/postgresql";
+  const versions = existsSync(debian) ? readdirSync(debian).sort((left, right) => Number(right) - Number(left)) : [];
+  const folders = [
+    ...versions.map((one) => join(debian, one, "bin")),
+    ...(process.env["PATH"] ?? "").split(delimiter),
+    "/usr/sbin",
+  ];
+  const path = folders.map((folder) => join(folder, name)).find((one) => existsSync(one));
+  if (path === undefined)
+    throw new Error(`${name} was not found: install the Debian packages postgresql and pgbouncer`);
+  return path;
+}
+
+/** Returns a new temporary directory that `postgresUser` owns. */
+export function postgresDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), "etcd-postgres-"));
+  if (postgresUser.uid !== undefined) chownSync(directory, postgresUser.uid, postgresUser.uid);
+  return directory;
+}
+
+/** Lines for postgresql.conf, such as `{ fsync: "off" }`. */
+export type PostgresSettings = Readonly<Record<string, string>>;
+
+/** One PostgreSQL server. The superuser `postgres` needs no password; all other users do. */
+export class PostgresProcess {
+  readonly port: number;
+  readonly dataDir: string;
+  #child: ChildProcess | undefined;
+  #exited: Promise<unknown> = Promise.resolve();
+  #output = "";
+  #databaseCount = 0;
+
+  private constructor(port: number) {
+    this.port = port;
+    this.dataDir = postgresDirectory();
+  }
+
+  /** Creates and starts a new primary. */
+  static async start(settings: PostgresSettings = {}): Promise<PostgresProcess> {
+    const server = new PostgresProcess((await freePorts(1))[0]!);
+    await server.#run("initdb", [
+      "-D",
+      server.dataDir,
+      "-U",
+      "postgres",
+      "-A",
+      "trust",
+      "-N",
+      "-E",
+      "UTF8",
+      "--locale=C",
+    ]);
+    const rules = [
+      "all postgres 127.0.0.1/32 trust",
+      "replication postgres 127.0.0.1/32 trust",
+      "all all 127.0.0.1/32 scram-sha-256",
+    ];
+    writeFileSync(
+      join(server.dataDir, "pg_hba.conf"),
+      `local all all trust\n${rules.map((rule) => `host ${rule}\n`).join("")}`,
+    );
+    server.#configure(settings);
+    await server.restart();
+    return server;
+  }
+
+  /** Copies this server and starts the copy: as a streaming standby, or as an independent primary with today's data. */
+  async copy(
+    { isStandby }: { readonly isStandby: boolean },
+    settings: PostgresSettings = {},
+  ): Promise<PostgresProcess> {
+    const copy = new PostgresProcess((await freePorts(1))[0]!);
+    const source = ["-h", "127.0.0.1", "-p", String(this.port), "-U", "postgres"];
+    await copy.#run("pg_basebackup", [...source, "-D", copy.dataDir, "-c", "fast", "-N", ...(isStandby ? ["-R"] : [])]);
+    copy.#configure(settings);
+    await copy.restart();
+    return copy;
+  }
+
+  /** Process ID of the postmaster; 0 while it is not running. */
+  get pid(): number {
+    return this.#child?.pid ?? 0;
+  }
+
+  /** Returns the superuser's URL of a database. */
+  url(database = "postgres"): string {
+    return `postgres://postgres@127.0.0.1:${this.port}/${database}`;
+  }
+
+  /** Creates an empty database and returns its name. */
+  async createDatabase(): Promise<string> {
+    const name = `journal${++this.#databaseCount}`;
+    await this.query(`CREATE DATABASE ${name}`);
+    return name;
+  }
+
+  /** Runs SQL as the superuser, on a connection of its own, and returns the rows. */
+  async query<Row = Record<string, string>>(sql: string, database = "postgres"): Promise<Row[]> {
+    const client = new pg.Client({ host: "127.0.0.1", port: this.port, user: "postgres", database, ssl: false });
+    client.on("error", () => {});
+    await client.connect();
+    try {
+      return (await client.query(sql)).rows;
+    } finally {
+      await client.end();
+    }
+  }
+
+  /** Starts the server on its directory and port, and waits until it accepts connections. */
+  async restart(): Promise<void> {
+    const child = spawn(postgresProgram("postgres"), ["-D", this.dataDir], {
+      ...postgresUser,
+      cwd: this.dataDir,
+      stdio: ["ignore", "ignore", "pipe"],
+    });
+    this.#child = child;
+    running.add(child);
+    child.stderr.on("data", (chunk: Buffer) => {
+      this.#output = (this.#output + chunk.toString()).slice(-16_384);
+    });
+    this.#exited = new Promise((resolve) => child.once("close", resolve)).then(() => running.delete(child));
+    const deadlineMs = performance.now() + startTimeoutMs;
+    while ((await this.query("SELECT 1").catch(() => undefined)) === undefined) {
+      if (!running.has(child) || performance.now() > deadlineMs)
+        throw new Error(`PostgreSQL did not start: ${this.#output}`);
+      await sleep(20);
+    }
+  }
+
+  /** Ends all of the server's processes without a checkpoint, as a crash does. `restart` recovers it. */
+  async crash(): Promise<void> {
+    this.#child?.kill("SIGQUIT");
+    await this.#exited;
+    this.#child = undefined;
+  }
+
+  /** Ends the server and removes its directory. */
+  async stop(): Promise<void> {
+    await this.crash();
+    rmSync(this.dataDir, { recursive: true, force: true });
+  }
+
+  #configure(settings: PostgresSettings): void {
+    const all = {
+      port: String(this.port),
+      listen_addresses: "127.0.0.1",
+      unix_socket_directories: this.dataDir,
+      ...settings,
+    };
+    const lines = Object.entries(all).map(([name, value]) => `${name} = '${value}'\n`);
+    appendFileSync(join(this.dataDir, "postgresql.conf"), lines.join(""));
+  }
+
+  async #run(program: string, args: readonly string[]): Promise<void> {
+    await promisify(execFile)(postgresProgram(program), args, { ...postgresUser, cwd: this.dataDir });
+  }
+}
