@@ -13,6 +13,7 @@ import { openSslCipherName } from "./cipher-suites.ts";
 import { compats, findCompat, isLegacy, reportedVersions } from "./compat.ts";
 import { discovers, joins, readDiscovery } from "./discovery-config.ts";
 import { noteGates, readFeatures } from "./feature-gates.ts";
+import { readJournal } from "./journal-config.ts";
 import { readLogRotation } from "./log-rotation.ts";
 import type { AutoCompaction, ClientListenUrl, LogConfig, ServerConfig } from "./server-config.ts";
 import type { Settings } from "./settings.ts";
@@ -52,6 +53,8 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
   if (!log.ok) return log;
   const tracing = readTracing(settings);
   if (!tracing.ok) return tracing;
+  const journal = readJournal(settings, options.warn);
+  if (!journal.ok) return journal;
   const stray = strayQuery(settings);
   if (stray !== undefined) return refuse(stray);
   noteDoubts(settings, options.warn);
@@ -75,6 +78,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
       log: log.value,
       tracing: tracing.value,
       audit: readAudit(settings),
+      journal: journal.value,
     },
   };
 }

@@ -711,6 +711,24 @@ function experimental({ name, kind, value, status, hasOwnWarning }: FlagRow): Fl
   });
 }
 
+const journal: FlagGroup = {
+  title: "PostgreSQL journal",
+  rows: [
+    row(
+      "journal-url",
+      "text",
+      "",
+      "Keep the log in this PostgreSQL database in place of Raft: postgres://USER@HOST:PORT/DATABASE.",
+    ),
+    row(
+      "journal-checkpoint-interval",
+      "duration",
+      "1m0s",
+      "Minimum time between two checkpoints, after each of which the journal is trimmed.",
+    ),
+  ],
+};
+
 /** Names that 3.4, 3.5 or 3.6 had and later releases dropped. */
 const old: FlagGroup = {
   title: "Deprecated flags (removed from etcd by 3.7, accepted here)",
@@ -857,6 +875,7 @@ const before2: FlagGroup = {
 export const flagGroups: readonly FlagGroup[] = [
   member,
   clustering,
+  journal,
   security,
   auth,
   monitoring,

@@ -9,6 +9,7 @@ export { parseFlagValue } from "./flag-value.ts";
 export { type GatewayConfig, gatewayUsage, parseGatewayCommand } from "./gateway-command.ts";
 export type { BuildInfo } from "./help.ts";
 export { usageText } from "./help.ts";
+export type { JournalConfig } from "./journal-config.ts";
 export type { ConfigInput, ConfigResult } from "./parse-config.ts";
 export { parseConfig } from "./parse-config.ts";
 export type {

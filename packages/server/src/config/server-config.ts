@@ -9,6 +9,7 @@ import type { AuthTokenConfig } from "./auth-token.ts";
 import type { Compat } from "./compat.ts";
 import type { DiscoveryConfig } from "./discovery-config.ts";
 import type { Feature } from "./feature-gates.ts";
+import type { JournalConfig } from "./journal-config.ts";
 import type { MemoryLimit } from "./memory-limit.ts";
 import type { TracingConfig } from "./tracing-config.ts";
 
@@ -126,6 +127,8 @@ export interface ServerConfig {
   readonly tracing: TracingConfig | undefined;
   /** Undefined if there is no audit log. */
   readonly audit: AuditConfig | undefined;
+  /** The database that holds the log; undefined under Raft. */
+  readonly journal: JournalConfig | undefined;
   /** Serve profiles of the process. */
   readonly enablePprof: boolean;
   /** Serve the dashboard on every client listener. */

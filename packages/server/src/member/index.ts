@@ -1,8 +1,9 @@
 export type { LeaseTimeToLive } from "../lease/index.ts";
 export * from "./admission/index.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
+export { startJournalMember } from "./journal/start-journal-member.ts";
 export { Member } from "./member.ts";
-export type { MemberOptions, MemberPorts } from "./member-options.ts";
+export type { LocalPorts, MemberOptions, MemberPorts } from "./member-options.ts";
 export { memberPaths } from "./member-options.ts";
 export { ConnectionQueue } from "./overload/connection-queue.ts";
 export type { Overload } from "./overload/create-overload.ts";

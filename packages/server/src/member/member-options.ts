@@ -43,6 +43,9 @@ export interface MemberPorts {
   readonly memory?: ProcessMemory | undefined;
 }
 
+/** The ports of a member that has no peers. */
+export type LocalPorts = Omit<MemberPorts, "openNetwork" | "peerClient" | "discovery" | "dns">;
+
 /** The settings of a member. Names and defaults follow etcd's flags. */
 export interface MemberOptions {
   readonly name: string;

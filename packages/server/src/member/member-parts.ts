@@ -6,7 +6,7 @@ import type { LeaderTasks } from "./leader/leader-tasks.ts";
 import type { Lifetime } from "./lifetime.ts";
 import type { MemberEvents } from "./member-events.ts";
 import type { MemberCounters } from "./member-metrics.ts";
-import type { MemberOptions, MemberPorts } from "./member-options.ts";
+import type { LocalPorts, MemberOptions } from "./member-options.ts";
 import type { Overload } from "./overload/create-overload.ts";
 import type { LeaderView } from "./replicated-log.ts";
 import type { LogParts, Replication } from "./replication.ts";
@@ -25,7 +25,7 @@ import type { Identity } from "./start/open-storage.ts";
 
 /** The ports, settings and opened state from which a member is created. */
 export interface MemberParts {
-  readonly ports: MemberPorts;
+  readonly ports: LocalPorts;
   readonly options: MemberOptions;
   readonly identity: Identity;
   /** The lock of the data directory, released when the member stops. */

@@ -16,7 +16,7 @@ import type { MvccStore } from "../mvcc/index.ts";
 import type { WatchHub } from "../mvcc/watch/index.ts";
 import type { Timer } from "../ports/index.ts";
 import { type QuotaStore, UsageScanner } from "../quota/index.ts";
-import { isReadAlike, type V2Store } from "../v2/index.ts";
+import { isReadAlike, type V2Store, v2Methods } from "../v2/index.ts";
 import { Admission, type ClientTraffic, trackTraffic } from "./admission/index.ts";
 import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
 import type { MemberOptions } from "./member-options.ts";
@@ -187,7 +187,7 @@ export class Member {
     const { isEnabled, revision } = this.auth.store;
     const by = isEnabled ? { username: rootName, authRevision: revision } : nobody;
     const data = wrapInternalRequest({ headerId: id, ...by, field, raw });
-    this.#proposer.add({ id, field, data, isWanted }, done);
+    this.#proposer.add({ id, field, data, isWanted, term }, done);
   }
 
   /**
@@ -207,9 +207,11 @@ export class Member {
     const id = this.#parts.ids.next();
     const own = { ...request, id };
     const known = isReadAlike(own) ? own : undefined;
+    // Expiring v2 keys is the leader's task.
+    const term = own.method === v2Methods.sync && this.isLeader ? this.term : undefined;
     // The listener has already limited the body size, as etcd does. The lower limit for v3 entries does not apply.
     this.#proposer.add(
-      { id, data: Request.encode(own), request: known },
+      { id, data: Request.encode(own), request: known, term },
       done as ProposalDone,
       Number.POSITIVE_INFINITY,
     );

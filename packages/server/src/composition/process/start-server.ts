@@ -18,6 +18,7 @@ import { openTokenSigner } from "../client/token-signer.ts";
 import { discoveryPorts } from "../peer/discovery-ports.ts";
 import { createPeerPages } from "../peer/peer-pages.ts";
 import { PeerServer, type PeerSide } from "../peer/peer-server.ts";
+import { noPeers, startOnJournal } from "./journal-server.ts";
 import { recordLegacyMachine } from "./legacy-machine-record.ts";
 import { ListenerOpening } from "./listener-opening.ts";
 import { openAudit } from "./open-audit.ts";
@@ -83,7 +84,8 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   const { config, ports, log, metrics } = parts;
   const audit = openAudit(config, ports);
   const signer = await openTokenSigner(config, ports);
-  const peers = parts.place?.peers ?? (await PeerServer.open({ config, ...ports }));
+  const peers =
+    parts.place?.peers ?? (config.journal === undefined ? await PeerServer.open({ config, ...ports }) : noPeers);
   const passwords = new PasswordChecks(new BcryptPasswords({ cost: config.bcryptCost }));
   const options = { ...memberOptions(config), walTuning: parts.place?.walTuning ?? {} };
   const removal = new Removal(() => parts.onRemoved());
@@ -173,6 +175,8 @@ async function startMemberBehind(
     ...discoveryPorts(config, { ...ports, client: peers.client }),
   };
   try {
+    if (config.journal !== undefined)
+      return await startOnJournal(config.journal, { ports: memberPorts, options, onFatal });
     return await startMember(memberPorts, options, { onFatal, onRemoved });
   } catch (error) {
     await peers.close();
