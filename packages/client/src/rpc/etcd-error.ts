@@ -14,6 +14,7 @@ export interface EtcdErrorOptions {
   /** The underlying cause, such as the reason of an `AbortSignal`. */
   readonly cause?: unknown;
   readonly compactRevision?: number;
+  readonly retryAfterMs?: number | undefined;
 }
 
 /** The error of a failed call, watch, lease or lock. Test `code` to handle it; `message` is etcd's own error text. */
@@ -25,6 +26,8 @@ export class EtcdError extends Error {
   readonly endpoint: string | undefined;
   /** For a watch that failed with `compacted`: the oldest revision that is still available. */
   readonly compactRevision: number | undefined;
+  /** For a request that a rate limit or an overloaded member rejected unprocessed: how long to wait before a retry. */
+  readonly retryAfterMs: number | undefined;
 
   constructor(status: { readonly grpc: number; readonly text: string }, options: EtcdErrorOptions = {}) {
     super(status.text, options.cause === undefined ? undefined : { cause: options.cause });
@@ -32,6 +35,7 @@ export class EtcdError extends Error {
     this.code = codeOf(status);
     this.endpoint = options.endpoint;
     this.compactRevision = options.compactRevision;
+    this.retryAfterMs = options.retryAfterMs;
   }
 }
 

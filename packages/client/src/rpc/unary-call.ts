@@ -1,6 +1,6 @@
 /** A unary call with retries, as allowed by retry-rules.ts. It settles exactly once, and then holds no timer or listener. */
 import { grpcCodes, type MethodInfo } from "@etcd-ts/proto";
-import type { ClientCall, WireClock } from "@etcd-ts/wire";
+import type { ClientCall, Metadata, WireClock } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
 import type { Connection } from "./connection.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
@@ -36,6 +36,8 @@ export interface UnaryRequest<Response> {
 
 const backoffMinMs = 25;
 const backoffMaxMs = 500;
+/** The most that is added to a delay that a member asked for. */
+const spreadMaxMs = 1_000;
 /**
  * Retries after `authOldRevision` with a fixed token: enough for a race with a role change, while an outdated JWT still
  * fails.
@@ -185,6 +187,7 @@ export class UnaryCall<Response> {
     const { pool, credentials, clock, retryTimeoutMs } = this.#context;
     const { method, only } = this.#request;
     this.#lastError = error;
+    if (error.retryAfterMs !== undefined) return this.#retryAfter(error.retryAfterMs, error);
     const remedy = remedyFor({
       path: method.path,
       error,
@@ -211,6 +214,19 @@ export class UnaryCall<Response> {
     const hasTimedOut = this.#dueMs === Number.POSITIVE_INFINITY && nowMs - this.#startedMs >= retryTimeoutMs;
     if (remedy === "fail" || hasTimedOut) this.cancel(error);
     else this.#retryLater();
+  }
+
+  /**
+   * Waits as long as the member asked, and fails at once if the call does not have that long. A random extra that grows with each
+   * attempt keeps calls that were rejected together from returning together.
+   */
+  #retryAfter(delayMs: number, error: EtcdError): void {
+    const { clock, random, retryTimeoutMs } = this.#context;
+    const dueMs = this.#dueMs === Number.POSITIVE_INFINITY ? this.#startedMs + retryTimeoutMs : this.#dueMs;
+    const spareMs = dueMs - clock.nowMs() - delayMs;
+    if (spareMs < backoffMinMs) return this.cancel(error);
+    const spreadMs = Math.min(spreadMaxMs, spareMs / 2, 2 ** (this.#attemptCount + 1));
+    this.#timer = clock.setTimer(delayMs + random() * spreadMs, () => this.#attempt());
   }
 
   /** Retries immediately at the next member, and backs off after each round through all members. */
@@ -250,6 +266,11 @@ export function cancelled(signal: AbortSignal | undefined): EtcdError {
 }
 
 /** Converts the gRPC status of a failed call to an EtcdError. */
-export function errorOf(end: { readonly code: number; readonly message: string }, endpoint: string): EtcdError {
-  return new EtcdError({ grpc: end.code, text: end.message }, { endpoint });
+export function errorOf(
+  end: { readonly code: number; readonly message: string; readonly trailers?: Metadata },
+  endpoint: string,
+): EtcdError {
+  const pushback = end.code === grpcCodes.resourceExhausted ? end.trailers?.get("grpc-retry-pushback-ms") : undefined;
+  const retryAfterMs = pushback !== undefined && /^\d+$/.test(pushback) ? Number(pushback) : undefined;
+  return new EtcdError({ grpc: end.code, text: end.message }, { endpoint, retryAfterMs });
 }

@@ -1,5 +1,5 @@
 /** `etcdctl get`: one key, a range, a prefix, or everything from a key on. */
-import { services } from "@etcd-ts/client";
+import { EtcdError, services } from "@etcd-ts/client";
 import { type RangeRequest, RangeResponse, SortOrder, SortTarget } from "@etcd-ts/proto";
 import type { Command, Flag, FlagValues } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
@@ -150,9 +150,13 @@ export const getCommand: Command<Session> = {
 };
 
 /** Puts the pieces of a streamed answer together: the keys of all, the header and the count of the last. */
-async function readStream(session: Session, request: Partial<RangeRequest>): Promise<RangeResponse> {
+async function readStream(
+  session: Session,
+  request: Partial<RangeRequest>,
+  leftMs = session.timeoutMs,
+): Promise<RangeResponse> {
   const client = await session.client();
-  const stream = client.stream(services.KV.RangeStream, { timeoutMs: session.timeoutMs });
+  const stream = client.stream(services.KV.RangeStream, { timeoutMs: leftMs });
   let whole = RangeResponse.create();
   try {
     void stream.send(request);
@@ -164,7 +168,10 @@ async function readStream(session: Session, request: Partial<RangeRequest>): Pro
       whole = { ...piece, header: piece.header ?? whole.header, kvs, count: Math.max(whole.count, piece.count) };
     }
   } catch (error) {
-    throw session.failure(error);
+    const delayMs = error instanceof EtcdError ? error.retryAfterMs : undefined;
+    if (delayMs === undefined || delayMs >= leftMs) throw session.failure(error);
+    await session.shell.sleep(delayMs);
+    return readStream(session, request, leftMs - Math.max(1, delayMs));
   }
   return whole;
 }
