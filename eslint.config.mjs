@@ -16,9 +16,8 @@ export default [
         {
           allowForKnownSafeCalls: [
             { from: "package", name: ["test", "describe", "it", "suite"], package: "node:test" },
-            // `EtcdClient.close` never rejects.
-            { from: "file", name: "close", path: "packages/client/src/etcd-client.ts" },
           ],
+          allowForKnownSafePromises: ["ClientClosing"],
         },
       ],
       "@typescript-eslint/no-misused-promises": "error",

@@ -10,6 +10,9 @@ import { LeaseKeeper } from "./lease/index.ts";
 import { Caller, type CallOptions, type Identity, type MessageStream } from "./rpc/index.ts";
 import { WatchHub } from "./watch/index.ts";
 
+/** The result of `EtcdClient.close`: a promise that never rejects, and so need not be awaited. */
+export type ClientClosing = Promise<void>;
+
 /**
  * A client for an etcd cluster. Connects on first use. It keeps the process alive only while it has work: a call in
  * flight, a watch, or a lease or lock to renew.
@@ -95,7 +98,7 @@ export class EtcdClient extends KeyClient {
    * leases are no longer renewed, but not revoked. Resolves when the connections are closed, after 2 s at most, and
    * never rejects. Awaiting it is needed only before `process.exit()`.
    */
-  close(): Promise<void> {
+  close(): ClientClosing {
     return this.#caller.close();
   }
 

@@ -6,7 +6,7 @@ export { services } from "@etcd-ts/proto";
 export type { TlsOptions } from "./adapters/index.ts";
 export type { Access, Maintenance, Members, Permission } from "./admin/index.ts";
 export type { EtcdClientOptions } from "./client-options.ts";
-export { EtcdClient } from "./etcd-client.ts";
+export { type ClientClosing, EtcdClient } from "./etcd-client.ts";
 export {
   InvalidValueError,
   type JsonEntry,
