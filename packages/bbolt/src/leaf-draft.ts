@@ -11,6 +11,9 @@ export interface LeafItem {
   readonly flags: number;
 }
 
+/** A leaf may take several pages. It grows, up to this size, while more than a sixteenth of its pages would be padding. */
+const leafBytesMax = 64 * 1024;
+
 export class LeafDraft {
   readonly #pageSizeBytes: number;
   /** The page's head and its elements; positions count from the first key until the page is finished. */
@@ -24,9 +27,9 @@ export class LeafDraft {
   /** With `keepsData` false only sizes are right: for measuring. */
   constructor(pageSizeBytes: number, { keepsData }: { keepsData: boolean }) {
     this.#pageSizeBytes = pageSizeBytes;
-    this.#headBytes = new Uint8Array(pageSizeBytes);
+    this.#headBytes = new Uint8Array(Math.max(pageSizeBytes, leafBytesMax));
     this.#head = new DataView(this.#headBytes.buffer);
-    this.#data = new Uint8Array(pageSizeBytes);
+    this.#data = new Uint8Array(this.#headBytes.length);
     this.#keepsData = keepsData;
   }
 
@@ -41,7 +44,7 @@ export class LeafDraft {
   /** Adds an entry behind the others; false when it has no room, and nothing is changed. */
   add({ key, value, flags }: LeafItem): boolean {
     const [keySize, valueSize] = [key.length, value.length];
-    if (this.sizeBytes + elementBytes + keySize + valueSize > this.#pageSizeBytes) return false;
+    if (!this.#takes(elementBytes + keySize + valueSize)) return false;
     const at = pageHeadBytes + this.#count * elementBytes;
     this.#head.setUint32(at, flags, true);
     this.#head.setUint32(at + 4, this.#dataBytes, true);
@@ -56,6 +59,15 @@ export class LeafDraft {
     return true;
   }
 
+  #takes(entryBytes: number): boolean {
+    const { sizeBytes } = this;
+    const paddingBytes = Math.ceil(sizeBytes / this.#pageSizeBytes) * this.#pageSizeBytes - sizeBytes;
+    if (entryBytes <= paddingBytes) return true;
+    return (
+      sizeBytes + entryBytes <= this.#data.length && paddingBytes > Math.max(sizeBytes, 2 * this.#pageSizeBytes) / 16
+    );
+  }
+
   /** The first key; a copy. */
   firstKey(): Uint8Array {
     return this.#data.slice(0, this.#head.getUint32(pageHeadBytes + 8, true));
@@ -67,7 +79,8 @@ export class LeafDraft {
     for (let at = pageHeadBytes; at < end; at += elementBytes) {
       this.#head.setUint32(at + 4, end - at + this.#head.getUint32(at + 4, true), true);
     }
-    writePageHead(this.#head, { id, kind: pageKinds.leaf, count: this.#count, overflow: 0 });
+    const overflow = Math.ceil(this.sizeBytes / this.#pageSizeBytes) - 1;
+    writePageHead(this.#head, { id, kind: pageKinds.leaf, count: this.#count, overflow });
     const parts = [this.#headBytes.subarray(0, end), this.#data.subarray(0, this.#dataBytes)];
     [this.#count, this.#dataBytes] = [0, 0];
     return parts;

@@ -21,12 +21,14 @@ export interface PageSource {
 }
 
 /** Neighbours that are read at once. */
-const runBytesMax = 256 * 1024;
+const runBytesMax = 1024 * 1024;
+/** Pages up to this far apart are neighbours: what lies between is mostly the overflow of the first. */
+const gapBytesMax = 64 * 1024;
 
-/** Pages on their way: `count` from `first` on, and where the ids behind them begin. */
+/** Pages on their way: those from `first` on, for the ids from `start` to before `end`. */
 interface Run {
   readonly first: number;
-  readonly count: number;
+  readonly start: number;
   readonly end: number;
   readonly bytes: Promise<Uint8Array>;
 }
@@ -44,13 +46,17 @@ export class PageReader implements PageSource {
 
   async *pages(ids: readonly number[]): AsyncGenerator<Page> {
     for (let run = this.#run(ids, 0); run !== undefined; ) {
-      const { first, count, end } = run;
+      const { first, start, end } = run;
       const all = await run.bytes;
       run = this.#run(ids, end);
-      for (let n = 0; n < count; n++) {
-        const start = n * this.pageSizeBytes;
-        const bytes = all.subarray(start, start + this.pageSizeBytes);
-        yield new Page(await this.#whole(bytes, first + n), (first + n) * this.pageSizeBytes);
+      for (const id of ids.slice(start, end)) {
+        const rest = all.subarray((id - first) * this.pageSizeBytes);
+        const count = this.#pageCountOf(rest, id);
+        const size = count * this.pageSizeBytes;
+        yield new Page(
+          size <= rest.length ? rest.subarray(0, size) : await this.read(id, count),
+          id * this.pageSizeBytes,
+        );
       }
     }
   }
@@ -59,13 +65,17 @@ export class PageReader implements PageSource {
   #run(ids: readonly number[], start: number): Run | undefined {
     const first = ids[start];
     if (first === undefined) return undefined;
-    const countMax = Math.max(1, Math.floor(runBytesMax / this.pageSizeBytes));
-    let count = 1;
-    while (count < countMax && ids[start + count] === first + count) count++;
-    const bytes = this.read(first, count);
+    const isNeighbour = (id: number, last: number) =>
+      id > last &&
+      id < this.pageCount &&
+      (id - last) * this.pageSizeBytes <= gapBytesMax &&
+      (id - first) * this.pageSizeBytes < runBytesMax;
+    let end = start + 1;
+    while (end < ids.length && isNeighbour(ids[end]!, ids[end - 1]!)) end++;
+    const bytes = this.read(first, ids[end - 1]! - first + 1);
     // Whoever waits for it hears of its failure; it may be that nobody reads on.
     bytes.catch(() => {});
-    return { first, count, end: start + count, bytes };
+    return { first, start, end, bytes };
   }
 
   /** Bytes of `count` pages from `first` on. */
@@ -82,15 +92,14 @@ export class PageReader implements PageSource {
     throw new BoltCorruptionError({ offset: offset + size, expected: `page ${first}`, found: "the end of the file" });
   }
 
-  /** A page with its overflow, of which `bytes` is the beginning. */
-  async #whole(bytes: Uint8Array, id: number): Promise<Uint8Array> {
+  /** Returns how many pages the page takes with its overflow; `bytes` begin with it. */
+  #pageCountOf(bytes: Uint8Array, id: number): number {
     const view = new DataView(bytes.buffer, bytes.byteOffset, pageHeadBytes);
     const found = readNumber(view, 0);
     if (found !== id) {
       const offset = id * this.pageSizeBytes;
       throw new BoltCorruptionError({ offset, expected: `page ${id}`, found: `page ${found}` });
     }
-    const overflow = view.getUint32(12, true);
-    return overflow === 0 ? bytes : this.read(id, 1 + overflow);
+    return 1 + view.getUint32(12, true);
   }
 }

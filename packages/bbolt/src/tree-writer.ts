@@ -65,7 +65,7 @@ export class TreeWriter {
     this.#branches.add({ key, page: this.#output.page(this.#leaf.finish(this.#output.pageCount)) });
   }
 
-  /** Writes an entry that is longer than a page, by itself. */
+  /** Writes an entry that is longer than any leaf draft, by itself. */
   #addLarge({ key, value, flags }: LeafItem): void {
     const head = new Uint8Array(pageHeadBytes + elementBytes);
     const view = new DataView(head.buffer);

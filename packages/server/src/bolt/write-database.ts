@@ -54,6 +54,7 @@ export function* writeDatabase(
   for (const bucket of plainBuckets) {
     writer.bucket(encoder.encode(bucket));
     if (bucket === authRoles || bucket === authUsers) yield* scanByName(view, { bucket, visit: put });
+    else if (options.write === undefined) yield* scan(view, { bucket, visit: measuring(put), omitsValues: true });
     else yield* scan(view, { bucket, visit: put });
   }
   writer.bucket(encoder.encode(meta));
@@ -65,12 +66,25 @@ export function* writeDatabase(
 interface Scan {
   readonly bucket: Bucket;
   readonly visit: VisitEntry;
+  readonly omitsValues?: boolean;
 }
 
-function* scan(view: DatabaseContent["view"], { bucket, visit }: Scan): Generator<undefined> {
+/** Passes on a blank of the full size for each record whose value was left out: measuring looks only at sizes. */
+function measuring(visit: VisitEntry): VisitEntry {
+  let blank = new Uint8Array(0);
+  return (name, record, omittedBytes = 0) => {
+    if (omittedBytes === 0) return visit(name, record);
+    const lengthBytes = Math.ceil((32 - Math.clz32(omittedBytes)) / 7);
+    const size = record.length + 1 + lengthBytes + omittedBytes;
+    if (blank.length < size) blank = new Uint8Array(size);
+    visit(name, blank.subarray(0, size));
+  };
+}
+
+function* scan(view: DatabaseContent["view"], { bucket, visit, omitsValues }: Scan): Generator<undefined> {
   let start: Uint8Array | undefined = new Uint8Array(0);
   while (start !== undefined) {
-    start = view.scan(bucket, { ...slice, start }, visit);
+    start = view.scan(bucket, { ...slice, start, omitsValues }, visit);
     yield undefined;
   }
 }

@@ -107,7 +107,9 @@ function valueFieldOf(record: Uint8Array): { start: number; end: number; valueBy
   const start = at;
   if (record[at++] !== tags.value) return undefined;
   const valueBytes = varint();
-  return at + valueBytes <= record.length ? { start, end: at + valueBytes, valueBytes } : undefined;
+  // Readers compute the size of the field from that of the value, so its length must have the shortest encoding.
+  const isShortest = record[at - 1] !== 0;
+  return isShortest && at + valueBytes <= record.length ? { start, end: at + valueBytes, valueBytes } : undefined;
 }
 
 function writeNumber(head: Uint8Array, { at, bytes }: { at: number; bytes: number }, value: number): void {
