@@ -49,6 +49,11 @@ const encodings = { keyEncoding: "binary", encoding: "binary" } as const;
 const descriptorsNeeded = 3;
 /** Each open view can take a reader slot; the default of 126 is less than the limits of the callers add up to. */
 const maxReaders = 1024;
+/**
+ * Entries of the free list that lmdb works on at once. It searches them linearly for each page: with its defaults of 50,000 and 75,000, a
+ * put took 300 µs instead of 18 µs after a large compaction.
+ */
+const freeListLimits = { maxFreeSpaceToLoad: 8000, maxFreeSpaceToRetain: 12_000 } as const;
 /** Kept free in addition to what is written, for branch pages and for other writers. */
 const spareBytes = 16 * 1024 * 1024;
 
@@ -86,7 +91,14 @@ export function openEnvironment(directory: string): Environment {
   const file = dataFileOf(directory);
   assertOpenable(directory);
   lmdb ??= createRequire(import.meta.url)("lmdb") as typeof import("lmdb");
-  const options = { ...encodings, noSubdir: false, maxDbs: databaseNames.length, maxReaders, overlappingSync: false };
+  const options = {
+    ...encodings,
+    ...freeListLimits,
+    noSubdir: false,
+    maxDbs: databaseNames.length,
+    maxReaders,
+    overlappingSync: false,
+  };
   const root = lmdb.open<Uint8Array, Uint8Array>(directory, options) as Root;
   const open = (name: string): [string, Bytes] => [name, root.openDB({ ...encodings, name }) as unknown as Bytes];
   // All handles are opened now: later, that would block the event loop until the commit in flight is synced.
