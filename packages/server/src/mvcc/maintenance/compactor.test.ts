@@ -3,7 +3,14 @@ import { test } from "node:test";
 import { DeleteRangeRequest, KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import { buckets, silentLogger } from "../../ports/index.ts";
 import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
-import { applyDeleteRange, applyPut, isFailure, type LeaseAttachments, MvccStore } from "../index.ts";
+import {
+  applyDeleteRange,
+  applyPut,
+  decodeRevisionKey,
+  isFailure,
+  type LeaseAttachments,
+  MvccStore,
+} from "../index.ts";
 
 const leases: LeaseAttachments = { exists: () => true, attach() {}, detach() {} };
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -20,6 +27,14 @@ const put = (store: MvccStore, key: string, value = "") =>
   applyPut(store, PutRequest.create({ key: bytes(key), value: bytes(value) }), { leases });
 const entries = (backend: MemoryBackend) =>
   backend.slice(buckets.key, { start: new Uint8Array(0), limit: 100_000 }).length;
+
+/** Lets time pass, and the commits end that a compaction waits for. */
+async function pass(clock: FakeClock, ms: number): Promise<void> {
+  for (let step = 0; step < 10; step++) {
+    clock.advance(ms / 10);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+}
 
 test("compact() takes effect at once, and `done` resolves when what was dropped is durably gone", async () => {
   const disk = new MemoryDisk();
@@ -58,7 +73,7 @@ test("a compaction that a crash cuts short goes on after the restart, and the re
   const after = openOn(disk);
   assert.equal(after.store.currentRevision, revision + 1);
   assert.equal(after.store.compactRevision, revision + 1);
-  after.clock.advance(1000);
+  await pass(after.clock, 1000);
   assert.equal(entries(after.backend), 1);
   assert.equal(after.store.keyCount, 1);
   // Some of what the hash is of was gone when the compaction went on.
@@ -119,19 +134,19 @@ test("who waits for the space of a compaction that is stopped, by a leader's sna
   }
 });
 
-test("one key with many versions is compacted in slices too", () => {
+test("one key with many versions is compacted in slices too", async () => {
   const { clock, metrics, store } = openOn(new MemoryDisk());
   for (let n = 0; n < 20_000; n++) put(store, "hot", `${n}`);
   store.compact(store.currentRevision);
-  clock.advance(10_000);
+  await pass(clock, 10_000);
   assert.equal(metrics.value("etcd_debugging_mvcc_db_compaction_keys_total"), 19_999);
   assert.ok(metrics.value("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds")! >= 20);
 });
 
-/** Compacts 5,000 changes with pauses of a second; returns the clock, which has a timer until that is done. */
+/** Compacts 4,000 changes with pauses of a second; returns the clock, which has a timer until that is done. */
 function compacting(compactionBatchMax: number) {
   const { clock, store } = openOn(new MemoryDisk(), { compactionPauseMs: 1000, compactionBatchMax });
-  for (let n = 0; n < 5000; n++) put(store, "a", `${n}`);
+  for (let n = 0; n < 4000; n++) put(store, "a", `${n}`);
   store.compact(store.currentRevision);
   return clock;
 }
@@ -148,4 +163,23 @@ test("a compaction of one batch does not wait for the pause", () => {
   const clock = compacting(10_000);
   clock.advance(100);
   assert.equal(clock.pendingTimers, 0);
+});
+
+test("records are deleted in revision order, a bounded number per commit, and not while the backend defers deletes", async (t) => {
+  const { clock, backend, store } = openOn(new MemoryDisk());
+  for (let n = 0; n < 10_000; n++) put(store, `k${(n * 37) % 100}`);
+  await backend.commit();
+  const deferring = Object.assign(backend, { defersDeletes: true });
+  const deletes = t.mock.method(backend, "delete").mock;
+  store.compact(store.currentRevision);
+  clock.advance(1000);
+  assert.equal(deletes.callCount(), 0);
+  deferring.defersDeletes = false;
+  clock.advance(1000);
+  assert.ok(deletes.callCount() > 0 && deletes.callCount() < 5000);
+  await pass(clock, 1000);
+  assert.deepEqual(
+    deletes.calls.map((call) => decodeRevisionKey(call.arguments[1]).main),
+    Array.from({ length: 9900 }, (_, n) => n + 2),
+  );
 });

@@ -3,7 +3,7 @@
  * by the index alone: of each key every change at or before R but the newest, and that one too if it is a tombstone from
  * before R. A tombstone at exactly R stays for those who watch from R on (etcd-io/etcd#18089, #19179).
  *
- *   compact(R): scheduled = R (staged with the log entry) → hash → slices: index and records → finished = R → commit → done
+ *   compact(R): scheduled = R (staged with the log entry) → hash → index → records, oldest first → finished = R → commit → done
  *
  * After a restart between the two marks the index holds again what is still stored, and the compaction runs anew. The hash is of all
  * records since the last compaction, so one that runs anew takes none: some of them may be gone.
@@ -15,7 +15,9 @@ import type { KeyIndex } from "../key-index/key-index.ts";
 import type { StoreMetrics } from "../metrics.ts";
 import type { MetaBucket } from "../records/meta-bucket.ts";
 import type { Records } from "../records/records.ts";
+import type { RevisionKey } from "../records/revision-key.ts";
 import type { CompactionHashes } from "./compaction-hashes.ts";
+import { DroppedRevisions } from "./dropped-revisions.ts";
 import { type HashKv, hashInSlices } from "./hash-kv.ts";
 import type { Pins } from "./pins.ts";
 
@@ -37,7 +39,7 @@ export interface CompactorParts {
 export interface CompactionThrottle {
   /** Pause between two batches, for requests. */
   readonly pauseMs: number;
-  /** Keys looked at and changes dropped per batch. */
+  /** Records deleted per batch. */
   readonly batchMax: number;
 }
 
@@ -47,15 +49,19 @@ const sliceWork = 500;
 const waitMsMax = 10;
 /** With more than this waiting for the disk, compaction lets it drain first. */
 const stagedBytesMax = 64 * 1024 * 1024;
+/** After so many deletions, compaction commits them and waits: a commit holds the event loop for a few microseconds for each. */
+const commitRecords = 4096;
 
 interface Job {
   readonly revision: number;
   /** Revision of the compaction before; undefined when a restart has cut this one short. */
   readonly previous: number | undefined;
   readonly startedMs: number;
-  /** The key to go on from. */
+  /** The key from which the index is still to be compacted. */
   from: Uint8Array;
-  dropped: number;
+  readonly dropped: DroppedRevisions;
+  /** The records that are left to delete, once the index is compacted. */
+  undeleted: Iterator<RevisionKey, undefined> | undefined;
   /** Of all records up to `revision` as they were before; undefined until it is made. */
   hash: HashKv | undefined;
   readonly resolve: () => void;
@@ -70,6 +76,8 @@ export class Compactor {
   readonly #jobs: Job[] = [];
   /** Work that is left of the batch under way. */
   #batchLeft = 0;
+  /** Deletions that are staged since the last commit that this compactor waited for. */
+  #uncommitted = 0;
   /** The hash that the first compaction takes before it drops anything. */
   #hashing: Generator<void, HashKv> | undefined;
   #timer: Timer | undefined;
@@ -121,7 +129,8 @@ export class Compactor {
         previous,
         startedMs,
         from: new Uint8Array(0),
-        dropped: 0,
+        dropped: new DroppedRevisions(),
+        undeleted: undefined,
         hash: undefined,
         resolve,
         reject,
@@ -158,44 +167,65 @@ export class Compactor {
   }
 
   #slice(): void {
-    const { backend, clock, index, records, pins, metrics } = this.#parts;
+    const { backend, pins } = this.#parts;
     const job = this.#jobs[0]!;
-    if (pins.anyBelow(job.revision) || backend.stagedBytes > stagedBytesMax) return this.#beginBatch();
+    if (pins.anyBelow(job.revision)) return this.#beginBatch();
+    if (job.undeleted === undefined) return this.#compactIndex(job);
+    if (backend.defersDeletes === true || backend.stagedBytes > stagedBytesMax) return this.#beginBatch(waitMsMax);
+    this.#deleteRecords(job, job.undeleted);
+  }
+
+  #compactIndex(job: Job): void {
+    const { clock, index, metrics } = this.#parts;
     const startMs = clock.nowMs();
-    const workMax = Math.min(sliceWork, this.#batchLeft);
-    this.#batchLeft -= workMax;
     const next = index.compact(job.from, {
       revision: job.revision,
-      workMax,
-      drop: (main, sub, tombstone) => {
-        records.drop(main, sub, tombstone);
-        job.dropped++;
-      },
+      workMax: sliceWork,
+      drop: (main, sub, tombstone) => job.dropped.add(main, sub, tombstone),
     });
-    // Index and records are compacted in one step.
-    const tookMs = clock.nowMs() - startMs;
-    metrics.indexCompactionPauseMs.observe(tookMs);
-    if (next === undefined) return this.#finish(job);
-    metrics.compactionPauseMs.observe(tookMs);
-    job.from = next;
-    if (this.#batchLeft > 0) this.#timer = clock.setTimer(0, () => this.#slice());
-    else this.#beginBatch(this.#throttle.pauseMs);
+    metrics.indexCompactionPauseMs.observe(clock.nowMs() - startMs);
+    if (next === undefined) job.undeleted = job.dropped.drain();
+    else job.from = next;
+    this.#timer = clock.setTimer(0, () => this.#slice());
+  }
+
+  #deleteRecords(job: Job, undeleted: Iterator<RevisionKey, undefined>): void {
+    const { backend, clock, records, metrics } = this.#parts;
+    const startMs = clock.nowMs();
+    const count = Math.min(sliceWork, this.#batchLeft);
+    for (let deleted = 0; deleted < count; deleted++) {
+      const { value: change } = undeleted.next();
+      if (change === undefined) return this.#finish(job);
+      records.drop(change.main, change.sub, change.tombstone);
+    }
+    metrics.compactionPauseMs.observe(clock.nowMs() - startMs);
+    this.#batchLeft -= count;
+    this.#uncommitted += count;
+    const goOn = () => {
+      if (this.#isStopped) return;
+      if (this.#batchLeft > 0) this.#timer = clock.setTimer(0, () => this.#slice());
+      else this.#beginBatch(this.#throttle.pauseMs);
+    };
+    if (this.#uncommitted < commitRecords) return goOn();
+    this.#uncommitted = 0;
+    backend.commit().then(goOn, job.reject);
   }
 
   #finish(job: Job): void {
     const { backend, clock, log, meta, metrics, hashes } = this.#parts;
     meta.finishedCompaction = job.revision;
     const tookMs = clock.nowMs() - job.startedMs;
-    metrics.compactionKeys.inc(job.dropped);
+    metrics.compactionKeys.inc(job.dropped.count);
     metrics.compactionTotalMs.observe(tookMs);
     metrics.compactionLast.set(Math.floor(clock.wallMs() / 1000));
     log.info("finished scheduled compaction", {
       "compact-revision": job.revision,
       took: `${tookMs.toFixed(1)}ms`,
-      "number-of-keys-compacted": job.dropped,
+      "number-of-keys-compacted": job.dropped.count,
       ...(job.hash && { hash: job.hash.hash }),
     });
     if (job.hash !== undefined) hashes.keep(job.hash);
+    this.#uncommitted = 0;
     backend.commit().then(job.resolve, job.reject);
     this.#jobs.shift();
     if (this.#jobs.length > 0) this.#begin(this.#jobs[0]!);
