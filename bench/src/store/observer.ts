@@ -1,0 +1,112 @@
+/** Runs one operation on a cluster and prints its time, the peak memory, and how puts and the leader fared meanwhile. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { PutRequest } from "@etcd-ts/proto";
+import { processFigures } from "@etcd-ts/test";
+import { LatencyHistogram } from "../latency-histogram.ts";
+import type { LargeCluster } from "./large-cluster.ts";
+
+const putIntervalMs = 10;
+const sampleIntervalMs = 100;
+const probe = { key: Buffer.from("probe"), value: new Uint8Array(256) };
+const columns = [14, 9, 9, 9, 9, 9, 8];
+
+/** One operation. `run` may resolve with further figures to print. */
+export interface Operation {
+  readonly name: string;
+  /** False when the cluster does not serve meanwhile, or the operation is made of puts. */
+  readonly hasPuts: boolean;
+  run(watch: (pid: number) => void): Promise<string | undefined>;
+}
+
+/** Prints the heading of the table. */
+export function printHeading(): void {
+  printRow(["operation", "seconds", "CPU s", "anon MB", "put p99", "put max", "leaders"], "");
+}
+
+/** Runs the operation and prints its row. CPU time is summed over the processes, and memory is the peak of the largest. */
+export async function observe(cluster: LargeCluster, { name, hasPuts, run }: Operation): Promise<void> {
+  const usage = new Usage(cluster);
+  const puts = hasPuts ? await Puts.begin(cluster) : undefined;
+  const sampling = setInterval(() => usage.sample(), sampleIntervalMs);
+  const startedMs = performance.now();
+  try {
+    const note = await run((pid) => usage.tools.push(pid));
+    const seconds = (performance.now() - startedMs) / 1000;
+    usage.sample();
+    const figures = [seconds.toFixed(2), usage.cpuSeconds.toFixed(1), (usage.peakBytes / 1e6).toFixed(0)];
+    printRow([name, ...figures, ...((await puts?.end()) ?? ["", "", ""])], note ?? "");
+  } finally {
+    clearInterval(sampling);
+    puts?.stop();
+  }
+}
+
+function printRow(cells: readonly string[], note: string): void {
+  const padded = cells.map((cell, at) => (at === 0 ? cell.padEnd(columns[at]!) : cell.padStart(columns[at]!)));
+  console.log(`${padded.join("")}  ${note}`.trimEnd());
+}
+
+class Usage {
+  readonly tools: number[] = [];
+  peakBytes = 0;
+  readonly #cluster: LargeCluster;
+  readonly #cpuUsBefore: ReadonlyMap<number, number>;
+  readonly #cpuUs = new Map<number, number>();
+
+  constructor(cluster: LargeCluster) {
+    this.#cluster = cluster;
+    this.#cpuUsBefore = new Map(cluster.members.map(({ pid }) => [pid, processFigures(pid).cpuUs]));
+  }
+
+  get cpuSeconds(): number {
+    return [...this.#cpuUs].reduce((sum, [pid, us]) => sum + us - (this.#cpuUsBefore.get(pid) ?? 0), 0) / 1e6;
+  }
+
+  sample(): void {
+    for (const pid of [...this.#cluster.members.map((member) => member.pid), ...this.tools]) {
+      const { cpuUs, ownBytes } = processFigures(pid);
+      if (cpuUs > 0) this.#cpuUs.set(pid, cpuUs);
+      this.peakBytes = Math.max(this.peakBytes, ownBytes);
+    }
+  }
+}
+
+/** Sends a put every few milliseconds, without waiting for the one before, so that a stall counts for every put that it delays. */
+class Puts {
+  readonly #cluster: LargeCluster;
+  readonly #term: number;
+  readonly #latencies = new LatencyHistogram();
+  readonly #timer = setInterval(() => void this.#put(), putIntervalMs);
+  #pending = 0;
+  #failed = 0;
+
+  static async begin(cluster: LargeCluster): Promise<Puts> {
+    return new Puts(cluster, (await cluster.status()).raftTerm);
+  }
+
+  private constructor(cluster: LargeCluster, term: number) {
+    this.#cluster = cluster;
+    this.#term = term;
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  /** Returns the p99, the maximum, and the number of leader changes. */
+  async end(): Promise<string[]> {
+    this.stop();
+    while (this.#pending > 0) await sleep(putIntervalMs);
+    if (this.#failed > 0) console.log(`${this.#failed} puts failed during the next operation`);
+    const terms = (await this.#cluster.status()).raftTerm - this.#term;
+    return [...[0.99, 1].map((share) => `${this.#latencies.percentileMs(share).toFixed(0)} ms`), `+${terms}`];
+  }
+
+  async #put(): Promise<void> {
+    const startedMs = performance.now();
+    this.#pending++;
+    await this.#cluster.request("KV/Put", PutRequest, probe).catch(() => this.#failed++);
+    this.#pending--;
+    this.#latencies.record(performance.now() - startedMs);
+  }
+}

@@ -1,0 +1,187 @@
+/** The operations of the large-store benchmark, in an order that never has more than one extra copy of the data on disk. */
+import { spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { statSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest } from "@etcd-ts/proto";
+import { encodePod } from "@etcd-ts/test";
+import { LatencyHistogram } from "../latency-histogram.ts";
+import { type ClusterOptions, call, type LargeCluster, storeBytesIn } from "./large-cluster.ts";
+import { type Operation, observe } from "./observer.ts";
+
+const writers = 256;
+const pages = { keys: 500, countMax: 200, msMax: 5000 } as const;
+const distinctPods = 2000;
+/** A prime, so that multiples of it visit all keys in scattered order. */
+const stride = 7_368_787;
+/** Shares of the keys that are rewritten before the compaction, and deleted at the end. */
+const shares = { updated: 0.1, deleted: 0.6 } as const;
+/** etcd refuses a new member until the others have been connected for five seconds. */
+const settleMs = 5500;
+
+/** The data to store. */
+export interface Data {
+  readonly keys: number;
+  /** Returns the value of a key. */
+  valueOf(n: number): Uint8Array;
+}
+
+/** Everything that an operation works on. */
+export interface Run extends ClusterOptions {
+  readonly cluster: LargeCluster;
+  readonly data: Data;
+}
+
+/** Returns a source of pods, or of random values of one size. */
+export function valuesOf(kind: "pods" | number): Data["valueOf"] {
+  if (kind === "pods") {
+    const pods = Array.from({ length: distinctPods }, (_, n) => encodePod(n * 7));
+    return (n) => pods[n % distinctPods]!;
+  }
+  const noise = randomBytes(kind + 65_536);
+  return (n) => noise.subarray(n % 65_536, (n % 65_536) + kind);
+}
+
+/** The operations by name. `fill` comes first, and `restore` needs the file of `save`. */
+export const operations: Readonly<Record<string, (run: Run) => Promise<void>>> = {
+  fill: (run) =>
+    observe(run.cluster, {
+      name: "fill",
+      hasPuts: false,
+      run: async () => `${await putKeys(run, run.data.keys)}, ${await sizeOf(run)}`,
+    }),
+  page: (run) => observe(run.cluster, { name: "page", hasPuts: true, run: () => readPages(run) }),
+  hash: ({ cluster }) =>
+    observe(
+      cluster,
+      silent("hash", () => call(cluster.client, "Maintenance/HashKV")),
+    ),
+  async restart({ cluster }) {
+    await cluster.stop();
+    await observe(cluster, { ...silent("restart", () => cluster.restart()), hasPuts: false });
+  },
+  async add({ cluster, members }) {
+    if (members > 1) await sleep(settleMs);
+    const added: (() => Promise<void>)[] = [];
+    await observe(
+      cluster,
+      silent("add member", async () => added.push(await cluster.addLearner())),
+    );
+    await added[0]!();
+  },
+  async compact(run) {
+    await putKeys(run, Math.ceil(run.data.keys * shares.updated));
+    await observe(
+      run.cluster,
+      silent("compact", () => compact(run)),
+    );
+  },
+  defrag: (run) =>
+    observe(run.cluster, {
+      name: "defragment",
+      hasPuts: true,
+      run: () => call(run.cluster.client, "Maintenance/Defragment").then(() => sizeOf(run)),
+    }),
+  save: (run) =>
+    observe(run.cluster, {
+      name: "snapshot save",
+      hasPuts: true,
+      async run(watch) {
+        const args = ["--endpoints", run.cluster.members[0]!.endpoint, "snapshot", "save", snapshotOf(run)];
+        await runTool(join(dirname(run.binary), "etcdctl"), { args, watch });
+        return `snapshot ${megabytes(statSync(snapshotOf(run)).size)}`;
+      },
+    }),
+  async delete(run) {
+    const range = { key: keyOf(0), rangeEnd: keyOf(Math.floor(run.data.keys * shares.deleted)) };
+    // Either server may time out on the request, and still applies it.
+    const request = () =>
+      run.cluster.request("KV/DeleteRange", DeleteRangeRequest, range).then(() => undefined, String);
+    await observe(run.cluster, { name: "delete 60 %", hasPuts: true, run: request });
+    await observe(
+      run.cluster,
+      silent("compact them", () => compact(run)),
+    );
+  },
+  async restore(run) {
+    await run.cluster.stop();
+    for (const { dataDir } of run.cluster.members.splice(0)) await rm(dataDir, { recursive: true });
+    const dataDir = join(run.root, "restored");
+    const args = ["snapshot", "restore", snapshotOf(run), "--data-dir", dataDir];
+    await observe(run.cluster, {
+      name: "restore",
+      hasPuts: false,
+      async run(watch) {
+        await runTool(join(dirname(run.binary), "etcdutl"), { args, watch });
+        return `file ${megabytes(await storeBytesIn(dataDir))}`;
+      },
+    });
+  },
+};
+
+function silent(name: string, run: () => Promise<unknown>): Operation {
+  return { name, hasPuts: true, run: () => run().then(() => undefined) };
+}
+
+function keyOf(n: number): Uint8Array {
+  return Buffer.from(`/registry/pods/default/pod-${String(n).padStart(10, "0")}`);
+}
+
+function snapshotOf({ root }: Run): string {
+  return join(root, "snapshot.db");
+}
+
+function megabytes(bytes: number): string {
+  return `${(bytes / 1e6).toFixed(0)} MB`;
+}
+
+async function sizeOf({ cluster }: Run): Promise<string> {
+  return `dbSize ${megabytes((await cluster.status()).dbSize)}`;
+}
+
+async function putKeys({ cluster, data }: Run, count: number): Promise<string> {
+  const latencies = new LatencyHistogram();
+  let next = 0;
+  const write = async () => {
+    while (next < count) {
+      const n = (next++ * stride) % data.keys;
+      const startedMs = performance.now();
+      await cluster.request("KV/Put", PutRequest, { key: keyOf(n), value: data.valueOf(n) });
+      latencies.record(performance.now() - startedMs);
+    }
+  };
+  await Promise.all(Array.from({ length: writers }, write));
+  return `p99 ${latencies.percentileMs(0.99).toFixed(0)} ms with ${writers} clients`;
+}
+
+async function readPages({ cluster, data }: Run): Promise<string> {
+  const latencies = new LatencyHistogram();
+  const endMs = performance.now() + pages.msMax;
+  while (latencies.count < pages.countMax && performance.now() < endMs) {
+    const key = keyOf((latencies.count * stride) % Math.max(1, data.keys - pages.keys));
+    const startedMs = performance.now();
+    await cluster.request("KV/Range", RangeRequest, { key, rangeEnd: keyOf(data.keys), limit: pages.keys });
+    latencies.record(performance.now() - startedMs);
+  }
+  const [p50, p99] = [0.5, 0.99].map((share) => latencies.percentileMs(share).toFixed(1));
+  return `${latencies.count} pages of ${pages.keys} keys: p50 ${p50} ms, p99 ${p99} ms`;
+}
+
+async function compact({ cluster }: Run): Promise<void> {
+  const { revision } = (await cluster.status()).header!;
+  await cluster.request("KV/Compact", CompactionRequest, { revision, physical: true });
+}
+
+async function runTool(path: string, { args, watch }: { args: string[]; watch(pid: number): void }): Promise<void> {
+  const tool = spawn(path, args, { stdio: ["ignore", "ignore", "pipe"] });
+  let errors = "";
+  tool.stderr.on("data", (chunk: Buffer) => {
+    errors = (errors + chunk.toString()).slice(-4096);
+  });
+  watch(tool.pid ?? 0);
+  const [code] = await once(tool, "close");
+  if (code !== 0) throw new Error(`${path} exited with ${code}: ${errors}`);
+}
