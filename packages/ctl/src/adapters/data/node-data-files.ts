@@ -1,7 +1,6 @@
 /**
  * Data files on this machine's disk. A folder of its own, so that `etcdctl` does not carry the server's storage along.
  */
-import { createHash } from "node:crypto";
 import { open, stat } from "node:fs/promises";
 import { join } from "node:path";
 import {
@@ -12,38 +11,24 @@ import {
   restoreDirectory,
 } from "@etcd-ts/server/node";
 import type { DataFile, DataFiles } from "../../ports/index.ts";
+import { hashFile } from "./hash-file.ts";
 
-const pieceBytes = 1024 * 1024;
+const descriptors = new WeakMap<DataFile, number>();
 
 /** Gives access to data files of this machine. */
 export const nodeDataFiles: DataFiles = {
   async open(path) {
     const handle = await open(path, "r");
-    return {
+    const file: DataFile = {
       sizeBytes: async () => (await handle.stat()).size,
       read: async (into, position) => (await handle.read(into, 0, into.length, position)).bytesRead,
       close: () => handle.close(),
     };
+    descriptors.set(file, handle.fd);
+    return file;
   },
 
-  async sha256(file: DataFile, sizeBytes: number) {
-    const hash = createHash("sha256");
-    // One piece is read while the other is hashed.
-    let [piece, other] = [new Uint8Array(pieceBytes), new Uint8Array(pieceBytes)];
-    const read = (into: Uint8Array, at: number) =>
-      file.read(into.subarray(0, Math.min(pieceBytes, sizeBytes - at)), at);
-    let reading = read(piece, 0);
-    for (let at = 0; at < sizeBytes; ) {
-      const size = await reading;
-      if (size === 0) break;
-      at += size;
-      reading = read(other, at);
-      hash.update(piece.subarray(0, size));
-      [piece, other] = [other, piece];
-    }
-    await reading;
-    return hash.digest();
-  },
+  sha256: (file, sizeBytes) => hashFile(descriptors.get(file)!, sizeBytes),
 
   async restore(file, restoring) {
     await restoreDirectory(file, restoring);

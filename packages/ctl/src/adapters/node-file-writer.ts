@@ -1,0 +1,50 @@
+/**
+ * Writes a new file in large pieces, and syncs as it goes. One fsync at the end of a large backup would keep the disk busy for seconds,
+ * and delay every write of a member on the same disk.
+ */
+import { open, rm, stat } from "node:fs/promises";
+import type { FileWriter } from "../ports/index.ts";
+
+const ownerOnly = 0o600;
+const pieceBytes = 1024 * 1024;
+const syncBytes = 16 * 1024 * 1024;
+
+/** Creates or replaces a file that only its owner can read. A failed write or sync rejects a later `write`, or `finish`. */
+export async function createFileWriter(path: string): Promise<FileWriter> {
+  // A new inode: a second writer of the same path must not truncate the first one's file.
+  await rm(path, { force: true });
+  const file = await open(path, "wx", ownerOnly);
+  const piece = new Uint8Array(pieceBytes);
+  let [used, unsyncedBytes] = [0, 0];
+  let syncing = Promise.resolve();
+  const flush = async () => {
+    for (let at = 0; at < used; ) at += (await file.write(piece, at, used - at)).bytesWritten;
+    unsyncedBytes += used;
+    used = 0;
+    if (unsyncedBytes < syncBytes) return;
+    unsyncedBytes = 0;
+    await syncing;
+    syncing = file.datasync();
+    syncing.catch(() => {});
+  };
+  return {
+    async write(bytes) {
+      for (let at = 0; at < bytes.length; ) {
+        const part = bytes.subarray(at, at + pieceBytes - used);
+        piece.set(part, used);
+        used += part.length;
+        at += part.length;
+        if (used === pieceBytes) await flush();
+      }
+    },
+    async finish() {
+      await flush();
+      await syncing;
+      await file.sync();
+      const [written, named] = await Promise.all([file.stat(), stat(path).catch(() => undefined)]);
+      if (written.ino !== named?.ino) throw new Error(`${path} was replaced by another process`);
+      await file.close();
+    },
+    close: () => file.close(),
+  };
+}
