@@ -1,15 +1,14 @@
-/** The examples of docs/command-line.md: each command prints what the page says, with `…` for what differs between two runs. */
+/** The examples of docs/command-line.md and docs/quotas.md: each command prints what the page says, with `…` for what differs between two runs. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { ServerProcess } from "../harness/index.ts";
 import { freshDirectory } from "./etcd-process.ts";
 
-const page = new URL("../../../docs/command-line.md", import.meta.url);
 const etcdctl = fileURLToPath(new URL("../../../bin/etcdctl", import.meta.url));
 /** Printed between two commands, so that one shell can run them all. */
 const mark = "--- next ---";
@@ -41,11 +40,15 @@ function patternOf(shown: string): RegExp {
   return new RegExp(`^${parts.join("[^\\n]*")}$`);
 }
 
-test("the commands of the page print what it shows", async (t) => {
+for (const name of ["command-line.md", "quotas.md"])
+  test(`the commands of ${name} print what it shows`, (t) => checkPage(t, name));
+
+async function checkPage(t: TestContext, name: string): Promise<void> {
+  const page = new URL(`../../../docs/${name}`, import.meta.url);
   const server = await ServerProcess.start({ binary: fileURLToPath(new URL("../../../bin/etcd", import.meta.url)) });
   t.after(() => server.stop());
   const examples = examplesOf(readFileSync(page, "utf8"));
-  assert.ok(examples.length > 15, `${examples.length} examples`);
+  assert.ok(examples.length > 10, `${examples.length} examples`);
   const env = {
     ...process.env,
     PATH: `${dirname(etcdctl)}:${process.env["PATH"]}`,
@@ -62,4 +65,4 @@ test("the commands of the page print what it shows", async (t) => {
   await once(shell, "close");
   const answers = printed.split(`${mark}\n`);
   for (const [at, { command, shown }] of examples.entries()) assert.match(answers[at] ?? "", patternOf(shown), command);
-});
+}

@@ -1,2 +1,2 @@
-export { EtcdProcess, endAll, freshDirectory } from "./etcd-process.ts";
+export { EtcdProcess, endAll, freshDirectory, runProgram } from "./etcd-process.ts";
 export { makeCa, makeCert } from "./make-certificates.ts";

@@ -41,7 +41,8 @@ export class QuotaFence {
     if (this.#parts.member.quotas.isEmpty) return messages;
     const fenced = messages.find(({ from }) => this.#lacksQuotas(from));
     if (fenced === undefined) return messages;
-    this.#warn(fenced.from);
+    // A peer whose release is not known yet is identified as soon as it has a stream.
+    if (this.#parts.network.releaseOf(fenced.from) !== undefined) this.#warn(fenced.from);
     return messages.filter(({ from }) => !this.#lacksQuotas(from));
   }
 
@@ -58,8 +59,7 @@ export class QuotaFence {
   }
 
   #lacksQuotas(id: bigint): boolean {
-    const release = this.#parts.network.releaseOf(id);
-    return release !== undefined && release.extensions?.includes("quota") !== true;
+    return this.#parts.network.releaseOf(id)?.extensions?.includes("quota") !== true;
   }
 
   #warn(id: bigint): void {

@@ -1,0 +1,133 @@
+/** Usage, quotas and rate limits on real members, through `etcdctl`, the client library and HTTP. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { EtcdClient, services } from "@etcd-ts/client";
+import { runInProcess } from "@etcd-ts/ctl/testing";
+import { WatchCreateRequest, type WatchRequest } from "@etcd-ts/proto";
+import { type ClusterMember, eventually, ProcessCluster, ServerProcess } from "../harness/index.ts";
+import { freshDirectory, runProgram } from "../process/index.ts";
+
+const bin = (name: string): string => fileURLToPath(new URL(`../../../bin/${name}`, import.meta.url));
+const etcdutl = (...args: string[]) => runProgram(process.execPath, [bin("etcdutl"), ...args]);
+const endpointOf = ({ process }: ClusterMember): string => process!.endpoint;
+
+/** Runs a command line, and returns its output followed by its errors. */
+async function etcdctl(endpoint: string, line: string): Promise<string> {
+  const args = ["--endpoints", endpoint, "--command-timeout", "20s", ...line.split(" ")];
+  const { stdout, stderr } = await runInProcess({ args });
+  return new TextDecoder().decode(stdout) + stderr;
+}
+
+test("top sums all members; Go etcd is kept out while a quota exists, catches up afterwards, and prevents new ones", async (t) => {
+  const cluster = new ProcessCluster();
+  t.after(() => cluster.stop());
+  for (const name of ["m1", "m2"]) await cluster.plan(name);
+  // The Go etcd on PATH may be as old as 3.4.
+  const flags = ["--compat", "3.4", "--log-level", "warn"];
+  await Promise.all(cluster.members.map((member) => cluster.run(member, "new", { flags })));
+  const [first, second] = cluster.members.map(endpointOf) as [string, string];
+  assert.match(await etcdctl(first, "quota set a --max-keys 1"), /MAX KEYS/);
+  assert.equal(await etcdctl(second, "put a1 x"), "OK\n");
+  assert.match(await etcdctl(second, "put a2 x"), /quota exceeded: prefix "a" uses 1 of 1 keys/);
+  using watcher = new EtcdClient({ endpoints: second });
+  const stream = watcher.stream(services.Watch.Watch);
+  void stream.send({ createRequest: watchOf("a") });
+  await stream.next();
+  // One watch at each member: that of `top` and the one above.
+  await eventually("top shows both watches", async () =>
+    /address │ 127\.0\.0\.1 │.* 2 │/.test(await etcdctl(first, "top --once")) ? true : undefined,
+  );
+
+  const go = await cluster.plan("go");
+  await eventually("the learner is added", async () =>
+    /added/.test(await etcdctl(first, `member add go --learner --peer-urls ${go.peerUrl}`)) ? true : undefined,
+  );
+  assert.match(await etcdctl(first, "quota set b --max-keys 1"), /not capable: member \w+ has not connected yet/);
+  await cluster.spawn(go, "existing", { binary: "etcd" });
+  const leader = (await cluster.leader()).process!;
+  await eventually("the leader ignores it", async () => leader.output.includes("cannot enforce quotas") || undefined);
+  assert.match(await etcdctl(leader.endpoint, "rate-limit set x --reads 1"), /not capable: member .* runs Go etcd 3\./);
+  assert.equal(await etcdctl(first, "quota delete a"), "Quota of a deleted\n");
+  const keys = await eventually("it catches up", async () => {
+    const found = await etcdctl(endpointOf(go), "get a --prefix --consistency s --command-timeout 1s");
+    return found.startsWith("a1") ? found : undefined;
+  });
+  assert.equal(keys, "a1\nx\n");
+});
+
+test("rules need root, apply on every API, survive a crash and a restore, and are listed by export", async (t) => {
+  const folder = freshDirectory(t);
+  const start = async (name: string) => {
+    const flags = ["--enable-v2", "--bcrypt-cost", "4"];
+    const started = await ServerProcess.start({ binary: bin("etcd"), dataDir: join(folder, name), flags });
+    t.after(() => started.stop());
+    return started;
+  };
+  let server = await start("first");
+  const as = (user: string, line: string) => etcdctl(server.endpoint, `--user ${user}:pw ${line}`);
+  const setUp = ["user add root:pw", "user add alice:pw", "role add a", "role grant-permission a readwrite a --prefix"];
+  for (const line of [...setUp, "user grant-role root root", "user grant-role alice a", "auth enable"])
+    assert.doesNotMatch(await etcdctl(server.endpoint, line), /Error/);
+  for (const line of ["quota set a --max-keys 9", "quota list", "rate-limit delete default", "usage"])
+    assert.equal(await as("alice", line), "Error: etcdserver: permission denied\n");
+  assert.match(await as("alice", "usage a"), /total of a/);
+
+  await as("root", "quota set a --max-bytes 2KiB");
+  await as("root", "rate-limit set default --read-bytes 1 --watches 1");
+  await as("root", `put a ${"x".repeat(2000)}`);
+  await checkLimits(server.endpoint);
+  for (let read = 0; read < 2; read++) assert.match(await as("root", "get a"), /^a\nx/);
+  await as("root", "rate-limit set user:root --read-bytes 1");
+  const readV2 = () =>
+    fetch(`http://${server.endpoint}/v2/keys/`, { headers: { authorization: `Basic ${btoa("root:pw")}` } });
+  assert.equal((await readV2()).status, 200);
+  const rejected = await readV2();
+  assert.ok(Number(rejected.headers.get("retry-after")) > 1);
+  assert.match(`${rejected.status} ${await rejected.text()}`, /^429 \{"errorCode":300,"message":".*user:root.* allows/);
+
+  const rules = async () => (await as("root", "quota list -w json")) + (await as("root", "rate-limit list -w json"));
+  const before = await rules();
+  assert.match(before, /"used_bytes":2001.*\n.*"default".*"user:root"/);
+  await server.kill("SIGKILL");
+  server = await start("first");
+  assert.equal(await rules(), before);
+  const [file, restored] = [join(folder, "saved.db"), join(folder, "second")];
+  await as("root", `snapshot save ${file}`);
+  assert.equal((await etcdutl("snapshot", "restore", file, "--data-dir", restored)).code, 0);
+  server = await start("second");
+  assert.equal(await rules(), before);
+  assert.match(await as("root", `put ab ${"x".repeat(50)}`), /uses 2001 of 2048 bytes, and the request adds 52/);
+  await server.stop();
+  const { stderr } = await etcdutl("export", "--data-dir", restored);
+  assert.match(
+    stderr,
+    /dropped the quota of prefix "a"\ndropped the rate limit "default"\ndropped the rate limit "user:root"/,
+  );
+});
+
+function watchOf(key: string): WatchCreateRequest {
+  return WatchCreateRequest.create({ key: new TextEncoder().encode(key) });
+}
+
+/** Uses up alice's read bytes and watches, and checks that gRPC and JSON share her budget. */
+async function checkLimits(endpoint: string): Promise<void> {
+  using alice = new EtcdClient({ endpoints: endpoint, auth: { username: "alice", password: "pw" } });
+  await alice.get("a");
+  await assert.rejects(alice.get("a"), { code: "resourceExhausted", message: /"default" allows 1 read bytes/ });
+  const { token } = await alice.call(services.Auth.Authenticate, { name: "alice", password: "pw" });
+  const request = { method: "POST", headers: { authorization: token }, body: '{"key":"YQ=="}' };
+  const { status, headers } = await fetch(`http://${endpoint}/v3/kv/range`, request);
+  assert.deepEqual([status, Number(headers.get("retry-after")) > 1_000], [429, true]);
+
+  const stream = alice.stream(services.Watch.Watch);
+  const reasonOf = async (asked: Partial<WatchRequest>) => {
+    void stream.send(asked);
+    return (await stream.next()).value?.cancelReason;
+  };
+  assert.equal(await reasonOf({ createRequest: watchOf("a") }), "");
+  assert.match((await reasonOf({ createRequest: watchOf("a") })) ?? "", /ResourceExhausted.* allows 1 open watches/);
+  await reasonOf({ cancelRequest: { watchId: 0 } });
+  assert.equal(await reasonOf({ createRequest: watchOf("a") }), "");
+}
