@@ -14,7 +14,7 @@ import { connectWire } from "../wire-client.ts";
 
 const { KV, Quota } = services;
 const ruleCount = 1_000;
-const unreached = 10 ** 12;
+const unreached = 2 * 10 ** 9;
 const encoder = new TextEncoder();
 const prefixOf = (number: number) => `/registry/tenants/tenant-${String(number % ruleCount).padStart(4, "0")}/`;
 const keyOf = (number: number) => encoder.encode(`${prefixOf(number)}key-${number}`);
@@ -106,7 +106,7 @@ async function measureUsage(binary: string, { keys, valueBytes }: { keys: number
       "nothing, for 1 s": () => new Promise((resolve) => setTimeout(resolve, 1_000)),
       "usage --depth 3": () => client.call(Quota.Usage, { depth: 3 }),
       "usage with very many directories": () => client.call(Quota.Usage, { depth: 64, separator: encoder.encode("0") }),
-      "quota set on all keys": () => client.call(Quota.QuotaSet, { maxBytes: unreached }),
+      "quota set on all keys": () => client.call(Quota.QuotaSet, { maxKeys: unreached }),
     };
     console.log(`\n${keys} keys with values of ${valueBytes} bytes\n`);
     console.log("| operation | ms | puts meanwhile | slowest put, ms |\n| --- | --- | --- | --- |");

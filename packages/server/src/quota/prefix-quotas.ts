@@ -8,8 +8,9 @@
 import { type EtcdError, etcdError, type PutRequest, type quotapb, type RequestOp } from "@etcd-ts/proto";
 import { compareBytes } from "../lib/bytes.ts";
 import { keyString } from "../lib/key-string.ts";
-import { hasPrefix, prefixRange, quoteKey } from "../lib/prefix.ts";
+import { prefixRange, quoteKey } from "../lib/prefix.ts";
 import { IntervalSet, intervalOf, type KeyInterval, type MvccStore } from "../mvcc/index.ts";
+import { PrefixTable } from "./prefix-table.ts";
 
 /** The part of the store that quotas read and observe. */
 export type CountedStore = Pick<MvccStore, "countKeys" | "countBytes" | "newest" | "onResize">;
@@ -32,7 +33,8 @@ export class PrefixQuotas {
   readonly #store: CountedStore;
   /** Sorted by prefix. */
   #quotas: Quota[] = [];
-  #areLinked = true;
+  /** Built at the first lookup after a change. */
+  #table: PrefixTable | undefined;
   /** The last lookup: a put is looked up twice, for its check and for its change. */
   #lastKey: Uint8Array | undefined;
   #lastFound: Quota | undefined;
@@ -134,28 +136,26 @@ export class PrefixQuotas {
   };
 
   #changed(): void {
-    this.#areLinked = false;
+    this.#table = undefined;
     this.#lastKey = undefined;
     this.#store.onResize = this.#quotas.length > 0 ? this.#resized : undefined;
   }
 
-  /** Returns the quota with the longest prefix of a key: the last one that sorts at or before the key, or an ancestor of that. */
+  /** Returns the quota with the longest prefix of a key. */
   #innermost(key: Uint8Array): Quota | undefined {
     if (key === this.#lastKey) return this.#lastFound;
-    if (!this.#areLinked) this.#link();
-    const at = this.#lastAtMost(key);
+    this.#table ??= this.#link();
+    const at = this.#table.longestOf(key);
     this.#lastKey = key;
-    this.#lastFound = at < 0 ? undefined : enclosing(key, this.#quotas[at]);
+    this.#lastFound = at < 0 ? undefined : this.#quotas[at];
     return this.#lastFound;
   }
 
-  #link(): void {
-    let previous: Quota | undefined;
-    for (const quota of this.#quotas) {
-      quota.parent = enclosing(quota.prefix, previous);
-      previous = quota;
-    }
-    this.#areLinked = true;
+  /** Builds the table, and links each quota to its parent. */
+  #link(): PrefixTable {
+    const table = new PrefixTable(this.#quotas.map(({ prefix }) => prefix));
+    for (const [at, quota] of this.#quotas.entries()) quota.parent = this.#quotas[table.parentOf(at)];
+    return table;
   }
 
   #indexOf(prefix: Uint8Array): number {
@@ -179,13 +179,6 @@ export class PrefixQuotas {
 
 function withoutParent({ prefix, maxBytes, maxKeys, usedBytes, usedKeys }: Quota): quotapb.PrefixQuota {
   return { prefix, maxBytes, maxKeys, usedBytes, usedKeys };
-}
-
-/** Returns the first of a quota and its ancestors that covers a key. */
-function enclosing(key: Uint8Array, from: Quota | undefined): Quota | undefined {
-  let quota = from;
-  while (quota !== undefined && !hasPrefix(key, quota.prefix)) quota = quota.parent;
-  return quota;
 }
 
 /** Returns everything that the operations delete, and the puts that no later operation deletes or overwrites. */

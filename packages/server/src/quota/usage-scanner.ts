@@ -33,7 +33,7 @@ export interface UsageReport {
 }
 
 /** A slice ends after this time, which is checked every `batchKeys` keys, or after `sliceBatchesMax` checks. */
-const sliceMs = 3;
+const sliceMs = 2;
 const batchKeys = 512;
 const sliceBatchesMax = 64;
 

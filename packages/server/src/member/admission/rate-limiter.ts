@@ -49,11 +49,16 @@ class Budget {
 
   refill(nowMs: number): void {
     const { writes, reads, readBytes } = this.limit;
-    const seconds = (nowMs - this.#refilledMs) / 1000;
+    const seconds = Math.max(0, nowMs - this.#refilledMs) / 1000;
     this.#refilledMs = nowMs;
     this.writes = Math.min(writes, this.writes + writes * seconds);
     this.reads = Math.min(reads, this.reads + reads * seconds);
     this.readBytes = Math.min(readBytes, this.readBytes + readBytes * seconds);
+  }
+
+  take(isWrite: boolean): void {
+    if (isWrite) this.writes--;
+    else this.reads--;
   }
 
   /** Returns the rate that has no token for a request, if any. */
@@ -107,12 +112,13 @@ export class RateLimiter {
     const matches = this.#limitsOf(client);
     if (matches.length === 0) return undefined;
     const nowMs = this.#parts.clock.nowMs();
-    const budgets = matches.map((match) => this.#budgetOf(match, nowMs));
-    for (const budget of budgets) {
+    for (const match of matches) {
+      const budget = this.#budgetOf(match);
+      budget.refill(nowMs);
       const rate = budget.exhaustedFor(kind === "write");
       if (rate !== undefined) return this.#refusal(budget, rate);
     }
-    for (const budget of budgets) budget[kind === "write" ? "writes" : "reads"]--;
+    for (const match of matches) this.#budgetOf(match).take(kind === "write");
     return undefined;
   };
 
@@ -121,8 +127,12 @@ export class RateLimiter {
     if (this.#parts.rules.rateLimits.size === 0 || code === grpcCodes.resourceExhausted) return;
     const isCharged = request.kind === "read" || (request.kind === "write" && responseBytes >= writeResponseBytesMin);
     if (!isCharged || request.isNested) return;
-    for (const match of this.#limitsOf(request.client))
-      if (match.limit.readBytes > 0) this.#budgetOf(match, this.#parts.clock.nowMs()).readBytes -= responseBytes;
+    for (const match of this.#limitsOf(request.client)) {
+      if (match.limit.readBytes === 0) continue;
+      const budget = this.#budgetOf(match);
+      budget.refill(this.#parts.clock.nowMs());
+      budget.readBytes -= responseBytes;
+    }
   };
 
   /** Returns the refusal for a client that may not open one more watch. */
@@ -165,15 +175,14 @@ export class RateLimiter {
     return matches;
   }
 
-  #budgetOf({ key, limit }: Match, nowMs: number): Budget {
+  #budgetOf({ key, limit }: Match): Budget {
     let budget = this.#recent.get(key);
     if (budget?.limit !== limit) {
       const older = this.#older.get(key);
-      budget = older?.limit === limit ? older : new Budget(limit, nowMs);
+      budget = older?.limit === limit ? older : new Budget(limit, this.#parts.clock.nowMs());
       if (this.#recent.size >= budgetsMax / 2) [this.#older, this.#recent] = [this.#recent, new Map<string, Budget>()];
       this.#recent.set(key, budget);
     }
-    budget.refill(nowMs);
     return budget;
   }
 

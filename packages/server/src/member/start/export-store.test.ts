@@ -13,6 +13,7 @@ import { type ExportedStore, type ExportOptions, exportStore } from "./export-st
 import { restoreMember } from "./restore-member.ts";
 
 const options: ExportOptions = { dataDir: "m1.etcd", walDir: undefined, dropsV2: false };
+const dropped = { quotas: [], rateLimits: [] };
 const database = "m1.etcd/member/snap/db";
 const of34 = { version: "3.4.23", snapshotCount: 5, snapshotCatchupEntries: 1 };
 
@@ -65,7 +66,7 @@ async function leave(started: Partial<MemberOptions>, { isKilled = false } = {})
 for (const isKilled of [false, true]) {
   test(`a member that was ${isKilled ? "killed" : "stopped"} leaves all that it held, without its live store`, async () => {
     const { host, state } = await leave(of34, { isKilled });
-    assert.deepEqual(await exported(host), { path: database, clusterVersion: "3.4.0" });
+    assert.deepEqual(await exported(host), { path: database, clusterVersion: "3.4.0", dropped });
     host.store = new MemoryDisk();
     assert.deepEqual(await stateOf(await host.start(of34)), state);
   });
@@ -134,7 +135,7 @@ test("a store that the log has left behind is refused", async () => {
 test("a log that is elsewhere is asked for", async () => {
   const { host } = await leave({ ...of34, walDir: "/fast/wal" });
   await assert.rejects(exported(host), /whose WAL is not in m1\.etcd\/member\/wal: set --wal-dir to its location/);
-  assert.deepEqual(await exported(host, { walDir: "/fast/wal" }), { path: database, clusterVersion: "3.4.0" });
+  assert.deepEqual(await exported(host, { walDir: "/fast/wal" }), { path: database, clusterVersion: "3.4.0", dropped });
 });
 
 test("a directory that was restored can be exported before its first start", async () => {

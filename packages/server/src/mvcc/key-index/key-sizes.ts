@@ -1,6 +1,7 @@
 /** Reads the sizes that the key index holds, without touching any record. The size of a version is the length of its key and value. */
 import type { KeyInterval } from "../key-interval.ts";
 import type { KeyIndex } from "./key-index.ts";
+import type { Leaf } from "./leaf.ts";
 
 /**
  * Called for each key, whose bytes are valid only during the call. `liveBytes` is 0 for a deleted key. `historyBytes` covers its
@@ -29,16 +30,22 @@ export function scanSizes(
   return from;
 }
 
-/** Returns the total size of the live keys of an interval, in about a millisecond per 200,000 keys. */
+/** Returns the total size of the live keys of an interval. */
 export function liveBytesIn(index: KeyIndex, interval: KeyInterval): number {
   let bytes = 0;
   for (let from: Uint8Array | undefined = interval.start; from !== undefined; ) {
     const { leaf, first, end, next } = index.runAt({ start: from, end: interval.end });
-    for (let position = first; position < end; position++) {
-      const slot = leaf.order[position]!;
-      if (!leaf.isDead(slot)) bytes += leaf.sizes[slot]!;
-    }
+    bytes += liveBytesOf(leaf, first, end);
     from = next;
   }
+  return bytes;
+}
+
+function liveBytesOf(leaf: Leaf, first: number, end: number): number {
+  const { sizes, order, count } = leaf;
+  let bytes = 0;
+  // The usual case, a whole leaf without tombstones, reads nothing but its sizes.
+  if (end - first === count && leaf.live === count) for (let slot = 0; slot < count; slot++) bytes += sizes[slot]!;
+  else for (let at = first; at < end; at++) if (!leaf.isDead(order[at]!)) bytes += sizes[order[at]!]!;
   return bytes;
 }
