@@ -62,9 +62,27 @@ export async function add(
     "yarn 1": { YARN_REGISTRY: registry, YARN_CACHE_FOLDER: cache },
     "yarn 4": { YARN_NPM_REGISTRY_SERVER: registry, YARN_GLOBAL_FOLDER: cache, YARN_NODE_LINKER: "node-modules" },
   }[manager];
-  const args =
-    manager === "pnpm"
-      ? [...(isGit ? [`--allow-build=${name}`] : []), source]
-      : [`${name}@${isGit ? "" : "file:"}${source}`];
+  const specifier = isGit ? await approveGit(project, { manager, name, url: source }) : `file:${source}`;
+  const args = [manager === "pnpm" ? specifier : `${name}@${specifier}`];
   await run({ ...project, env: { ...project.env, ...settings } }, [...command, ...args]);
+}
+
+/** Lists the repository in the project's settings, as pnpm and Yarn 4 require of a git dependency. Returns the URL to add. */
+async function approveGit(
+  project: Project,
+  { manager, name, url }: { manager: Manager; name: string; url: string },
+): Promise<string> {
+  if (manager === "pnpm") {
+    const [commit] = (await run(project, ["git", "ls-remote", url.replace("git+", ""), "HEAD"])).split("\t");
+    const settings = `onlyBuiltDependencies:\n  - "${name}@${url}#${commit}"\n`;
+    await writeFile(join(project.folder, "pnpm-workspace.yaml"), settings);
+  }
+  if (manager !== "yarn 4") return url;
+  // Yarn 4 cannot parse a git URL without a host.
+  const withHost = url.replace("file://", "file://localhost");
+  await writeFile(
+    join(project.folder, ".yarnrc.yml"),
+    `approvedGitRepositories:\n  - "${withHost.replace("git+", "")}"\n`,
+  );
+  return withHost;
 }

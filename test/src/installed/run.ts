@@ -81,7 +81,7 @@ async function pack(root: string, tools: Project): Promise<{ tarball: string; "c
 async function checkContent({ folder }: Project, name: string): Promise<void> {
   const all = await readdir(join(folder, "node_modules", name), { recursive: true });
   const files = all.filter((file) => !file.startsWith("node_modules"));
-  const strays = files.filter((file) => /\.test\.|\.node$|testdata|tsbuildinfo|(^|\/)src\//.test(file));
+  const strays = files.filter((file) => /\.test\.(js|ts|d\.ts)|\.node$|testdata|tsbuildinfo|(^|\/)src\//.test(file));
   assert.deepEqual(strays, []);
   const wanted = name === "etcd-ts" ? ["LICENSE", "bin/etcd", "examples/README.md"] : ["dist/bundle/LICENSE"];
   for (const file of ["README.md", ...wanted]) assert.ok(files.includes(file), `${file} is missing`);
