@@ -27,17 +27,17 @@ const directories = ["a/", "a/1/", "a/2/", "b", "b/", "c/"];
 const everything = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
 const recoveryMs = 30_000;
 
-/** What a schedule found, and how much it exercised. */
+/** The violations that a schedule found, and counts of what it exercised. */
 export interface QuotaOutcome {
   readonly complaints: string[];
   accepted: number;
   rejected: number;
-  /** Snapshots that members installed. */
+  /** The number of snapshots that members installed. */
   snapshots: number;
   lives: number;
 }
 
-/** Runs one schedule. */
+/** Runs the schedule of one seed for so many simulated seconds. */
 export function simulateQuotas(seed: number, seconds: number, mutation?: Mutation): Promise<QuotaOutcome> {
   return new QuotaSimulation(seed, mutation).run(seconds * 1000);
 }

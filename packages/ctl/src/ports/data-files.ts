@@ -40,7 +40,7 @@ export interface Exporting extends Directory {
 export interface Exported {
   readonly path: string;
   readonly clusterVersion: string | undefined;
-  /** What Go etcd does not have, and was left out. */
+  /** The quotas and rate limits that were left out, because Go etcd has neither. */
   readonly dropped: {
     readonly quotas: readonly { readonly prefix: Uint8Array }[];
     readonly rateLimits: readonly { readonly name: string }[];

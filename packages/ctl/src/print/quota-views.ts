@@ -76,7 +76,7 @@ export function quotaListView(response: quotapb.QuotaListResponse): View {
   };
 }
 
-/** Shows rate limits. */
+/** Shows rate limits, one row for each name. */
 export function rateLimitListView(response: quotapb.RateLimitListResponse): View {
   const { limits } = response;
   const table = (): Rows => ({

@@ -1,4 +1,4 @@
-/** What `etcdutl export` says about the state that Go etcd cannot keep. */
+/** The output of `etcdutl export` about the state that Go etcd cannot keep. */
 import type { DataFiles } from "../ports/index.ts";
 import { goQuote, textOf } from "../text/index.ts";
 

@@ -31,7 +31,7 @@ export class PrefixQuotas {
   /** Writes that this process has rejected. */
   rejectedCount = 0;
   readonly #store: CountedStore;
-  /** Sorted by prefix. */
+  /** All quotas, in ascending order of their prefixes. */
   #quotas: Quota[] = [];
   /** Built at the first lookup after a change. */
   #table: PrefixTable | undefined;

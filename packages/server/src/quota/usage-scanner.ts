@@ -12,7 +12,7 @@ import { endOfTurn } from "../lib/wait.ts";
 import type { MvccStore } from "../mvcc/index.ts";
 import type { Clock } from "../ports/index.ts";
 
-/** What to report. */
+/** The prefix to scan, and how to group its keys. */
 export interface UsageQuery {
   readonly prefix: Uint8Array;
   /** Levels of directories below the prefix; a directory's figures include its subdirectories. */

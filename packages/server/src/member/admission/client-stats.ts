@@ -32,7 +32,7 @@ export class ClientStats {
     this.#startedMs = clock.nowMs();
   }
 
-  /** A `RequestObserver`. */
+  /** A `RequestObserver`: counts a finished read or write. */
   readonly observe = (request: ClientRequest, { code, responseBytes }: RequestResult): void => {
     const { kind } = request;
     if ((kind !== "write" && kind !== "read") || request.isNested) return;

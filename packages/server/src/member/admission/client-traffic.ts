@@ -7,7 +7,7 @@ import type { Admission } from "./admission.ts";
 import { ClientStats } from "./client-stats.ts";
 import { RateLimiter } from "./rate-limiter.ts";
 
-/** What the APIs need beyond `Admission`: watches outlive their requests, and `top` reads the statistics. */
+/** The operations that the APIs need beyond `Admission`: watches outlive their requests, and `top` reads the statistics. */
 export interface ClientTraffic extends Pick<RateLimiter, "watches" | "refusalOfWatch"> {
   /** Returns the busiest clients of this member, and the time that their counts cover. */
   report(): { windowMs: number; clients: quotapb.ClientActivity[] };

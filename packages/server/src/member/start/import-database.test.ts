@@ -202,6 +202,10 @@ class WastefulBackend extends MemoryBackend {
   override get sizeBytes(): number {
     return 100 * super.sizeBytes;
   }
+
+  override get sizeInUseBytes(): number {
+    return this.sizeBytes;
+  }
 }
 
 test("growth by the import does not count against the quota, also after a restart; growth by writes does", async () => {
