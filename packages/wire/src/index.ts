@@ -43,4 +43,5 @@ export {
   type WireLimits,
   writeHeaders,
 } from "./http2/index.ts";
+export { BufferPool } from "./lib/index.ts";
 export { streamPair } from "./memory/index.ts";

@@ -6,6 +6,7 @@
  * This is the slow path, which copies a message that spans frames. Memory grows with the bytes received, never with the
  * announced length.
  */
+import { connectionBuffers } from "../lib/index.ts";
 
 /** Size of the gRPC message prefix: compressed flag and length. */
 export const prefixSize = 5;
@@ -60,10 +61,13 @@ export class MessageAssembly {
 
   #ensure(sizeBytes: number): void {
     if (sizeBytes <= this.#body.length) return;
-    const doubled = Math.max(sizeBytes, 2 * this.#body.length, initialSizeBytes);
-    const grown = new Uint8Array(Math.min(doubled, this.sizeBytes));
-    grown.set(this.#body.subarray(0, this.#filled));
-    this.#body = grown;
+    const old = this.#body;
+    const wanted = Math.max(sizeBytes, initialSizeBytes);
+    // Only the last array leaves this class, so those before it can be recycled.
+    this.#body = 2 * wanted > this.sizeBytes ? new Uint8Array(this.sizeBytes) : connectionBuffers.take(wanted);
+    if (old.length === 0) return;
+    this.#body.set(old.subarray(0, this.#filled));
+    connectionBuffers.give(old);
   }
 }
 

@@ -11,6 +11,7 @@ import { sendBytes } from "./send-message.ts";
 
 /** Largest message size that the prefix can announce. */
 const announcedSizeMax = 2 ** 32 - 1;
+const noBytes = new Uint8Array(0);
 
 /** Completion callbacks. Exactly one is called, unless the call is ended externally. */
 export interface PieceReplyEnd {
@@ -25,6 +26,8 @@ export class PieceReply implements ReplyPieces {
   readonly #sendDeadline: SendDeadline;
   #missingBytes: number;
   #writableListener: (() => void) | undefined;
+  /** Bytes that were queued at the last `onSent`, plus those written since. */
+  #burstBytes = 0;
   #needsDrain = false;
   #isShut = false;
 
@@ -36,11 +39,11 @@ export class PieceReply implements ReplyPieces {
     this.#sendDeadline = new SendDeadline(stream);
   }
 
-  /** Queues the gRPC prefix after the headers, so that it can share a frame with the first chunk. */
+  /** Sends the gRPC prefix. Call it after the headers. */
   begin(): void {
     const prefix = new Uint8Array(prefixSize);
     putUint32(prefix, 1, this.#missingBytes);
-    this.#stream.connection.scheduler.enqueue(this.#stream, prefix);
+    sendBytes(this.#stream, prefix, { areLent: false });
     if (this.#missingBytes === 0) this.#complete();
   }
 
@@ -52,13 +55,17 @@ export class PieceReply implements ReplyPieces {
     if (this.#isShut) return false;
     assert(bytes.length <= this.#missingBytes, "a reply is longer than announced");
     this.#missingBytes -= bytes.length;
+    this.#burstBytes += bytes.length;
     sendBytes(this.#stream, bytes, { areLent: true });
     if (this.#missingBytes === 0) {
       this.#complete();
       return true;
     }
-    this.#sendDeadline.onQueueChange();
-    const hasRoom = this.#waitingBytes() <= this.#stream.connection.limits.sendHighWaterSize;
+    const { isBlocked, limits, scheduler } = this.#stream.connection;
+    this.#sendDeadline.onQueueChange(isBlocked ? this.#burstBytes - this.#waitingBytes() : 0);
+    // Further pieces would only be copied into the queue. Joining it with nothing brings an `onSent` once the transport has drained.
+    if (isBlocked) scheduler.enqueue(this.#stream, noBytes);
+    const hasRoom = !isBlocked && this.#waitingBytes() <= limits.sendHighWaterSize;
     this.#needsDrain ||= !hasRoom;
     return hasRoom;
   }
@@ -76,6 +83,7 @@ export class PieceReply implements ReplyPieces {
   /** Called after part of the stream's queue has been sent. */
   onSent(): void {
     if (this.#isShut) return;
+    this.#burstBytes = this.#waitingBytes();
     this.#sendDeadline.onQueueChange();
     if (!this.#needsDrain || this.#waitingBytes() * 2 > this.#stream.connection.limits.sendHighWaterSize) return;
     this.#needsDrain = false;

@@ -118,6 +118,7 @@ export class Http2Connection implements ByteListener {
   onDrain(): void {
     if (!this.isBlocked || this.isClosed) return;
     this.isBlocked = false;
+    if (this.transport.bufferedBytes === 0) this.out.reclaim();
     if (this.role.isServer) this.transport.resume();
     this.flush();
   }
@@ -165,6 +166,7 @@ export class Http2Connection implements ByteListener {
     if (out.length === 0 || this.isBlocked || this.isClosed) return;
     this.#ackPing(this.#pong.takeFor(out.length, this.nowMs));
     this.role.onTraffic(0, out.length);
+    if (this.transport.bufferedBytes === 0) out.reclaim();
     const accepted = this.transport.write(out.view());
     if (this.transport.bufferedBytes === 0) out.reuse();
     else out.release();

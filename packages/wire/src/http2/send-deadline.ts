@@ -18,11 +18,14 @@ export class SendDeadline {
     this.#leftMs = stream.connection.limits.sendStallMs;
   }
 
-  /** Updates the deadline. Call it after bytes were queued or sent from the queue. */
-  onQueueChange(): void {
+  /**
+   * Updates the deadline. Call it after bytes were queued or sent from the queue. `blockedBytes` have bypassed the queue and wait in a
+   * blocked transport.
+   */
+  onQueueChange(blockedBytes = 0): void {
     const { clock, limits, guard } = this.#stream.connection;
     const nowMs = clock.nowMs();
-    const queuedBytes = this.#stream.queue === undefined ? 0 : this.#stream.queuedBytes;
+    const queuedBytes = blockedBytes + (this.#stream.queue === undefined ? 0 : this.#stream.queuedBytes);
     if (this.#queuedBytes > 0) {
       const earnedMs = (Math.max(0, this.#queuedBytes - queuedBytes) * 1000) / limits.sendRateMin;
       this.#leftMs = Math.min(limits.sendStallMs, this.#leftMs - (nowMs - this.#sinceMs) + earnedMs);

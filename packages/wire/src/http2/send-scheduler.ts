@@ -9,7 +9,7 @@ import { Flag, FrameType, frameHeaderSize, initialWindowSizeBytes, windowSizeMax
 import type { Http2Stream, StreamConnection } from "./stream.ts";
 
 /** Output is written once it reaches this size, so that the peer can start reading and the buffer does not grow. */
-export const burstSizeBytes = 64 * 1024;
+export const burstSizeBytes = 128 * 1024;
 const worthwhileSizeBytes = 512;
 
 /** Parts of a connection that the scheduler writes through. */

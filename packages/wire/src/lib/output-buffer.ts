@@ -3,7 +3,11 @@
  * responses takes one write. Reserved space must be filled completely. The fields are public because frame writers
  * store into them byte by byte.
  */
+import { connectionBuffers } from "./buffer-pool.ts";
+
 const keptSizeBytes = 256 * 1024;
+/** Most arrays that are remembered for `reclaim`. Further ones are left to the garbage collector. */
+const lentCountMax = 4;
 
 /** Growing array of outgoing bytes; `bytes[0, length)` is filled. */
 export class OutputBuffer {
@@ -12,19 +16,21 @@ export class OutputBuffer {
   /** Number of bytes filled so far. */
   length = 0;
   readonly #initialSizeBytes: number;
-  /** Capacity at the last `release`. A busy buffer regrows to it in one step, while an idle one stays small. */
+  /** Length at the last `release`. A busy buffer regrows to it in one step, while an idle one stays small. */
   #usualSizeBytes = 0;
+  /** Arrays of earlier writes, which the transport may still be reading. */
+  readonly #lent: Uint8Array[] = [];
 
   constructor(initialSizeBytes: number) {
     this.#initialSizeBytes = initialSizeBytes;
-    this.bytes = new Uint8Array(initialSizeBytes);
+    this.bytes = connectionBuffers.take(initialSizeBytes);
   }
 
   /** Reserves `sizeBytes` more bytes and returns their offset. */
   reserve(sizeBytes: number): number {
     const at = this.length;
     const end = at + sizeBytes;
-    if (end > this.bytes.length) this.#grow(end);
+    if (end > this.bytes.length) this.#replace(Math.max(end, this.#usualSizeBytes));
     this.length = end;
     return at;
   }
@@ -36,22 +42,28 @@ export class OutputBuffer {
 
   /** Empties the buffer and reuses its memory. Safe only if the last `view` is no longer referenced. */
   reuse(): void {
-    if (this.bytes.length > keptSizeBytes) this.bytes = new Uint8Array(this.#initialSizeBytes);
     this.length = 0;
+    if (this.bytes.length > keptSizeBytes) this.#replace(this.#initialSizeBytes);
   }
 
-  /** Empties the buffer and allocates new memory; the holder of the last `view` owns the old memory. */
+  /** Empties the buffer and takes other memory. The last `view` stays valid until `reclaim`. */
   release(): void {
-    this.#usualSizeBytes = Math.min(this.bytes.length, keptSizeBytes);
-    this.bytes = new Uint8Array(this.#initialSizeBytes);
+    this.#usualSizeBytes = Math.min(this.length, keptSizeBytes);
+    if (this.#lent.length < lentCountMax) this.#lent.push(this.bytes);
+    this.bytes = connectionBuffers.take(this.#initialSizeBytes);
     this.length = 0;
   }
 
-  #grow(sizeBytes: number): void {
-    let capacity = Math.max(this.bytes.length * 2, this.#usualSizeBytes);
-    while (capacity < sizeBytes) capacity *= 2;
-    const grown = new Uint8Array(capacity);
-    grown.set(this.bytes.subarray(0, this.length));
-    this.bytes = grown;
+  /** Recycles the memory of all released views. Safe only if none of them is referenced any more. */
+  reclaim(): void {
+    while (this.#lent.length > 0) connectionBuffers.give(this.#lent.pop()!);
+  }
+
+  /** Moves the filled part to an array of at least this size. */
+  #replace(sizeBytes: number): void {
+    const old = this.bytes;
+    this.bytes = connectionBuffers.take(sizeBytes);
+    if (this.length > 0) this.bytes.set(old.subarray(0, this.length));
+    connectionBuffers.give(old);
   }
 }

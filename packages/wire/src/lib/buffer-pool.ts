@@ -1,0 +1,35 @@
+/**
+ * Free lists of byte arrays whose sizes are powers of two. In V8 a new array of some kilobytes costs a malloc, zeroing and often page
+ * faults, and counts toward the next full garbage collection. That is far more than filling it costs.
+ */
+
+/** Recycles arrays, and keeps a bounded amount of unused ones. */
+export class BufferPool {
+  readonly #idleBytesMax: number;
+  /** Unused arrays, by the binary logarithm of their size. */
+  readonly #idle: Uint8Array[][] = Array.from({ length: 33 }, () => []);
+
+  /** `idleBytesMax` limits the unused arrays of each size, so that one size cannot displace the others. */
+  constructor(idleBytesMax: number) {
+    this.#idleBytesMax = idleBytesMax;
+  }
+
+  /** Returns an array of the next power of two that holds `sizeBytes`. It may contain old data. */
+  take(sizeBytes: number): Uint8Array {
+    const exponent = exponentFor(sizeBytes);
+    return this.#idle[exponent]!.pop() ?? new Uint8Array(2 ** exponent);
+  }
+
+  /** Takes back an array from `take`. Nothing may use it or a view of it afterwards. Arrays that are never given back are just garbage. */
+  give(bytes: Uint8Array): void {
+    const idle = this.#idle[exponentFor(bytes.length)]!;
+    if ((idle.length + 1) * bytes.length <= this.#idleBytesMax) idle.push(bytes);
+  }
+}
+
+function exponentFor(sizeBytes: number): number {
+  return 32 - Math.clz32(Math.max(1, sizeBytes) - 1);
+}
+
+/** The pool that all connections share. Arrays above 1 MiB are not kept. */
+export const connectionBuffers: BufferPool = new BufferPool(1024 * 1024);
