@@ -5,7 +5,8 @@
 import { sizeOfVarint32, writeBytes } from "@etcd-ts/proto";
 import type { RangeCursor, SliceBudget } from "../../mvcc/index.ts";
 
-const kvsTag = 0x12;
+/** The tag of the field. */
+export const kvsTag = 0x12;
 const scratchBytes = 64 * 1024;
 /** Largest scratch buffer that is retained: a 1 MiB slice plus a last key-value of moderate size. */
 const scratchBytesMax = 2 * 1024 * 1024;

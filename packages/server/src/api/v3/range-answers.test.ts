@@ -30,10 +30,14 @@ function encoded(sizeBytes: number, encode: EncodeMessage): Uint8Array {
   return message.subarray(3);
 }
 
+function openStore(backend: MemoryBackend): MvccStore {
+  return MvccStore.open({ backend, clock: new FakeClock(), log: silentLogger, metrics: new RecordedMetrics() });
+}
+
 /** A store with the Range and RangeStream handlers; `run` drives a call to completion. */
-function fixture(values: readonly Uint8Array[]) {
+function fixture(values: readonly Uint8Array[], given?: MvccStore) {
   const backend = new MemoryBackend({ disk: new MemoryDisk() });
-  const store = MvccStore.open({ backend, clock: new FakeClock(), log: silentLogger, metrics: new RecordedMetrics() });
+  const store = given ?? openStore(backend);
   const leases = { exists: () => true, attach() {}, detach() {} };
   for (const [i, value] of values.entries()) {
     applyPut(store, PutRequest.create({ key: bytes(`key${i}`), value }), { leases });
@@ -51,10 +55,10 @@ function fixture(values: readonly Uint8Array[]) {
   registerRange(router, parts as never);
   registerRangeStream(router, parts as never);
   const run = (path: string, call: Call) => {
-    methods.get(path)!({ path, cancelled: false, onCancel() {}, ...call });
+    methods.get(path)!({ path, peer: { address: "client" }, cancelled: false, onCancel() {}, ...call });
     while (turns.length > 0) turns.shift()!();
   };
-  return { store, run };
+  return { backend, store, run };
 }
 
 /** Returns the Range response, whether it was sent whole or in pieces. */
@@ -99,6 +103,7 @@ const stores = [
   { name: "few keys", values: [bytes("a"), bytes(""), bytes("c")] },
   { name: "many keys", values: Array.from({ length: 5000 }, (_, i) => bytes(`value ${i}`)) },
   { name: "large values", values: Array.from({ length: 40 }, (_, i) => new Uint8Array(100_000 + i).fill(i)) },
+  { name: "more than a buffer holds", values: Array.from({ length: 18 }, (_, i) => new Uint8Array(1e6).fill(i)) },
   { name: "one that is larger than any buffer", values: [new Uint8Array(5_000_000).fill(7), bytes("b")] },
 ];
 const requests: readonly Partial<RangeRequest>[] = [
@@ -128,6 +133,20 @@ for (const { name, values } of stores) {
     }
   });
 }
+
+test("a page of two megabytes reads each record once", (t) => {
+  const values = Array.from({ length: 500 }, (_, i) => new Uint8Array(4096).fill(i));
+  const { backend, run } = fixture(values);
+  const cold = fixture([], openStore(backend));
+  const [peeks, request] = [t.mock.method(backend, "peek"), RangeRequest.create({ ...everything, serializable: true })];
+  const expected = ranged(run, request);
+  const reads = [1, 2].map(() => {
+    peeks.mock.resetCalls();
+    assert.deepEqual(ranged(cold.run, request), expected);
+    return peeks.mock.callCount();
+  });
+  assert.deepEqual(reads, [500, 500]);
+});
 
 test("RangeStream refuses the orders and filters that etcd's does", () => {
   const { run } = fixture([bytes("a")]);

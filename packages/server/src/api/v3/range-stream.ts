@@ -38,7 +38,7 @@ export function registerRangeStream(router: V3Router, { member, reads }: { membe
           if (isOver) return;
           const refusal = error ?? refusalIn(() => router.callers.mustRead(call, request));
           if (refusal !== undefined) fail(refusal);
-          else stop = reads.run(streamedRange({ member, reads, call }, request), fail);
+          else stop = reads.run(streamedRange({ member, reads, call }, request), fail, call);
         });
       },
       onCancel() {

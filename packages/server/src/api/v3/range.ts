@@ -6,31 +6,34 @@ import { etcdError, grpcCodes, RangeRequest, raw, services } from "@etcd-ts/prot
 import type { UnaryCall } from "@etcd-ts/wire";
 import { checkRange, type Failure, isFailure, type RangeCursor, type RangeResult } from "../../mvcc/index.ts";
 import { failCall, guard } from "./fail-call.ts";
-import { fieldBytes, readKvs } from "./kvs-field.ts";
+import { KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
+import { readKvs } from "./kvs-field.ts";
 import type { LongRead, LongReads } from "./long-reads.ts";
 import type { V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 
 const { RangeResponseRaw } = raw;
+const emptyResponse: raw.RangeResponseRaw = { header: undefined, kvs: [], more: false, count: 0 };
 /** Budget of the first slice: bytes of records, and keys visited. */
-const firstSlice = { bytesMax: 1024 * 1024, keysMax: 2048 } as const;
-/** Budget of each later slice: about a millisecond of work. */
-const slice = { bytesMax: 512 * 1024, keysMax: 512 } as const;
+const firstSlice = { bytesMax: 512 * 1024, keysMax: 2048 } as const;
+/** Budget of each later slice: a fraction of a millisecond of work. */
+const slice = { bytesMax: 256 * 1024, keysMax: 512 } as const;
 /** Budget of a slice while sending: about what the connection buffers before it applies backpressure. */
-const piece = { bytesMax: 64 * 1024, keysMax: 512 } as const;
-/** Responses up to this size are sent in one piece. */
-const wholeBytesMax = 1024 * 1024;
+const piece = { bytesMax: 128 * 1024, keysMax: 512 } as const;
+/** A single key-value up to this size is sent at once, without waiting for its connection's turn. */
+const unqueuedBytesMax = 16 * 1024;
 /** Largest message that Go's gRPC lets a server send or a client receive. */
 const messageBytesMax = 2 ** 31 - 1;
 
 /** Registers the Range call of the KV service. */
 export function registerRange(router: V3Router, { member, reads }: { member: V3Member; reads: LongReads }): void {
   const lenientSort = isOf34(member);
+  const memory = new KvsMemory(reads.memory?.budgets.responseBytes);
   router.gate.unary(services.KV.Range.path, (call) => {
     const request = RangeRequest.decode(call.message);
     const refusal = checkRange(request, { lenientSort });
     if (refusal !== undefined) throw etcdError(refusal.error);
-    range({ router, member, reads, call }, request);
+    range({ router, member, reads, memory, call }, request);
   });
 }
 
@@ -38,6 +41,7 @@ interface RangeCall {
   readonly router: V3Router;
   readonly member: V3Member;
   readonly reads: LongReads;
+  readonly memory: KvsMemory;
   readonly call: UnaryCall;
 }
 
@@ -50,18 +54,44 @@ function range(from: RangeCall, request: RangeRequest): void {
 }
 
 function read(from: RangeCall, request: RangeRequest): void {
-  const { store } = from.member;
-  from.router.callers.mustRead(from.call, request);
-  if (request.rangeEnd.length === 0) return respond(from, unwrap(store.range(request)));
-  const cursor = unwrap(store.openRange(request));
-  const kvs = cursor.next(firstSlice);
-  const { headerRevision: revision, more, count } = cursor;
-  if (cursor.done) respond(from, { revision, kvs, more, count });
-  else if (from.call.cancelled) cursor.close();
-  else {
-    const fail = (error: unknown) => failCall(from.router, from.call, error);
-    from.call.onCancel(from.reads.run(longRange(from, request, { cursor, kvs }), fail));
+  const { router, member, reads, call } = from;
+  router.callers.mustRead(call, request);
+  if (request.rangeEnd.length > 0) return reads.serve(call, () => readInterval(from, request), failureOf(from));
+  const found = unwrap(member.store.range(request));
+  if ((found.kvs[0]?.length ?? 0) <= unqueuedBytesMax) return respond(from, found);
+  // Read again in the connection's turn, so that a queued call holds no value.
+  const respondNow = () => respond(from, unwrap(member.store.rangeAt(member.store.currentRevision, request)));
+  reads.serve(call, respondNow, failureOf(from));
+}
+
+function failureOf({ router, call }: RangeCall): (error: unknown) => void {
+  return (error) => failCall(router, call, error);
+}
+
+function readInterval(from: RangeCall, request: RangeRequest): void {
+  const begun = { cursor: unwrap(from.member.store.openRange(request)), kvs: new KvsBuffer(from.memory) };
+  const { cursor, kvs } = begun;
+  let isHandedOver = false;
+  try {
+    cursor.visit(firstSlice, kvs.add);
+    if (cursor.done && kvs.isSmall) return respondWhole(from, begun);
+    if (from.call.cancelled) return;
+    isHandedOver = true;
+    from.call.onCancel(from.reads.run(longRange(from, request, begun), failureOf(from), from.call));
+  } finally {
+    if (!isHandedOver) close(begun);
   }
+}
+
+/** A range that is being read, and the key-values that it has yielded so far. */
+interface OpenRange {
+  cursor: RangeCursor;
+  kvs: KvsBuffer;
+}
+
+function close({ cursor, kvs }: OpenRange): void {
+  cursor.close();
+  kvs.discard();
 }
 
 function respond({ member, call }: RangeCall, { revision, kvs, more, count }: RangeResult): void {
@@ -76,69 +106,72 @@ function unwrap<T extends object>(outcome: T | Failure): T {
   return outcome as T;
 }
 
+/** Returns the encoded fields before and after the key-values. Concatenated protobuf encodings decode as one merged message. */
+function envelopeOf(member: V3Member, { headerRevision, more, count }: RangeCursor): [Uint8Array, Uint8Array] {
+  const head = RangeResponseRaw.encode({ ...emptyResponse, header: member.header(headerRevision) });
+  return [head, RangeResponseRaw.encode({ ...emptyResponse, more, count })];
+}
+
+/** Sends a completely buffered range as one message. */
+function respondWhole({ member, call }: RangeCall, { cursor, kvs }: OpenRange): void {
+  const [head, tail] = envelopeOf(member, cursor);
+  call.replyWith(head.length + kvs.sizeBytes + tail.length, (buffer, offset) => {
+    buffer.set(head, offset);
+    buffer.set(tail, kvs.copyTo(buffer, offset + head.length));
+  });
+}
+
 /**
- * Serves a range that is too long for one slice. A response of up to `wholeBytesMax` is collected and sent in one
- * piece. A larger one takes two passes, because gRPC sends a message's length first: one pass to sum the sizes, and one
- * to send with backpressure.
+ * Serves a range that is too long for one slice. gRPC sends a message's length first, so all key-values are read before any is sent.
+ * If the buffer has room for them (see `kvs-buffer.ts`), that is the only pass. Otherwise it only sums their sizes, and a second pass
+ * reads them again as the client takes them.
  *
- * The cursor pins the revision for both passes, so compaction and later writes do not affect the result. About 1 MiB of
- * the response is buffered at most, whatever its size.
+ * The cursor pins the revision for both passes, so compaction and later writes do not affect the result.
  */
-function* longRange(
-  from: RangeCall,
-  request: RangeRequest,
-  begun: { readonly cursor: RangeCursor; readonly kvs: Uint8Array[] },
-): LongRead {
-  const { member, reads, call } = from;
-  const { kvs } = begun;
-  let { cursor } = begun;
+function* longRange(from: RangeCall, request: RangeRequest, range: OpenRange): LongRead {
+  const { member, reads, memory } = from;
   try {
     if (reads.reading.hasRoom) yield reads.reading;
     else {
       // A queued range holds no cursor or data; it is read again from the start once it gets a slot.
-      cursor.close();
-      kvs.length = 0;
+      close(range);
       yield reads.reading;
-      cursor = unwrap(member.store.openRange(request));
+      range.cursor = unwrap(member.store.openRange(request));
+      range.kvs = new KvsBuffer(memory);
     }
-    let kvsBytes = kvs.reduce((sum, kv) => sum + fieldBytes(kv.length), 0);
-    while (!cursor.done && kvsBytes <= wholeBytesMax) {
-      for (const kv of cursor.next(slice)) {
-        kvs.push(kv);
-        kvsBytes += fieldBytes(kv.length);
-      }
+    const { cursor, kvs } = range;
+    while (!cursor.done) {
+      cursor.visit(slice, kvs.add);
       if (!cursor.done) yield;
     }
-    const { headerRevision: revision } = cursor;
-    if (cursor.done) return respond(from, { revision, kvs, more: cursor.more, count: cursor.count });
-
-    kvs.length = 0;
-    kvsBytes = 0;
-    for (cursor.rewind(); !cursor.done; ) {
-      cursor.visit(slice, (kv) => {
-        kvsBytes += fieldBytes(kv.length);
-      });
-      if (!cursor.done) yield;
-    }
+    if (kvs.isSmall) return respondWhole(from, range);
+    if (kvs.isComplete) cursor.close();
     yield reads.sending;
-    const header = member.header(revision);
-    const { more, count } = cursor;
-    const sizeBytes = kvsBytes + RangeResponseRaw.sizeOf({ header, kvs, more, count });
-    if (sizeBytes > messageBytesMax) {
-      const message = `grpc: trying to send message larger than max (${sizeBytes} vs. ${messageBytesMax})`;
-      return call.fail({ code: grpcCodes.resourceExhausted, message });
-    }
-    const pieces = call.replyInPieces(sizeBytes);
-    // Concatenated protobuf encodings decode as one merged message.
-    pieces.write(RangeResponseRaw.encode({ header, kvs, more: false, count: 0 }));
-    for (cursor.rewind(); !cursor.done; ) {
-      const hasRoom = pieces.write(readKvs(cursor, piece));
-      if (!cursor.done) yield hasRoom ? undefined : pieces;
-    }
-    pieces.write(RangeResponseRaw.encode({ header: undefined, kvs, more, count }));
-    // A no-op if all announced bytes were written.
-    pieces.abort();
+    yield* respondInPieces(from, range);
   } finally {
-    cursor.close();
+    close(range);
   }
+}
+
+/** Sends a range that was read to its end, with backpressure. */
+function* respondInPieces({ member, call }: RangeCall, range: OpenRange): LongRead {
+  const [head, tail] = envelopeOf(member, range.cursor);
+  const sizeBytes = head.length + range.kvs.sizeBytes + tail.length;
+  if (sizeBytes > messageBytesMax) {
+    const message = `grpc: trying to send message larger than max (${sizeBytes} vs. ${messageBytesMax})`;
+    return call.fail({ code: grpcCodes.resourceExhausted, message });
+  }
+  const pieces = call.replyInPieces(sizeBytes);
+  pieces.write(head);
+  for (const bytes of range.kvs.isComplete ? range.kvs.drain() : readAgain(range.cursor)) {
+    yield pieces.write(bytes) ? undefined : pieces;
+  }
+  pieces.write(tail);
+  // A no-op if all announced bytes were written.
+  pieces.abort();
+}
+
+/** Yields the encoded key-values from the start of the range. Each piece is valid until the next is read, by any range. */
+function* readAgain(cursor: RangeCursor): Generator<Uint8Array> {
+  for (cursor.rewind(); !cursor.done; ) yield readKvs(cursor, piece);
 }

@@ -1,0 +1,143 @@
+/**
+ * Collects the encoded `kvs` field of a RangeResponse in recycled chunks, so that a page is read once and allocates nothing per key.
+ *
+ * Bounds: a buffer may always hold `smallBytesMax`. It grows beyond that only up to `bufferBytesMax`, and while the buffers of the member
+ * together hold less than `sharedBytesMax`. Otherwise it drops its content and goes on counting bytes.
+ */
+import { sizeOfVarint32, writeVarint32 } from "@etcd-ts/proto";
+import { BufferPool } from "@etcd-ts/wire";
+import { kvsTag } from "./kvs-field.ts";
+
+const mebibyte = 1024 * 1024;
+/** One burst of a connection. */
+const chunkBytes = 128 * 1024;
+const smallBytesMax = mebibyte;
+/** Holds a page of 500 objects of 32 KiB. */
+const bufferBytesMax = 16 * mebibyte;
+const sharedBytesMax = 32 * mebibyte;
+const idleBytesMax = 6 * mebibyte;
+/** Scratch space for a tag and a length. */
+const fieldHead = new Uint8Array(6).fill(kvsTag, 0, 1);
+const noBytes = new Uint8Array(0);
+
+/** The memory that the buffers of one member share. */
+export class KvsMemory {
+  readonly #pool = new BufferPool(idleBytesMax);
+  readonly #bytesMax: number;
+  #usedBytes = 0;
+
+  /** `responseBytesMax` is the memory limit's budget for all responses, of which the buffers may take half. */
+  constructor(responseBytesMax = Number.POSITIVE_INFINITY) {
+    this.#bytesMax = Math.min(sharedBytesMax, responseBytesMax / 2);
+  }
+
+  /** Bytes that buffers may still take; negative while small buffers exceed the budget. */
+  get freeBytes(): number {
+    return this.#bytesMax - this.#usedBytes;
+  }
+
+  take(): Uint8Array {
+    this.#usedBytes += chunkBytes;
+    return this.#pool.take(chunkBytes);
+  }
+
+  give(chunk: Uint8Array): void {
+    this.#usedBytes -= chunkBytes;
+    this.#pool.give(chunk);
+  }
+}
+
+/** The key-values of one response. Call `discard` when it is no longer needed. */
+export class KvsBuffer {
+  readonly #memory: KvsMemory;
+  /** All are full, except for the last. */
+  readonly #chunks: Uint8Array[] = [];
+  #last: Uint8Array = noBytes;
+  #lastFilled = 0;
+  #sizeBytes = 0;
+  #isComplete = true;
+
+  constructor(memory: KvsMemory) {
+    this.#memory = memory;
+  }
+
+  /** Encoded size of all key-values that were added, whether they are still held or not. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  /** Whether the buffer holds everything that was added. */
+  get isComplete(): boolean {
+    return this.#isComplete;
+  }
+
+  /** Whether the buffer is complete, and small enough to be sent without backpressure. */
+  get isSmall(): boolean {
+    return this.#isComplete && this.#sizeBytes <= smallBytesMax;
+  }
+
+  /** Appends a copy of an encoded key-value. */
+  readonly add = (kv: Uint8Array): void => {
+    const headBytes = 1 + sizeOfVarint32(kv.length);
+    this.#sizeBytes += headBytes + kv.length;
+    if (!this.#isComplete) return;
+    if (!this.#mayHold(kv.length)) return this.discard();
+    const start = this.#lastFilled;
+    if (start + headBytes + kv.length <= this.#last.length) {
+      this.#last[start] = kvsTag;
+      writeVarint32(this.#last, start + headBytes, kv.length);
+      this.#last.set(kv, start + headBytes);
+      this.#lastFilled += headBytes + kv.length;
+    } else {
+      writeVarint32(fieldHead, headBytes, kv.length);
+      this.#append(fieldHead.subarray(0, headBytes));
+      this.#append(kv);
+    }
+  };
+
+  /** Copies the content of a complete buffer to `target[offset…]`, and returns the offset after it. */
+  copyTo(target: Uint8Array, offset: number): number {
+    for (const [i, chunk] of this.#chunks.entries()) target.set(this.#filledPartOf(chunk), offset + i * chunkBytes);
+    return offset + this.#sizeBytes;
+  }
+
+  /** Yields the content of a complete buffer in pieces. Each is recycled when the next is requested. */
+  *drain(): Generator<Uint8Array> {
+    this.#isComplete = false;
+    while (this.#chunks.length > 0) {
+      yield this.#filledPartOf(this.#chunks[0]!);
+      const sent = this.#chunks.shift();
+      if (sent !== undefined) this.#memory.give(sent);
+    }
+  }
+
+  /** Recycles the content. Idempotent. */
+  discard(): void {
+    this.#isComplete = false;
+    this.#last = noBytes;
+    while (this.#chunks.length > 0) this.#memory.give(this.#chunks.pop()!);
+  }
+
+  #mayHold(moreBytes: number): boolean {
+    if (this.#sizeBytes <= smallBytesMax) return true;
+    return this.#sizeBytes <= bufferBytesMax && moreBytes <= this.#memory.freeBytes;
+  }
+
+  #append(bytes: Uint8Array): void {
+    for (let at = 0; at < bytes.length; ) {
+      if (this.#lastFilled === this.#last.length) {
+        this.#last = this.#memory.take();
+        this.#lastFilled = 0;
+        this.#chunks.push(this.#last);
+      }
+      const part = bytes.subarray(at, at + chunkBytes - this.#lastFilled);
+      this.#last.set(part, this.#lastFilled);
+      this.#lastFilled += part.length;
+      at += part.length;
+    }
+  }
+
+  #filledPartOf(chunk: Uint8Array): Uint8Array {
+    return chunk === this.#last ? chunk.subarray(0, this.#lastFilled) : chunk;
+  }
+}
