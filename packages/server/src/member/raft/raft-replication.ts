@@ -18,6 +18,7 @@ import { Snapshotter } from "../snapshot/snapshotter.ts";
 import { bootstrapPeers } from "../start/bootstrap-peers.ts";
 import type { MemberStorage } from "../start/open-storage.ts";
 import { raftConfigOf } from "../start/raft-config.ts";
+import { LogTrimmer } from "./log-trimmer.ts";
 import { RaftReplica } from "./raft-replica.ts";
 
 /** The opened WAL, the peer network, and the members to start with. */
@@ -38,21 +39,35 @@ interface RaftCore {
   readonly heartbeats: HeartbeatMonitor;
 }
 
-type RaftParts = InnerParts & RaftResources & RaftCore & { readonly snapshotter: Snapshotter };
+type RaftParts = InnerParts &
+  RaftResources &
+  RaftCore & { readonly snapshotter: Snapshotter; readonly trimmer: LogTrimmer };
 
 /** Returns the replication of a Raft member, for `createMember`. */
 export function raftReplication(resources: RaftResources): CreateReplication {
   return (basic) => {
     const core = createCore({ ...basic, ...resources });
     let snapshots: SnapshotExchange | undefined;
-    const snapshotter = createSnapshotter({ ...basic, ...resources }, () => snapshots?.isSending === true);
+    const isSending = () => snapshots?.isSending === true;
+    const snapshotter = createSnapshotter({ ...basic, ...resources }, isSending);
+    const trimmer = new LogTrimmer({
+      raftLog: resources.storage.raftLog,
+      replicatedIndex: () => Math.min(...Array.from(core.raft.status().progress.values(), ({ match }) => match)),
+      storeBytes: () => basic.state.backend.sizeBytes,
+      bytesMax: basic.overload.memory.budgets.logBytes,
+      isSnapshotting: () => snapshotter.isRunning || isSending(),
+    });
     return {
       replicatedLog: core.raft,
       network: resources.network,
       applyConfChange: (change) => core.raft.applyConfChange(change),
-      onApplied: (index, confState) => snapshotter.applied(index, confState),
+      onApplied: (index, confState) => {
+        snapshotter.countBytes(trimmer.applied(index));
+        snapshotter.applied(index, confState);
+        trimmer.trim();
+      },
       connect: (member, inner) => {
-        const parts = { ...inner, ...resources, ...core, snapshotter };
+        const parts = { ...inner, ...resources, ...core, snapshotter, trimmer };
         const { raftLog } = resources.storage;
         inner.applier.startAt(raftLog.firstIndex() - 1, raftLog.initialState().confState);
         snapshots = createSnapshotExchange(parts);
@@ -97,7 +112,10 @@ function connect(member: Member, parts: RaftParts & { readonly snapshots: Snapsh
       await cluster.versionDecided();
       await publishSelf(member, { clock: ports.clock, clientUrls });
     },
-    tick: () => parts.stalls.tick(),
+    tick: () => {
+      parts.stalls.tick();
+      parts.trimmer.trim();
+    },
     stop: async () => {
       cluster.stop();
       await parts.snapshotter.giveUp();

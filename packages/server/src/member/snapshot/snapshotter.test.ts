@@ -155,3 +155,16 @@ test("no snapshot is made of a store that is ahead of what was gone over again",
   await snapshotter.idle();
   assert.deepEqual(seen, []);
 });
+
+test("a few large entries make a snapshot due", async () => {
+  const { seen, snapshotter } = fixture(async () => {});
+  snapshotter.installed(8, confState());
+  await snapshotter.idle();
+  for (const isDue of [false, true]) {
+    snapshotter.countBytes(100 * 1024 * 1024);
+    snapshotter.applied(10, confState);
+    assert.equal(snapshotter.isRunning, isDue);
+  }
+  await snapshotter.idle();
+  assert.ok(seen.includes("recorded"));
+});

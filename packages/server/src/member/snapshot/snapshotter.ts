@@ -1,6 +1,6 @@
 /**
- * Takes a Raft snapshot every `snapshotCount` applied entries (less often if the v2 tree is large), and compacts the log before
- * it. A member recovers its state from the store, not from the `.snap` file. That file holds the index, the term, the membership
+ * Takes a Raft snapshot every `snapshotCount` applied entries or `snapshotBytes` (less often if the v2 tree is large), and compacts the
+ * log before it. A member recovers its state from the store, not from the `.snap` file. That file holds the index, the term, the membership
  * and the v2 tree, which etcd 2 and 3 tools expect there.
  *
  * Order, each step durable before the next: backend commit, `.snap` file, snapshot record in the WAL, release of old segments.
@@ -42,6 +42,8 @@ export interface SnapshotterOptions {
 /** Maximum size of the v2 tree in a snapshot file. A larger tree is omitted, because this server could not read it back. */
 export const treeBytesMax: number = 512 * 1024 * 1024;
 
+/** Size of the applied entries that makes a snapshot due, whatever their number. A restart reads all later entries into memory. */
+const snapshotBytes = 128 * 1024 * 1024;
 /** Serializing the v2 tree delays later snapshots by this multiple of the time it took, which limits its cost to 1% of the time. */
 const treeRest = 100;
 /**
@@ -69,6 +71,8 @@ export class Snapshotter {
   readonly #parts: SnapshotterParts;
   readonly #options: SnapshotterOptions;
   #lastIndex: number;
+  /** Size of the entries applied since the last snapshot began. */
+  #bytes = 0;
   #running: Promise<void> | undefined;
   #isGivenUp = false;
   /** The time at which the cost of past v2 tree serializations will be back within the 1% budget. */
@@ -81,14 +85,25 @@ export class Snapshotter {
     this.#lastIndex = parts.raftLog.firstIndex() - 1;
   }
 
+  /** Whether a snapshot is in progress. It reads the in-memory log at its index. */
+  get isRunning(): boolean {
+    return this.#running !== undefined;
+  }
+
+  /** Adds the size of newly applied entries. Call it before `applied`. */
+  countBytes(bytes: number): void {
+    this.#bytes += bytes;
+  }
+
   /** Starts a snapshot if one is due. Call it after applying entries, with the applied index and its ConfState. */
   applied(index: number, confState: () => ConfState): void {
     const { snapshotCount } = this.#options;
     const entries = index - this.#lastIndex;
-    if (this.#running !== undefined || entries < snapshotCount) return;
+    if (this.#running !== undefined || (entries < snapshotCount && this.#bytes < snapshotBytes)) return;
     if (entries < snapshotCount * waitFactorMax && this.#parts.clock.nowMs() < this.#paidMs - treeAheadMs) return;
     if (index < this.#parts.storeIndex() || this.#parts.clock.nowMs() < this.#retryAtMs) return;
     const known = confState();
+    this.#bytes = 0;
     this.#run(() => this.#snapshot(known));
   }
 

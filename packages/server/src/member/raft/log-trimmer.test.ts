@@ -1,0 +1,94 @@
+import assert from "node:assert/strict";
+import { mock, test } from "node:test";
+import { PutRequest } from "@etcd-ts/proto";
+import { EntryType, emptyConfState, MemoryStorage } from "@etcd-ts/raft";
+import { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
+import { FakeCluster } from "../testing/index.ts";
+import { LogTrimmer } from "./log-trimmer.ts";
+
+const mebibyte = 1024 * 1024;
+const data = new Uint8Array(mebibyte);
+
+/** A log of entries of one mebibyte, so that the number of entries is the size. */
+function fixture(bytesMax = Number.POSITIVE_INFINITY) {
+  const raftLog = new MemoryStorage();
+  const member = { replicatedIndex: Number.POSITIVE_INFINITY, storeBytes: 0, isSnapshotting: false };
+  const trimmer = new LogTrimmer({
+    raftLog,
+    bytesMax,
+    replicatedIndex: () => member.replicatedIndex,
+    storeBytes: () => member.storeBytes,
+    isSnapshotting: () => member.isSnapshotting,
+  });
+  /** Applies more entries, and returns how many the log holds then. */
+  const apply = (count: number): number => {
+    for (let i = 0; i < count; i++) {
+      const index = raftLog.lastIndex() + 1;
+      raftLog.append([{ type: EntryType.normal, term: 1, index, data }]);
+      assert.equal(trimmer.applied(index), mebibyte);
+      trimmer.trim();
+    }
+    trimmer.trim();
+    return raftLog.lastIndex() + 1 - raftLog.firstIndex();
+  };
+  return { raftLog, member, apply };
+}
+
+test("a member keeps a tail that grows with the store, and a snapshot that covers the rest", () => {
+  const { raftLog, member, apply } = fixture();
+  assert.equal(apply(100), 8);
+  const snapshot = raftLog.snapshot();
+  assert.ok(typeof snapshot !== "string" && snapshot.metadata.index >= raftLog.firstIndex() - 1);
+  member.storeBytes = 2048 * mebibyte;
+  assert.equal(apply(100), 32);
+  member.storeBytes = 20_000 * mebibyte;
+  assert.equal(apply(100), 64);
+});
+
+test("a leader keeps what a follower lacks, up to a bound, and drops it when the follower has caught up", () => {
+  const { member, apply } = fixture();
+  member.replicatedIndex = 10;
+  assert.equal(apply(100), 90);
+  assert.equal(apply(300), 256);
+  member.replicatedIndex = 400;
+  assert.equal(apply(0), 8);
+});
+
+test("nothing is dropped during a snapshot", () => {
+  const { member, apply } = fixture();
+  member.isSnapshotting = true;
+  assert.equal(apply(50), 50);
+  member.isSnapshotting = false;
+  assert.equal(apply(0), 8);
+});
+
+test("the memory limit overrides the tail and the needs of followers", () => {
+  const { member, apply } = fixture(4 * mebibyte);
+  member.replicatedIndex = 0;
+  assert.equal(apply(50), 4);
+});
+
+test("trimming resumes after a snapshot from the leader has replaced the log", () => {
+  const { raftLog, apply } = fixture();
+  apply(20);
+  raftLog.applySnapshot({ data: new Uint8Array(0), metadata: { index: 1000, term: 1, confState: emptyConfState() } });
+  assert.deepEqual([apply(5), apply(20)], [5, 8]);
+});
+
+test("a member that is behind the trimmed log of a new leader catches up from a snapshot", async () => {
+  const cluster = await FakeCluster.start(3);
+  await cluster.until(() => cluster.leader !== undefined);
+  const leader = cluster.leader!;
+  const [behind, successor] = cluster.hosts.filter((host) => host !== leader);
+  await cluster.kill(behind!);
+  const put = PutRequest.encode(PutRequest.create({ key: Uint8Array.of(1), value: data }));
+  for (let i = 0; i < 11; i++) {
+    await cluster.finish(new Promise<void>((resolve) => leader.member!.propose("put", put, () => resolve())));
+  }
+  await cluster.until(() => successor!.member!.store.currentRevision === 12);
+  await cluster.kill(leader);
+  const sends = mock.method(SnapshotExchange.prototype, "send");
+  await cluster.run(behind!);
+  await cluster.until(() => behind!.member?.store.currentRevision === 12);
+  assert.equal(sends.mock.callCount(), 1);
+});

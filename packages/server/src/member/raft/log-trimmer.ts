@@ -1,0 +1,99 @@
+/**
+ * Bounds the applied entries in the in-memory Raft log by bytes. Snapshots bound them only by number, and 15,000 large values are gigabytes.
+ *
+ * Applied entries serve one purpose: a follower that lacks them can catch up without a snapshot. So a leader keeps what a follower has not
+ * acknowledged, up to `laggingBytesMax`. Apart from that, every member keeps a tail in case it becomes the leader. The tail grows with
+ * the store, as the cost of a snapshot does. The WAL is not affected.
+ */
+import { type MemoryStorage, noBytes } from "@etcd-ts/raft";
+
+const mebibyte = 1024 * 1024;
+/** The log is trimmed in spans of at least this size. */
+const spanBytes = mebibyte;
+/** Approximate size of an entry's objects on the heap. */
+const entryOverheadBytes = 200;
+const tail = { bytesMin: 8 * mebibyte, bytesMax: 64 * mebibyte, shareOfStore: 1 / 64 } as const;
+const laggingBytesMax = 256 * mebibyte;
+
+/** Dependencies of `LogTrimmer`: the log, and what decides how much of it is needed. */
+export interface LogTrimmerParts {
+  readonly raftLog: MemoryStorage;
+  /** Returns the last index that all followers have acknowledged; infinity unless this member leads. */
+  replicatedIndex(): number;
+  storeBytes(): number;
+  /** The memory limit's budget for the log, which overrides the larger bounds; infinity without a limit. */
+  readonly bytesMax: number;
+  /** Returns whether a snapshot is being written or sent. It needs the entries from its index on. */
+  isSnapshotting(): boolean;
+}
+
+/** Consecutive applied entries. */
+interface Span {
+  readonly lastIndex: number;
+  readonly bytes: number;
+}
+
+/** Drops applied entries from the in-memory log; see the top of this file. */
+export class LogTrimmer {
+  readonly #parts: LogTrimmerParts;
+  /** Oldest first. */
+  readonly #spans: Span[] = [];
+  #spansBytes = 0;
+  /** Size of the applied entries after the last span. */
+  #openBytes = 0;
+  #appliedIndex = 0;
+
+  constructor(parts: LogTrimmerParts) {
+    this.#parts = parts;
+  }
+
+  /** Records that the entries up to `index` were applied, and returns the size of those that are new. Call `trim` afterwards. */
+  applied(index: number): number {
+    const { raftLog } = this.#parts;
+    const first = Math.max(this.#appliedIndex + 1, raftLog.firstIndex());
+    const entries = first <= index ? raftLog.entries(first, index + 1, Number.POSITIVE_INFINITY) : [];
+    this.#appliedIndex = index;
+    if (typeof entries === "string") return 0;
+    let bytes = 0;
+    for (const { data, index: lastIndex } of entries) {
+      bytes += data.length;
+      this.#openBytes += data.length + entryOverheadBytes;
+      if (this.#openBytes < spanBytes) continue;
+      this.#spans.push({ lastIndex, bytes: this.#openBytes });
+      this.#spansBytes += this.#openBytes;
+      this.#openBytes = 0;
+    }
+    return bytes;
+  }
+
+  /** Drops the entries that are no longer needed. Also call it periodically, since a follower may catch up while nothing is applied. */
+  trim(): void {
+    const { raftLog, storeBytes, bytesMax, isSnapshotting } = this.#parts;
+    if (this.#spansBytes <= Math.min(tail.bytesMin, bytesMax)) return;
+    while (this.#spans.length > 0 && this.#spans[0]!.lastIndex < raftLog.firstIndex()) this.#dropSpan();
+    const tailBytes = Math.min(bytesMax, tail.bytesMax, Math.max(tail.bytesMin, storeBytes() * tail.shareOfStore));
+    if (!this.#exceeds(tailBytes) || isSnapshotting()) return;
+    const replicatedIndex = this.#parts.replicatedIndex();
+    const laggingBytes = Math.min(bytesMax, laggingBytesMax);
+    let through = 0;
+    while (this.#exceeds(this.#spans[0]!.lastIndex <= replicatedIndex ? tailBytes : laggingBytes)) {
+      through = this.#dropSpan();
+    }
+    if (through === 0) return;
+    // Raft needs a snapshot to stand for the dropped entries. One that is sent takes its index, members and content from the store.
+    raftLog.createSnapshot(through, { data: noBytes });
+    raftLog.compact(through);
+  }
+
+  /** Returns whether at least `bytes` would be left without the oldest span. */
+  #exceeds(bytes: number): boolean {
+    return this.#spansBytes - (this.#spans[0]?.bytes ?? 0) >= bytes;
+  }
+
+  /** Forgets the oldest span and returns its last index. */
+  #dropSpan(): number {
+    const { lastIndex, bytes } = this.#spans.shift()!;
+    this.#spansBytes -= bytes;
+    return lastIndex;
+  }
+}
