@@ -20,7 +20,7 @@ export interface HistoryRange {
 }
 
 /** Bytes of large values that are read at once; below it the number of events decides. */
-const sliceBytesMax = 1024 * 1024;
+const sliceBytesMax = 256 * 1024;
 
 /**
  * Returns whole revisions, oldest first and without a gap: about `limit` events, fewer large ones, but at least one revision if there

@@ -18,6 +18,8 @@ import { WatcherIndex } from "./watcher-index.ts";
 const sliceEvents = 512;
 /** Events read before other work gets a turn. */
 const runEvents = 4096;
+/** An event counts once more for each so many bytes, which bounds a run of large ones to about a mebibyte. */
+const eventBytes = 256;
 /** Bytes that a stream may be sent in one round. */
 const quantumBytes = 256 * 1024;
 
@@ -115,7 +117,6 @@ export class CatchUp {
     }
     let cost = 1;
     for (const batch of batches) {
-      cost += batch.events.length;
       for (const event of batch.events) {
         let shared: SharedEvent | undefined;
         this.#index.forEachOf(keyString(event.key), (watcher) => {
@@ -124,6 +125,7 @@ export class CatchUp {
           if (watcher.prevKv) shared.loadPrev(event, history);
           watcher.stream.enqueue(watcher, shared);
         });
+        cost += 1 + Math.floor((shared?.sizeBytes ?? event.kvRaw.length) / eventBytes);
       }
     }
     for (const stream of new Set(cohort.map((watcher) => watcher.stream))) {
