@@ -8,6 +8,9 @@ import type { Socket } from "node:net";
 import { DirectWriter } from "@etcd-ts/wire/node";
 import type { StreamSink } from "../../ports/index.ts";
 
+/** Larger chunks are not copied into one array: allocating it would cost more than the vectored write. */
+const copiedBytesMax = 16 * 1024;
+
 /** Writes the body of a response whose headers have been sent. */
 export class ResponseSink implements StreamSink {
   readonly #response: ServerResponse;
@@ -28,7 +31,10 @@ export class ResponseSink implements StreamSink {
       if (socket === null) return;
       this.#way = { socket, writer: new DirectWriter(socket) };
     }
-    this.#way.writer.write(chunkOf(pieces));
+    let size = 0;
+    for (let i = 0; i < pieces.length; i++) size += pieces[i]!.length;
+    if (size <= copiedBytesMax) this.#way.writer.write(chunkOf(pieces, size));
+    else writeGathered(this.#way.socket, [`${size.toString(16)}\r\n`, ...pieces, "\r\n"]);
   }
 
   close(): void {
@@ -36,10 +42,16 @@ export class ResponseSink implements StreamSink {
   }
 }
 
+/** Writes all parts with one vectored write. */
+function writeGathered(socket: Socket, parts: readonly (Uint8Array | string)[]): void {
+  if (!socket.writable) return;
+  socket.cork();
+  for (const part of parts) socket.write(part);
+  socket.uncork();
+}
+
 /** Frames data as one HTTP/1.1 chunk: hexadecimal size, CRLF, data, CRLF. */
-function chunkOf(pieces: readonly Uint8Array[]): Uint8Array {
-  let size = 0;
-  for (let i = 0; i < pieces.length; i++) size += pieces[i]!.length;
+function chunkOf(pieces: readonly Uint8Array[], size: number): Uint8Array {
   const digits = (35 - Math.clz32(size)) >> 2;
   const chunk = Buffer.allocUnsafe(digits + size + 4);
   for (let i = 0; i < digits; i++) chunk[digits - 1 - i] = "0123456789abcdef".charCodeAt((size >>> (4 * i)) & 15);
