@@ -9,6 +9,8 @@
 const entryOverheadBytes = 150;
 const typicalRecordBytes = 350;
 const placesFirst = 512;
+/** Places of the table that remembers what scans have read. */
+const scannedPlaces = 8192;
 
 /** Keeps records as they are: they go in and come out without a copy. */
 export class RecordCache {
@@ -20,6 +22,10 @@ export class RecordCache {
   #records: (Uint8Array | undefined)[];
   #bytes = 0;
   #hand = 0;
+  /** Bytes that scans have read past the cache. */
+  #scannedBytes = 0;
+  /** For each place, a pair: the revision that a scan read last, and `#scannedBytes` at that time. */
+  #scanned: Float64Array | undefined;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -54,6 +60,22 @@ export class RecordCache {
       this.#clear(this.#hand);
       this.#hand = (this.#hand + 1) & this.#mask;
     }
+  }
+
+  /**
+   * Reports a record that a scan did not find here, and caches a copy if a scan has also read it a moment ago: at most a quarter of the
+   * cache's size earlier. So pages that clients keep requesting get in, and scans too long to fit displace nothing.
+   */
+  offer(main: number, sub: number, record: Uint8Array): void {
+    this.#scanned ??= new Float64Array(2 * scannedPlaces);
+    // A collision only admits a record early.
+    const revision = main + sub * 7919;
+    const at = 2 * (revision & (scannedPlaces - 1));
+    this.#scannedBytes += record.length + entryOverheadBytes;
+    const distanceBytes = this.#scannedBytes - this.#scanned[at + 1]!;
+    if (this.#scanned[at] === revision && distanceBytes <= this.#bytesMax / 4) this.set(main, sub, record.slice());
+    this.#scanned[at] = revision;
+    this.#scanned[at + 1] = this.#scannedBytes;
   }
 
   #placeOf(main: number, sub: number): number {
