@@ -1,6 +1,8 @@
 /** The package managers that users install with, and how a command is run outside the checkout. */
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";
+import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
@@ -78,11 +80,18 @@ async function approveGit(
     await writeFile(join(project.folder, "pnpm-workspace.yaml"), settings);
   }
   if (manager !== "yarn 4") return url;
-  // Yarn 4 cannot parse a git URL without a host.
-  const withHost = url.replace("file://", "file://localhost");
-  await writeFile(
-    join(project.folder, ".yarnrc.yml"),
-    `approvedGitRepositories:\n  - "${withHost.replace("git+", "")}"\n`,
-  );
-  return withHost;
+  // Yarn 4 cannot parse a git+file URL.
+  const served = await serveRepository(url.replace("git+file://", ""));
+  await writeFile(join(project.folder, ".yarnrc.yml"), `approvedGitRepositories:\n  - "${served}"\n`);
+  return served;
+}
+
+/** Serves one repository read-only on a loopback port until this process exits, and returns its URL. */
+async function serveRepository(path: string): Promise<string> {
+  const server = createServer({ pauseOnConnect: true }, (socket) => {
+    const args = ["daemon", "--inetd", "--export-all", "--log-destination=none", `--interpolated-path=${path}`];
+    spawn("git", args, { stdio: [socket, socket, "ignore"] }).on("exit", () => socket.destroy());
+  });
+  await once(server.listen(0, "127.0.0.1").unref(), "listening");
+  return `git://127.0.0.1:${(server.address() as AddressInfo).port}/local/etcd-ts.git`;
 }

@@ -27,7 +27,7 @@ before(async () => {
   for (const key of neighbours) await direct.put(key, "outside");
 });
 after(async () => {
-  for (const client of [direct, tenant] as (EtcdClient | undefined)[]) client?.close();
+  for (const client of [direct, tenant] as (EtcdClient | undefined)[]) await client?.close();
   await (proxy as ProxyProcess | undefined)?.stop();
   await server.stop();
 });

@@ -33,7 +33,7 @@ function fixture(range?: () => Partial<RangeResponse>) {
     await assert.rejects(async () => run(), { message: "recorded" });
     return requests.splice(0);
   };
-  return { client, members, requests, sent, [Symbol.dispose]: () => client.close() };
+  return { client, members, requests, sent, [Symbol.dispose]: () => void client.close() };
 }
 
 function detached(): Uint8Array {
