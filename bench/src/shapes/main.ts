@@ -2,12 +2,15 @@
  * `npm run bench:shapes`: both servers under the loads of production clusters, with mutual TLS, values of kilobytes and pages. Each round
  * has fresh clusters, which take turns at every load. See bench/README.md.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { median } from "../median.ts";
 import { type Step, scenariosOf, stepsFor } from "./scenarios.ts";
 import { SecureCluster } from "./secure-cluster.ts";
 
 const columns = ["throughput", "p99Ms", "cpuUs", "anonymousMb"] as const;
+/** Idle time before a memory row. The rows of loads show the memory at their end. */
+const restMs = 2000;
 const tableHead = [
   "| load | per second: ours / etcd | p99 ms | CPU µs per request | anonymous MB per member |",
   "| --- | --- | --- | --- | --- |",
@@ -59,6 +62,7 @@ async function runRound(
   const sides = isReversed ? [1, 0] : [0, 1];
   try {
     for (const [step, rounds] of results) {
+      if (step.run === undefined) await sleep(restMs);
       for (const side of sides) {
         const cluster = clusters.get(side) ?? (await SecureCluster.start(binaries[side]!, members));
         clusters.set(side, cluster);
