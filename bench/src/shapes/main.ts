@@ -22,6 +22,8 @@ type Rounds = Figures[][];
 
 /** Runs the command and returns its exit code. `ours` is the default of `--exec`. */
 export async function main(args: string[], ours: string): Promise<number> {
+  // Exiting ends the members and removes their files, which the default action of a signal would not.
+  for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
   try {
     await compare(args, ours);
     return 0;

@@ -25,6 +25,7 @@ export class SecureCluster {
 
   private constructor() {
     this.#directory = mkdtempSync(join(tmpdir(), "etcd-bench-"));
+    process.once("exit", this.#removeFiles);
     this.certificates = writeCertificates(this.#directory);
   }
 
@@ -63,8 +64,11 @@ export class SecureCluster {
 
   async stop(): Promise<void> {
     await Promise.all(this.#members.map((member) => member.kill()));
-    rmSync(this.#directory, { recursive: true, force: true });
+    process.off("exit", this.#removeFiles);
+    this.#removeFiles();
   }
+
+  readonly #removeFiles = (): void => rmSync(this.#directory, { recursive: true, force: true, maxRetries: 3 });
 
   async #spawn(binary: string, memberCount: number): Promise<void> {
     const { ca, cert, key } = this.certificates;

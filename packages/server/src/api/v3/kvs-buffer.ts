@@ -111,7 +111,7 @@ export class KvsBuffer {
     }
   }
 
-  /** Recycles the content. Idempotent. */
+  /** Gives all chunks back to the shared memory. Idempotent. */
   discard(): void {
     this.#isComplete = false;
     this.#last = noBytes;

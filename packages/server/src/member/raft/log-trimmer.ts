@@ -27,7 +27,7 @@ export interface LogTrimmerParts {
   isSnapshotting(): boolean;
 }
 
-/** Consecutive applied entries. */
+/** Consecutive applied entries that are dropped together. */
 interface Span {
   readonly lastIndex: number;
   readonly bytes: number;
@@ -36,7 +36,7 @@ interface Span {
 /** Drops applied entries from the in-memory log; see the top of this file. */
 export class LogTrimmer {
   readonly #parts: LogTrimmerParts;
-  /** Oldest first. */
+  /** The spans that the log still holds, oldest first. */
   readonly #spans: Span[] = [];
   #spansBytes = 0;
   /** Size of the applied entries after the last span. */
