@@ -197,7 +197,7 @@ const txnCommand = arbitraryTxn.map(
       assert.equal(outcome.response.header!.revision, model.revision);
       const changes = model.changes.slice(before);
       assert.deepEqual(
-        (outcome.changes?.events ?? []).map(({ key, modRevision, type }) => ({ key, main: modRevision, type })),
+        [...(outcome.changes?.events ?? [])].map(({ key, modRevision, type }) => ({ key, main: modRevision, type })),
         changes.map(({ key, main, kv }) => ({
           key,
           main,

@@ -110,3 +110,17 @@ test("a hash that a snapshot overtakes is that of the new store, not of a mixtur
     assert.deepEqual(outcomes[0], outcomes[1]);
   }
 });
+
+test("a reload that was prepared reads no record, and finds every key", async (t) => {
+  const { backend, clock, store, leader, install } = await behindLeader({ compacted: false });
+  const view = leader.backend.view();
+  await store.prepareReload(view);
+  view.close();
+  assert.equal(store.currentRevision, keys + 1);
+  const scans = t.mock.method(backend, "scan").mock;
+  await install();
+  assert.equal(scans.callCount(), 0);
+  assert.equal(store.currentRevision, leader.store.currentRevision);
+  assert.deepEqual(valuesOf(openRange(store)), new Array(keys).fill(2));
+  assert.equal(clock.pendingTimers, 0);
+});

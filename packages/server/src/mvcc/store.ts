@@ -11,10 +11,10 @@ import { assert } from "../lib/assert.ts";
 import { compareBytes } from "../lib/bytes.ts";
 import { SampledTimer } from "../lib/sampled-timer.ts";
 import { Semaphore } from "../lib/semaphore.ts";
-import type { Backend, Clock, Histogram, Logger, Metrics } from "../ports/index.ts";
+import type { Backend, BackendView, Clock, Histogram, Logger, Metrics } from "../ports/index.ts";
 import { type Failure, failure, isFailure } from "./failure.ts";
 import { readHistory } from "./history.ts";
-import { KeyIndex } from "./key-index/key-index.ts";
+import type { KeyIndex } from "./key-index/key-index.ts";
 import { liveBytesIn, scanSizes, type VisitSizes } from "./key-index/key-sizes.ts";
 import type { KeyState } from "./key-index/leaf.ts";
 import { isSingleKey, type KeyInterval } from "./key-interval.ts";
@@ -29,8 +29,9 @@ import { RangeCursor, wholeRange } from "./range/range-cursor.ts";
 import { planRange } from "./range/range-plan.ts";
 import { MetaBucket } from "./records/meta-bucket.ts";
 import { Records } from "./records/records.ts";
-import { restoreIndex } from "./restore.ts";
-import type { RevisionEvents } from "./stored-event.ts";
+import { type RestoredIndex, restoreIndex, restoreIndexInSlices } from "./restore.ts";
+import { eventsOfRevision } from "./revision-events.ts";
+import type { AppliedEvents, RevisionEvents } from "./stored-event.ts";
 import { type LeaseAttachments, type ResizeListener, WriteTxn } from "./write-txn.ts";
 
 /** Each running hash holds one of the backend's read transactions, of which LMDB has 126; without a free one every read fails. */
@@ -80,6 +81,10 @@ export class MvccStore {
   #compactor!: Compactor;
   #revision!: number;
   #isWriting = false;
+  /** The index that `prepareReload` has built for the next `reload`. */
+  #prepared: RestoredIndex | undefined;
+  readonly #eventsOf = (revision: number) =>
+    eventsOfRevision({ backend: this.#parts.backend, records: this.#records }, revision);
   /** Notified of every change of a key, but not of `reload`. Quotas set it while there are any. */
   onResize: ResizeListener | undefined = undefined;
 
@@ -105,6 +110,11 @@ export class MvccStore {
     this.#load();
   }
 
+  /** Builds the index of the content that is about to replace the backend's, in slices, so that `reload` returns at once. */
+  async prepareReload(view: BackendView): Promise<void> {
+    this.#prepared = await restoreIndexInSlices(view, this.#parts.clock);
+  }
+
   /** Reads everything anew: after a snapshot has replaced the backend's content. Ranges being read in slices go on. */
   reload(): void {
     assert(!this.#isWriting, "the store is replaced inside a write transaction");
@@ -117,7 +127,9 @@ export class MvccStore {
   #load(): void {
     const { backend } = this.#parts;
     const { cacheBytesMax = 16 * 1024 * 1024, compactionPauseMs = 2, compactionBatchMax = 1000 } = this.#options;
-    this.#index = new KeyIndex();
+    const restored = this.#prepared ?? restoreIndex(backend);
+    this.#prepared = undefined;
+    this.#index = restored.index;
     this.#records = new Records(backend, cacheBytesMax);
     this.#meta = new MetaBucket(backend);
     const [index, records, meta] = [this.#index, this.#records, this.#meta];
@@ -125,7 +137,7 @@ export class MvccStore {
       { ...this.#parts, index, records, meta, pins: this.#pins, metrics: this.#metrics, hashes: this.#hashes },
       { pauseMs: compactionPauseMs, batchMax: compactionBatchMax },
     );
-    this.#revision = Math.max(1, restoreIndex(backend, index), this.compactRevision);
+    this.#revision = Math.max(1, restored.revision, this.compactRevision);
     this.#compactor.resume();
   }
 
@@ -263,7 +275,7 @@ export class MvccStore {
   }
 
   /** Runs a write transaction and returns its revision and events, `undefined` when it changed nothing. */
-  write(leases: LeaseAttachments, change: (txn: WriteTxn) => void): RevisionEvents | undefined {
+  write(leases: LeaseAttachments, change: (txn: WriteTxn) => void): AppliedEvents | undefined {
     assert(!this.#isWriting, "a write transaction is begun inside another");
     this.#isWriting = true;
     const tally = this.tally();
@@ -274,6 +286,7 @@ export class MvccStore {
       revision: this.#revision,
       tally,
       onResize: this.onResize,
+      eventsOf: this.#eventsOf,
     });
     change(txn);
     this.#isWriting = false;

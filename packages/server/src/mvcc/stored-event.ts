@@ -26,3 +26,9 @@ export interface RevisionEvents {
   readonly revision: number;
   readonly events: readonly StoredEvent[];
 }
+
+/** The events of a write transaction that has just ended. Those of a very large one are read from the store: iterate at once. */
+export interface AppliedEvents {
+  readonly revision: number;
+  readonly events: Iterable<StoredEvent>;
+}

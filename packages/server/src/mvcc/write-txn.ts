@@ -7,11 +7,15 @@
  * comes before the index.
  */
 import { assert } from "../lib/assert.ts";
+import { successor } from "../lib/bytes.ts";
 import type { KeyIndex, Revision } from "./key-index/key-index.ts";
 import type { KeyInterval } from "./key-interval.ts";
 import type { OperationTally } from "./operation-tally.ts";
 import type { Records } from "./records/records.ts";
-import { eventTypes, type RevisionEvents, type StoredEvent } from "./stored-event.ts";
+import { type AppliedEvents, eventTypes, type StoredEvent } from "./stored-event.ts";
+
+/** Events that a transaction keeps in memory, and keys that a deletion looks up at once. */
+const batchChanges = 4096;
 
 /** The leases of a member, as far as keys are attached to them. */
 export interface LeaseAttachments {
@@ -32,6 +36,8 @@ export interface WriteParts {
   /** The store's revision before the transaction. */
   readonly revision: number;
   readonly tally: OperationTally;
+  /** Reads the events of a revision back from its records. */
+  eventsOf(revision: number): Iterable<StoredEvent>;
   readonly onResize: ResizeListener | undefined;
 }
 
@@ -39,6 +45,7 @@ export interface WriteParts {
 export class WriteTxn {
   readonly #parts: WriteParts;
   readonly #events: StoredEvent[] = [];
+  #changeCount = 0;
   #ended = false;
 
   constructor(parts: WriteParts) {
@@ -52,7 +59,7 @@ export class WriteTxn {
 
   /** The revision that reads inside the transaction see: the one before it, its own once there is a change. */
   get revision(): number {
-    return this.#parts.revision + (this.#events.length > 0 ? 1 : 0);
+    return this.#parts.revision + (this.#changeCount > 0 ? 1 : 0);
   }
 
   /** Writes a new version of a key. */
@@ -68,35 +75,47 @@ export class WriteTxn {
     const kvRaw = records.put(revision, { key, createRevision, modRevision, version, value, lease });
     if (lease !== 0n) leases.attach(lease, key);
     else if (found.wasLeased) leases.detach(key);
-    this.#events.push({ type: eventTypes.put, key, kvRaw, modRevision, createRevision, version });
+    this.#changed({ type: eventTypes.put, key, kvRaw, modRevision, createRevision, version });
   }
 
   /** Deletes every key of an interval, in key order, and returns how many there were. */
   deleteRange(interval: KeyInterval): number {
-    const { index, records, leases, tally } = this.#parts;
+    const { index, tally } = this.#parts;
     tally.delete();
-    const keys = index.liveKeys(interval);
-    for (const key of keys) {
-      const revision = this.#next();
-      const kvRaw = records.bury(revision, key);
-      const { wasLeased, bytesBefore } = index.bury(key, revision);
-      if (wasLeased) leases.detach(key);
-      this.#parts.onResize?.(key, bytesBefore, 0);
-      const modRevision = revision.main;
-      this.#events.push({ type: eventTypes.delete, key, kvRaw, modRevision, createRevision: 0, version: 0 });
+    const before = this.#changeCount;
+    for (let rest = interval; ; ) {
+      const keys = index.liveKeys(rest, batchChanges);
+      for (const key of keys) this.#delete(key);
+      if (keys.length < batchChanges) return this.#changeCount - before;
+      rest = { ...interval, start: successor(keys.at(-1)!) };
     }
-    return keys.length;
   }
 
   /** Ends the transaction and returns its revision and events, `undefined` when nothing changed. */
-  end(): RevisionEvents | undefined {
+  end(): AppliedEvents | undefined {
     assert(!this.#ended, "a write transaction ends twice");
     this.#ended = true;
-    return this.#events.length === 0 ? undefined : { revision: this.revision, events: this.#events };
+    if (this.#changeCount === 0) return undefined;
+    const { revision } = this;
+    return { revision, events: this.#changeCount > batchChanges ? this.#parts.eventsOf(revision) : this.#events };
+  }
+
+  #delete(key: Uint8Array): void {
+    const { index, records, leases, onResize } = this.#parts;
+    const revision = this.#next();
+    const kvRaw = records.bury(revision, key);
+    const { wasLeased, bytesBefore } = index.bury(key, revision);
+    if (wasLeased) leases.detach(key);
+    onResize?.(key, bytesBefore, 0);
+    this.#changed({ type: eventTypes.delete, key, kvRaw, modRevision: revision.main, createRevision: 0, version: 0 });
+  }
+
+  #changed(event: StoredEvent): void {
+    if (++this.#changeCount <= batchChanges) this.#events.push(event);
   }
 
   #next(): Revision {
     assert(!this.#ended, "a write transaction goes on after its end");
-    return { main: this.#parts.revision + 1, sub: this.#events.length };
+    return { main: this.#parts.revision + 1, sub: this.#changeCount };
   }
 }

@@ -105,7 +105,7 @@ export interface BackendView {
 export interface InstallHooks {
   /** Reads the new content while the old one is still served. The view is closed afterwards. */
   readonly prepare?: ((view: BackendView) => Promise<void>) | undefined;
-  /** As in `Backend.replace`. */
+  /** Called when reads begin to see the new content, as in `Backend.replace`. */
   readonly onReplaced?: (() => void) | undefined;
 }
 

@@ -246,8 +246,8 @@ export class KeyIndex {
     return next;
   }
 
-  /** Returns copies of the live keys of an interval at the current revision, in order. */
-  liveKeys(interval: KeyInterval): Uint8Array[] {
+  /** Returns copies of the first `limit` live keys of an interval at the current revision, in order. */
+  liveKeys(interval: KeyInterval, limit: number): Uint8Array[] {
     const keys: Uint8Array[] = [];
     let from: Uint8Array | undefined = interval.start;
     while (from !== undefined) {
@@ -256,7 +256,7 @@ export class KeyIndex {
       for (let position = leaf.lowerBound(from); position < leaf.count; position++) {
         const slot = leaf.order[position]!;
         if (interval.end !== undefined && leaf.compare(slot, interval.end) >= 0) return keys;
-        if (!leaf.isDead(slot)) keys.push(leaf.keyAt(slot));
+        if (!leaf.isDead(slot) && keys.push(leaf.keyAt(slot)) === limit) return keys;
       }
       from = next;
     }

@@ -39,7 +39,7 @@ export interface CompactorParts {
 export interface CompactionThrottle {
   /** Pause between two batches, for requests. */
   readonly pauseMs: number;
-  /** Records deleted per batch. */
+  /** Number of records that one batch deletes. */
   readonly batchMax: number;
 }
 

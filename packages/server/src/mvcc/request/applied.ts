@@ -1,6 +1,6 @@
 /** Outcomes of applied requests, and the context in which they are applied. */
 import { ResponseHeader } from "@etcd-ts/proto";
-import type { RevisionEvents } from "../stored-event.ts";
+import type { AppliedEvents } from "../stored-event.ts";
 import type { LeaseAttachments } from "../write-txn.ts";
 
 /** The parts of a member that a request is applied to, besides the store. */
@@ -14,7 +14,7 @@ export interface ApplyContext {
 export interface Applied<Response> {
   readonly response: Response;
   /** Events of the changes; `undefined` when nothing changed. */
-  readonly changes: RevisionEvents | undefined;
+  readonly changes: AppliedEvents | undefined;
   /** The changes hold, but the response is incomplete, because it would be larger than any that is sent. */
   readonly isTooLarge?: boolean;
 }

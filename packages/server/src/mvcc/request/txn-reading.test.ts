@@ -57,7 +57,7 @@ test("a transaction that writes does so even when its answer would be too large,
   assert.ok(!isFailure(outcome));
   assert.equal(outcome.isTooLarge, true);
   assert.deepEqual(
-    outcome.changes?.events.map(({ key }) => new TextDecoder().decode(key)),
+    [...outcome.changes!.events].map(({ key }) => new TextDecoder().decode(key)),
     ["first", "last"],
   );
 });

@@ -131,7 +131,7 @@ export class WatchHub {
   }
 
   /** Announces the next write revision, after the store applied it. `events` are all of it, in order. */
-  notify(revision: number, events: readonly StoredEvent[]): void {
+  notify(revision: number, events: Iterable<StoredEvent>): void {
     assert(revision === this.#revision + 1, () => `revision ${revision} announced after ${this.#revision}`);
     this.#revision = revision;
     if (this.#synced.size === 0) return;
