@@ -12,15 +12,18 @@ const checkBytes = 4 * mebibyte;
 /** Size of the installed store relative to the snapshot's content: pages are not completely filled. */
 const installFactor = 1.25;
 
-/** Passes the content on; throws an ENOSPC error as soon as the disk lacks the room to install what has arrived. */
+/**
+ * Passes the content on; throws an ENOSPC error as soon as the disk lacks the room to install what has arrived. `isCopied` is false when
+ * the content is written as a store at once, and needs no more room later.
+ */
 export async function* requireRoom(
   content: AsyncIterable<Uint8Array>,
-  { disk, dir }: { readonly disk: Pick<Disk, "freeBytes">; readonly dir: string },
+  { disk, dir, isCopied = true }: { disk: Pick<Disk, "freeBytes">; dir: string; isCopied?: boolean },
 ): AsyncGenerator<Uint8Array> {
   let receivedBytes = 0;
   let nextCheckBytes = 0;
   const check = async () => {
-    const neededBytes = Math.ceil(receivedBytes * installFactor) + reserveBytes;
+    const neededBytes = (isCopied ? Math.ceil(receivedBytes * installFactor) : 0) + reserveBytes;
     const freeBytes = await disk.freeBytes(dir);
     nextCheckBytes = receivedBytes + checkBytes;
     if (freeBytes >= neededBytes) return;

@@ -19,7 +19,7 @@ function fixture() {
       if (state.metadataFails) throw new Error("read failed");
       return undefined;
     };
-    return { get, slice: () => [], close: () => void state.openViews-- };
+    return { get, slice: () => [], scan: () => undefined, close: () => void state.openViews-- };
   };
   const exchange = new SnapshotExchange({
     state: { backend: { view }, auth: { store: auth } },

@@ -9,6 +9,7 @@
 import { type ConfState, type HardState, type Message, noBytes, type Snapshot } from "@etcd-ts/raft";
 import { readQuotaRecords } from "../../bolt/index.ts";
 import { assert } from "../../lib/assert.ts";
+import { endOfTurn } from "../../lib/wait.ts";
 import { formatId, type ReadonlyMember } from "../../membership/index.ts";
 import { readAppliedIndex, readAppliedTerm } from "../../mvcc/index.ts";
 import type { BackendView, Clock, Logger, PeerNetwork } from "../../ports/index.ts";
@@ -30,7 +31,7 @@ export interface SnapshotExchangeParts {
   readonly commitScheduler: Pick<CommitScheduler, "commit">;
   readonly inbox: SnapshotInbox;
   readonly log: Logger;
-  readonly clock: Pick<Clock, "nowMs" | "setTimer">;
+  readonly clock: Pick<Clock, "nowMs" | "setTimer" | "endOfTurn">;
   readonly counters: Pick<MemberCounters, "snapshotApplying" | "snapshotSendSeconds">;
   /** Returns the current ConfState, as a fallback for older stores that do not record it. */
   confState(): ConfState;
@@ -57,7 +58,7 @@ export class SnapshotExchange {
   readonly #parts: SnapshotExchangeParts;
   /** Outgoing transfers in progress, oldest first. */
   readonly #sending: Sending[] = [];
-  /** Index of the newest received snapshot whose content file may still exist; 0 if there is none. */
+  /** Index of the newest received snapshot whose content may still exist; 0 if there is none. */
   #receivedIndex = 0;
 
   constructor(parts: SnapshotExchangeParts) {
@@ -109,7 +110,7 @@ export class SnapshotExchange {
       const { memberId } = storage.identity;
       await checkNoV2Missing(message.from, { ...state, memberId, network });
     }
-    // Remove obsolete content files first. Each is as large as the store, and one that the Raft core ignored is never installed.
+    // Remove obsolete snapshots first. Each is as large as the store, and one that the Raft core ignored is never installed.
     await inbox.forgetUpTo(state.store.appliedIndex);
     await inbox.receive(snapshot, content, form);
     this.#receivedIndex = Math.max(this.#receivedIndex, snapshot.metadata.index);
@@ -137,7 +138,10 @@ export class SnapshotExchange {
       const before = state.membership.members;
       await recordSnapshot({ wal: storage.wal, files: storage.snapshots }, snapshot, hardState);
       // Reload in the same event-loop turn as the replacement: the old in-memory index does not match the new records.
-      await inbox.install(snapshot, state.backend, () => reloadState(state));
+      await inbox.install(snapshot, state.backend, {
+        prepare: (view) => state.store.prepareReload(view),
+        onReplaced: () => reloadState(state),
+      });
       assert(state.store.appliedIndex === snapshot.metadata.index, "the installed store is not that of the snapshot");
       onInstalled(snapshot, before);
     } finally {
@@ -180,7 +184,11 @@ export class SnapshotExchange {
     assert(this.#sending.includes(sending), "a snapshot is not read when its end was told");
     sending.isBegun = true;
     const startedMs = clock.nowMs();
-    yield* encoded;
+    for await (const piece of encoded) {
+      yield piece;
+      // A receiver that is faster than this member never causes backpressure.
+      await endOfTurn(clock);
+    }
     counters.snapshotSendSeconds.observe((clock.nowMs() - startedMs) / 1000);
   }
 }

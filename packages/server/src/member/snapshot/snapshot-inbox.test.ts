@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noBytes, type Snapshot } from "@etcd-ts/raft";
-import { buckets, silentLogger } from "../../ports/index.ts";
+import { type BackendPair, buckets, type Replacements, silentLogger } from "../../ports/index.ts";
 import { FakeClock, FakeDisk, MemoryBackend, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
 import { SnapshotInbox } from "./snapshot-inbox.ts";
 import { encodeContent } from "./store-content.ts";
@@ -26,7 +26,7 @@ async function emptyInbox() {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   await disk.mkdir(dir);
   const parts = { disk, log: silentLogger, clock: new FakeClock(), metrics: new RecordedMetrics(), dir };
-  return { disk, inbox: new SnapshotInbox(parts), backend: new MemoryBackend() };
+  return { disk, parts, inbox: new SnapshotInbox(parts), backend: new MemoryBackend() };
 }
 
 test("a snapshot that arrives while an older one is installed can be installed after it", async () => {
@@ -46,4 +46,31 @@ test("an installation removes older snapshots that were received and never taken
   await inbox.receive(snapshotAt(5), await contentOf(5));
   await inbox.install(snapshotAt(5), backend);
   assert.deepEqual(await disk.readdir(dir), []);
+});
+
+test("a backend that keeps received stores gets the snapshot directly, and an interrupted install is completed from it", async () => {
+  const { disk, backend, parts } = await emptyInbox();
+  const stores = new Map<string, BackendPair[]>();
+  const replacements: Replacements = {
+    async write(storeName, content) {
+      const pairs: BackendPair[] = [];
+      for await (const pair of content) pairs.push(pair);
+      stores.set(storeName, pairs);
+    },
+    names: async () => [...stores.keys()],
+    async install(storeName) {
+      for (const { bucket, key, value } of stores.get(storeName)!) backend.put(bucket, key, value);
+    },
+    remove: async (storeName) => void stores.delete(storeName),
+  };
+  const inbox = new SnapshotInbox({ ...parts, replacements });
+  for (const index of [5, 9]) await inbox.receive(snapshotAt(index), await contentOf(index));
+  assert.deepEqual([stores.size, await disk.readdir(dir)], [2, []]);
+  await inbox.complete(snapshotAt(5), backend);
+  assert.deepEqual([backend.get(buckets.key, name)?.[0], stores.size], [5, 0]);
+
+  // A release that wrote content files may have been interrupted just before the upgrade.
+  await new SnapshotInbox(parts).receive(snapshotAt(12), await contentOf(12));
+  await inbox.complete(snapshotAt(12), backend);
+  assert.deepEqual([backend.get(buckets.key, name)?.[0], await disk.readdir(dir)], [12, []]);
 });

@@ -1,28 +1,37 @@
 /**
- * Stores and installs snapshots received from peers. The store's content arrives as a stream and is saved to a content file,
- * which takes effect once the snapshot is recorded in the WAL. Each step is durable before the next:
+ * Stores and installs snapshots received from peers. The store's content arrives as a stream and is written as a second store, which
+ * takes effect once the snapshot is recorded in the WAL. Each step is durable before the next:
  *
- * 1. Write the content file, and pass the snapshot to the Raft core.
+ * 1. Write the received store, and pass the snapshot to the Raft core.
  * 2. Once the core accepts it, write the `.snap` file.
  * 3. Append the snapshot record to the WAL, then the HardState.
  * 4. Replace the store atomically.
- * 5. Remove the content file.
+ * 5. Remove older received stores.
  *
  * A crash before the HardState is written leaves the member unchanged. After a later crash, the next start completes the install.
  */
 import type { HardState, Snapshot } from "@etcd-ts/raft";
 import { ended } from "../../lib/ended.ts";
 import { readAppliedIndex } from "../../mvcc/index.ts";
-import type { Backend, Clock, Disk, DiskFile, Histogram, Logger, Metrics } from "../../ports/index.ts";
+import type {
+  Backend,
+  BackendPair,
+  Clock,
+  Disk,
+  Histogram,
+  InstallHooks,
+  Logger,
+  Metrics,
+  Replacements,
+} from "../../ports/index.ts";
 import type { SnapshotFiles, Wal } from "../../wal/index.ts";
+import { ContentFiles, contentSuffix, writeChunks } from "./content-files.ts";
 import { readEtcdSnapshot } from "./etcd-snapshot.ts";
 import { requireRoom } from "./require-room.ts";
-import { decodeContent, encodePairs } from "./store-content.ts";
+import { decodeContent } from "./store-content.ts";
 
-const readBytes = 1024 * 1024;
-const suffix = ".store";
-/** Matches the name of a complete content file, `<term>-<index>.store`, and captures the index. */
-const pattern = /^[0-9a-f]{16}-([0-9a-f]{16})\.store$/;
+/** Matches the name of a received snapshot, `<term>-<index>`, and captures the index. */
+const pattern = /^[0-9a-f]{16}-([0-9a-f]{16})$/;
 
 /** Dependencies of `SnapshotInbox`, and the directory for received snapshots. */
 export interface SnapshotInboxParts {
@@ -32,6 +41,8 @@ export interface SnapshotInboxParts {
   readonly metrics: Metrics;
   /** The directory that contains the snapshot files. */
   readonly dir: string;
+  /** Where the backend keeps received stores; absent: they are kept as content files in `dir`. */
+  readonly replacements?: Replacements | undefined;
 }
 
 /** Stores received snapshots and installs them in the live store. */
@@ -39,10 +50,12 @@ export class SnapshotInbox {
   readonly #parts: SnapshotInboxParts;
   readonly #fsyncSeconds: Histogram;
   readonly #saveSeconds: Histogram;
+  readonly #files: ContentFiles;
   #receiving = 0;
 
   constructor(parts: SnapshotInboxParts) {
     this.#parts = parts;
+    this.#files = new ContentFiles(parts.disk, parts.dir);
     this.#fsyncSeconds = parts.metrics.histogram({
       name: "etcd_snap_db_fsync_duration_seconds",
       help: "The latency distributions of fsyncing .snap.db file",
@@ -60,45 +73,30 @@ export class SnapshotInbox {
    * snapshot has data or `isDatabase` is set. Rejects if it is incomplete or corrupt, and removes the partial file.
    */
   async receive(snapshot: Snapshot, content: AsyncIterable<Uint8Array>, form = { isDatabase: false }): Promise<void> {
-    const { disk, dir, clock } = this.#parts;
+    const { disk, dir, clock, replacements } = this.#parts;
     const startedMs = clock.nowMs();
-    const path = this.#pathOf(snapshot);
-    const partial = `${path}.${this.#receiving++}.tmp`;
-    const isOurs = !form.isDatabase && snapshot.data.length === 0;
-    const fitting = requireRoom(content, { disk, dir });
-    const pairs = isOurs ? fitting : this.#converted(snapshot, { database: `${partial}.db`, content: fitting });
-    try {
-      const file = await disk.open(partial, "create");
-      try {
-        // Decode the stream only to validate it while it is written.
-        for await (const _ of decodeContent(writtenTo(file, pairs)));
-        const writtenMs = clock.nowMs();
-        await file.sync();
-        this.#fsyncSeconds.observe((clock.nowMs() - writtenMs) / 1000);
-      } finally {
-        await file.close();
-      }
-      await disk.rename(partial, path);
-      await disk.syncDirectory(dir);
-      this.#saveSeconds.observe((clock.nowMs() - startedMs) / 1000);
-    } catch (error) {
-      await disk.remove(partial).catch(() => {});
-      throw error;
+    let receivedMs = startedMs;
+    async function* timed() {
+      yield* content;
+      receivedMs = clock.nowMs();
     }
+    const isOurs = !form.isDatabase && snapshot.data.length === 0;
+    const fitting = requireRoom(timed(), { disk, dir, isCopied: !isOurs || replacements === undefined });
+    const pairs = isOurs ? decodeContent(fitting) : this.#converted(snapshot, fitting);
+    await (replacements ?? this.#files).write(nameOf(snapshot), pairs);
+    this.#fsyncSeconds.observe((clock.nowMs() - receivedMs) / 1000);
+    this.#saveSeconds.observe((clock.nowMs() - startedMs) / 1000);
   }
 
   /**
-   * Replaces the store's content with a snapshot that is recorded in the WAL, then removes its content file and older ones. Newer
-   * files are kept, because the Raft core may already have accepted them. `onReplaced` is passed to `Backend.replace`.
+   * Replaces the store's content with a snapshot that is recorded in the WAL, then removes older received snapshots. Newer ones are
+   * kept, because the Raft core may already have accepted them.
    */
-  async install(snapshot: Snapshot, backend: Backend, onReplaced?: () => void): Promise<void> {
-    const { disk, log } = this.#parts;
-    const file = await disk.open(this.#pathOf(snapshot), "read");
-    try {
-      await backend.replace(decodeContent(chunksOf(file)), onReplaced);
-    } finally {
-      await file.close();
-    }
+  async install(snapshot: Snapshot, backend: Backend, hooks: InstallHooks = {}): Promise<void> {
+    const { log, replacements } = this.#parts;
+    const name = nameOf(snapshot);
+    if ((await replacements?.names())?.includes(name) === true) await replacements!.install(name, hooks);
+    else await this.#files.install(name, backend, hooks);
     log.info("applied snapshot", {
       "snapshot-index": snapshot.metadata.index,
       "snapshot-term": snapshot.metadata.term,
@@ -108,55 +106,52 @@ export class SnapshotInbox {
 
   /** Completes an install that a crash interrupted, which is the case when the log starts at a snapshot that is ahead of the store. */
   async complete(snapshot: Snapshot | undefined, backend: Backend): Promise<void> {
-    const { disk, log } = this.#parts;
+    const { log, replacements } = this.#parts;
     const isBehind = snapshot !== undefined && readAppliedIndex(backend) < snapshot.metadata.index;
-    if (isBehind && (await disk.stat(this.#pathOf(snapshot))) !== undefined) {
+    const names = isBehind ? [...(await this.#files.names()), ...((await replacements?.names()) ?? [])] : [];
+    if (snapshot !== undefined && names.includes(nameOf(snapshot))) {
       log.info("completing the installation of a snapshot", { "snapshot-index": snapshot.metadata.index });
       await this.install(snapshot, backend);
     }
     await this.clean();
   }
 
-  /** Removes all content files of received snapshots, including partial ones. */
+  /** Removes all received snapshots, including partial ones. */
   async clean(): Promise<void> {
-    const { disk, dir } = this.#parts;
+    const { disk, dir, replacements } = this.#parts;
     for (const name of await disk.readdir(dir)) {
-      if (name.includes(suffix)) await disk.remove(`${dir}/${name}`);
+      if (name.includes(contentSuffix)) await disk.remove(`${dir}/${name}`);
     }
+    for (const name of (await replacements?.names()) ?? []) await replacements!.remove(name);
   }
 
-  /** Removes the content files of snapshots up to `index`, which the Raft core will no longer accept. */
+  /** Removes the received snapshots up to `index`, which the Raft core will no longer accept. */
   async forgetUpTo(index: number): Promise<void> {
-    const { disk, dir } = this.#parts;
-    for (const name of await disk.readdir(dir)) {
+    const place = this.#parts.replacements ?? this.#files;
+    for (const name of await place.names()) {
       const match = pattern.exec(name);
-      if (match !== null && Number.parseInt(match[1]!, 16) <= index) await disk.remove(`${dir}/${name}`);
+      if (match !== null && Number.parseInt(match[1]!, 16) <= index) await place.remove(name);
     }
   }
 
-  /**
-   * Converts a Go etcd snapshot to a stream of pairs. The database is spooled to a temporary file, because it cannot be read
-   * until complete.
-   */
-  async *#converted(
-    snapshot: Snapshot,
-    { database, content }: { readonly database: string; readonly content: AsyncIterable<Uint8Array> },
-  ): AsyncGenerator<Uint8Array> {
-    const { disk } = this.#parts;
+  /** Yields the pairs of a Go etcd snapshot. The database is spooled to a temporary file, because it cannot be read until complete. */
+  async *#converted(snapshot: Snapshot, content: AsyncIterable<Uint8Array>): AsyncGenerator<BackendPair> {
+    const { disk, dir } = this.#parts;
+    const database = `${dir}/${nameOf(snapshot)}${contentSuffix}.${this.#receiving++}.tmp.db`;
     const file = await disk.open(database, "create");
     try {
-      for await (const _ of writtenTo(file, content));
-      yield* encodePairs(readEtcdSnapshot(snapshot, file));
+      await writeChunks(file, content);
+      yield* readEtcdSnapshot(snapshot, file);
     } finally {
       await file.close();
       await disk.remove(database);
     }
   }
+}
 
-  #pathOf({ metadata: { term, index } }: Snapshot): string {
-    const hex = (value: number) => value.toString(16).padStart(16, "0");
-    return `${this.#parts.dir}/${hex(term)}-${hex(index)}${suffix}`;
-  }
+function nameOf({ metadata: { term, index } }: Snapshot): string {
+  const hex = (value: number) => value.toString(16).padStart(16, "0");
+  return `${hex(term)}-${hex(index)}`;
 }
 
 /** Durably writes the `.snap` file, the WAL's snapshot record and the HardState, in that order. */
@@ -168,24 +163,4 @@ export async function recordSnapshot(
   await files.save(snapshot);
   await wal.saveSnapshot({ ...snapshot.metadata });
   await ended((done) => wal.append({ hardState, entries: [], mustSync: true }, done));
-}
-
-/** Writes each chunk to the file, then yields it. */
-async function* writtenTo(file: DiskFile, content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let position = 0;
-  for await (const chunk of content) {
-    await ended((done) => file.write([chunk], position, done));
-    position += chunk.length;
-    yield chunk;
-  }
-}
-
-async function* chunksOf(file: DiskFile): AsyncGenerator<Uint8Array> {
-  for (let position = 0; ; ) {
-    const chunk = new Uint8Array(readBytes);
-    const size = await file.read(chunk, position);
-    if (size === 0) return;
-    yield chunk.subarray(0, size);
-    position += size;
-  }
 }

@@ -6,7 +6,7 @@
  *   | 0 | 4 bytes CRC-32C of everything before this byte |
  *
  * Members running this implementation exchange snapshots only in this format. It includes the whole v2 tree and can be streamed
- * while the store is read. Snapshots from Go etcd (`etcd-snapshot.ts`) are converted to it before they are stored.
+ * while the store is read. Snapshots from Go etcd have their own: see `etcd-snapshot.ts`.
  */
 import { joined } from "../../lib/bytes.ts";
 import { FrameBuffer } from "../../lib/frame-buffer.ts";
@@ -15,7 +15,6 @@ import {
   type BackendView,
   type Bucket,
   buckets,
-  isCutSlice,
   type PairSlice,
   SlicedPairs,
   sliced,
@@ -38,9 +37,12 @@ export class StoreContentError extends Error {
 export async function* encodeContent(view: BackendView): AsyncGenerator<Uint8Array> {
   const writer = new ContentWriter();
   try {
-    for (const pair of pairs(view)) {
-      const piece = writer.add(pair);
-      if (piece !== undefined) yield piece;
+    for (const bucket of Object.values(buckets)) {
+      for (let start: Uint8Array | undefined = new Uint8Array(0); start !== undefined; ) {
+        const range = { start, limit: sliceEntries, bytesMax: pieceBytes };
+        start = view.scan(bucket, range, (key, value) => writer.add({ bucket, key, value }));
+        if (writer.isFull) yield writer.takePiece();
+      }
     }
     yield writer.finish();
   } finally {
@@ -52,72 +54,66 @@ export async function* encodeContent(view: BackendView): AsyncGenerator<Uint8Arr
 export async function* encodePairs(source: AsyncIterable<BackendPair>): AsyncGenerator<Uint8Array> {
   const writer = new ContentWriter();
   for await (const pair of source) {
-    const piece = writer.add(pair);
-    if (piece !== undefined) yield piece;
+    writer.add(pair);
+    if (writer.isFull) yield writer.takePiece();
   }
   yield writer.finish();
 }
 
-/** Buffers records into chunks and computes their running checksum. */
+/** Buffers records into pieces and computes their running checksum. */
 class ContentWriter {
-  #records: Uint8Array[] = [];
+  #bytes = new Uint8Array(0);
+  #view = new DataView(this.#bytes.buffer);
   #size = 0;
   #crc = 0;
 
-  /** Adds a pair. Returns a chunk once `pieceBytes` are buffered. */
-  add(pair: BackendPair): Uint8Array | undefined {
-    const record = encodeRecord(pair);
-    this.#records.push(record);
-    this.#size += record.length;
-    return this.#size < pieceBytes ? undefined : this.#piece();
+  get isFull(): boolean {
+    return this.#size >= pieceBytes;
+  }
+
+  /** Copies a pair into the buffer. */
+  add({ bucket, key, value }: BackendPair): void {
+    const keyAt = this.#size + 1 + bucket.length + 4;
+    const valueAt = keyAt + key.length + 4;
+    this.#reserve(valueAt + value.length);
+    this.#bytes[this.#size] = bucket.length;
+    for (let at = 0; at < bucket.length; at++) this.#bytes[this.#size + 1 + at] = bucket.charCodeAt(at);
+    this.#view.setUint32(keyAt - 4, key.length);
+    this.#bytes.set(key, keyAt);
+    this.#view.setUint32(valueAt - 4, value.length);
+    this.#bytes.set(value, valueAt);
+    this.#size = valueAt + value.length;
+  }
+
+  /** Returns the buffered records in an array of their own. */
+  takePiece(): Uint8Array {
+    const piece = this.#bytes.slice(0, this.#size);
+    this.#size = 0;
+    this.#crc = updateCrc32c(this.#crc, piece, 0, piece.length);
+    return piece;
   }
 
   /** Returns the remaining records followed by the trailer. */
   finish(): Uint8Array {
-    const rest = this.#piece();
+    const rest = this.takePiece();
     const end = new Uint8Array(endBytes);
     new DataView(end.buffer).setUint32(1, this.#crc);
     return joined([rest, end]);
   }
 
-  #piece(): Uint8Array {
-    const piece = joined(this.#records);
-    this.#records = [];
-    this.#size = 0;
-    this.#crc = updateCrc32c(this.#crc, piece, 0, piece.length);
-    return piece;
+  #reserve(size: number): void {
+    if (size <= this.#bytes.length) return;
+    const grown = new Uint8Array(size + Math.min(size, pieceBytes));
+    grown.set(this.#bytes.subarray(0, this.#size));
+    this.#bytes = grown;
+    this.#view = new DataView(grown.buffer);
   }
 }
 
-function* pairs(view: BackendView): Generator<BackendPair> {
-  for (const bucket of Object.values(buckets)) {
-    let start: Uint8Array = new Uint8Array(0);
-    for (;;) {
-      const range = { start, limit: sliceEntries, bytesMax: pieceBytes };
-      const slice = view.slice(bucket, range);
-      for (const { key, value } of slice) yield { bucket, key, value };
-      if (!isCutSlice(slice, range)) break;
-      start = Uint8Array.of(...slice.at(-1)!.key, 0);
-    }
-  }
-}
-
-function encodeRecord({ bucket, key, value }: BackendPair): Uint8Array {
-  const name = new TextEncoder().encode(bucket);
-  const record = new Uint8Array(1 + name.length + 8 + key.length + value.length);
-  const view = new DataView(record.buffer);
-  record[0] = name.length;
-  record.set(name, 1);
-  let at = 1 + name.length;
-  for (const field of [key, value]) {
-    view.setUint32(at, field.length);
-    record.set(field, at + 4);
-    at += 4 + field.length;
-  }
-  return record;
-}
-
-/** Decodes the pairs of a stream, in order. Iteration throws `StoreContentError` if the stream is truncated or corrupt. */
+/**
+ * Decodes the pairs of a stream, in order; values are views of its chunks. Iteration throws `StoreContentError` if the stream is truncated
+ * or corrupt.
+ */
 export function decodeContent(content: AsyncIterable<Uint8Array>): SlicedPairs {
   return new SlicedPairs(decodeSlices(content));
 }
@@ -179,7 +175,11 @@ class ContentReader {
     const value = this.#field(partial);
     if (value === undefined) return undefined;
     this.#partial = undefined;
-    return { bucket: partial.bucket, key: new Uint8Array(partial.key), value: new Uint8Array(value) };
+    return {
+      bucket: partial.bucket,
+      key: new Uint8Array(partial.key),
+      value: new Uint8Array(value.buffer, value.byteOffset, value.length),
+    };
   }
 
   #field(partial: PartialRecord): Uint8Array | undefined {
@@ -216,7 +216,7 @@ class ContentReader {
 const names = new Map<string, Bucket>(Object.values(buckets).map((bucket) => [bucket, bucket]));
 
 function bucketOf(name: Uint8Array): Bucket {
-  const text = new TextDecoder().decode(name);
+  const text = String.fromCharCode(...name);
   const bucket = names.get(text);
   if (bucket === undefined) throw new StoreContentError(`bucket ${JSON.stringify(text)} is unknown`);
   return bucket;

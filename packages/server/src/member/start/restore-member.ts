@@ -49,7 +49,7 @@ export interface RestoreOptions
    * "compacted" error instead of stale data. 0 leaves the revisions unchanged.
    */
   readonly revisionBump: number;
-  /** Checks the snapshot. Runs after the directory is marked as incomplete, because it can take minutes. */
+  /** Checks the snapshot. Runs while the store is written, after the directory is marked as incomplete. */
   readonly verify?: (() => Promise<void>) | undefined;
 }
 
@@ -76,8 +76,15 @@ export async function restoreMember(
 
   const paths = memberPaths(options);
   await buildDirectory(ports.disk, options, async () => {
-    await verify?.();
-    const snapshot = await fillStore(ports.openBackend(paths.store), { content, members, revisionBump });
+    const backend = ports.openBackend(paths.store);
+    const [verified, filled] = await Promise.allSettled([
+      verify?.(),
+      fillStore(backend, { content, members, revisionBump }),
+    ]);
+    // A wrong checksum explains whatever else went wrong.
+    if (verified.status === "rejected") throw verified.reason;
+    if (filled.status === "rejected") throw filled.reason;
+    const snapshot = filled.value;
     const { index: commit, term } = snapshot.metadata;
     const metadata = etcdserverpb.Metadata.encode({ nodeId: identity.memberId, clusterId });
     const files = new SnapshotFiles(ports, { dir: paths.snapshots });

@@ -95,7 +95,7 @@ async function openMember(opening: Opening): Promise<Member> {
   const { memberId, clusterId } = opening.storage.identity;
   const { store, snapshots: dir } = memberPaths(options);
   let backend = ports.openBackend(store);
-  const inbox = new SnapshotInbox({ ...ports, dir });
+  const inbox = new SnapshotInbox({ ...ports, dir, replacements: backend.replacements });
   await inbox.complete(opening.storage.snapshot, backend);
   const { storage, network } = await rebuildStore({ ...opening, inbox, backend });
   const left = { ports, options, storage, backend };
