@@ -3,15 +3,14 @@
  * should be quick.
  */
 import { readFileSync } from "node:fs";
-import { open, readFile, rename, rm, stat } from "node:fs/promises";
+import { open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Ending, FileWriter, Line, PageAnswer, PageQuestion, Piece, Shell } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
 import { askPage, timerMaxMs } from "./ask-page.ts";
 import { Input } from "./input.ts";
+import { createFileWriter } from "./node-file-writer.ts";
 import { Output } from "./output.ts";
-
-const ownerOnly = 0o600;
 
 /** Gives commands the world of this process. */
 export class NodeShell implements Shell {
@@ -113,22 +112,8 @@ export class NodeShell implements Shell {
     return readFile(path);
   }
 
-  async createFile(path: string): Promise<FileWriter> {
-    // A new inode: a second writer of the same path must not truncate the first one's file.
-    await rm(path, { force: true });
-    const file = await open(path, "wx", ownerOnly);
-    return {
-      async write(bytes) {
-        for (let at = 0; at < bytes.length; ) at += (await file.write(bytes, at)).bytesWritten;
-      },
-      async finish() {
-        await file.sync();
-        const [written, named] = await Promise.all([file.stat(), stat(path).catch(() => undefined)]);
-        if (written.ino !== named?.ino) throw new Error(`${path} was replaced by another process`);
-        await file.close();
-      },
-      close: () => file.close(),
-    };
+  createFile(path: string): Promise<FileWriter> {
+    return createFileWriter(path);
   }
 
   async rename(from: string, to: string): Promise<void> {
