@@ -26,7 +26,7 @@ interface RequestCodec<Request> {
   encode(request: Request): Uint8Array;
 }
 
-/** Where the members run. */
+/** The program, directory and size of a cluster. */
 export interface ClusterOptions {
   readonly binary: string;
   /** Directory for all data; the caller removes it. */

@@ -22,7 +22,7 @@ const shares = { updated: 0.1, deleted: 0.6 } as const;
 /** etcd refuses a new member until the others have been connected for five seconds. */
 const settleMs = 5500;
 
-/** The data to store. */
+/** The keys and values that fill the store. */
 export interface Data {
   readonly keys: number;
   /** Returns the value of a key. */
