@@ -134,18 +134,18 @@ for (const { name, values } of stores) {
   });
 }
 
-test("a page of two megabytes reads each record once", (t) => {
+test("a page of two megabytes reads each record once, and none when it keeps being requested", (t) => {
   const values = Array.from({ length: 500 }, (_, i) => new Uint8Array(4096).fill(i));
   const { backend, run } = fixture(values);
   const cold = fixture([], openStore(backend));
   const [peeks, request] = [t.mock.method(backend, "peek"), RangeRequest.create({ ...everything, serializable: true })];
   const expected = ranged(run, request);
-  const reads = [1, 2].map(() => {
+  const reads = [1, 2, 3].map(() => {
     peeks.mock.resetCalls();
     assert.deepEqual(ranged(cold.run, request), expected);
     return peeks.mock.callCount();
   });
-  assert.deepEqual(reads, [500, 500]);
+  assert.deepEqual(reads, [500, 500, 0]);
 });
 
 test("RangeStream refuses the orders and filters that etcd's does", () => {

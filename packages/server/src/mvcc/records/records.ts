@@ -71,7 +71,11 @@ export class Records {
 
   /** Does the same where a record is only looked at: it is valid until the next reading. */
   peek(revision: Revision): Uint8Array {
-    return this.#cache.get(revision.main, revision.sub) ?? this.#read(revision, { isLent: true });
+    const cached = this.#cache.get(revision.main, revision.sub);
+    if (cached !== undefined) return cached;
+    const record = this.#read(revision, { isLent: true });
+    this.#cache.offer(revision.main, revision.sub, record);
+    return record;
   }
 
   /** Stages a version and returns its record. */
