@@ -69,10 +69,17 @@ export async function checkBundled(subject: Subject): Promise<void> {
   }
 }
 
-const fakeTimerTests = ({ name, endpoint }: Subject, framework: string) => `
-beforeEach(() => void ${framework}.useFakeTimers());
+/** The options that docs/embedding.md gives for a data directory: the lmdb library commits from the global `setImmediate`. */
+const realImmediate = {
+  vi: '{ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "Date"] }',
+  jest: '{ doNotFake: ["setImmediate"] }',
+};
+
+const fakeTimerTests = ({ name, endpoint }: Subject, framework: "vi" | "jest") => `
+afterEach(() => void ${framework}.useRealTimers());
 
 test("a client works under fake timers", async () => {
+  ${framework}.useFakeTimers();
   const client = new etcd.EtcdClient({ endpoints: "${endpoint}" });
   await client.withLock("lock", () => client.put("fake", "1"));
   expect((await client.get("fake")).value).toBe("1");
@@ -80,6 +87,7 @@ test("a client works under fake timers", async () => {
 }, 60_000);
 
 if (${name === "etcd-ts"}) test.each([{}, { dataDir: "${framework}.etcd" }])("so does a server with %o", async (options) => {
+  ${framework}.useFakeTimers(options.dataDir && ${realImmediate[framework]});
   const server = await etcd.EtcdServer.start(options);
   const lock = await server.client().lock("lock");
   await server.advance(60_000);
