@@ -1,4 +1,4 @@
-/** Key prefixes. */
+/** Matches key prefixes, converts them to ranges, and quotes them for messages. */
 
 /** Returns whether `bytes` begins with `prefix`. */
 export function hasPrefix(bytes: Uint8Array, prefix: Uint8Array): boolean {
