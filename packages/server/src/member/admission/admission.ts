@@ -5,7 +5,7 @@
  */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 
-/** Who sent a request. A part that does not apply is empty. */
+/** The sender of a request. A part that does not apply is empty. */
 export interface Client {
   /** The authenticated user. Never a name that is only claimed. */
   readonly user: string;
@@ -16,7 +16,7 @@ export interface Client {
 }
 
 /**
- * What a request does. `write`: changes keys or leases. `read`: reads keys or leases. `watch`: opens a watch stream or a long poll.
+ * The effect of a request. `write`: changes keys or leases. `read`: reads keys or leases. `watch`: opens a watch stream or a long poll.
  * `keepAlive`: renews leases. `login`: Authenticate. `health`: health, version and metrics. `status`: lists members or reports
  * their status. `admin`: everything else, whether it reads or changes (auth, membership, maintenance, quotas).
  */
@@ -48,7 +48,7 @@ export interface Refusal {
   readonly retryAfterMs?: number;
 }
 
-/** How a request ended. */
+/** The status and the response with which a request ended. */
 export interface RequestResult {
   /** The gRPC status code. For `http` it is 0 unless a check refused the request; see `http.status`. */
   readonly code: number;

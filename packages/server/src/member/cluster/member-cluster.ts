@@ -144,10 +144,7 @@ export class MemberCluster {
       ...shared,
       propose: (field, request, done) => member.propose(field, request, done),
     });
-    this.leadership = new Leadership({
-      ...shared,
-      transfer: (target) => raft.transferLeader(target),
-    });
+    this.leadership = new Leadership({ ...shared, transfer: (target) => raft.transferLeader(target) });
     this.leaders = new LeaderHistory({ ...shared, unknownDeadlines });
     this.#versions = new VersionMonitor({
       ...shared,
