@@ -4,7 +4,12 @@ import type { ArchivePoint } from "./object-names.ts";
 
 /** The archive is incomplete or inconsistent, or does not contain the requested point. Retrying does not help. */
 export class ArchiveError extends Error {
-  override readonly name = "ArchiveError";
+  override readonly name: string = "ArchiveError";
+}
+
+/** Entries were never uploaded, because the destination was unavailable for longer than the members kept them. */
+export class ArchiveGapError extends ArchiveError {
+  override readonly name = "ArchiveGapError";
 }
 
 /** Returns whether an error is caused by the content of the archive, as opposed to an outage or a bug. */

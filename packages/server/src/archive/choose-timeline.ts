@@ -26,6 +26,11 @@ export function newTimelineId(timeMs: number, random: number): string {
   return `${compactTime(timeMs).replace(/\.\d+/, "")}-${random.toString(16).padStart(8, "0")}`;
 }
 
+/** Returns the time in the ID of a timeline, rounded up to a whole second. */
+export function startOf({ path }: Timeline): number {
+  return Date.parse(path.replace(/^.*\/(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*$/, "$1-$2-$3T$4:$5:$6Z")) + 1000;
+}
+
 /** Lists the timelines that are not empty, oldest first. Throws `ArchiveError` if there is none. */
 export async function listTimelines(store: ObjectStore): Promise<TimelineOverview[]> {
   const found: TimelineOverview[] = [];

@@ -1,4 +1,4 @@
-export { ArchiveError, describePoint, isArchiveDamage } from "./archive-error.ts";
+export { ArchiveError, ArchiveGapError, describePoint, isArchiveDamage } from "./archive-error.ts";
 export {
   type ArchiveLocation,
   type FolderLocation,
@@ -14,6 +14,9 @@ export {
   newTimelineId,
   type TimelineOverview,
 } from "./choose-timeline.ts";
+export { type ArchiveTarget, locateTarget, type RestorePlan } from "./locate-target.ts";
 export { type ArchivePoint, type CheckpointInfo, checkpointName, type SegmentInfo } from "./object-names.ts";
+export { pruneTimeline } from "./prune-timeline.ts";
+export { type RestorableRange, restorableRanges } from "./restorable-ranges.ts";
 export { fingerprintOf, type Segment, type SegmentLink, type Stamp } from "./segment.ts";
 export { type EntryRun, type ReadPosition, Timeline } from "./timeline.ts";

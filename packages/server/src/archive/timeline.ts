@@ -4,7 +4,7 @@
  */
 import type { Entry } from "@etcd-ts/raft";
 import type { ObjectStore } from "../ports/index.ts";
-import { ArchiveError, isArchiveDamage } from "./archive-error.ts";
+import { ArchiveError, ArchiveGapError, isArchiveDamage } from "./archive-error.ts";
 import { type CheckpointManifest, readContent, readManifest } from "./checkpoint.ts";
 import { listObjects } from "./list-objects.ts";
 import {
@@ -137,11 +137,8 @@ function runAfter(at: ReadPosition, { segment, content }: { segment: SegmentInfo
   const known = at.index + 1 - segment.firstIndex;
   if (known < 0) {
     const absent = `entries ${at.index + 1} to ${segment.firstIndex - 1}`;
-    throw new ArchiveError(
-      previous === undefined
-        ? `the archive has a gap before object ${segment.name}: ${absent} were not uploaded`
-        : `object ${previous.name} is missing: no object holds ${absent}`,
-    );
+    if (previous !== undefined) throw new ArchiveError(`object ${previous.name} is missing: no object holds ${absent}`);
+    throw new ArchiveGapError(`the archive has a gap before object ${segment.name}: ${absent} were not uploaded`);
   }
   const fingerprint = known > 0 ? fingerprintOf(entries[known - 1]!) : previous?.fingerprint;
   if (fingerprint !== undefined && at.fingerprint !== undefined && fingerprint !== at.fingerprint) {

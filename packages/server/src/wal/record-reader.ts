@@ -30,6 +30,9 @@ export interface RecordPlace {
   offset: number;
 }
 
+/** The part of an open file that reading needs. */
+export type ReadableFile = Pick<DiskFile, "path" | "sizeBytes" | "read">;
+
 /** Where the valid records of a segment end, and whether a torn one follows. */
 export interface SegmentEnd {
   readonly offset: number;
@@ -57,7 +60,7 @@ export class RecordReader {
    * Reads one segment to its end. Only the last segment may end in a torn record; any other fault throws
    * `WalCorruptionError`.
    */
-  async readSegment(file: DiskFile, options: { isLast: boolean }): Promise<SegmentEnd> {
+  async readSegment(file: ReadableFile, options: { isLast: boolean }): Promise<SegmentEnd> {
     const sizeBytes = await file.sizeBytes();
     const place = { file: file.path, offset: 0 };
     const segment = { place, sizeBytes, isLast: options.isLast };
@@ -160,7 +163,7 @@ function ended(offset: number, torn = false): WindowStep {
 
 /** Returns a new window with the unread rest of the previous one, followed by the next bytes of the file. */
 async function readMore(
-  file: DiskFile,
+  file: ReadableFile,
   options: { kept: Uint8Array; place: RecordPlace; neededBytes: number; wantedBytes: number },
 ): Promise<Uint8Array<ArrayBuffer>> {
   const { kept, place, neededBytes } = options;

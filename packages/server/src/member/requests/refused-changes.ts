@@ -22,6 +22,11 @@ export function writeRefused(backend: Pick<Backend, "get" | "put">, index: numbe
   backend.put(buckets.meta, key(), new TextEncoder().encode(JSON.stringify(indexes)));
 }
 
+/** Stages the removal of the records, for a store that continues with another log. */
+export function forgetRefused(backend: Pick<Backend, "delete">): void {
+  backend.delete(buckets.meta, key());
+}
+
 function readRefused(backend: Pick<Backend, "get">): number[] {
   const stored = backend.get(buckets.meta, key());
   return stored === undefined ? [] : (JSON.parse(new TextDecoder().decode(stored)) as number[]);

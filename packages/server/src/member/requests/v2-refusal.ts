@@ -1,13 +1,13 @@
 /**
  * Decides whether v2 writes are allowed in a mixed-version cluster. etcd 3.6 and later store no v2 keys. Keys written in such a
  * cluster would be lost as soon as a member restores a snapshot from one of them, and a snapshot with v2 keys sent by etcd 3.5 or
- * earlier stops them permanently. Reads and TTL expiry are always allowed.
+ * earlier stops them permanently. Reads, TTL expiry and the cluster's own records are always allowed.
  */
 import type { Request } from "@etcd-ts/proto";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { formatId, type Membership, type ReadonlyMember } from "../../membership/index.ts";
 import type { PeerNetwork, PeerRelease } from "../../ports/index.ts";
-import { type V2Failure, type V2Store, v2Methods } from "../../v2/index.ts";
+import { namespaces, type V2Failure, type V2Store, v2Methods } from "../../v2/index.ts";
 
 /** The v2 error `Root is read only`. It maps to HTTP 400, so clients report the cause instead of retrying on the next member. */
 const readOnly = 107;
@@ -31,7 +31,7 @@ export function keepsV2({ isOurs, version }: PeerRelease): boolean {
 /** Returns the v2 error for a request that must not be proposed now, or `undefined` if it may be proposed. */
 export function refusalOfV2(request: Request, around: V2Surroundings): V2Failure | undefined {
   const { memberId, membership, network, v2 } = around;
-  if (reads.has(request.method)) return undefined;
+  if (reads.has(request.method) || request.path.startsWith(`${namespaces.members}/`)) return undefined;
   const refuse = (why: string, { name, id }: ReadonlyMember): V2Failure => {
     return {
       code: readOnly,

@@ -26,6 +26,12 @@ export function readAppliedTerm(backend: Pick<Backend, "get">): number {
   return stored === undefined ? 0 : decodeUint64(stored);
 }
 
+/** Returns the revision of the last compaction of a store, or of a view of one, finished or not; 0 for none. */
+export function readCompactRevision(backend: Pick<Backend, "get">): number {
+  const stored = [scheduledCompactionName, finishedCompactionName].map((name) => backend.get(buckets.meta, name));
+  return Math.max(...stored.map((bytes) => (bytes === undefined ? 0 : decodeRevisionKey(bytes).main)));
+}
+
 /** Stages the entry that a store holds last, for whoever fills one. */
 export function writeApplied(
   backend: Backend,
