@@ -2,25 +2,32 @@
  * Everything that a command of `etcdutl` works with: flags, arguments, files, and a way to show what it found.
  */
 import type { FlagValues, Invocation, Program } from "../cli/index.ts";
-import { type DataFiles, ExitError, exitCodes, type Shell } from "../ports/index.ts";
+import { type Archives, type DataFiles, ExitError, exitCodes, type Shell } from "../ports/index.ts";
 import { type Format, formats, showView, type View } from "../print/index.ts";
 
 /** One run of one command. */
 export class UtlSession {
   readonly shell: Shell;
   readonly files: DataFiles;
+  readonly archives: Archives;
   readonly flags: FlagValues;
   readonly args: readonly string[];
   readonly program: Program<UtlSession>;
 
   constructor(
     { flags, args }: Invocation<UtlSession>,
-    world: { readonly shell: Shell; readonly files: DataFiles; readonly program: Program<UtlSession> },
+    world: {
+      readonly shell: Shell;
+      readonly files: DataFiles;
+      readonly archives: Archives;
+      readonly program: Program<UtlSession>;
+    },
   ) {
     this.flags = flags;
     this.args = args;
     this.shell = world.shell;
     this.files = world.files;
+    this.archives = world.archives;
     this.program = world.program;
   }
 

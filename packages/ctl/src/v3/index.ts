@@ -1,1 +1,2 @@
 export { runEtcdctl } from "./etcdctl.ts";
+export { ProgressLine } from "./progress-line.ts";

@@ -3,6 +3,7 @@ import { services } from "@etcd-ts/client";
 import type { Command, Flag } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
+import { backupStatusCommand } from "./backup-status.ts";
 import { errorText } from "./error-text.ts";
 import { helpTitles } from "./help-titles.ts";
 import { ProgressLine } from "./progress-line.ts";
@@ -74,9 +75,18 @@ async function saveSnapshot(session: Session, path: string): Promise<string> {
 }
 
 const restoreFlags: readonly Flag[] = [
-  ...["data-dir", "wal-dir", "name", "initial-cluster", "initial-cluster-token", "initial-advertise-peer-urls"].map(
-    (name): Flag => ({ name, kind: "string", preset: "", usage: "See etcdutl snapshot restore --help" }),
-  ),
+  ...[
+    "to-revision",
+    "to-time",
+    "timeline",
+    "backup-key-file",
+    "data-dir",
+    "wal-dir",
+    "name",
+    "initial-cluster",
+    "initial-cluster-token",
+    "initial-advertise-peer-urls",
+  ].map((name): Flag => ({ name, kind: "string", preset: "", usage: "See etcdutl snapshot restore --help" })),
   { name: "bump-revision", kind: "string", preset: "", usage: "See etcdutl snapshot restore --help" },
   { name: "skip-hash-check", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
   { name: "mark-compacted", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
@@ -107,5 +117,5 @@ export const snapshotCommand: Command<Session> = {
   short: "Manages etcd node snapshots",
   example,
   group: helpTitles.cluster,
-  commands: [saveCommand, forwarded("restore", restoreFlags), forwarded("status", [])],
+  commands: [saveCommand, backupStatusCommand, forwarded("restore", restoreFlags), forwarded("status", [])],
 };

@@ -3,8 +3,17 @@
  * logger and discovery that a proxy shares with the server.
  */
 export { NodeClock, PinoLogger, type ServiceState, tellServiceManager } from "../adapters/index.ts";
+export { isArchiveUrl } from "../archive/index.ts";
 export type { Logger } from "../ports/index.ts";
 export { openProxyListener, type ProxyListenerOptions, type ProxyTls } from "./client/open-proxy-listener.ts";
+export {
+  type ArchiveSource,
+  exportArchive,
+  listArchive,
+  restoreArchive,
+  verifyArchive,
+  withArchivePoint,
+} from "./offline/archive-tools.ts";
 export {
   backUpDirectory,
   defragmentDirectory,

@@ -1,1 +1,2 @@
+export { nodeArchives } from "./node-archives.ts";
 export { nodeDataFiles } from "./node-data-files.ts";

@@ -1,0 +1,12 @@
+/** Backup archives in folders and S3 buckets, read with the server's own code. */
+import { exportArchive, isArchiveUrl, listArchive, restoreArchive, verifyArchive } from "@etcd-ts/server/node";
+import type { Archives } from "../../ports/index.ts";
+
+/** Gives access to the archives that this machine can reach. */
+export const nodeArchives: Archives = {
+  isUrl: isArchiveUrl,
+  list: listArchive,
+  verify: verifyArchive,
+  restore: restoreArchive,
+  export: exportArchive,
+};

@@ -1,0 +1,64 @@
+/** Backup archives, as the commands of `etcdutl` see them. */
+import type { Restoring } from "./data-files.ts";
+
+/** An archive, the point to read from it, and the receivers of progress and warnings. */
+export interface ArchiveSource {
+  readonly url: string;
+  readonly keyFile?: string | undefined;
+  readonly timeline?: string | undefined;
+  readonly toRevision?: number | undefined;
+  readonly toTimeMs?: number | undefined;
+  readonly scratchDir?: string | undefined;
+  onProgress?(progress: {
+    readonly phase: "snapshot" | "changes";
+    readonly done: number;
+    readonly total: number;
+  }): void;
+  warn?(message: string): void;
+}
+
+/** A revision, and the Unix time in milliseconds at which the cluster was in that state. */
+export interface ArchivePoint {
+  readonly revision: number;
+  readonly timeMs: number;
+}
+
+/** A point that was read, and its timeline. */
+export interface RestoredPoint extends ArchivePoint {
+  readonly timeline: string;
+}
+
+/** A timeline, with what can be restored from each of its snapshots. */
+export interface ListedTimeline {
+  readonly timeline: string;
+  readonly parent: { readonly timeline: string; readonly revision: number } | undefined;
+  readonly isDefault: boolean;
+  readonly ranges: readonly {
+    readonly checkpoint: ArchivePoint;
+    readonly end: ArchivePoint;
+    readonly segmentCount: number;
+    readonly endsInGap: boolean;
+  }[];
+}
+
+/** The outcome of verifying an intact timeline. */
+export interface VerifiedTimeline {
+  readonly timeline: string;
+  readonly oldest: ArchivePoint;
+  readonly newest: ArchivePoint;
+  readonly snapshotCount: number;
+  readonly comparedCount: number;
+  readonly hash: number;
+  readonly compactRevision: number;
+}
+
+/** Reads archives. Every method rejects with a message for the user. */
+export interface Archives {
+  /** Returns whether an argument names an archive, as opposed to a file. */
+  isUrl(text: string): boolean;
+  list(source: ArchiveSource): Promise<readonly ListedTimeline[]>;
+  verify(source: ArchiveSource): Promise<VerifiedTimeline>;
+  restore(source: ArchiveSource, restoring: Restoring): Promise<RestoredPoint>;
+  /** Passes the bytes of an etcd snapshot file to `write`. */
+  export(source: ArchiveSource, write: (bytes: Uint8Array) => Promise<void>): Promise<RestoredPoint>;
+}

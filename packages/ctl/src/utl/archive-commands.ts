@@ -1,0 +1,184 @@
+/** `etcdutl snapshot list`, `verify` and `export`, and `restore` from a URL: the commands for the archive of a continuous backup. */
+import type { Command } from "../cli/index.ts";
+import { type ArchivePoint, ExitError, exitCodes, type ListedTimeline, type Restoring } from "../ports/index.ts";
+import { fileErrorText } from "../text/index.ts";
+import {
+  archiveFlags,
+  describePoint,
+  pointFlags,
+  pointOf,
+  readingArchive,
+  scratchFlag,
+  timeOf,
+} from "./archive-source.ts";
+import type { UtlSession } from "./utl-session.ts";
+
+/** More revisions than a cluster makes in a week at 1,500 writes a second. */
+const defaultRevisionBump = 1_000_000_000;
+
+const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
+const pointJson = (point: ArchivePoint) => ({ revision: point.revision, time: timeOf(point) });
+
+function requireUrl({ args }: UtlSession, command: string): void {
+  if (args.length !== 1) throw refuse(`snapshot ${command} requires exactly one argument, the URL of the archive`);
+}
+
+const listCommand: Command<UtlSession> = {
+  use: "list <url>",
+  short: "Lists what can be restored from the archive of a continuous backup",
+  long: "Lists the timelines of an archive, and the revisions and times that can be restored from each of their snapshots.",
+  example: "  etcdutl snapshot list s3://backups/production",
+  flags: archiveFlags,
+  async run(session) {
+    requireUrl(session, "list");
+    session.checkFormat();
+    const timelines = await readingArchive(session, session.archives.list);
+    const rows = timelines.flatMap(({ timeline, ranges }) =>
+      ranges.map(({ checkpoint, end, segmentCount, endsInGap }) =>
+        [timeline, checkpoint.revision, timeOf(checkpoint), end.revision, timeOf(end), segmentCount, endsInGap].map(
+          String,
+        ),
+      ),
+    );
+    session.show({
+      simple: () => timelines.flatMap(linesOf),
+      json: () => JSON.stringify(timelines.map(jsonOf)),
+      table: () => ({
+        titles: ["timeline", "from revision", "from time", "to revision", "to time", "segments", "gap follows"],
+        rows,
+      }),
+    });
+  },
+};
+
+function linesOf({ timeline, parent, isDefault, ranges }: ListedTimeline): string[] {
+  const origin = parent === undefined ? "" : `, branched from ${parent.timeline} at revision ${parent.revision}`;
+  const lines = ranges.flatMap(({ checkpoint, end, segmentCount, endsInGap }) => [
+    `  snapshot at ${describePoint(checkpoint)}, ${segmentCount} segment${segmentCount === 1 ? "" : "s"} up to ${describePoint(end)}\n`,
+    ...(endsInGap ? ["  gap: the changes after that are missing\n"] : []),
+  ]);
+  return [
+    `timeline ${timeline}${isDefault ? " (default)" : ""}${origin}\n`,
+    ...(lines.length > 0 ? lines : ["  no snapshot\n"]),
+  ];
+}
+
+function jsonOf({ timeline, parent, isDefault, ranges }: ListedTimeline) {
+  return {
+    timeline,
+    default: isDefault,
+    parent: parent && { timeline: parent.timeline, revision: parent.revision },
+    ranges: ranges.map(({ checkpoint, end, segmentCount, endsInGap }) => {
+      return { from: pointJson(checkpoint), to: pointJson(end), segments: segmentCount, gapFollows: endsInGap };
+    }),
+  };
+}
+
+const verifyCommand: Command<UtlSession> = {
+  use: "verify <url>",
+  short: "Restores the archive of a continuous backup into a scratch folder and compares hashes",
+  long: `Checks every snapshot and change of a timeline. The changes after each snapshot must lead to the hashes of the next one.
+
+The hash that it prints for the newest revision is that of "etcdctl endpoint hashkv --rev".`,
+  flags: [...archiveFlags, scratchFlag],
+  async run(session) {
+    requireUrl(session, "verify");
+    session.checkFormat();
+    const scratchDir = session.flags.text("scratch-dir") || undefined;
+    const verified = await readingArchive(session, (source) => session.archives.verify({ ...source, scratchDir }));
+    const {
+      timeline,
+      oldest,
+      newest,
+      snapshotCount: snapshots,
+      comparedCount: compared,
+      hash,
+      compactRevision,
+    } = verified;
+    const found = { timeline, snapshots, compared, hash, hashRevision: newest.revision, compactRevision };
+    session.show({
+      simple: () => [
+        `verified timeline ${timeline} from ${describePoint(oldest)} to ${describePoint(newest)}\n`,
+        `snapshots: ${snapshots}, compared with a replay: ${compared}\n`,
+        `hash ${hash} at revision ${newest.revision}, compact revision ${compactRevision}\n`,
+      ],
+      json: () => JSON.stringify({ ...found, from: pointJson(oldest), to: pointJson(newest) }),
+      table: () => ({
+        titles: ["timeline", "snapshots", "compared", "hash", "hash revision", "compact revision"],
+        rows: [Object.values(found).map(String)],
+      }),
+    });
+  },
+};
+
+const exportCommand: Command<UtlSession> = {
+  use: "export <url> <filename>",
+  short: "Writes a point of a continuous backup as an ordinary etcd snapshot file",
+  long: `Writes the file that "etcdctl snapshot save" would have written at that point, which Go's etcdutl restores too.
+
+Like every etcd snapshot file, it is not encrypted and has no v2 keys.`,
+  flags: [...archiveFlags, ...pointFlags, scratchFlag],
+  async run(session) {
+    const { shell, args, flags, archives } = session;
+    const [, path] = args;
+    if (path === undefined || args.length !== 2)
+      throw refuse("snapshot export requires two arguments: the URL of the archive and a file name");
+    const chosen = { ...pointOf(session), scratchDir: flags.text("scratch-dir") || undefined };
+    const partPath = `${path}.part`;
+    const point = await readingArchive(session, async (source) => {
+      const file = await shell.createFile(partPath).catch((error: Error) => {
+        throw new Error(`could not open ${partPath} (${fileErrorText(error)})`);
+      });
+      try {
+        const exported = await archives.export({ ...source, ...chosen }, (bytes) => file.write(bytes));
+        await file.finish();
+        await shell.rename(partPath, path);
+        return exported;
+      } catch (error) {
+        await file.close().catch(() => {});
+        await shell.removeFile(partPath);
+        throw error;
+      }
+    });
+    shell.err(`exported ${describePoint(point)} of timeline ${point.timeline} to ${path}\n`);
+  },
+};
+
+/** The subcommands of `etcdutl snapshot` that take only a URL. */
+export const archiveCommands: readonly Command<UtlSession>[] = [listCommand, verifyCommand, exportCommand];
+
+/** The flags that `etcdutl snapshot restore` takes only with a URL. */
+export const archiveRestoreFlags = [...pointFlags, ...archiveFlags];
+
+/** Ends the program if a restore from a file was given a flag that only an archive supports. */
+export function refuseArchiveFlags({ flags }: UtlSession): void {
+  const given = archiveRestoreFlags.find(({ name }) => flags.isSet(name));
+  if (given !== undefined)
+    throw refuse(`--${given.name} needs the URL of an archive, such as file:///var/backups/etcd, not a file name`);
+}
+
+/** Runs `etcdutl snapshot restore URL`. */
+export async function restoreFromArchive(session: UtlSession, member: Omit<Restoring, "revisionBump">): Promise<void> {
+  const { flags, shell, archives } = session;
+  const revisionBump = flags.isSet("bump-revision") ? Number(flags.integer("bump-revision")) : defaultRevisionBump;
+  if (flags.isSet("mark-compacted") && flags.isOn("mark-compacted") !== revisionBump > 0) {
+    throw refuse(
+      "a bumped revision is always marked compacted: omit --mark-compacted, and pass --bump-revision 0 to keep the history",
+    );
+  }
+  const chosen = pointOf(session);
+  const point = await readingArchive(session, (source) =>
+    archives.restore({ ...source, ...chosen }, { ...member, revisionBump }),
+  );
+  shell.err(`restored ${describePoint(point)} of timeline ${point.timeline} to ${member.dataDir}\n`);
+  if (revisionBump > 0)
+    shell.err(`the cluster starts at revision ${point.revision + revisionBump}, which is marked compacted\n`);
+  if (
+    Object.keys(chosen).length === 0 &&
+    new Set(member.initialCluster.split(",").map((one) => one.split("=")[0])).size > 1
+  ) {
+    shell.err(
+      "warning: all members must be restored to the same point. If the archive can still grow, restore each with --to-revision\n",
+    );
+  }
+}

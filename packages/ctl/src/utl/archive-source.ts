@@ -1,0 +1,105 @@
+/** The flags that select an archive and a point in it, shared by the `etcdutl snapshot` commands. */
+import type { Flag } from "../cli/index.ts";
+import { type ArchivePoint, type ArchiveSource, ExitError, exitCodes } from "../ports/index.ts";
+import { ProgressLine } from "../v3/index.ts";
+import type { UtlSession } from "./utl-session.ts";
+
+/** The flags that open an archive. */
+export const archiveFlags: readonly Flag[] = [
+  { name: "backup-key-file", kind: "string", preset: "", usage: "Path to the key of an encrypted archive" },
+  {
+    name: "timeline",
+    kind: "string",
+    preset: "",
+    usage: "Timeline of the archive, as shown by snapshot list (default: the current one)",
+  },
+];
+
+/** The flags that select a point of an archive. */
+export const pointFlags: readonly Flag[] = [
+  {
+    name: "to-revision",
+    kind: "int64",
+    preset: "0",
+    usage: "Revision to restore from the archive (default: the newest)",
+  },
+  {
+    name: "to-time",
+    kind: "string",
+    preset: "",
+    usage: "Time to restore from the archive, in RFC 3339 format: 2026-01-31T09:30:00Z",
+  },
+];
+
+/** The flag of commands that restore into a temporary store. */
+export const scratchFlag: Flag = {
+  name: "scratch-dir",
+  kind: "string",
+  preset: "",
+  usage: "Folder for the temporary store, which is as large as a member's (default: the system's temporary folder)",
+};
+
+const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
+
+/** Returns the point that `pointFlags` select. Ends the program if they are invalid. */
+export function pointOf({ flags }: UtlSession): Pick<ArchiveSource, "toRevision" | "toTimeMs"> {
+  const [byRevision, byTime] = [flags.isSet("to-revision"), flags.isSet("to-time")];
+  if (byRevision && byTime) throw refuse("--to-revision and --to-time cannot be used together");
+  if (byTime) return { toTimeMs: parseTime(flags.text("to-time")) };
+  if (!byRevision) return {};
+  const toRevision = Number(flags.integer("to-revision"));
+  if (toRevision < 1) throw refuse("--to-revision must be at least 1; omit it to restore the newest revision");
+  return { toRevision };
+}
+
+/** Parses an RFC 3339 time. `Date.parse` alone would accept February 30, and read a time without a zone as local. */
+function parseTime(text: string): number {
+  const [, date, time, fraction = "", zone] =
+    /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:[.,](\d+))?(Z|[+-]\d\d:?\d\d)$/i.exec(text) ?? [];
+  const timeMs = Date.parse(`${date}T${time}.${fraction.padEnd(3, "0").slice(0, 3)}${zone?.toUpperCase()}`);
+  if (!Number.isNaN(timeMs) && new Date(`${date}T00:00:00Z`).toISOString().startsWith(date!)) return timeMs;
+  throw refuse(
+    `invalid --to-time ${JSON.stringify(text)}: use RFC 3339 with a time zone, such as 2026-01-31T09:30:00Z`,
+  );
+}
+
+/** Runs `read` on the archive in the first argument, with a progress bar on a terminal. Any failure ends the program. */
+export async function readingArchive<Result>(
+  session: UtlSession,
+  read: (source: ArchiveSource) => Promise<Result>,
+): Promise<Result> {
+  const { shell, flags, args } = session;
+  const lines = {
+    snapshot: new ProgressLine(shell, { title: "loading snapshot", isBytes: true }),
+    changes: new ProgressLine(shell, { title: "replaying changes" }),
+  };
+  const clear = () => {
+    for (const line of Object.values(lines)) line.clear();
+  };
+  try {
+    return await read({
+      url: args[0]!,
+      keyFile: flags.text("backup-key-file") || undefined,
+      timeline: flags.text("timeline") || undefined,
+      onProgress: (progress) => lines[progress.phase].update(progress),
+      warn: (message) => {
+        clear();
+        shell.err(`warning: ${message}\n`);
+      },
+    });
+  } catch (error) {
+    throw error instanceof ExitError ? error : new ExitError(exitCodes.error, (error as Error).message);
+  } finally {
+    clear();
+  }
+}
+
+/** Formats the time of a point in RFC 3339, as `--to-time` takes it. */
+export function timeOf({ timeMs }: ArchivePoint): string {
+  return new Date(timeMs).toISOString();
+}
+
+/** Formats a point, as in `revision 7 (2026-01-31T09:30:00.000Z)`. */
+export function describePoint(point: ArchivePoint): string {
+  return `revision ${point.revision} (${timeOf(point)})`;
+}

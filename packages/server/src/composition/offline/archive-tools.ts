@@ -1,0 +1,168 @@
+/** Offline operations on a backup archive: list, verify, restore, and export as a snapshot file. */
+import {
+  type ArchiveAccess,
+  LmdbBackend,
+  NodeClock,
+  NodeDisk,
+  NodeRandom,
+  openArchive,
+  openSha256,
+  withScratchDirectory,
+} from "../../adapters/index.ts";
+import {
+  type ArchivePoint,
+  type ArchiveTarget,
+  chooseTimeline,
+  currentTimelines,
+  listTimelines,
+  locateTarget,
+  type RestorableRange,
+  restorableRanges,
+  type TimelineParent,
+} from "../../archive/index.ts";
+import { databasePieces, storageVersionOf, writeDatabase } from "../../bolt/index.ts";
+import {
+  detachFromCluster,
+  type Replay,
+  type ReplayProgress,
+  type RestoreOptions,
+  restoreMember,
+  restorePoint,
+  type Verified,
+  verifyTimeline,
+} from "../../member/index.ts";
+import { type Backend, type ObjectStore, silentLogger } from "../../ports/index.ts";
+import { unreadMetrics } from "./data-directory.ts";
+
+/** An archive, the point to read from it, and the receivers of progress and warnings. */
+export interface ArchiveSource extends ArchiveAccess, ArchiveTarget {
+  /** The folder in which scratch stores are created. Default: the system's temporary folder. */
+  readonly scratchDir?: string | undefined;
+  onProgress?(progress: ReplayProgress): void;
+  warn?(message: string): void;
+}
+
+/** The point that was read, and its timeline. */
+export interface RestoredPoint extends ArchivePoint {
+  readonly timeline: string;
+}
+
+/** A timeline in the listing of an archive. */
+export interface ListedTimeline {
+  readonly timeline: string;
+  readonly parent: TimelineParent | undefined;
+  /** Whether a restore uses it without `--timeline`. */
+  readonly isDefault: boolean;
+  readonly ranges: readonly RestorableRange[];
+}
+
+/** Lists the timelines of an archive, oldest first, or only `source.timeline`. It needs no key, except to show the parents. */
+export function listArchive(source: ArchiveSource): Promise<ListedTimeline[]> {
+  return withArchive(source, async (store) => {
+    const all = await listTimelines(store);
+    const current = currentTimelines(all);
+    const listed: ListedTimeline[] = [];
+    for (const one of source.timeline === undefined ? all : [chooseTimeline(all, source.timeline)]) {
+      const newest = one.checkpoints.at(-1);
+      // Reports a key that is given but wrong.
+      if (source.keyFile !== undefined && newest !== undefined && one === all.at(-1))
+        await one.timeline.manifest(newest);
+      const isDefault = current.length === 1 && current[0] === one;
+      listed.push({ timeline: one.timeline.path, parent: one.parent, isDefault, ranges: await restorableRanges(one) });
+    }
+    return listed;
+  });
+}
+
+/** Restores a whole timeline into scratch stores and compares hashes. Rejects with all faults that it finds. */
+export function verifyArchive(source: ArchiveSource): Promise<Verified> {
+  return withArchive(source, async (store) => {
+    const overview = chooseTimeline(await listTimelines(store), source.timeline);
+    return await verifyTimeline({ ...partsOf(source), withStore: (use) => withScratchStore(source, use) }, overview);
+  });
+}
+
+/** Creates the data directory for a member of a new cluster from a point of an archive. */
+export function restoreArchive(source: ArchiveSource, options: RestoreOptions): Promise<RestoredPoint> {
+  return withArchive(source, async (store) => {
+    const plan = await locateTarget(store, source);
+    const { path: timeline } = plan.timeline;
+    const parts = partsOf(source);
+    let point!: ArchivePoint;
+    const ports = { ...parts.ports, disk: new NodeDisk(), openBackend: (path: string) => LmdbBackend.open(path) };
+    await restoreMember(ports, options, async (backend) => {
+      const replay = await restorePoint({ ...parts, backend }, plan, source);
+      replay.close();
+      detachFromCluster(replay, timeline);
+      await replay.commit();
+      point = replay.point;
+      return point.revision;
+    });
+    return { ...point, timeline };
+  });
+}
+
+/** Restores a point into a scratch store, and removes that store when `use` has finished. */
+export function withArchivePoint<Result>(
+  source: ArchiveSource,
+  use: (state: Replay["state"], point: RestoredPoint) => Promise<Result>,
+): Promise<Result> {
+  return withArchive(source, async (store) => {
+    const plan = await locateTarget(store, source);
+    return await withScratchStore(source, async (backend) => {
+      const replay = await restorePoint({ ...partsOf(source), backend }, plan, source);
+      return await use(replay.state, { ...replay.point, timeline: plan.timeline.path }).finally(() => replay.close());
+    });
+  });
+}
+
+/** Passes a point of an archive to `write` as an ordinary etcd snapshot file: a bbolt database and its SHA-256. */
+export function exportArchive(
+  source: ArchiveSource,
+  write: (bytes: Uint8Array) => Promise<void>,
+): Promise<RestoredPoint> {
+  return withArchivePoint(source, async ({ backend, membership }, point) => {
+    const view = backend.view();
+    try {
+      const content = { view, storageVersion: storageVersionOf(membership.clusterVersion) };
+      const measuring = writeDatabase(content);
+      let measured = measuring.next();
+      while (measured.done !== true) measured = measuring.next();
+      const digest = openSha256();
+      for (const piece of databasePieces(content, measured.value)) {
+        digest.update(piece);
+        await write(piece);
+      }
+      await write(digest.finish());
+      return point;
+    } finally {
+      view.close();
+    }
+  });
+}
+
+async function withArchive<Result>(
+  access: ArchiveAccess,
+  use: (store: ObjectStore) => Promise<Result>,
+): Promise<Result> {
+  const store = await openArchive(access);
+  return await use(store).finally(() => store.close());
+}
+
+function withScratchStore<Result>(
+  { scratchDir }: ArchiveSource,
+  use: (backend: Backend) => Promise<Result>,
+): Promise<Result> {
+  return withScratchDirectory(scratchDir, async (path) => {
+    const backend = LmdbBackend.open(`${path}/store`);
+    return await use(backend).finally(() => backend.close());
+  });
+}
+
+function partsOf({ onProgress = () => {}, warn = () => {} }: ArchiveSource) {
+  return {
+    ports: { clock: new NodeClock(), random: new NodeRandom(), log: silentLogger, metrics: unreadMetrics },
+    onProgress,
+    warn,
+  };
+}

@@ -1,0 +1,52 @@
+/** Reads the flags of continuous backup. */
+import { parseArchiveUrl } from "../archive/index.ts";
+import { parseGoDuration } from "../lib/go-duration.ts";
+import type { Parsed } from "../membership/index.ts";
+import type { Settings } from "./settings.ts";
+
+/** The destination and the schedule of continuous backup. */
+export interface BackupConfig {
+  readonly url: string;
+  readonly keyFile: string | undefined;
+  readonly intervalMs: number;
+  readonly snapshotIntervalMs: number;
+  readonly retentionMs: number;
+}
+
+const dayMs = 24 * 3_600_000;
+const intervalMsMin = 10;
+
+/** Returns the backup settings, or undefined without `--backup-url`. */
+export function readBackup(settings: Settings): Parsed<BackupConfig | undefined> {
+  const url = settings.text("backup-url");
+  const keyFile = settings.text("backup-key-file") || undefined;
+  if (url === "") return { ok: true, value: undefined };
+  try {
+    parseArchiveUrl(url);
+  } catch (error) {
+    return { ok: false, error: `invalid --backup-url: ${(error as Error).message}` };
+  }
+  const durationsMs: number[] = [];
+  for (const name of ["backup-interval", "backup-snapshot-interval", "backup-retention"]) {
+    const text = settings.text(name);
+    const ms = parseWithDays(text);
+    if (ms === undefined || ms < intervalMsMin) {
+      return {
+        ok: false,
+        error: `invalid value "${text}" for --${name}: use a duration of at least 10ms, such as 30s, 6h or 7d`,
+      };
+    }
+    durationsMs.push(ms);
+  }
+  const [intervalMs, snapshotIntervalMs, retentionMs] = durationsMs as [number, number, number];
+  if (intervalMs > dayMs) return { ok: false, error: "--backup-interval must not exceed 1d" };
+  return { ok: true, value: { url, keyFile, intervalMs, snapshotIntervalMs, retentionMs } };
+}
+
+/** Parses a Go duration that may start with a number of days, as in `7d` or `1d12h`. */
+function parseWithDays(text: string): number | undefined {
+  const [, days, rest] = /^(\d+(?:\.\d+)?)d(.*)$/.exec(text) ?? [];
+  if (days === undefined) return parseGoDuration(text);
+  const restMs = parseGoDuration(rest || "0");
+  return restMs === undefined ? undefined : Number(days) * dayMs + restMs;
+}

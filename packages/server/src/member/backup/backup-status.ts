@@ -1,0 +1,69 @@
+/** The state of a member's continuous backup, for `etcdctl snapshot backup-status`, the dashboard and the metrics. */
+import type { ArchivePoint } from "../../archive/index.ts";
+import type { Clock, Counter, Metrics } from "../../ports/index.ts";
+
+/** What one member knows about the archive. A member on standby learns it from listings, a few seconds late. */
+export interface BackupStatus {
+  /** The destination, without credentials. */
+  readonly url: string;
+  /** Empty until the cluster has chosen a timeline. */
+  readonly timeline: string;
+  readonly isUploading: boolean;
+  readonly newestRestorable: ArchivePoint | undefined;
+  readonly oldestRestorable: ArchivePoint | undefined;
+  readonly lastSnapshot: ArchivePoint | undefined;
+  /** For how long the oldest change that is not restorable has waited; 0 if there is none. */
+  readonly lagMs: number;
+  /** The failure that holds up the backup; undefined once it has resumed. */
+  readonly error: string | undefined;
+}
+
+/** The counters of continuous backup. */
+export interface BackupCounters {
+  readonly failures: Counter;
+  readonly gaps: Counter;
+  readonly snapshots: Counter;
+}
+
+/** Declares the `etcd_backup_…` metrics, and returns the counters among them. */
+export function declareBackupMetrics(
+  { metrics, clock }: { readonly metrics: Metrics; readonly clock: Clock },
+  status: () => BackupStatus,
+): BackupCounters {
+  const gauge = (name: string, help: string, read: (status: BackupStatus) => number) =>
+    metrics.gaugeOf({ name: `etcd_backup_${name}`, help }, () => read(status()));
+  const counter = (name: string, help: string) => metrics.counter({ name: `etcd_backup_${name}`, help });
+  gauge(
+    "lag_seconds",
+    "Age of the oldest change that cannot be restored yet; 0 if there is none.",
+    ({ lagMs }) => lagMs / 1000,
+  );
+  gauge(
+    "newest_restorable_age_seconds",
+    "Age of the newest restorable change. It also grows while the cluster is idle.",
+    (now) =>
+      Math.max(0, now.newestRestorable === undefined ? now.lagMs : clock.wallMs() - now.newestRestorable.timeMs) / 1000,
+  );
+  gauge(
+    "newest_restorable_revision",
+    "The newest restorable revision; 0 if there is none.",
+    (now) => now.newestRestorable?.revision ?? 0,
+  );
+  gauge(
+    "last_snapshot_timestamp_seconds",
+    "Unix time of the newest full snapshot; 0 if there is none.",
+    (now) => (now.lastSnapshot?.timeMs ?? 0) / 1000,
+  );
+  gauge("uploading", "1 if this member uploads, 0 if it is on standby.", ({ isUploading }) => Number(isUploading));
+  gauge("failing", "1 while this member's requests to the backup destination fail.", ({ error }) =>
+    Number(error !== undefined),
+  );
+  return {
+    failures: counter("failures_total", "Failed attempts to list, upload to or prune the archive."),
+    gaps: counter(
+      "gaps_total",
+      "Gaps that this member left in the archive, because the log no longer had the entries.",
+    ),
+    snapshots: counter("snapshots_total", "Full snapshots that this member has uploaded."),
+  };
+}

@@ -1,0 +1,5 @@
+export type { BackupOptions } from "./backup-parts.ts";
+export type { BackupStatus } from "./backup-status.ts";
+export type { Replay, ReplayProgress } from "./replay.ts";
+export { detachFromCluster, type RestoreParts, restorePoint } from "./restore-point.ts";
+export { type Verified, verifyTimeline } from "./verify-timeline.ts";

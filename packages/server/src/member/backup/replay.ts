@@ -1,0 +1,182 @@
+/** Loads a checkpoint into a store, and applies archived entries to it through the member's own state machine. */
+import { type Entry, EntryType } from "@etcd-ts/raft";
+import { decodeCommittedChange, UnknownRequestError } from "../../apply/index.ts";
+import {
+  ArchiveError,
+  type ArchivePoint,
+  type CheckpointInfo,
+  type EntryRun,
+  type Timeline,
+} from "../../archive/index.ts";
+import { endOfTurn } from "../../lib/wait.ts";
+import type { Backend } from "../../ports/index.ts";
+import { decodeContent, StoreContentError } from "../snapshot/store-content.ts";
+import { type MemberState, openState, type StatePorts } from "../start/member-state.ts";
+
+/** How far a restore is: bytes of the snapshot first, then entries. */
+export interface ReplayProgress {
+  readonly phase: "snapshot" | "changes";
+  readonly done: number;
+  readonly total: number;
+}
+
+/** The store to fill, the timeline to read, and the receivers of progress and warnings. */
+export interface ReplayParts {
+  readonly ports: StatePorts;
+  readonly backend: Backend;
+  readonly timeline: Timeline;
+  onProgress(progress: ReplayProgress): void;
+  warn(message: string): void;
+}
+
+/** Where a replay stops: at the first limit that it reaches. */
+export interface ReplayLimits {
+  readonly toIndex?: number | undefined;
+  readonly toRevision?: number | undefined;
+  readonly toTimeMs?: number | undefined;
+}
+
+const commitBytes = 16 * 1024 * 1024;
+/** Settings that do not affect the stored state. */
+const offlineOptions = {
+  compactionSleepMs: 0,
+  compactionBatchLimit: 50_000,
+  maxRequestBytes: 0,
+  watchProgressNotifyIntervalMs: 600_000,
+  version: "3.7.0",
+};
+
+/** The state at one point of a timeline, which can be moved forward. */
+export class Replay {
+  readonly state: MemberState;
+  readonly #parts: ReplayParts;
+  #point: ArchivePoint;
+  #committing: Promise<void> = Promise.resolve();
+
+  /** Replaces the store's content with a checkpoint. The store is unchanged if it rejects. Call `close` afterwards. */
+  static async load(parts: ReplayParts, checkpoint: CheckpointInfo): Promise<Replay> {
+    const { ports, backend, timeline, onProgress } = parts;
+    const { settings, contentBytes: total } = await timeline.manifest(checkpoint);
+    async function* content() {
+      let done = 0;
+      for await (const part of timeline.content(checkpoint)) {
+        yield part;
+        done += part.length;
+        onProgress({ phase: "snapshot", done, total });
+      }
+    }
+    await backend.replace(decodeContent(content())).catch((error: unknown) => {
+      throw error instanceof StoreContentError
+        ? new ArchiveError(`object ${checkpoint.name} is damaged: ${error.message}`)
+        : error;
+    });
+    const source = { backend, identity: { memberId: 0n, clusterId: 0n }, term: () => 0 };
+    return new Replay(parts, { checkpoint, state: openState(ports, { ...offlineOptions, ...settings }, source) });
+  }
+
+  private constructor(parts: ReplayParts, { checkpoint, state }: { checkpoint: CheckpointInfo; state: MemberState }) {
+    this.#parts = parts;
+    this.#point = checkpoint;
+    this.state = state;
+  }
+
+  /** The last entry that the state includes. */
+  get point(): ArchivePoint {
+    return this.#point;
+  }
+
+  /**
+   * Applies whole entries up to a limit or the end of the timeline; `endIndex` is the expected end, for the progress. If it rejects
+   * with damage to the archive, `point` is the last one before that damage.
+   */
+  async advance(limits: ReplayLimits, endIndex: number): Promise<void> {
+    const { ports, backend, timeline, onProgress } = this.#parts;
+    const startIndex = this.#point.index;
+    if (this.#hasReached(limits)) return;
+    for await (const run of timeline.entriesAfter({ index: startIndex })) {
+      const isDone = this.#applyRun(run, limits);
+      this.state.machine.stage();
+      onProgress({ phase: "changes", done: this.#point.index - startIndex, total: endIndex - startIndex });
+      if (isDone) return;
+      if (backend.stagedBytes >= commitBytes) await this.#startCommit();
+      // Lets compaction and the commit in progress proceed.
+      await endOfTurn(ports.clock);
+    }
+  }
+
+  /** Makes the state durable in the store. */
+  async commit(): Promise<void> {
+    await this.#startCommit();
+    await this.#committing;
+  }
+
+  /** Stops the background work of the state. The store stays open. */
+  close(): void {
+    this.state.watchHub.close();
+    this.state.store.close();
+  }
+
+  async #startCommit(): Promise<void> {
+    await this.#committing;
+    this.#committing = this.#parts.backend.commit();
+    // The next call reports the failure.
+    this.#committing.catch(() => {});
+  }
+
+  #hasReached({ toIndex = Number.POSITIVE_INFINITY, toRevision = Number.POSITIVE_INFINITY }: ReplayLimits): boolean {
+    return this.#point.index >= toIndex || this.#point.revision >= toRevision;
+  }
+
+  /** Returns whether a limit was reached. */
+  #applyRun({ segment, entries, stamps }: EntryRun, limits: ReplayLimits): boolean {
+    const { store } = this.state;
+    const {
+      toIndex = Number.POSITIVE_INFINITY,
+      toRevision = Number.POSITIVE_INFINITY,
+      toTimeMs = Number.POSITIVE_INFINITY,
+    } = limits;
+    let at = 0;
+    for (const stamp of stamps) {
+      if (stamp.timeMs > toTimeMs) {
+        if (stamp.isLate) this.#warnOfLateEntries(stamp.timeMs);
+        return true;
+      }
+      let entry: Entry;
+      do {
+        entry = entries[at++]!;
+        this.#apply(entry, segment.name);
+      } while (entry.index < Math.min(stamp.index, toIndex) && store.currentRevision < toRevision);
+      const revision = store.currentRevision;
+      if (entry.index === stamp.index && stamp.revision !== 0 && stamp.revision !== revision) {
+        throw new ArchiveError(
+          `replaying object ${segment.name} gave revision ${revision}, but the cluster had ${stamp.revision}`,
+        );
+      }
+      store.setApplied(entry.index, entry.term);
+      this.#point = { index: entry.index, revision, timeMs: stamp.timeMs };
+      if (this.#hasReached(limits)) return true;
+    }
+    return false;
+  }
+
+  /** Membership changes are applied too, because they advance the v2 index that later v2 requests compare with. */
+  #apply(entry: Entry, objectName: string): void {
+    const { machine } = this.state;
+    try {
+      if (entry.type !== EntryType.normal) machine.applyChange(decodeCommittedChange(entry));
+      else if (entry.data.length > 0) machine.apply(entry);
+    } catch (error) {
+      if (!(error instanceof UnknownRequestError)) throw error;
+      throw new ArchiveError(
+        `entry ${entry.index} in object ${objectName} is ${error.message}: restore it with a newer release`,
+      );
+    }
+  }
+
+  #warnOfLateEntries(timeMs: number): void {
+    const time = new Date(timeMs).toISOString();
+    this.#parts.warn(
+      `the next changes were recorded at ${time}, after a restart or an outage, and may be older than the target`,
+    );
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * Verifies a timeline by restoring all of it. Each checkpoint is loaded, and the entries up to the next one are replayed. The result
+ * must have the hashes of that next checkpoint, which the cluster produced independently of the segments.
+ */
+import {
+  ArchiveError,
+  ArchiveGapError,
+  type ArchivePoint,
+  type CheckpointInfo,
+  describePoint,
+  isArchiveDamage,
+  type TimelineOverview,
+} from "../../archive/index.ts";
+import { assert } from "../../lib/assert.ts";
+import { isFailure } from "../../mvcc/index.ts";
+import { type Backend, buckets } from "../../ports/index.ts";
+import { updateCrc32c } from "../../wal/index.ts";
+import type { MemberState } from "../start/member-state.ts";
+import { Replay } from "./replay.ts";
+import type { RestoreParts } from "./restore-point.ts";
+
+/** The outcome of verifying an intact timeline. */
+export interface Verified {
+  readonly timeline: string;
+  readonly oldest: ArchivePoint;
+  readonly newest: ArchivePoint;
+  readonly snapshotCount: number;
+  /** The number of snapshots whose hashes were compared with a replay. */
+  readonly comparedCount: number;
+  /** HashKV at the newest revision, as `etcdctl endpoint hashkv` prints it. */
+  readonly hash: number;
+  readonly compactRevision: number;
+}
+
+/** Like `RestoreParts`, but with a new scratch store for each checkpoint. */
+export interface VerifyParts extends Omit<RestoreParts, "backend"> {
+  withStore<Result>(use: (backend: Backend) => Promise<Result>): Promise<Result>;
+}
+
+type Hashes = Awaited<ReturnType<typeof hashesOf>>;
+
+/** A point that was restored, with its hashes. */
+interface Reached {
+  readonly point: ArchivePoint;
+  readonly hashes: Hashes;
+}
+
+/** Checks every object that a restore could need. Throws an `ArchiveError` that lists all faults and the newest restorable point. */
+export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverview): Promise<Verified> {
+  const { timeline, checkpoints } = overview;
+  const faults: string[] = [];
+  let reached: Reached | undefined;
+  let comparedCount = 0;
+  for (const [at, checkpoint] of checkpoints.entries()) {
+    const next = checkpoints[at + 1];
+    await parts.withStore(async (backend) => {
+      let replay: Replay | undefined;
+      try {
+        replay = await Replay.load({ ...parts, backend, timeline }, checkpoint);
+        if (reached?.point.index === checkpoint.index) {
+          comparedCount++;
+          faults.push(...differences(checkpoint, { replayed: reached.hashes, stored: await hashesOf(replay.state) }));
+        }
+        await replay.advance({ toIndex: next?.index }, (next ?? overview.end).index);
+        if (next !== undefined && replay.point.index < next.index)
+          throw new ArchiveGapError(`no segments lead up to object ${next.name}`);
+      } catch (error) {
+        if (!isArchiveDamage(error)) throw error;
+        if (!(error instanceof ArchiveGapError) || next === undefined) faults.push(error.message);
+        else
+          parts.warn(
+            `nothing between ${describePoint(replay!.point)} and ${describePoint(next)} can be restored: ${error.message}`,
+          );
+      } finally {
+        if (replay !== undefined) reached = await finish(replay);
+      }
+    });
+  }
+  if (checkpoints.length === 0) faults.push(`no snapshot is in ${timeline.path}/checkpoints/`);
+  if (faults.length > 0 || reached === undefined) throw await failure(parts, { overview, faults, reached });
+  const { hash, compactRevision } = reached.hashes;
+  const counts = { snapshotCount: checkpoints.length, comparedCount };
+  return { timeline: timeline.path, oldest: checkpoints[0]!, newest: reached.point, ...counts, hash, compactRevision };
+}
+
+async function finish(replay: Replay): Promise<Reached> {
+  try {
+    await replay.commit();
+    return { point: replay.point, hashes: await hashesOf(replay.state) };
+  } finally {
+    replay.close();
+  }
+}
+
+/** Users are compared by the auth revision, because members can hold different salted hashes of one password. */
+async function hashesOf({ store, backend, auth, v2 }: MemberState) {
+  const kv = await store.hashKv(0);
+  assert(!isFailure(kv), "the current revision can be hashed");
+  let leasesAndRoles = 0;
+  for (const bucket of [buckets.lease, buckets.authRoles]) {
+    backend.scan(bucket, (_key, value) => {
+      leasesAndRoles = updateCrc32c(leasesAndRoles, value, 0, value.length);
+    });
+  }
+  const { hash, hashRevision: revision, compactRevision } = kv;
+  return { revision, hash, compactRevision, leasesAndRoles, authRevision: auth.store.revision, v2Index: v2.index };
+}
+
+function differences({ name }: CheckpointInfo, { replayed, stored }: { replayed: Hashes; stored: Hashes }): string[] {
+  const fields = (Object.keys(stored) as (keyof Hashes)[]).filter((field) => stored[field] !== replayed[field]);
+  return fields.map(
+    (field) =>
+      `object ${name} has ${field} ${stored[field]}, but replaying the changes before it gives ${replayed[field]}`,
+  );
+}
+
+interface Faulty {
+  readonly overview: TimelineOverview;
+  readonly faults: readonly string[];
+  readonly reached: Reached | undefined;
+}
+
+async function failure(parts: VerifyParts, { overview, faults, reached }: Faulty): Promise<ArchiveError> {
+  const { timeline, checkpoints, end } = overview;
+  // If the newest checkpoints are damaged, a restore starts from an older one and goes past them.
+  const base = checkpoints.findLast(({ index }) => reached !== undefined && index < reached.point.index);
+  let newest = reached?.point;
+  if (base !== undefined && checkpoints.some(({ index }) => index === newest?.index)) {
+    await parts.withStore(async (backend) => {
+      const replay = await Replay.load({ ...parts, backend, timeline }, base).catch(() => undefined);
+      await replay?.advance({}, end.index).catch(() => {});
+      replay?.close();
+      if (replay !== undefined && replay.point.index > newest!.index) newest = replay.point;
+    });
+  }
+  const outlook =
+    newest === undefined ? "No point can be restored" : `The newest restorable point is ${describePoint(newest)}`;
+  return new ArchiveError(`${faults.join("\n")}\n${outlook}`);
+}
