@@ -1,3 +1,4 @@
+export { simulateBackup } from "./backup-simulation.ts";
 export { spanOf } from "./build-request.ts";
 export { createPlan } from "./create-plan.ts";
 export type { AnyCall, History, WatchLog } from "./history.ts";

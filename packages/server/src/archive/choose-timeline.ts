@@ -41,7 +41,7 @@ export async function listTimelines(store: ObjectStore): Promise<TimelineOvervie
     }
   }
   if (found.length === 0) throw new ArchiveError(`no backup found at ${store.url}: use the cluster's --backup-url`);
-  return found.sort((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
+  return found.sort((a, b) => startOf(a.timeline) - startOf(b.timeline) || a.end.timeMs - b.end.timeMs);
 }
 
 async function overviewOf(timeline: Timeline): Promise<TimelineOverview | undefined> {

@@ -2,7 +2,7 @@
  * Entry point `@etcd-ts/server/node`: offline operations on the data directory of a stopped member, and the listener,
  * logger and discovery that a proxy shares with the server.
  */
-export { NodeClock, PinoLogger, type ServiceState, tellServiceManager } from "../adapters/index.ts";
+export { NodeClock, openArchive, PinoLogger, type ServiceState, tellServiceManager } from "../adapters/index.ts";
 export { isArchiveUrl } from "../archive/index.ts";
 export type { Logger } from "../ports/index.ts";
 export { openProxyListener, type ProxyListenerOptions, type ProxyTls } from "./client/open-proxy-listener.ts";

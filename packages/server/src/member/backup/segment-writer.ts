@@ -43,6 +43,7 @@ export class SegmentWriter {
   /** Compares the end of the timeline with this member's log. Unless it must branch, `upload` may be called afterwards. */
   async check(): Promise<Continuity> {
     const { progress, replicated, appliedIndex } = this.#parts;
+    await this.#removeDamagedTail();
     const { tail, timeline } = progress;
     const checkpoint = progress.checkpoints.at(-1);
     const endIndex = Math.max(tail?.index ?? 0, checkpoint?.index ?? 0);
@@ -92,6 +93,24 @@ export class SegmentWriter {
     }
   }
 
+  /** Some S3-compatible servers keep half of an object when they crash. It is deleted if this member can upload its entries again. */
+  async #removeDamagedTail(): Promise<void> {
+    const { progress, log } = this.#parts;
+    const { tail, timeline } = progress;
+    if (tail === undefined) return;
+    try {
+      await timeline.read(tail);
+    } catch (error) {
+      if (!isArchiveDamage(error)) throw error;
+      if (!(error instanceof ObjectStoreError) || error.failure !== "damaged") return;
+      if ((await this.#entryAt(tail.firstIndex)) === undefined || (await this.#entryAt(tail.index)) === undefined)
+        return;
+      log.warn("replacing a damaged backup object", { error: error.message });
+      await timeline.store.delete(tail.name);
+      await progress.readAll();
+    }
+  }
+
   async #append(entries: readonly Entry[]): Promise<void> {
     const { progress, recent, hash } = this.#parts;
     const [first, last] = [entries[0]!, entries.at(-1)!];
@@ -105,6 +124,7 @@ export class SegmentWriter {
   }
 
   async #entryAt(index: number): Promise<Entry | undefined> {
+    if (index > this.#parts.recent.lastIndex) return undefined;
     let [entry] = this.#parts.recent.from(index, 1);
     const consume = async (entries: readonly Entry[]) => {
       entry = entries[0];

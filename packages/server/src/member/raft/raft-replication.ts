@@ -1,6 +1,7 @@
 /** Creates and wires the components of a member that exist only under Raft: the core, elections, snapshots and peers. */
 import type { ReadonlyMember } from "../../membership/index.ts";
 import type { PeerNetwork } from "../../ports/index.ts";
+import { readCommittedEntries } from "../../wal/index.ts";
 import { MemberCluster } from "../cluster/member-cluster.ts";
 import { publishSelf } from "../cluster/publish.ts";
 import type { CreateReplication } from "../create-member.ts";
@@ -10,6 +11,7 @@ import { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
 import { StallGuard } from "../election/stall-guard.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
 import type { Member } from "../member.ts";
+import { memberPaths } from "../member-options.ts";
 import type { BasicParts, DiskParts, InnerParts } from "../member-parts.ts";
 import type { Replication } from "../replication.ts";
 import { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
@@ -66,6 +68,7 @@ export function raftReplication(resources: RaftResources): CreateReplication {
         snapshotter.applied(index, confState);
         trimmer.trim();
       },
+      readEarlier: (wanted) => readCommittedEntries(basic.ports.disk, memberPaths(basic.options).wal, wanted),
       connect: (member, inner) => {
         const parts = { ...inner, ...resources, ...core, snapshotter, trimmer };
         const { raftLog } = resources.storage;

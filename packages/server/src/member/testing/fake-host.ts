@@ -22,6 +22,7 @@ import {
   RecordedMetrics,
   SeededRandom,
 } from "../../testing/index.ts";
+import type { BackupOptions } from "../backup/backup-parts.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import type { RequestDone } from "../requests/proposer.ts";
@@ -75,6 +76,8 @@ export class FakeHost {
   discovery: ClusterDiscovery | undefined;
   /** Hashes passwords in entries that contain them in plain text. */
   passwords: Pick<Passwords, "hash"> | undefined;
+  /** Returns the backup destination for the next start. */
+  backup: (() => BackupOptions) | undefined;
   /** Resolves a host name to an address. */
   addressOf = async (host: string): Promise<string> => host;
 
@@ -103,6 +106,7 @@ export class FakeHost {
       discovery,
       passwords,
       dns,
+      backup: this.backup?.(),
     };
     const onFatal = (error: Error) => assert.fail(error.message);
     return startMember(ports, { ...baseOptions, ...options }, { onFatal, onRemoved() {} });

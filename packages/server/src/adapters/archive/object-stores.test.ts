@@ -1,0 +1,85 @@
+/** The folder store, the sealing of objects and key files. `npm run backup` runs the contract against a real S3 server too. */
+import assert from "node:assert/strict";
+import { createHash, randomBytes } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { objectStoreContract } from "../../ports/index.ts";
+import { MemoryObjectStore } from "../../testing/index.ts";
+import { openArchive } from "./open-archive.ts";
+import { readKeyFile } from "./read-key-file.ts";
+import { SealedStore } from "./sealed-store.ts";
+
+function scratch(t: TestContext): string {
+  const dir = mkdtempSync(join(tmpdir(), "etcd-objects-"));
+  t.after(() => rmSync(dir, { recursive: true, force: true }));
+  return dir;
+}
+
+for (const { name, run } of objectStoreContract) {
+  test(`memory: ${name}`, () => run(new MemoryObjectStore(), assert));
+  test(`folder: ${name}`, async (t) =>
+    await run(await openArchive({ url: `file://${scratch(t)}/new%20folder` }), assert));
+}
+
+const key = randomBytes(32);
+const content = Buffer.from("secret value ".repeat(100));
+
+for (const [kind, sealingKey] of [
+  ["plain", undefined],
+  ["encrypted", key],
+] as const) {
+  test(`${kind}: every truncation, every changed byte and a new name are detected`, async () => {
+    const inner = new MemoryObjectStore();
+    const store = new SealedStore(inner, sealingKey);
+    await store.put("a", content);
+    const sealed = Uint8Array.from(inner.objects.get("a")!);
+    assert.ok(sealed.length < content.length / 4);
+    assert.equal(Buffer.from(sealed).includes("secret"), sealingKey === undefined);
+    for (let at = 0; at < sealed.length; at++) {
+      for (const damaged of [sealed.slice(0, at), sealed.with(at, sealed[at]! ^ 1)]) {
+        inner.objects.set("a", damaged);
+        await assert.rejects(store.get("a"), { failure: "damaged", message: /^object a is damaged/ });
+      }
+    }
+    inner.objects.set("a", sealed).set("b", sealed);
+    await assert.rejects(store.get("b"), { failure: "damaged" });
+    assert.deepEqual(Buffer.from(await store.get("a")), content);
+  });
+}
+
+test("an encrypted object is rejected if it was altered and given a matching checksum", async () => {
+  const inner = new MemoryObjectStore();
+  await new SealedStore(inner, key).put("a", content);
+  const altered = Buffer.from(inner.objects.get("a")!.subarray(0, -32));
+  altered[60]! ^= 1;
+  inner.objects.set("a", Buffer.concat([altered, createHash("sha256").update("a\0").update(altered).digest()]));
+  await assert.rejects(new SealedStore(inner, key).get("a"), /authentication failed/);
+});
+
+test("a wrong, missing or needless key is told apart from damage", async () => {
+  const inner = new MemoryObjectStore();
+  await new SealedStore(inner, key).put("encrypted", content);
+  await new SealedStore(inner, undefined).put("plain", content);
+  const failure = "wrongKey";
+  await assert.rejects(new SealedStore(inner, randomBytes(32)).get("encrypted"), { failure, message: /different key/ });
+  await assert.rejects(new SealedStore(inner, undefined).get("encrypted"), { failure, message: /is encrypted/ });
+  await assert.rejects(new SealedStore(inner, key).get("plain"), { failure, message: /is not encrypted/ });
+});
+
+test("a text key is the same with any line ending or byte order mark, and a binary key is taken whole", async (t) => {
+  const path = join(scratch(t), "key");
+  const read = async (bytes: string | Buffer) => {
+    writeFileSync(path, bytes);
+    return Buffer.from(await readKeyFile(path));
+  };
+  const hex = key.toString("hex");
+  for (const saved of [`${hex}\n`, `\ufeff${hex}\r\n`, Buffer.from(`\ufeff${hex}\r\n`, "utf16le")]) {
+    assert.equal((await read(saved)).toString(), hex);
+  }
+  const binary = Buffer.alloc(32, 10).fill(0x80, 1, 2);
+  assert.deepEqual(await read(binary), binary);
+  await assert.rejects(read("password\n"), /holds 8 bytes, but a key needs at least 32/);
+  await assert.rejects(readKeyFile(`${path}.missing`), /cannot read the backup key file: ENOENT/);
+});

@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseArchiveUrl } from "./archive-url.ts";
+
+test("a file URL names an absolute folder, with or without escapes", () => {
+  const paths = {
+    "file:///a/b/": "/a/b",
+    "file://localhost/a": "/a",
+    "file:/a": "/a",
+    "file:///a%20b": "/a b",
+    "file:///100% #1": "/100% #1",
+  };
+  for (const [url, path] of Object.entries(paths)) assert.equal((parseArchiveUrl(url) as { path: string }).path, path);
+  for (const url of ["file://backups", "file://./a", "file:a", "file:///", "/a", "gs://a"])
+    assert.throws(() => parseArchiveUrl(url), /file:\/\/\//);
+});
+
+test("an S3 URL has a bucket, a prefix and optional settings", () => {
+  assert.deepEqual(parseArchiveUrl("s3://b.1/x//y/?endpoint=http://127.0.0.1:9000&region=r&force-path-style=false"), {
+    kind: "s3",
+    url: "s3://b.1/x/y",
+    bucket: "b.1",
+    prefix: "x/y/",
+    endpoint: "http://127.0.0.1:9000",
+    region: "r",
+    forcePathStyle: false,
+  });
+  assert.equal((parseArchiveUrl("s3://b") as { prefix: string }).prefix, "");
+});
+
+test("credentials in a URL are rejected, and not repeated in the error", () => {
+  const urls = [
+    "s3://id:hunter2@b/p",
+    "s3://id:a/hunter2@b",
+    "s3://b?secret=hunter2",
+    "s3://b?endpoint=http://id:hunter2@h",
+    "https://id:hunter2@h/b",
+  ];
+  for (const url of urls)
+    assert.throws(
+      () => parseArchiveUrl(url),
+      ({ message }: Error) => !message.includes("hunter2"),
+    );
+});

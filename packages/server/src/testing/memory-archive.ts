@@ -1,0 +1,74 @@
+/** A backup archive in memory, with the offline operations of `etcdutl`, for tests and the simulation. */
+import {
+  type ArchiveTarget,
+  chooseTimeline,
+  listTimelines,
+  locateTarget,
+  type TimelineOverview,
+} from "../archive/index.ts";
+import { type Replay, restorePoint, type Verified, verifyTimeline } from "../member/index.ts";
+import { type Clock, silentLogger } from "../ports/index.ts";
+import { MemoryBackend } from "./memory-backend.ts";
+import { MemoryObjectStore } from "./memory-object-store.ts";
+import { RecordedMetrics } from "./recorded-metrics.ts";
+import { SeededRandom } from "./seeded-random.ts";
+
+/** Runs what is due at once, such as the next batch of a compaction, and never runs later timers. */
+const instantClock: Clock = {
+  nowMs: () => 0,
+  wallMs: () => 0,
+  isBusy: () => false,
+  endOfTurn: (run) => void Promise.resolve().then(run),
+  afterTurn: (run) => void Promise.resolve().then(run),
+  setTimer(delayMs, run) {
+    let isDue = delayMs === 0;
+    void Promise.resolve().then(() => isDue && run());
+    return {
+      cancel() {
+        isDue = false;
+      },
+    };
+  },
+};
+
+/** The objects that members upload, and the warnings of the restores from them. */
+export class MemoryArchive {
+  readonly objects = new Map<string, Uint8Array>();
+  readonly warnings: string[] = [];
+
+  /** Returns a new client of the archive. */
+  connect(): MemoryObjectStore {
+    return new MemoryObjectStore(this.objects);
+  }
+
+  /** Returns the sorted names of the objects that end in `suffix`. */
+  names(suffix: string): string[] {
+    return [...this.objects.keys()].filter((name) => name.endsWith(suffix)).sort();
+  }
+
+  timelines(): Promise<TimelineOverview[]> {
+    return listTimelines(this.connect());
+  }
+
+  /** Restores a point into a new store in memory. */
+  async restore(target: ArchiveTarget = {}): Promise<Replay> {
+    const plan = await locateTarget(this.connect(), target);
+    return await restorePoint({ ...this.#parts(), backend: new MemoryBackend() }, plan, target);
+  }
+
+  /** Verifies a timeline, by default the current one. */
+  async verify(timeline?: string): Promise<Verified> {
+    const overview = chooseTimeline(await this.timelines(), timeline);
+    return await verifyTimeline({ ...this.#parts(), withStore: (use) => use(new MemoryBackend()) }, overview);
+  }
+
+  #parts() {
+    const ports = {
+      clock: instantClock,
+      random: new SeededRandom(1),
+      log: silentLogger,
+      metrics: new RecordedMetrics(),
+    };
+    return { ports, onProgress() {}, warn: (message: string) => void this.warnings.push(message) };
+  }
+}

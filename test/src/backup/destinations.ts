@@ -1,0 +1,60 @@
+/** The destinations of the backup suite, a folder and a real S3 server on loopback, each with a switch for outages. */
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { eventually, freePorts } from "../harness/index.ts";
+
+/** A place to back up to. */
+export interface Destination {
+  readonly url: string;
+  /** The local folder that holds the objects. */
+  readonly folder: string;
+  stop(): Promise<void>;
+  start(): Promise<void>;
+}
+
+/** The credentials of the S3 server, with the metadata service turned off. The suite sets them for itself and its children. */
+export const s3Environment = {
+  AWS_ACCESS_KEY_ID: "test-access-key",
+  AWS_SECRET_ACCESS_KEY: "test-secret-key",
+  AWS_EC2_METADATA_DISABLED: "true",
+} as const;
+
+/** Returns a folder behind a symbolic link. During an outage the link points at a file. */
+export async function openFolder(dir: string): Promise<Destination> {
+  const [folder, link, file] = [join(dir, "objects"), join(dir, "mount"), join(dir, "file")];
+  mkdirSync(folder);
+  writeFileSync(file, "");
+  const pointAt = async (target: string) => {
+    symlinkSync(target, `${link}.new`);
+    renameSync(`${link}.new`, link);
+  };
+  await pointAt(folder);
+  return { url: `file://${link}`, folder, stop: () => pointAt(file), start: () => pointAt(folder) };
+}
+
+/** Starts `rclone serve s3` from PATH. An outage kills it. */
+export async function openS3(dir: string): Promise<Destination> {
+  const root = join(dir, "s3");
+  mkdirSync(join(root, "bucket"), { recursive: true });
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const key = `${s3Environment.AWS_ACCESS_KEY_ID},${s3Environment.AWS_SECRET_ACCESS_KEY}`;
+  let child: ChildProcess | undefined;
+  process.once("exit", () => child?.kill("SIGKILL"));
+  const start = async () => {
+    child = spawn("rclone", ["serve", "s3", root, "--addr", address, "--auth-key", key, "--config", ""], {
+      stdio: "ignore",
+    });
+    await once(child, "spawn").catch((cause) => {
+      throw new Error("cannot run rclone: put it on PATH", { cause });
+    });
+    await eventually("rclone serves", async () => (await fetch(`http://${address}/`)).arrayBuffer());
+  };
+  const stop = async () => {
+    if (child?.kill("SIGKILL") === true) await once(child, "close");
+    child = undefined;
+  };
+  await start();
+  return { url: `s3://bucket/etcd?endpoint=http://${address}`, folder: join(root, "bucket/etcd"), start, stop };
+}

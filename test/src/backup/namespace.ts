@@ -1,0 +1,69 @@
+/**
+ * Under a real kube-apiserver, a namespace is deleted and etcd is restored to ten seconds before. The API server keeps running, so
+ * the objects come back only if the bumped revision makes its watch caches resync.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { eventually, freePorts, type Message, ServerProcess } from "../harness/index.ts";
+import { ApiServer } from "../kubernetes/index.ts";
+import { makeCa, makeCert } from "../process/index.ts";
+import { binFolder, memberFlags, snapshot } from "./commands.ts";
+
+const namespace = "/api/v1/namespaces/shop";
+const names = ["cart", "prices", "stock"];
+
+/** Runs the scenario in an empty folder, and returns a line about it. */
+export async function runNamespace(dir: string): Promise<string> {
+  await makeCa(dir, "ca");
+  await makeCert(dir, "kube-apiserver", "ca");
+  const [client = 0, peer = 0] = await freePorts(2);
+  const url = `file://${dir}/archive`;
+  const start = (name: string) =>
+    ServerProcess.start({
+      binary: join(binFolder, "etcd"),
+      ports: [client, peer],
+      dataDir: join(dir, name),
+      flags: ["--backup-url", url],
+    });
+  const api = new ApiServer(dir);
+  const send = async (method: string, path: string, body?: unknown): Promise<Message> => {
+    const response = await api.request({ method, path, body });
+    assert.ok(response.status < 300, `${method} ${path}: ${JSON.stringify(response.body)}`);
+    return response.body;
+  };
+  // `resourceVersion=0` is served from the watch cache.
+  const cached = async () =>
+    (await send("GET", `${namespace}/configmaps?resourceVersion=0`)).items.map((item: Message) => item.data.name);
+  let etcd = await start("original");
+  try {
+    await api.start([`http://${etcd.endpoint}`]);
+    await send("POST", "/api/v1/namespaces", { metadata: { name: "shop" } });
+    for (const name of names) await send("POST", `${namespace}/configmaps`, { metadata: { name }, data: { name } });
+    await sleep(10_100);
+    const before = new Date(Date.now() - 10_000).toISOString();
+    // No controller manager runs, so these are the requests of its namespace controller.
+    const terminating = await send("DELETE", namespace);
+    await send("DELETE", `${namespace}/configmaps`);
+    await send("PUT", `${namespace}/finalize`, { ...terminating, spec: { finalizers: [] } });
+    await eventually(
+      "the namespace is gone",
+      async () =>
+        ((await api.request({ path: namespace })).status === 404 && (await cached()).length === 0) || undefined,
+    );
+    await etcd.stop();
+    const member = memberFlags("n1", { n1: `http://127.0.0.1:${peer}` });
+    await snapshot("restore", url, "--to-time", before, "--data-dir", join(dir, "restored"), ...member);
+    etcd = await start("restored");
+    await eventually(
+      "the objects are back",
+      async () => (await cached()).join() === names.join() || undefined,
+      120_000,
+    );
+    assert.equal((await send("GET", namespace)).status.phase, "Active");
+    return `a deleted namespace and its ${names.length} objects are back, without a restart of kube-apiserver`;
+  } finally {
+    await api.stop();
+    await etcd.stop();
+  }
+}

@@ -1,0 +1,17 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { simulateBackup } from "./backup-simulation.ts";
+
+test("the archive stays restorable through the faults of a schedule and outages of the destination", async () => {
+  let restored = 0;
+  for (let seed = 1; seed <= 6; seed++) {
+    const verdict = await simulateBackup(seed, 12);
+    assert.deepEqual(verdict.complaints, [], `seed ${seed}`);
+    restored += verdict.restored;
+  }
+  assert.ok(restored >= 16, `${restored} revisions were restored`);
+});
+
+test("one seed gives one archive", async () => {
+  assert.deepEqual((await simulateBackup(7, 5)).objectNames, (await simulateBackup(7, 5)).objectNames);
+});

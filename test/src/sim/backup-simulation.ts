@@ -1,0 +1,142 @@
+/**
+ * Runs an ordinary schedule with continuous backup on. The destination is slow, has outages, and sometimes stores an object although
+ * it reports a failure. Afterwards the archive must hold the final state, verify, and restore random revisions to the model's state.
+ */
+import { KeyValue, RangeRequest } from "@etcd-ts/proto";
+import type { Clock, Member } from "@etcd-ts/server";
+import { MemoryArchive, type MemoryDisk, type MemoryObjectStore } from "@etcd-ts/server/testing";
+import { SeededRandom } from "../harness/index.ts";
+import { createPlan } from "./create-plan.ts";
+import type { History } from "./history.ts";
+import { runPlan } from "./run-plan.ts";
+import type { Mutation } from "./simulated-host.ts";
+
+/** The complaints about one schedule, and what its archive went through. */
+export interface BackupVerdict {
+  readonly complaints: readonly string[];
+  readonly objectNames: readonly string[];
+  /** Revisions that were restored and compared, and those that were in a gap or pruned. */
+  readonly restored: number;
+  readonly unrestorable: number;
+}
+
+type RestoredState = Awaited<ReturnType<MemoryArchive["restore"]>>["state"];
+
+const revisionsChecked = 8;
+const everything = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
+
+/** Runs and checks the schedule of one seed. */
+export async function simulateBackup(seed: number, seconds: number): Promise<BackupVerdict> {
+  const plan = createPlan({ seed, seconds });
+  const random = new SeededRandom(seed);
+  const archive = new MemoryArchive();
+  const outages = [0, 1]
+    .map(() => random.below(plan.durationMs - 3_000))
+    .map((fromMs) => [fromMs, fromMs + random.below(3_000)] as const);
+  const prunes = seed % 3 === 0;
+  // One member of a larger cluster runs without backup, as Go's etcd would.
+  const hasPlainMember = seed % 2 === 0 && plan.bootstrapMembers >= 3 && plan.forcedStart === undefined;
+  let plainStore: MemoryDisk | undefined;
+  const members: Member[] = [];
+  const mutation: Mutation = {
+    ports: (ports, disk) => {
+      plainStore ??= disk;
+      if (hasPlainMember && disk === plainStore) return ports;
+      const store = unreliable(archive.connect(), { clock: ports.clock, random, outages });
+      const recentLimits = { bytesMax: seed % 4 === 1 ? 4_000 : 1_000_000, stampsMax: 200 };
+      return {
+        ...ports,
+        backup: {
+          store,
+          intervalMs: 100,
+          snapshotIntervalMs: 4_000,
+          retentionMs: prunes ? 10_000 : 1e12,
+          recentLimits,
+        },
+      };
+    },
+    member: (member) => void members.push(member),
+  };
+  const { outcome, complaints } = await runPlan(plan, { mutation });
+  const verdict = { complaints: [...complaints], objectNames: archive.names(""), restored: 0, unrestorable: 0 };
+  const last = members.findLast((member) => member.backupStatus()?.timeline)!;
+  const { timeline } = last.backupStatus()!;
+  try {
+    await archive.verify(timeline);
+    const { state } = await archive.restore({ timeline });
+    if (describe(state) !== describe(last))
+      verdict.complaints.push(`the archive ends with ${describe(state)}, the cluster with ${describe(last)}`);
+    const hasNoGap =
+      !prunes &&
+      plan.forcedStart === undefined &&
+      archive.warnings.length === 0 &&
+      (await archive.timelines()).length === 1;
+    for (let count = 0; count < revisionsChecked; count++) {
+      const toRevision = 1 + random.below(state.store.currentRevision);
+      const point = await archive.restore({ timeline, toRevision }).catch((error: Error) => {
+        if (hasNoGap && !/before the oldest/.test(error.message)) throw error;
+      });
+      verdict[point === undefined ? "unrestorable" : "restored"]++;
+      if (point !== undefined && keysOf(point.state) !== modelAt(outcome.history, toRevision))
+        verdict.complaints.push(`revision ${toRevision} differs from the model`);
+    }
+  } catch (error) {
+    verdict.complaints.push(`the archive cannot be restored: ${(error as Error).stack}`);
+  }
+  return verdict;
+}
+
+interface Destination {
+  /** The clock of the member's process: the operations of a dead process never finish. */
+  readonly clock: Clock;
+  readonly random: SeededRandom;
+  readonly outages: readonly (readonly [fromMs: number, toMs: number])[];
+}
+
+function unreliable(store: MemoryObjectStore, { clock, random, outages }: Destination): MemoryObjectStore {
+  const travel = async () => {
+    await new Promise<void>((resolve) => clock.setTimer(1 + random.below(8), resolve));
+    if (outages.some(([fromMs, toMs]) => clock.nowMs() >= fromMs && clock.nowMs() < toMs))
+      throw new Error("the destination is down");
+  };
+  store.intercept = async (_operation, act) => {
+    await travel();
+    const result = act();
+    await travel();
+    return result;
+  };
+  return store;
+}
+
+function keysOf({ store }: Pick<RestoredState, "store">): string {
+  const { kvs } = store.range(everything) as { kvs: Uint8Array[] };
+  const pairs = kvs.map((bytes) => KeyValue.decode(bytes));
+  return pairs
+    .map(({ key, value, modRevision, lease }) => `${latin1(key)}=${latin1(value)}@${modRevision}/${lease}`)
+    .sort()
+    .join();
+}
+
+const latin1 = (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1");
+
+function describe(state: Pick<RestoredState, "store" | "lessor" | "auth" | "v2">): string {
+  const { store, lessor, auth, v2 } = state;
+  const leases = [...lessor.leases()].sort().join();
+  return JSON.stringify({
+    revision: store.currentRevision,
+    keys: keysOf(state),
+    leases,
+    auth: auth.store.revision,
+    v2: v2.index,
+  });
+}
+
+function modelAt({ observer }: History, toRevision: number): string {
+  const keys = new Map<string, string>();
+  for (const { revision, key, kv } of observer.told.flatMap((told) => (told.kind === "events" ? told.events : []))) {
+    if (revision > toRevision) break;
+    if (kv === undefined) keys.delete(key);
+    else keys.set(key, `${key}=${kv.value}@${kv.modRevision}/${kv.lease}`);
+  }
+  return [...keys.values()].sort().join();
+}
