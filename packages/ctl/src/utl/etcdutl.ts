@@ -10,7 +10,7 @@ import {
   shells,
   showHelp,
 } from "../cli/index.ts";
-import type { DataFiles, Shell } from "../ports/index.ts";
+import type { Archives, DataFiles, Shell } from "../ports/index.ts";
 import { formats } from "../print/index.ts";
 import { rebuildCommand } from "./rebuild-command.ts";
 import {
@@ -66,11 +66,15 @@ const rootCommand: Command<UtlSession> = {
 };
 
 /** Runs one command line; returns its exit code, and rejects with an ExitError that says why it failed. */
-export function runEtcdutl(shell: Shell, files: DataFiles): Promise<number> {
+export function runEtcdutl(
+  shell: Shell,
+  files: DataFiles,
+  { archives }: { readonly archives: Archives },
+): Promise<number> {
   const program: Program<UtlSession> = {
     root: rootCommand,
     output: shell,
-    contextOf: (invocation) => new UtlSession(invocation, { shell, files, program }),
+    contextOf: (invocation) => new UtlSession(invocation, { shell, files, archives, program }),
   };
   return runProgram(program, shell.words);
 }

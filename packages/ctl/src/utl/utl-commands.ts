@@ -3,6 +3,7 @@
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { formatBytes } from "../print/index.ts";
+import { archiveCommands, archiveRestoreFlags, refuseArchiveFlags, restoreFromArchive } from "./archive-commands.ts";
 import { hashKeys, isDamage, readingDatabase, statusOf } from "./database-file.ts";
 import { describeDropped } from "./describe-dropped.ts";
 import { verifyChecksum, verifyForRestore } from "./snapshot-checksum.ts";
@@ -38,11 +39,14 @@ const statusCommand: Command<UtlSession> = {
 };
 
 const restoreCommand: Command<UtlSession> = {
-  use: "restore <filename> --data-dir {output dir} [options]",
+  use: "restore <filename | url> --data-dir {output dir} [options]",
   short: "Restores an etcd member snapshot to an etcd directory",
   long: `Creates a data directory from a snapshot, for one member of a new cluster.
 
-Run it once for each member, with the same snapshot and the same --initial-cluster. Then start each member on its data directory.`,
+Run it once for each member, with the same snapshot and the same --initial-cluster. Then start each member on its data directory.
+
+With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it restores the newest point, or that of --to-revision or
+--to-time. The revision is then bumped by 1000000000 and marked compacted, unless --bump-revision says otherwise.`,
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the output data directory" },
     { name: "wal-dir", kind: "string", preset: "", usage: "Path to the WAL directory (use --data-dir if none given)" },
@@ -91,27 +95,29 @@ Run it once for each member, with the same snapshot and the same --initial-clust
       usage:
         "Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)",
     },
+    ...archiveRestoreFlags,
   ],
   async run(session) {
     const { args, flags, files, shell } = session;
     const [path] = args;
     if (path === undefined || args.length !== 1) throw refuse("snapshot restore requires exactly one argument");
+    const name = flags.text("name");
+    const dataDir = flags.text("data-dir") || `${name}.etcd`;
+    const member = {
+      name,
+      dataDir,
+      walDir: flags.text("wal-dir") || undefined,
+      initialCluster: flags.text("initial-cluster"),
+      initialClusterToken: flags.text("initial-cluster-token"),
+      advertisePeerUrls: flags.text("initial-advertise-peer-urls").split(","),
+    };
+    if (session.archives.isUrl(path)) return await restoreFromArchive(session, member);
+    refuseArchiveFlags(session);
     const revisionBump = Number(flags.integer("bump-revision"));
     if (revisionBump > 0 !== flags.isOn("mark-compacted"))
       throw refuse("--mark-compacted required if --revision-bump > 0");
-    const [name, walDir] = [flags.text("name"), flags.text("wal-dir")];
-    const dataDir = flags.text("data-dir") || `${name}.etcd`;
     await readingDatabase(files, path, async (database, file) => {
-      const restoring = {
-        name,
-        dataDir,
-        walDir: walDir === "" ? undefined : walDir,
-        initialCluster: flags.text("initial-cluster"),
-        initialClusterToken: flags.text("initial-cluster-token"),
-        advertisePeerUrls: flags.text("initial-advertise-peer-urls").split(","),
-        revisionBump,
-        verify: () => verifyForRestore(session, { database, file }),
-      };
+      const restoring = { ...member, revisionBump, verify: () => verifyForRestore(session, { database, file }) };
       await files.restore(database, restoring).catch((error) => {
         throw isDamage(error) ? error : failed(error);
       });
@@ -124,7 +130,7 @@ Run it once for each member, with the same snapshot and the same --initial-clust
 export const snapshotCommand: Command<UtlSession> = {
   use: "snapshot <subcommand>",
   short: "Manages etcd node snapshots",
-  commands: [restoreCommand, statusCommand],
+  commands: [restoreCommand, statusCommand, ...archiveCommands],
 };
 
 /** Describes `etcdutl hashkv` and runs it. */

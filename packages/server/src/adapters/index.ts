@@ -1,4 +1,5 @@
 export { type ArchiveAccess, openArchive } from "./archive/open-archive.ts";
+export { withScratchDirectory } from "./archive/scratch-directory.ts";
 export { BcryptPasswords } from "./auth/bcrypt-passwords.ts";
 export { JwtSigner } from "./auth/jwt-signer.ts";
 export { PasswordChecks } from "./auth/password-checks.ts";

@@ -9,6 +9,7 @@ import { isIp, isSecure, quote } from "../membership/index.ts";
 import type { LogLevel, TlsConfig, TlsVersion } from "../ports/index.ts";
 import { readAudit } from "./audit-config.ts";
 import { parseAuthToken } from "./auth-token.ts";
+import { readBackup } from "./backup-config.ts";
 import { openSslCipherName } from "./cipher-suites.ts";
 import { compats, findCompat, isLegacy, reportedVersions } from "./compat.ts";
 import { discovers, joins, readDiscovery } from "./discovery-config.ts";
@@ -55,6 +56,8 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
   if (!tracing.ok) return tracing;
   const journal = readJournal(settings, options.warn);
   if (!journal.ok) return journal;
+  const backup = readBackup(settings);
+  if (!backup.ok) return backup;
   const stray = strayQuery(settings);
   if (stray !== undefined) return refuse(stray);
   noteDoubts(settings, options.warn);
@@ -79,6 +82,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
       tracing: tracing.value,
       audit: readAudit(settings),
       journal: journal.value,
+      backup: backup.value,
     },
   };
 }

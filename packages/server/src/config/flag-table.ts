@@ -599,6 +599,27 @@ const audit: FlagGroup = {
   ],
 };
 
+const backup: FlagGroup = {
+  title: "Continuous backup",
+  rows: [
+    row(
+      "backup-url",
+      "text",
+      "",
+      "Destination of continuous backup: file:///dir or s3://bucket/prefix. Use the same on every member.",
+    ),
+    row("backup-interval", "text", "1s", "Interval at which changes are uploaded."),
+    row("backup-snapshot-interval", "text", "6h", "Interval between full snapshots."),
+    row(
+      "backup-retention",
+      "text",
+      "7d",
+      "How far back the archive stays restorable. The newest snapshot and its changes are never pruned.",
+    ),
+    row("backup-key-file", "text", "", "Path to a key of at least 32 bytes that encrypts the archive."),
+  ],
+};
+
 const tracing: FlagGroup = {
   title: "Distributed tracing",
   rows: [
@@ -878,6 +899,7 @@ export const flagGroups: readonly FlagGroup[] = [
   journal,
   security,
   auth,
+  backup,
   monitoring,
   logging,
   audit,

@@ -6,6 +6,7 @@ import type { MemberUrl } from "../membership/index.ts";
 import type { LogLevel, LogRotation, TlsConfig } from "../ports/index.ts";
 import type { AuditConfig } from "./audit-config.ts";
 import type { AuthTokenConfig } from "./auth-token.ts";
+import type { BackupConfig } from "./backup-config.ts";
 import type { Compat } from "./compat.ts";
 import type { DiscoveryConfig } from "./discovery-config.ts";
 import type { Feature } from "./feature-gates.ts";
@@ -129,6 +130,8 @@ export interface ServerConfig {
   readonly audit: AuditConfig | undefined;
   /** The database that holds the log; undefined under Raft. */
   readonly journal: JournalConfig | undefined;
+  /** Undefined without `--backup-url`. */
+  readonly backup: BackupConfig | undefined;
   /** Serve profiles of the process. */
   readonly enablePprof: boolean;
   /** Serve the dashboard on every client listener. */

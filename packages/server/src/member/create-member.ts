@@ -6,6 +6,7 @@
  * does, and `consumerOf` where the output of the log goes. Nothing runs before `Member.run`.
  */
 import { CompactionRequest } from "@etcd-ts/proto";
+import { createBackup } from "./backup/create-backup.ts";
 import { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
 import { AutoCompactor } from "./leader/auto-compactor.ts";
 import { LeaderTasks } from "./leader/leader-tasks.ts";
@@ -69,10 +70,13 @@ export function createMember(given: MemberParts, createReplication: CreateReplic
 }
 
 /** Routes the output of the replicated log to the components that handle it. */
-function consumerOf({ applier, reads, proposer }: InnerParts, { replication }: OuterParts): LogConsumer {
+function consumerOf({ applier, reads, proposer }: InnerParts, { replication, backup }: OuterParts): LogConsumer {
   return {
     appliedIndex: () => applier.appliedIndex,
-    apply: (entries) => applier.apply(entries),
+    apply: (entries) => {
+      applier.apply(entries);
+      backup?.applied(entries);
+    },
     confirmReads: (states) => {
       reads.confirm(states);
       reads.release(applier.appliedIndex);
@@ -111,6 +115,7 @@ function createOuter(member: Member, inner: InnerParts, replication: Replication
     replication,
     leaderTasks: new LeaderTasks(member, { clock, network }),
     spaceAlarm: new SpaceAlarm(member),
+    backup: createBackup(member, inner),
     space: new SpaceKeeper(member, { ...inner, prefixSizes: async () => [] }),
     autoCompactor: new AutoCompactor(compacting, options.autoCompaction),
     corruptionMonitor: new CorruptionMonitor({

@@ -1,5 +1,15 @@
 export type { LeaseTimeToLive } from "../lease/index.ts";
 export * from "./admission/index.ts";
+export {
+  type BackupOptions,
+  type BackupStatus,
+  detachFromCluster,
+  type Replay,
+  type ReplayProgress,
+  restorePoint,
+  type Verified,
+  verifyTimeline,
+} from "./backup/index.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
 export { startJournalMember } from "./journal/start-journal-member.ts";
 export { Member } from "./member.ts";

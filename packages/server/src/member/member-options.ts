@@ -18,6 +18,7 @@ import type {
   Random,
 } from "../ports/index.ts";
 import type { WalTuning } from "../wal/index.ts";
+import type { BackupOptions } from "./backup/backup-parts.ts";
 import type { AutoCompactionPolicy } from "./leader/auto-compactor.ts";
 
 /** The I/O interfaces of a member: clock, randomness, disk, network, logging and metrics. */
@@ -39,6 +40,8 @@ export interface MemberPorts {
   readonly passwords?: Pick<Passwords, "hash"> | undefined;
   /** Resolves host names when comparing peer URLs. If absent, URLs are compared literally. */
   readonly dns?: DnsResolver | undefined;
+  /** The destination of continuous backup, with its schedule. If absent, backup is off. */
+  readonly backup?: BackupOptions | undefined;
   /** The memory of the process and its limit. If absent, there is no limit. */
   readonly memory?: ProcessMemory | undefined;
 }

@@ -1,5 +1,6 @@
 /** Types for the inputs of `createMember` and the groups of components that it creates. */
 import type { DirectoryLock } from "../ports/index.ts";
+import type { Backup } from "./backup/backup.ts";
 import type { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
 import type { AutoCompactor } from "./leader/auto-compactor.ts";
 import type { LeaderTasks } from "./leader/leader-tasks.ts";
@@ -73,5 +74,6 @@ export interface OuterParts {
   readonly autoCompactor: AutoCompactor;
   readonly corruptionMonitor: CorruptionMonitor;
   readonly spaceAlarm: SpaceAlarm;
+  readonly backup: Backup | undefined;
   readonly space: SpaceKeeper;
 }

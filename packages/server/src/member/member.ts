@@ -18,6 +18,7 @@ import type { Timer } from "../ports/index.ts";
 import { type QuotaStore, UsageScanner } from "../quota/index.ts";
 import { isReadAlike, type V2Store, v2Methods } from "../v2/index.ts";
 import { Admission, type ClientTraffic, trackTraffic } from "./admission/index.ts";
+import type { BackupStatus } from "./backup/backup-status.ts";
 import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { InnerParts, OuterParts } from "./member-parts.ts";
@@ -148,6 +149,7 @@ export class Member {
    */
   async published(clientUrls = this.options.advertiseClientUrls): Promise<void> {
     await this.#outer().replication.publish(clientUrls);
+    await this.#outer().backup?.start();
   }
 
   /** Returns a response header for a store revision. Pass 0 to omit the revision. */
@@ -280,6 +282,11 @@ export class Member {
     return { sizeBytes, sizeInUseBytes };
   }
 
+  /** Returns the state of continuous backup; undefined if it is off. */
+  backupStatus(): BackupStatus | undefined {
+    return this.#outer().backup?.status();
+  }
+
   /** Transfers leadership if this member is the leader. Call it before disconnecting clients, so that they find a leader elsewhere. */
   async handOver(): Promise<void> {
     if (this.failure === undefined) await this.cluster.leadership.giveAway();
@@ -296,6 +303,7 @@ export class Member {
     for (const part of [autoCompactor, corruptionMonitor, leaderTasks, this.space, this.overload.memory]) part.stop();
     await replication.stop();
     this.#failWaiting();
+    await this.#outer().backup?.stop();
     state.watchHub.close();
     state.store.close();
     // Ignore a failed commit: the writes are still in the log, and `onFatal` has reported the error.

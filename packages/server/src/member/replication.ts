@@ -6,6 +6,7 @@
  */
 import type { BasicStatus, ConfChangeV2, ConfState } from "@etcd-ts/raft";
 import type { PeerNetwork } from "../ports/index.ts";
+import type { WantedEntries } from "../wal/index.ts";
 import type { Downgrades } from "./cluster/downgrades.ts";
 import type { Isolation } from "./cluster/isolation.ts";
 import type { LeaseCalls } from "./cluster/lease-calls.ts";
@@ -25,6 +26,8 @@ export interface LogParts {
   applyConfChange(change: ConfChangeV2): ConfState;
   /** Called after each batch of entries is applied, so that a snapshot can start if one is due. */
   onApplied(index: number, confState: () => ConfState): void;
+  /** Passes entries that are already applied to `wanted.consume`, as far as the log still has them. Backup fills gaps with it. */
+  readEarlier?(wanted: WantedEntries): Promise<void>;
 }
 
 /** The operations that involve other members, as the APIs use them. One that the log does not support resolves with an error. */

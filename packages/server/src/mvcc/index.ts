@@ -7,6 +7,7 @@ export {
   appliedPairs,
   readAppliedIndex,
   readAppliedTerm,
+  readCompactRevision,
   writeApplied,
   writeScheduledCompaction,
 } from "./records/meta-bucket.ts";

@@ -3,6 +3,7 @@
 import type { Clock, Logger, OpenDigest, Passwords, Random, TokenSigner } from "../../ports/index.ts";
 import { type AuditSearch, registerAudit } from "./audit.ts";
 import { registerAuth } from "./auth.ts";
+import { registerBackup } from "./backup.ts";
 import { CallGate, type V3Methods } from "./call-gate.ts";
 import { type CallerTokens, KeptTokens, SignedTokens } from "./caller-tokens.ts";
 import { Callers } from "./callers.ts";
@@ -75,6 +76,7 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   registerInspect(router, member);
   registerAudit(router, { member, search: parts.searchAudit });
   registerQuota(router, member);
+  registerBackup(router, member);
   registerLock(router, calls);
   registerElection(router, calls);
   return calls;

@@ -37,6 +37,7 @@ export type V3Member = Pick<
   | "quota"
   | "sizes"
   | "defragment"
+  | "backupStatus"
 >;
 
 /** Returns whether the member reports version 3.4 or earlier, and so must respond as that version did. */

@@ -22,6 +22,7 @@ import { noPeers, startOnJournal } from "./journal-server.ts";
 import { recordLegacyMachine } from "./legacy-machine-record.ts";
 import { ListenerOpening } from "./listener-opening.ts";
 import { openAudit } from "./open-audit.ts";
+import { openBackup } from "./open-backup.ts";
 import { logServing } from "./server-log.ts";
 
 /** Configuration, dependencies and lifecycle callbacks of a server. */
@@ -175,9 +176,9 @@ async function startMemberBehind(
     ...discoveryPorts(config, { ...ports, client: peers.client }),
   };
   try {
-    if (config.journal !== undefined)
-      return await startOnJournal(config.journal, { ports: memberPorts, options, onFatal });
-    return await startMember(memberPorts, options, { onFatal, onRemoved });
+    const all = { ...memberPorts, backup: await openBackup(config) };
+    if (config.journal !== undefined) return await startOnJournal(config.journal, { ports: all, options, onFatal });
+    return await startMember(all, options, { onFatal, onRemoved });
   } catch (error) {
     await peers.close();
     throw error;

@@ -50,8 +50,22 @@ export interface StateSource {
 /** The ports that the state needs. */
 export type StatePorts = Pick<MemberPorts, "clock" | "random" | "log" | "metrics" | "passwords">;
 
+/** The settings that the state needs. */
+export type StateOptions = Pick<
+  MemberOptions,
+  | "heartbeatMs"
+  | "electionMs"
+  | "maxLearners"
+  | "compactionSleepMs"
+  | "compactionBatchLimit"
+  | "maxRequestBytes"
+  | "watchProgressNotifyIntervalMs"
+  | "authTokenTtlSeconds"
+  | "version"
+>;
+
 /** Opens all components of the state. Throws if the stored state cannot be read. */
-export function openState(ports: StatePorts, options: MemberOptions, source: StateSource): MemberState {
+export function openState(ports: StatePorts, options: StateOptions, source: StateSource): MemberState {
   const { backend } = source;
   const { clock, log, metrics } = ports;
   const store = MvccStore.open(

@@ -56,11 +56,14 @@ export interface RestoreOptions
 /** Revisions are exact up to 2^53 - 1. This limit leaves 7 * 10^12 of them: 22 years at 10,000 writes a second. */
 const bumpedRevisionMax = 9e15;
 
+/** Fills an empty store, leaving it without members, and resolves with its latest revision. */
+export type FillStore = (backend: Backend) => Promise<number>;
+
 /** Fills an empty data directory and returns the new member's ids. If it rejects, no member starts on what it wrote. */
 export async function restoreMember(
   ports: RestorePorts,
   options: RestoreOptions,
-  content: AsyncIterable<BackendPair>,
+  content: AsyncIterable<BackendPair> | FillStore,
 ): Promise<Identity> {
   const cluster = parseInitialCluster(options.initialCluster);
   if (!cluster.ok) throw new Error(cluster.error);
@@ -103,7 +106,7 @@ function checkBump(revision: number, revisionBump: number): void {
 }
 
 interface StoreContent extends Pick<RestoreOptions, "revisionBump"> {
-  readonly content: AsyncIterable<BackendPair>;
+  readonly content: AsyncIterable<BackendPair> | FillStore;
   readonly members: readonly ReadonlyMember[];
 }
 
@@ -111,7 +114,8 @@ interface StoreContent extends Pick<RestoreOptions, "revisionBump"> {
 async function fillStore(backend: Backend, { content, members, revisionBump }: StoreContent): Promise<Snapshot> {
   try {
     const newest = { revision: 0 };
-    await backend.replace(revisionBump === 0 ? content : noting(content, newest));
+    if (typeof content === "function") newest.revision = await content(backend);
+    else await backend.replace(revisionBump === 0 ? content : noting(content, newest));
     if (revisionBump > 0) bumpRevision(backend, { from: newest.revision, revisionBump });
     const snapshot = stageBootstrap(backend, members);
     await backend.commit();
