@@ -2,7 +2,7 @@
  * Applies v2 requests to the v2 tree, and records cluster metadata in it: the members, their attributes and the cluster version.
  * etcd makes the same writes at the same entries, so v2 indexes match in a mixed cluster.
  */
-import { etcdError, Request } from "@etcd-ts/proto";
+import { type EtcdError, etcdError, Request } from "@etcd-ts/proto";
 import { compareMinor } from "../lib/compare-minor.ts";
 import type { MemberAttributes, Membership, MembershipChange } from "../membership/index.ts";
 import {
@@ -24,19 +24,25 @@ import { clusterRecordOf } from "./cluster-record.ts";
 const membersPath = `${namespaces.members}/members`;
 /** An entry causes at most two changes (a write and its expiry, or the removal of a member), so renumbering never lowers the index. */
 const changesPerEntryMax = 2;
+/** The v2 error `Root is read only`. */
+const readOnlyCode = 107;
 
 /** The state that v2 requests change. */
 export interface V2MachineParts {
   readonly v2: V2Store;
   readonly membership: Membership;
+  /** Returns an error while the cluster is a read-only replica. The tree is then the primary's, and records nothing of this cluster. */
+  readonly readOnlyRefusal?: () => EtcdError | undefined;
 }
 
 /** Applies v2 requests and maintains the cluster metadata in the v2 tree. */
 export class V2Machine {
   readonly #v2: V2Store;
   readonly #membership: Membership;
+  readonly #readOnlyRefusal: () => EtcdError | undefined;
 
-  constructor({ v2, membership }: V2MachineParts) {
+  constructor({ v2, membership, readOnlyRefusal = () => undefined }: V2MachineParts) {
+    this.#readOnlyRefusal = readOnlyRefusal;
     this.#v2 = v2;
     this.#membership = membership;
   }
@@ -45,6 +51,9 @@ export class V2Machine {
   apply(request: Request, entryIndex: number): V2Result {
     const record = clusterRecordOf(request);
     if (record === undefined) {
+      const readOnly = this.#readOnlyRefusal();
+      if (readOnly !== undefined && request.method !== v2Methods.quorumGet)
+        return { failure: { code: readOnlyCode, cause: readOnly.message, index: this.#v2.index } };
       if (!this.#v2.hasKeys) this.#renumberIfMarked(request, entryIndex);
       try {
         return this.#v2.apply(request);
@@ -96,6 +105,7 @@ export class V2Machine {
   }
 
   #record(requests: readonly Request[]): void {
+    if (this.#readOnlyRefusal() !== undefined) return;
     for (const request of requests) this.#v2.apply(request);
   }
 }
