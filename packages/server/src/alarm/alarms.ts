@@ -16,14 +16,16 @@ const alarmNames: Readonly<Record<number, string>> = { [AlarmType.NOSPACE]: "NOS
 /** Alarms read at once when loading. */
 const pageEntries = 1000;
 
+type AlarmBackend = Pick<Backend, "put" | "delete" | "slice">;
+
 export class Alarms {
-  readonly #backend: Backend;
+  readonly #backend: AlarmBackend;
   readonly #metrics: Metrics;
   /** By kind, then in the order they were raised (by member after a restart). Never changed in place. */
   #active: readonly Readonly<AlarmMember>[] = [];
 
   /** Loads what the backend holds; throws the codec's `DecodeError` when it cannot be read. */
-  constructor({ backend, metrics }: { backend: Backend; metrics: Metrics }) {
+  constructor({ backend, metrics }: { backend: AlarmBackend; metrics: Metrics }) {
     this.#backend = backend;
     this.#metrics = metrics;
     this.reload();

@@ -44,6 +44,7 @@ import { createAuthAppliers, type EntryOrigin } from "./auth-machine.ts";
 import type { ExtensionApplier, ExtensionKind } from "./extension.ts";
 import { type KnownRequests, type LogRequest, readLogRequest } from "./log-request.ts";
 import type { CommittedChange } from "./membership-change.ts";
+import { isAllowedWhenReadOnly } from "./read-only.ts";
 import { type Growth, refusalByAlarm, txnGrowth } from "./refusal-by-alarm.ts";
 import { UnknownRequestError } from "./unknown-request.ts";
 import { V2Machine } from "./v2-machine.ts";
@@ -60,6 +61,8 @@ export interface StateMachineParts {
   readonly log: Logger;
   /** Receives the events of every write, in order, before the next entry is applied. */
   readonly watchHub: Pick<WatchHub, "notify">;
+  /** Returns the error for requests that change data, while the cluster is a read-only replica. */
+  readonly readOnlyRefusal?: () => EtcdError | undefined;
 }
 
 /** The apply function for each v3 request, by InternalRaftRequest field. */
@@ -116,6 +119,8 @@ export class StateMachine {
     if (field === undefined) throw new UnknownRequestError(data);
     if (field in withoutEffect) return [id, { error: undefined, response: undefined }, field];
     try {
+      const readOnly = this.#parts.readOnlyRefusal?.();
+      if (readOnly !== undefined && !isAllowedWhenReadOnly(field, raw)) throw readOnly;
       const from = { username, authRevision, index };
       const response =
         field === "extension"

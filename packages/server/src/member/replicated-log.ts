@@ -22,6 +22,8 @@ export interface LogConsumer {
   appliedIndex(): number;
   /** Applies committed entries. Each is delivered exactly once, in index order, unless an installed snapshot covers it. */
   apply(entries: readonly Entry[]): void;
+  /** Returns a promise if the last `apply` has not finished. Nothing is delivered until it resolves; a rejection is fatal. */
+  paused?(): Promise<void> | undefined;
   /** Receives the results of `ReplicatedLog.requestReadIndex`. */
   confirmReads(states: readonly ReadState[]): void;
   /** Durably replaces the state with a snapshot. No entries are delivered until it resolves; a rejection is fatal. */

@@ -66,8 +66,10 @@ const removedMark = encodeText("removed");
 const clusterVersionKey = encodeText("clusterVersion");
 const downgradeKey = encodeText("downgrade");
 
+type MembershipBackend = Pick<Backend, "get" | "put" | "delete" | "slice">;
+
 export class Membership {
-  readonly #backend: Backend;
+  readonly #backend: MembershipBackend;
   readonly #maxLearners: number;
   /** Sorted by id. Never changed in place, so it can be handed out. */
   #members: readonly ReadonlyMember[] = [];
@@ -76,7 +78,7 @@ export class Membership {
   #downgrade: DowngradeInfo = { targetVersion: "", enabled: false };
 
   /** Loads what the backend holds; throws `MembershipCorruptionError` when it cannot be read. */
-  constructor({ backend, maxLearners }: { backend: Backend; maxLearners: number }) {
+  constructor({ backend, maxLearners }: { backend: MembershipBackend; maxLearners: number }) {
     this.#backend = backend;
     this.#maxLearners = maxLearners;
     this.reload();

@@ -20,6 +20,8 @@ export interface LeadingMember {
   readonly cluster: { lead(): void };
   readonly leaderId: bigint;
   readonly isLeader: boolean;
+  /** In a read-only replica nothing expires: the primary's entries say when it does. */
+  readonly replica?: { readonly isReadOnly: boolean };
   linearizableRead(done: ReadDone): void;
   proposeWhileLeading(field: "leaseRevoke" | "leaseCheckpoint", request: Uint8Array): void;
   proposeV2(request: Request, done: () => void): void;
@@ -53,8 +55,11 @@ export class LeaderTasks {
 
   /** Starts the tasks. Call it when this member becomes the leader; running timers are not restarted. */
   lead(): void {
-    this.#leases.lead(this.#member.options.electionMs);
-    this.#v2.lead();
+    if (this.#member.replica?.isReadOnly === true) this.stop();
+    else {
+      this.#leases.lead(this.#member.options.electionMs);
+      this.#v2.lead();
+    }
     this.#member.cluster.lead();
   }
 

@@ -53,6 +53,8 @@ export interface EntryApplierParts {
   readonly commitScheduler: Pick<CommitScheduler, "staged">;
   readonly reads: Pick<ReadQueue, "release">;
   readonly snapshotter: Pick<Snapshotter, "applied">;
+  /** Starts work that must finish before the next entry is applied; returns undefined if there is none. */
+  beforeEntry?(): Promise<void> | undefined;
   /** Called after entries changed the membership; `before` is the previous member list. */
   onMembersChanged(before: readonly ReadonlyMember[]): void;
   /** Called after an empty entry is applied. Any earlier proposal that has not been applied by then is lost. */
@@ -75,6 +77,7 @@ export class EntryApplier {
   readonly #parts: EntryApplierParts;
   #appliedIndex = 0;
   #confState: ConfState = emptyConfState();
+  #paused: Promise<void> | undefined;
 
   constructor(parts: EntryApplierParts) {
     this.#parts = parts;
@@ -83,6 +86,11 @@ export class EntryApplier {
   /** Index of the last entry that was applied. */
   get appliedIndex(): number {
     return this.#appliedIndex;
+  }
+
+  /** Set while `beforeEntry` delays the rest of a batch. Resolves when that is applied; `apply` must not be called until then. */
+  get paused(): Promise<void> | undefined {
+    return this.#paused;
   }
 
   /** The Raft ConfState after the last applied entry, as recorded in snapshots. */
@@ -128,6 +136,8 @@ export class EntryApplier {
     let startMs = clock.nowMs();
     for (const entry of entries) {
       assert(entry.index === this.#appliedIndex + 1 || this.#appliedIndex === 0, "entries are applied in order");
+      const work = this.#parts.beforeEntry?.();
+      if (work !== undefined) return this.#pause(work, entries.slice(entries.indexOf(entry)));
       const applied = this.#applyOne(entry);
       this.#appliedIndex = entry.index;
       const endMs = clock.nowMs();
@@ -148,6 +158,14 @@ export class EntryApplier {
       }
       startMs = endMs;
     }
+  }
+
+  #pause(work: Promise<void>, rest: readonly Entry[]): void {
+    this.#paused = work.then(() => {
+      this.#paused = undefined;
+      this.apply(rest);
+      return this.paused;
+    });
   }
 
   #applyOne(entry: Entry): AppliedEntry | undefined {
