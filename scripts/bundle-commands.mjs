@@ -22,6 +22,15 @@ const followLazyLoads = {
     })),
 };
 
+/** Keeps the server's storage out of `etcdctl`, which loads it from a second bundle when it reads a backup archive. */
+const splitArchiveReader = {
+  name: "split-archive-reader",
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /^\.\/archive\/index\.js$/ }, ({ importer }) =>
+      importer.endsWith("/node-shell.js") ? { path: "./etcdctl-archive.cjs", external: true } : undefined,
+    ),
+};
+
 const [folder, ...entries] = process.argv.slice(2);
 const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 const { metafile } = await build({
@@ -36,7 +45,7 @@ const { metafile } = await build({
   outdir: folder,
   outExtension: { ".js": ".cjs" },
   metafile: true,
-  plugins: [followLazyLoads],
+  plugins: [followLazyLoads, splitArchiveReader],
   absWorkingDir: root,
   banner: { js: banner },
   define: { "import.meta.url": "importMetaUrl" },

@@ -30,6 +30,7 @@ const commands = {
   etcd: "server/dist/main",
   "grpc-proxy": "proxy/dist/adapters/main",
   etcdctl: "ctl/dist/etcdctl-main",
+  "etcdctl-archive": "ctl/dist/adapters/archive/index",
   etcdutl: "ctl/dist/etcdutl-main",
 };
 /** Modules to import, by the same; each has types too. */

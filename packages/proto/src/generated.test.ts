@@ -20,6 +20,7 @@ test("every service has the methods of etcd 3.7 or is ours, and every method the
   assert.deepEqual(counts.sort(), [
     "Audit 1",
     "Auth 17",
+    "Backup 1",
     "Cluster 5",
     "Election 5",
     "Health 3",
@@ -28,6 +29,8 @@ test("every service has the methods of etcd 3.7 or is ours, and every method the
     "Lease 5",
     "Lock 2",
     "Maintenance 8",
+    "Quota 8",
+    "Replica 2",
     "Watch 1",
   ]);
   for (const [service, methods] of Object.entries(services)) {

@@ -5,7 +5,17 @@
 import { readFileSync } from "node:fs";
 import { open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { Ending, FileWriter, Line, PageAnswer, PageQuestion, Piece, Shell } from "../ports/index.ts";
+import type {
+  ArchiveReading,
+  Ending,
+  FileWriter,
+  Line,
+  PageAnswer,
+  PageQuestion,
+  Piece,
+  ReadPage,
+  Shell,
+} from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
 import { askPage, timerMaxMs } from "./ask-page.ts";
 import { Input } from "./input.ts";
@@ -40,6 +50,11 @@ export class NodeShell implements Shell {
   exit(code: number): never {
     this.#output.flush();
     process.exit(code);
+  }
+
+  async readArchive<Result>(reading: ArchiveReading, use: (read: ReadPage) => Promise<Result>): Promise<Result> {
+    const { readArchive } = await import("./archive/index.ts");
+    return readArchive(reading, use);
   }
 
   besides(program: string): string {

@@ -2,6 +2,7 @@
  * The world as a command sees it: what it was called with, what it reads and prints, programs it starts, files it writes. Commands
  * touch nothing else, so that tests run them in memory.
  */
+import type { ArchiveReading, ReadPage } from "./archive-reading.ts";
 
 /** Text, in which `textOf` may have put bytes, or bytes. */
 export type Piece = string | Uint8Array;
@@ -74,6 +75,8 @@ export interface Shell {
   removeFile(path: string): Promise<void>;
   /** Finds the endpoints that a domain names in its SRV records; rejects with Go's words. */
   discover(domain: string, serviceName: string): Promise<string[]>;
+  /** Restores a revision of a backup archive into a temporary store, which `use` may read until it has finished. */
+  readArchive<Result>(reading: ArchiveReading, use: (read: ReadPage) => Promise<Result>): Promise<Result>;
   /** Asks for a page over HTTP; rejects when there is no answer, with Go's words for why. */
   askPage(question: PageQuestion): Promise<PageAnswer>;
 }

@@ -10,6 +10,7 @@ import * as membershippb from "./membershippb.ts";
 import * as mvccpb from "./mvccpb.ts";
 import * as quotapb from "./quotapb.ts";
 import * as raftpb from "./raftpb.ts";
+import * as replicapb from "./replicapb.ts";
 import * as snappb from "./snappb.ts";
 import * as v3electionpb from "./v3electionpb.ts";
 import * as v3lockpb from "./v3lockpb.ts";
@@ -175,6 +176,17 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   raftpb.ConfChange,
   raftpb.ConfChangeSingle,
   raftpb.ConfChangeV2,
+  replicapb.ReplicaStatusRequest,
+  replicapb.ReplicaPromoteRequest,
+  replicapb.ReplicaStatusResponse,
+  replicapb.ReplicaCommand,
+  replicapb.ReplicaPosition,
+  replicapb.ReplicaLoad,
+  replicapb.ReplicaPart,
+  replicapb.ReplicaEntry,
+  replicapb.ReplicaRun,
+  replicapb.ReplicaCheck,
+  replicapb.ReplicaRecord,
   snappb.Snapshot,
   v3electionpb.LeaderKey,
   v3electionpb.CampaignRequest,

@@ -5,6 +5,7 @@ import * as etcdserverpb from "./etcdserverpb.ts";
 import * as healthpb from "./healthpb.ts";
 import * as inspectpb from "./inspectpb.ts";
 import * as quotapb from "./quotapb.ts";
+import * as replicapb from "./replicapb.ts";
 import * as v3electionpb from "./v3electionpb.ts";
 import * as v3lockpb from "./v3lockpb.ts";
 
@@ -98,6 +99,11 @@ export const services = {
     RateLimitSet: { path: "/quotapb.Quota/RateLimitSet", request: quotapb.RateLimit, response: quotapb.RateLimitListResponse, kind: "unary", gatewayPaths: ["/v3/rate-limit/set"] } as const satisfies MethodInfo<quotapb.RateLimit, quotapb.RateLimitListResponse>,
     RateLimitDelete: { path: "/quotapb.Quota/RateLimitDelete", request: quotapb.RateLimitDeleteRequest, response: quotapb.DeleteResponse, kind: "unary", gatewayPaths: ["/v3/rate-limit/delete"] } as const satisfies MethodInfo<quotapb.RateLimitDeleteRequest, quotapb.DeleteResponse>,
     RateLimitList: { path: "/quotapb.Quota/RateLimitList", request: quotapb.ListRequest, response: quotapb.RateLimitListResponse, kind: "unary", gatewayPaths: ["/v3/rate-limit/list"] } as const satisfies MethodInfo<quotapb.ListRequest, quotapb.RateLimitListResponse>,
+  },
+  /** replicapb.Replica */
+  Replica: {
+    Status: { path: "/replicapb.Replica/Status", request: replicapb.ReplicaStatusRequest, response: replicapb.ReplicaStatusResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<replicapb.ReplicaStatusRequest, replicapb.ReplicaStatusResponse>,
+    Promote: { path: "/replicapb.Replica/Promote", request: replicapb.ReplicaPromoteRequest, response: replicapb.ReplicaStatusResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<replicapb.ReplicaPromoteRequest, replicapb.ReplicaStatusResponse>,
   },
   /** v3electionpb.Election */
   Election: {

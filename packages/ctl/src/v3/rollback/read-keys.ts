@@ -1,10 +1,8 @@
 /** Reads the keys of a range at one revision, in pages whose size adapts to the size of the values. */
 import { EtcdError } from "@etcd-ts/client";
-import type { KeyValue, RangeRequest, RangeResponse } from "@etcd-ts/proto";
+import type { KeyValue, RangeRequest } from "@etcd-ts/proto";
+import type { ReadPage } from "../../ports/index.ts";
 import { joinBytes } from "../../text/index.ts";
-
-/** Serves one page: a cluster, or a store that was restored from an archive. */
-export type ReadPage = (request: Partial<RangeRequest>) => Promise<Pick<RangeResponse, "kvs" | "more">>;
 
 const firstPageKeys = 16;
 const pageKeysMax = 4_096;

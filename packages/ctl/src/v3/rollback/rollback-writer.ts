@@ -7,7 +7,7 @@ import { Compare, CompareTarget, DeleteRangeRequest, PutRequest, RequestOp } fro
 import type { KeyChange } from "./plan-rollback.ts";
 import { isTooLarge } from "./read-keys.ts";
 
-/** The default of `--max-txn-ops`. */
+/** Equals the default of the server's `--max-txn-ops`. */
 const batchKeysMax = 128;
 /** Below the default of `--max-request-bytes`, 1.5 MiB. */
 const batchBytesMax = 1024 * 1024;

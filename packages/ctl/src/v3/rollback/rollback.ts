@@ -4,14 +4,14 @@
  */
 import { EtcdError, services } from "@etcd-ts/client";
 import type { Command } from "../../cli/index.ts";
-import { ExitError, exitCodes } from "../../ports/index.ts";
-import { numberFlag, switchFlag } from "../flag.ts";
+import { ExitError, exitCodes, type ReadPage } from "../../ports/index.ts";
+import { numberFlag, switchFlag, textFlag } from "../flag.ts";
 import { keyRange } from "../get.ts";
 import { helpTitles } from "../help-titles.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
 import { planRollback, type RollbackPlan } from "./plan-rollback.ts";
-import { type ReadPage, readKeys } from "./read-keys.ts";
+import { readKeys } from "./read-keys.ts";
 import { type RollbackReport, rollbackView } from "./rollback-view.ts";
 import { RollbackWriter } from "./rollback-writer.ts";
 
@@ -26,6 +26,12 @@ A key that another client changes meanwhile is skipped, and the exit code is 1.`
   group: helpTitles.keys,
   flags: [
     numberFlag("to-revision", "Revision to go back to (required)"),
+    textFlag(
+      "from",
+      "Read that revision from a backup archive (the cluster's --backup-url) instead of the cluster's history",
+    ),
+    textFlag("backup-key-file", "With --from: the key of an encrypted archive"),
+    textFlag("timeline", "With --from: the timeline to read, if the archive holds several"),
     switchFlag("dry-run", "Show the difference, and change nothing"),
     switchFlag(
       "restore-expired",
@@ -36,10 +42,8 @@ A key that another client changes meanwhile is skipped, and the exit code is 1.`
   async run(session) {
     const { prefix, toRevision, isDryRun } = readArguments(session);
     const range = keyRange(prefix, { isPrefix: true, isFromKey: false });
-    const { header } = await session.call(services.KV.Range, { ...range, limit: 1, keysOnly: true });
-    const fromRevision = header?.revision ?? 0;
-    const plan = await readPlan(session, { range, fromRevision, toRevision });
-    const report = { ...plan, isDryRun, toRevision, fromRevision, revision: 0, conflicts: [] };
+    const plan = await (session.flags.isSet("from") ? readPlanFromArchive : readPlan)(session, { range, toRevision });
+    const report = { ...plan, isDryRun, toRevision, revision: 0, conflicts: [] };
     if (isDryRun) session.show(rollbackView(report));
     else await write(session, report);
   },
@@ -54,6 +58,8 @@ function readArguments({ args, flags, format }: Session): { prefix: string; toRe
     throw refuse('rollback command needs --to-revision, 1 or higher; "etcdctl history KEY" shows revisions');
   if (prefix === "" && !isDryRun && !flags.isOn("all"))
     throw refuse("the empty prefix covers every key; add --all to confirm that, or --dry-run to see the difference");
+  for (const name of ["backup-key-file", "timeline"])
+    if (flags.isSet(name) && !flags.isSet("from")) throw refuse(`--${name} needs --from`);
   // Checked here, so that the command does not fail after it has written.
   if (format !== "simple" && format !== "json")
     throw new ExitError(exitCodes.badFeature, `${format} not supported as output format`);
@@ -62,11 +68,39 @@ function readArguments({ args, flags, format }: Session): { prefix: string; toRe
 
 interface Comparison {
   readonly range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
-  readonly fromRevision: number;
   readonly toRevision: number;
+  /** Serves the keys at `toRevision`. Default: the cluster. */
+  readonly past?: ReadPage;
 }
 
-async function readPlan(session: Session, { range, fromRevision, toRevision }: Comparison): Promise<RollbackPlan> {
+type DatedPlan = RollbackPlan & { readonly fromRevision: number };
+
+async function currentRevision(session: Session, { range }: Comparison): Promise<number> {
+  const { header } = await session.call(services.KV.Range, { ...range, limit: 1, keysOnly: true });
+  return header?.revision ?? 0;
+}
+
+async function readPlanFromArchive(session: Session, comparison: Comparison): Promise<DatedPlan> {
+  const { flags, shell } = session;
+  // A wrong endpoint or password should fail before the restore, which can take minutes.
+  await currentRevision(session, comparison);
+  const reading = {
+    url: flags.text("from"),
+    keyFile: flags.text("backup-key-file") || undefined,
+    timeline: flags.text("timeline") || undefined,
+    toRevision: comparison.toRevision,
+    warn: (message: string) => shell.err(`Warning: ${message}\n`),
+  };
+  try {
+    return await shell.readArchive(reading, (past) => readPlan(session, { ...comparison, past }));
+  } catch (error) {
+    throw error instanceof ExitError ? error : new ExitError(exitCodes.error, (error as Error).message);
+  }
+}
+
+async function readPlan(session: Session, comparison: Comparison): Promise<DatedPlan> {
+  const { range, toRevision, past } = comparison;
+  const fromRevision = await currentRevision(session, comparison);
   const client = await session.client();
   const options = { timeoutMs: session.timeoutMs };
   const live: ReadPage = (request) =>
@@ -74,12 +108,13 @@ async function readPlan(session: Session, { range, fromRevision, toRevision }: C
       throw explained(error, { revision: request.revision ?? 0, fromRevision });
     });
   try {
-    return await planRollback({
+    const plan = await planRollback({
       current: readKeys(live, { ...range, revision: fromRevision }),
-      target: readKeys(live, { ...range, revision: toRevision }),
+      target: readKeys(past ?? live, { ...range, revision: toRevision }),
       leaseExists: async (id) => (await client.call(services.Lease.LeaseTimeToLive, { id }, options)).ttl >= 0,
       restoresExpired: session.flags.isOn("restore-expired"),
     });
+    return { ...plan, fromRevision };
   } catch (error) {
     throw session.failure(error);
   }

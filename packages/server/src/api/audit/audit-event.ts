@@ -7,7 +7,7 @@ export interface AuditKey {
   readonly rangeEnd?: string;
 }
 
-/** What a request did. It never contains a value, a password or a token. */
+/** Describes the effect of a request. It never contains a value, a password or a token. */
 export interface AuditEvent {
   keys?: AuditKey[];
   /** The number of keys beyond those listed. */

@@ -9,7 +9,7 @@ import { waitMs } from "../../lib/wait.ts";
 import type { Refusal } from "../../member/index.ts";
 import type { AuditSink, Clock, Counter, Logger, Metrics } from "../../ports/index.ts";
 
-/** What requests get while the log cannot be written: `refuse` fails those that need a line, `continue` serves them. */
+/** The treatment of requests while the log cannot be written: `refuse` fails those that need a line, `continue` serves them. */
 export type AuditFailurePolicy = "refuse" | "continue";
 
 /** The destination, the policy for its failure, and the ports. */

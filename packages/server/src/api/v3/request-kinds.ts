@@ -16,7 +16,7 @@ const kinds: ReadonlyMap<string, RequestKind> = new Map(
     keepAlive: [Lease.LeaseKeepAlive],
     login: [Auth.Authenticate],
     health: Object.values(Health),
-    status: [Cluster.MemberList, Maintenance.Status],
+    status: [Cluster.MemberList, Maintenance.Status, services.Replica.Status],
   }).flatMap(([kind, methods]) => methods.map(({ path }): [string, RequestKind] => [path, kind as RequestKind])),
 );
 

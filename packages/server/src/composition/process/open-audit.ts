@@ -7,7 +7,7 @@ import type { ServerConfig } from "../../config/index.ts";
 import { Semaphore } from "../../lib/semaphore.ts";
 import type { Member, MemberPorts } from "../../member/index.ts";
 
-/** An open audit log. */
+/** The audit log of a server, with its file open. */
 export interface Audit {
   /** Starts to record the member's requests. */
   observe(member: Member): void;

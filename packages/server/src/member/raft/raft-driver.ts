@@ -65,7 +65,7 @@ export class RaftDriver {
   #inputs: (() => void)[] = [];
   #again = false;
   #stopped = false;
-  /** Local append and apply messages queued, in order, during a snapshot install; undefined when no install is in progress. */
+  /** Local append and apply messages queued, in order, during a snapshot install or a paused apply; otherwise undefined. */
   #deferred: Message[] | undefined;
   /** Appends of the current Ready that must be sent only after this member's own fsync: see `ChangeCommits.asCommitting`. */
   readonly #afterSync: Message[] = [];
@@ -231,9 +231,28 @@ export class RaftDriver {
     this.#outbox.flush();
     if (message.to === applyThread) {
       this.#parts.consumer().apply(message.entries);
-      this.#deliver(message.responses);
+      const paused = this.#parts.consumer().paused?.();
+      if (paused === undefined) this.#deliver(message.responses);
+      else this.#resumeAfter(paused, message);
     } else if (message.snapshot === undefined) this.#append(message);
     else this.#install(message, message.snapshot);
+  }
+
+  /** Defers all other appends and applies until the consumer has finished applying the entries of `message`. */
+  #resumeAfter(paused: Promise<void>, message: Message): void {
+    const deferred: Message[] = [];
+    this.#deferred = deferred;
+    // As an input, so that no new message overtakes the deferred ones.
+    const resume = () => {
+      if (this.#stopped) return;
+      this.#deferred = undefined;
+      this.#deliver(message.responses);
+      for (const waiting of deferred) this.#dispatch(waiting);
+    };
+    paused.then(
+      () => this.atEndOfTurn(resume),
+      (error) => this.#fail(error instanceof Error ? error : new Error(String(error))),
+    );
   }
 
   /** Installs a snapshot from the leader. All other appends and applies are deferred until it is installed. */

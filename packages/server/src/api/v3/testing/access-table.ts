@@ -151,6 +151,8 @@ const operations: readonly AccessCase[] = [
   row("-?xxx+", Maintenance.MoveLeader, { targetId: 5n }),
   row("-?xxx+", Maintenance.Downgrade),
   row("-?xxx+", Inspect.Watched),
+  row("-?++++", services.Replica.Status),
+  row("-?xxx+", services.Replica.Promote),
   row("-?xxx+", services.Audit.FindChanges),
   row("++++++", Health.Check),
   row("++++++", Health.List),

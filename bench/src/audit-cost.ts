@@ -1,0 +1,69 @@
+/**
+ * `node bench/dist/audit-cost.js [--members 3] [--clients 64] [--rounds 7] [--seconds 3]`: put throughput and CPU time with and without
+ * `--audit-log`, in alternating rounds. The exit code is 1 if the median round loses more than 10 % of the throughput.
+ */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { services } from "@etcd-ts/client";
+import { numberOption, parseOptions, processFigures } from "@etcd-ts/test";
+import { startCalls } from "./call-load.ts";
+import { median } from "./median.ts";
+import { Meter } from "./meter.ts";
+import { keyOf, putRequest, valueOfSize } from "./requests.ts";
+import { Cluster } from "./servers.ts";
+import { connectWire } from "./wire-client.ts";
+
+const binary = fileURLToPath(new URL("../../bin/etcd", import.meta.url));
+const options = parseOptions(process.argv.slice(2), ["members", "clients", "rounds", "seconds"]);
+const lossMax = 0.1;
+const keyCount = 100_000;
+
+interface Round {
+  readonly perSecond: number;
+  readonly cpuUs: number;
+}
+
+async function runRound({ endpoints, pids }: Cluster): Promise<Round> {
+  const connections = await Promise.all(endpoints.map((endpoint) => connectWire(endpoint)));
+  const [meter, value] = [new Meter(), valueOfSize(256)];
+  const cpuUs = () => pids.reduce((sum, pid) => sum + processFigures(pid).cpuUs, 0);
+  let count = 0;
+  const next = () => ({ path: services.KV.Put.path, request: putRequest(keyOf(count++ % keyCount), value) });
+  const cpuBeforeUs = cpuUs();
+  meter.open();
+  const stop = startCalls(connections, { clients: numberOption(options, "clients", 64), next, meter });
+  await sleep(numberOption(options, "seconds", 3) * 1_000);
+  const { operations, seconds, firstError } = meter.close();
+  stop();
+  for (const connection of connections) connection.close();
+  if (firstError !== undefined) throw new Error(firstError);
+  return { perSecond: operations / seconds, cpuUs: (cpuUs() - cpuBeforeUs) / operations };
+}
+
+const folder = mkdtempSync(join(tmpdir(), "etcd-audit-cost-"));
+const clusters: Cluster[] = [];
+try {
+  // The members append to one file, which only one of them could rotate.
+  for (const flags of [[], ["--audit-log", join(folder, "audit.log"), "--audit-log-max-size", "0"]])
+    clusters.push(await Cluster.start(binary, { members: numberOption(options, "members", 3), flags }));
+  const rounds: [off: Round, on: Round][] = [];
+  for (let round = 0; round <= numberOption(options, "rounds", 7); round++)
+    rounds.push([await runRound(clusters[0]!), await runRound(clusters[1]!)]);
+  // The first round warms the servers up.
+  rounds.shift();
+  for (const [side, name] of ["off", "on"].entries()) {
+    const figure = (field: keyof Round) => median(rounds.map((pair) => pair[side]![field]))!;
+    console.log(
+      `audit log ${name}: ${Math.round(figure("perSecond"))} puts/s, ${figure("cpuUs").toFixed(1)} µs of CPU time per put`,
+    );
+  }
+  const loss = 1 - median(rounds.map(([off, on]) => on.perSecond / off.perSecond))!;
+  console.log(`throughput lost: ${(100 * loss).toFixed(1)} % (limit ${100 * lossMax} %)`);
+  process.exitCode = loss <= lossMax ? 0 : 1;
+} finally {
+  for (const cluster of clusters) await cluster.stop();
+  rmSync(folder, { recursive: true, force: true });
+}

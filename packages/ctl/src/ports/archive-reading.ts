@@ -1,0 +1,14 @@
+/** The keys of a past revision, from a cluster or from a backup archive. */
+import type { RangeRequest, RangeResponse } from "@etcd-ts/proto";
+
+/** Serves one page of keys. */
+export type ReadPage = (request: Partial<RangeRequest>) => Promise<Pick<RangeResponse, "kvs" | "more">>;
+
+/** The archive and the revision to read from it. */
+export interface ArchiveReading {
+  readonly url: string;
+  readonly keyFile: string | undefined;
+  readonly timeline: string | undefined;
+  readonly toRevision: number;
+  warn(message: string): void;
+}

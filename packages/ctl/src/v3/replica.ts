@@ -1,0 +1,78 @@
+/** `etcdctl replica`: the status and the promotion of a cluster that was started with `--replica-of`. Upstream etcdctl has no such command. */
+import { services } from "@etcd-ts/client";
+import type { replicapb } from "@etcd-ts/proto";
+import type { Command } from "../cli/index.ts";
+import { ExitError, exitCodes } from "../ports/index.ts";
+import type { View } from "../print/index.ts";
+import { switchFlag } from "./flag.ts";
+import { helpTitles } from "./help-titles.ts";
+import type { Session } from "./session.ts";
+
+/** The server waits up to 30 seconds for the rest of the archive. */
+const promoteTimeoutMs = 45_000;
+
+const statusCommand: Command<Session> = {
+  use: "status",
+  short: "Shows how far the replica has followed its primary",
+  long: "Shows the state, revision and lag of a replica. The exit code is 1 if it cannot follow its primary.",
+  async run(session) {
+    refuseArguments(session, "status");
+    const status = await session.call(services.Replica.Status, {});
+    if (status.state === "none")
+      throw new ExitError(exitCodes.error, "the cluster is not a replica: it was not started with --replica-of");
+    session.show(statusView(status));
+    if (status.problem !== "")
+      throw new ExitError(exitCodes.error, `the replica cannot follow its primary: ${status.problem}`);
+  },
+};
+
+const promoteCommand: Command<Session> = {
+  use: "promote",
+  short: "Makes the replica writable, on a new timeline",
+  long: `Reads the rest of the archive, then stops following it and accepts writes. This cannot be undone.
+Stop the primary first: nothing prevents both clusters from accepting writes.`,
+  flags: [switchFlag("force", "Promote at once, without reading the rest of the archive")],
+  async run(session) {
+    refuseArguments(session, "promote");
+    const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : promoteTimeoutMs;
+    // A replica without data, or one that cannot be reached, would otherwise be retried until that timeout.
+    const { state, problem } = await session.call(services.Replica.Status, {});
+    if (state === "loading")
+      throw new ExitError(exitCodes.error, `the replica has no data yet: ${problem || "it is still loading"}`);
+    const status = await session.call(services.Replica.Promote, { force: session.flags.isOn("force") }, { timeoutMs });
+    const simple = () => [`Promoted at revision ${status.revision}. The cluster accepts writes.\n`];
+    session.show({ ...statusView(status), simple });
+  },
+};
+
+/** Describes `etcdctl replica` and runs it. */
+export const replicaCommand: Command<Session> = {
+  use: "replica <subcommand>",
+  short: "Replica cluster related commands. Use `etcdctl replica --help` to see subcommands",
+  long: "Replica cluster related commands",
+  group: helpTitles.cluster,
+  commands: [statusCommand, promoteCommand],
+};
+
+function refuseArguments({ args }: Session, name: string): void {
+  if (args.length > 0) throw new ExitError(exitCodes.badArgs, `replica ${name} command accepts no arguments`);
+}
+
+function statusView({
+  state,
+  timeline,
+  revision,
+  lastChangeMs,
+  lagMs,
+  problem,
+}: replicapb.ReplicaStatusResponse): View {
+  const lastChange = lastChangeMs === 0 ? "" : new Date(lastChangeMs).toISOString();
+  const lag = state === "following" ? `${(lagMs / 1000).toFixed(1)}s` : "";
+  const cells = Object.entries({ state, timeline, revision: String(revision), "last change": lastChange, lag });
+  return {
+    simple: () => cells.filter(([, value]) => value !== "").map(([title, value]) => `${title}: ${value}\n`),
+    table: () => ({ titles: cells.map(([title]) => title), rows: [cells.map(([, value]) => value)] }),
+    json: () =>
+      JSON.stringify({ state, timeline, revision, last_change: lastChange, lag_seconds: lagMs / 1000, problem }),
+  };
+}

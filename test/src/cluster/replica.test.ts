@@ -1,0 +1,115 @@
+/** Replica clusters and `etcdctl rollback --from` with real processes and a folder archive, and the runbooks of docs/replica.md. */
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { runInProcess } from "@etcd-ts/ctl/testing";
+import { eventually, ProcessCluster, type ServerOptions, ServerProcess } from "../harness/index.ts";
+import { freshDirectory, runPage } from "../process/index.ts";
+
+const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const readOnly = /the cluster is a read-only replica/;
+
+async function ctl(endpoints: string, line: string): Promise<string> {
+  const args = ["--endpoints", endpoints, "--command-timeout=30s", ...line.split(" ")];
+  const { stdout, stderr } = await runInProcess({ args });
+  return Buffer.from(stdout).toString() + stderr;
+}
+
+function printed(endpoints: string, line: string, pattern: RegExp): Promise<boolean> {
+  return eventually(`${line} prints ${pattern}`, async () => {
+    assert.match(await ctl(endpoints, line), pattern);
+    return true;
+  });
+}
+
+async function spawn(t: TestContext, options: Omit<ServerOptions, "binary">): Promise<ServerProcess> {
+  const server = await ServerProcess.spawn({ binary, ...options });
+  t.after(() => server.stop());
+  return server;
+}
+
+async function start(t: TestContext, flags: readonly string[]): Promise<ServerProcess> {
+  const server = await spawn(t, { flags });
+  await server.waitUntilHealthy(60_000);
+  return server;
+}
+
+test("the runbooks print what the page shows, and the promoted cluster backs itself up on a new timeline", async (t) => {
+  const cwd = freshDirectory(t);
+  const url = `file://${cwd}/archive`;
+  const primary = await start(t, ["--backup-url", url, "--backup-interval", "100ms"]);
+  const replica = await start(t, ["--replica-of", url, "--backup-url", url]);
+  const adapt = (command: string) => command.replace("file:///var/backups/etcd", url);
+  const at = ({ endpoint }: ServerProcess) => ({ cwd, adapt, env: { ETCDCTL_ENDPOINTS: endpoint } });
+  await runPage("replica.md", { heading: "Undo a deleted prefix", ...at(primary) });
+  assert.match(await ctl(primary.endpoint, "replica promote"), /not a replica/);
+  await primary.stop();
+  await printed(replica.endpoint, "replica status", /revision: 7/);
+  await runPage("replica.md", { heading: "Fail over", ...at(replica) });
+
+  // A replica of the promoted cluster finds the new timeline, and a rollback reaches back into its parent.
+  await printed(replica.endpoint, `rollback /app/ --to-revision 8 --from ${url}`, /Nothing to roll back/);
+  const next = await start(t, ["--replica-of", url]);
+  await printed(next.endpoint, "get /app/color", /green/);
+  assert.match(await ctl(next.endpoint, "put k v"), readOnly);
+  assert.match(await ctl(replica.endpoint, `rollback /app/ --to-revision 2 --from ${url}`), /1 updated, 1 deleted/);
+});
+
+test("three members follow an encrypted archive, refuse writes on every API, and stay promoted", async (t) => {
+  const folder = freshDirectory(t);
+  writeFileSync(join(folder, "key"), randomBytes(32).toString("hex"));
+  const [url, key] = [`file://${folder}/archive`, ["--backup-key-file", join(folder, "key")]];
+  const primary = await start(t, ["--backup-url", url, "--backup-interval", "100ms", "--bcrypt-cost", "4", ...key]);
+  await fetch(`http://${primary.endpoint}/v2/keys/old?value=1`, { method: "PUT" });
+  await ctl(primary.endpoint, "put k 1");
+  const keyless = await spawn(t, { flags: ["--replica-of", url] });
+  const cluster = await ProcessCluster.start(3, { flags: ["--replica-of", url, "--modules", ...key] });
+  t.after(() => cluster.stop());
+  await printed(keyless.endpoint, "replica status", /state: loading.*cannot follow its primary: .*--backup-key-file/s);
+  assert.equal((await fetch(`http://${keyless.endpoint}/v2/keys/old`)).status, 503);
+  await keyless.stop();
+
+  const { endpoints } = cluster;
+  await printed(endpoints, "get k", /^k\n1\n$/);
+  for (const line of [
+    "put k 2",
+    "del k",
+    "lease grant 9",
+    "lease keep-alive --once 1",
+    "compaction 2",
+    "role add r",
+    "lock l true",
+    "quota set p --max-keys 1",
+  ])
+    assert.match(await ctl(endpoints, line), readOnly, line);
+  const request = async (method: string, path: string, body: string) =>
+    (
+      await fetch(`http://${endpoints.split(",")[0]}${path}`, {
+        method,
+        body,
+        headers: { "content-type": "application/json" },
+      })
+    ).text();
+  for (const [method, path, body] of [
+    ["POST", "/v3/kv/put", '{"key":"aw=="}'],
+    ["PUT", "/v2/keys/new?value=1", ""],
+    ["POST", "/mod/v2/lock/l?ttl=9", ""],
+    ["PUT", "/v2/auth/roles/r", '{"role":"r"}'],
+  ] as const)
+    assert.match(await request(method, path, body), readOnly, path);
+
+  const leader = await cluster.leader();
+  for (const line of ["user add root:secret", "auth enable", "--user root:secret put k 3"])
+    await ctl(primary.endpoint, line);
+  await primary.stop();
+  await leader.process?.kill("SIGKILL");
+  await printed(endpoints, "replica status", /user name is empty/);
+  await printed(endpoints, "--user root:secret replica promote", /^Promoted at revision 3/);
+  await printed(endpoints, "--user root:secret put k 4", /^OK/);
+  await cluster.run(leader);
+  await printed(`127.0.0.1:${leader.ports[0]}`, "--user root:secret put k 5", /^OK/);
+  assert.match(await ctl(endpoints, "--user root:secret replica status"), /^state: promoted/);
+});
