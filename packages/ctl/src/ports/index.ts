@@ -1,3 +1,4 @@
+export type { ArchiveReading, ReadPage } from "./archive-reading.ts";
 export type { ArchivePoint, ArchiveSource, Archives, ListedTimeline, RestoredPoint } from "./archives.ts";
 export type { DataFile, DataFiles, Directory, Exported, Exporting, Restoring } from "./data-files.ts";
 export {

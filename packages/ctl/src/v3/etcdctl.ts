@@ -19,6 +19,7 @@ import { makeMirrorCommand } from "./make-mirror.ts";
 import { memberCommand } from "./member.ts";
 import { putCommand } from "./put.ts";
 import { quotaCommand, rateLimitCommand, usageCommand } from "./quota.ts";
+import { replicaCommand } from "./replica.ts";
 import { rollbackCommand } from "./rollback/rollback.ts";
 import { Session } from "./session.ts";
 import { snapshotCommand } from "./snapshot.ts";
@@ -47,6 +48,7 @@ const rootCommand: Command<Session> = {
     leaseCommand,
     memberCommand,
     snapshotCommand,
+    replicaCommand,
     makeMirrorCommand,
     lockCommand,
     electCommand,

@@ -100,6 +100,13 @@ export const wireErrors = {
   unhealthy: row(grpcCodes.unavailable, "etcdserver: unhealthy cluster"),
   corrupt: row(grpcCodes.dataLoss, "etcdserver: corrupt cluster"),
   notSupportedForLearner: row(grpcCodes.failedPrecondition, "etcdserver: rpc not supported for learner"),
+  readOnlyReplica: row(
+    grpcCodes.failedPrecondition,
+    "etcdserver: the cluster is a read-only replica; write to the primary, or run `etcdctl replica promote`",
+  ),
+  replicaLoading: row(grpcCodes.unavailable, "etcdserver: the replica has no data yet; see `etcdctl replica status`"),
+  replicaBehind: row(grpcCodes.failedPrecondition, "etcdserver: the replica may not have everything in the archive"),
+  notReplica: row(grpcCodes.failedPrecondition, "etcdserver: the cluster is not a replica"),
   badLeaderTransferee: row(grpcCodes.failedPrecondition, "etcdserver: bad leader transferee"),
 
   wrongDowngradeVersionFormat: row(grpcCodes.invalidArgument, "etcdserver: wrong downgrade target version format"),

@@ -16,6 +16,7 @@ import { discovers, joins, readDiscovery } from "./discovery-config.ts";
 import { noteGates, readFeatures } from "./feature-gates.ts";
 import { readJournal } from "./journal-config.ts";
 import { readLogRotation } from "./log-rotation.ts";
+import { readReplica } from "./replica-config.ts";
 import type { AutoCompaction, ClientListenUrl, LogConfig, ServerConfig } from "./server-config.ts";
 import type { Settings } from "./settings.ts";
 import { readTracing } from "./tracing-config.ts";
@@ -58,6 +59,8 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
   if (!journal.ok) return journal;
   const backup = readBackup(settings);
   if (!backup.ok) return backup;
+  const replica = readReplica(settings);
+  if (!replica.ok) return replica;
   const stray = strayQuery(settings);
   if (stray !== undefined) return refuse(stray);
   noteDoubts(settings, options.warn);
@@ -81,6 +84,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
       log: log.value,
       tracing: tracing.value,
       audit: readAudit(settings),
+      replica: replica.value,
       journal: journal.value,
       backup: backup.value,
     },

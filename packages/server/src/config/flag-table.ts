@@ -577,6 +577,19 @@ const logging: FlagGroup = {
   ],
 };
 
+const replica: FlagGroup = {
+  title: "Replica cluster",
+  rows: [
+    row(
+      "replica-of",
+      "text",
+      "",
+      "The --backup-url of another cluster. This cluster follows that archive and is read-only until it is promoted.",
+    ),
+    row("replica-timeline", "text", "", "The timeline to follow, if the archive of --replica-of holds several."),
+  ],
+};
+
 const audit: FlagGroup = {
   title: "Audit log",
   rows: [
@@ -896,6 +909,7 @@ const before2: FlagGroup = {
 export const flagGroups: readonly FlagGroup[] = [
   member,
   clustering,
+  replica,
   journal,
   security,
   auth,

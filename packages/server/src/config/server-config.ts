@@ -12,6 +12,7 @@ import type { DiscoveryConfig } from "./discovery-config.ts";
 import type { Feature } from "./feature-gates.ts";
 import type { JournalConfig } from "./journal-config.ts";
 import type { MemoryLimit } from "./memory-limit.ts";
+import type { ReplicaConfig } from "./replica-config.ts";
 import type { TracingConfig } from "./tracing-config.ts";
 
 /** The release whose answers a client listener gives. */
@@ -126,6 +127,8 @@ export interface ServerConfig {
   readonly features: readonly Feature[];
   /** Where traces go; undefined where there are none. */
   readonly tracing: TracingConfig | undefined;
+  /** The archive to follow; undefined without `--replica-of`. */
+  readonly replica: ReplicaConfig | undefined;
   /** Undefined if there is no audit log. */
   readonly audit: AuditConfig | undefined;
   /** The database that holds the log; undefined under Raft. */

@@ -17,6 +17,8 @@ import { createCounters, declareGauges } from "./member-metrics.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { BasicParts, DiskParts, InnerParts, MemberParts, OuterParts, RequestParts } from "./member-parts.ts";
 import { createOverload } from "./overload/create-overload.ts";
+import { installCheckpoint } from "./replica/install-checkpoint.ts";
+import { Replica } from "./replica/replica.ts";
 import type { LogConsumer } from "./replicated-log.ts";
 import type { LogParts, Replication } from "./replication.ts";
 import { CommitScheduler, commitSchedule } from "./requests/commit-scheduler.ts";
@@ -77,6 +79,7 @@ function consumerOf({ applier, reads, proposer }: InnerParts, { replication, bac
       applier.apply(entries);
       backup?.applied(entries);
     },
+    paused: () => applier.paused,
     confirmReads: (states) => {
       reads.confirm(states);
       reads.release(applier.appliedIndex);
@@ -87,12 +90,13 @@ function consumerOf({ applier, reads, proposer }: InnerParts, { replication, bac
 }
 
 /** Subscribes the components to the member's events. */
-function subscribe(member: Member, inner: InnerParts, { replication, leaderTasks }: OuterParts): void {
+function subscribe(member: Member, inner: InnerParts, { replication, leaderTasks, replica }: OuterParts): void {
   const { events, leader, proposer } = inner;
   events.leaderElected.subscribe(() => replication.cluster.leaders.elected());
   events.leaderChanged.subscribe(() => {
     if (leader.isSelf) leaderTasks.lead();
     else leaderTasks.follow();
+    replica.leaderChanged();
     proposer.schedule();
   });
   events.backendCommitted.subscribe(() => proposer.schedule());
@@ -107,13 +111,16 @@ function createOuter(member: Member, inner: InnerParts, replication: Replication
     clock,
     log,
     currentRevision: () => member.store.currentRevision,
-    isLeader: () => member.isLeader,
+    isLeader: () => member.isLeader && !member.replica.isReadOnly,
     compact: (revision: number, done: (error: Error | undefined) => void) =>
       member.proposeWhileLeading("compaction", CompactionRequest.encode({ revision, physical: false }), done),
   };
+  const leaderTasks = new LeaderTasks(member, { clock, network });
+  const onWritableChanged = () => member.isLeader && leaderTasks.lead();
   return {
     replication,
-    leaderTasks: new LeaderTasks(member, { clock, network }),
+    leaderTasks,
+    replica: new Replica({ ...inner, admission: member.admission, onWritableChanged }),
     spaceAlarm: new SpaceAlarm(member),
     backup: createBackup(member, inner),
     space: new SpaceKeeper(member, { ...inner, prefixSizes: async () => [] }),
@@ -183,6 +190,7 @@ function createRequests(parts: Omit<InnerParts, keyof RequestParts>): RequestPar
     slowApplies: counters.slowApplies,
     applyTimes: declareApplyTimes(ports.metrics),
     answerTimes,
+    beforeEntry: () => (state.replica.record?.isInstallDue === true ? installCheckpoint(parts) : undefined),
     onEmptyEntry: events.emptyEntryApplied.emit,
     onMembersChanged: events.membersChanged.emit,
   });

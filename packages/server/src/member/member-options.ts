@@ -20,6 +20,7 @@ import type {
 import type { WalTuning } from "../wal/index.ts";
 import type { BackupOptions } from "./backup/backup-parts.ts";
 import type { AutoCompactionPolicy } from "./leader/auto-compactor.ts";
+import type { ReplicaSource } from "./replica/replica-source.ts";
 
 /** The I/O interfaces of a member: clock, randomness, disk, network, logging and metrics. */
 export interface MemberPorts {
@@ -38,6 +39,8 @@ export interface MemberPorts {
   readonly discovery?: ClusterDiscovery | undefined;
   /** Hashes passwords when applying entries from members that propose them in plain text. */
   readonly passwords?: Pick<Passwords, "hash"> | undefined;
+  /** The archive that a replica cluster follows. */
+  readonly replicaSource?: ReplicaSource | undefined;
   /** Resolves host names when comparing peer URLs. If absent, URLs are compared literally. */
   readonly dns?: DnsResolver | undefined;
   /** The destination of continuous backup, with its schedule. If absent, backup is off. */

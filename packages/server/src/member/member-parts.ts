@@ -9,6 +9,7 @@ import type { MemberEvents } from "./member-events.ts";
 import type { MemberCounters } from "./member-metrics.ts";
 import type { LocalPorts, MemberOptions } from "./member-options.ts";
 import type { Overload } from "./overload/create-overload.ts";
+import type { Replica } from "./replica/replica.ts";
 import type { LeaderView } from "./replicated-log.ts";
 import type { LogParts, Replication } from "./replication.ts";
 import type { CommitScheduler } from "./requests/commit-scheduler.ts";
@@ -75,5 +76,6 @@ export interface OuterParts {
   readonly corruptionMonitor: CorruptionMonitor;
   readonly spaceAlarm: SpaceAlarm;
   readonly backup: Backup | undefined;
+  readonly replica: Replica;
   readonly space: SpaceKeeper;
 }

@@ -23,6 +23,7 @@ import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { InnerParts, OuterParts } from "./member-parts.ts";
 import type { Overload } from "./overload/create-overload.ts";
+import type { Replica } from "./replica/replica.ts";
 import type { ClusterOperations } from "./replication.ts";
 import { refusalOfExtension } from "./requests/extension-refusal.ts";
 import { type FirstReleaseSurroundings, refusalForFirstRelease } from "./requests/first-release-refusal.ts";
@@ -91,6 +92,11 @@ export class Member {
     return this.#outer().replication.cluster;
   }
 
+  /** The status and the promotion of a replica cluster. */
+  get replica(): Replica {
+    return this.#outer().replica;
+  }
+
   get memberId(): bigint {
     return this.#parts.identity.memberId;
   }
@@ -149,6 +155,7 @@ export class Member {
    */
   async published(clientUrls = this.options.advertiseClientUrls): Promise<void> {
     await this.#outer().replication.publish(clientUrls);
+    await this.replica.ready();
     await this.#outer().backup?.start();
   }
 
@@ -301,6 +308,7 @@ export class Member {
     this.#ticker?.cancel();
     const { replication, autoCompactor, corruptionMonitor, leaderTasks } = this.#outer();
     for (const part of [autoCompactor, corruptionMonitor, leaderTasks, this.space, this.overload.memory]) part.stop();
+    this.replica.leaderChanged();
     await replication.stop();
     this.#failWaiting();
     await this.#outer().backup?.stop();

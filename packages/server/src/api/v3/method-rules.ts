@@ -22,6 +22,7 @@ const rules: ReadonlyMap<string, MethodRule> = new Map(
       Lease.LeaseRevoke,
       Lease.LeaseTimeToLive,
       Maintenance.Status,
+      services.Replica.Status,
     ],
     judged: [
       ...[KV.Range, KV.RangeStream, KV.Put, KV.DeleteRange, KV.Txn, Watch.Watch, Lease.LeaseKeepAlive],

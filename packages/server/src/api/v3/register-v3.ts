@@ -20,6 +20,7 @@ import { LongReads } from "./long-reads.ts";
 import { registerMaintenance } from "./maintenance.ts";
 import { methodsOf34 } from "./methods-of-34.ts";
 import { registerQuota } from "./quota.ts";
+import { registerReplica } from "./replica.ts";
 import { registerSnapshot } from "./snapshot.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 import { registerWatch } from "./watch.ts";
@@ -77,6 +78,7 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   registerAudit(router, { member, search: parts.searchAudit });
   registerQuota(router, member);
   registerBackup(router, member);
+  registerReplica(router, member);
   registerLock(router, calls);
   registerElection(router, calls);
   return calls;

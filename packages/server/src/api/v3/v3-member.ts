@@ -24,6 +24,7 @@ export type V3Member = Pick<
   | "watchHub"
   // Requests.
   | "admission"
+  | "replica"
   | "traffic"
   | "usage"
   | "refusalOfExtension"

@@ -23,6 +23,7 @@ import { recordLegacyMachine } from "./legacy-machine-record.ts";
 import { ListenerOpening } from "./listener-opening.ts";
 import { openAudit } from "./open-audit.ts";
 import { openBackup } from "./open-backup.ts";
+import { replicaSourceOf } from "./replica-source-of.ts";
 import { logServing } from "./server-log.ts";
 
 /** Configuration, dependencies and lifecycle callbacks of a server. */
@@ -173,6 +174,7 @@ async function startMemberBehind(
     openBackend: parts.place?.openBackend ?? ((path) => LmdbBackend.open(path, declareCommitTimes(ports.metrics))),
     openNetwork: (self) => peers.openNetwork(self),
     peerClient: peers.client,
+    replicaSource: replicaSourceOf(config),
     ...discoveryPorts(config, { ...ports, client: peers.client }),
   };
   try {

@@ -37,6 +37,6 @@ export function createBackup(member: Member, inner: InnerParts): Backup | undefi
     },
     clusterId: inner.identity.clusterId,
     isForced: options.forceNewCluster === true,
-    isSuspended: () => false,
+    isSuspended: () => member.replica.isReadOnly,
   });
 }

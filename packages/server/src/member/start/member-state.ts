@@ -16,6 +16,7 @@ import { declareQuotaMetrics, QuotaStore } from "../../quota/index.ts";
 import { declareV2Metrics, V2Store } from "../../v2/index.ts";
 import { createLeaderHint } from "../election/leader-hint.ts";
 import { electionTicks, type MemberOptions, type MemberPorts } from "../member-options.ts";
+import { ReplicaMachine } from "../replica/replica-machine.ts";
 import type { Identity } from "./open-storage.ts";
 
 /** The replicated state, opened and consistent. */
@@ -32,6 +33,8 @@ export interface MemberState {
   readonly auth: Auth;
   /** Prefix quotas and rate limits. */
   readonly quotas: QuotaStore;
+  /** How far a replica cluster has followed its primary. */
+  readonly replica: ReplicaMachine;
   readonly machine: StateMachine;
 }
 
@@ -100,12 +103,16 @@ export function openState(ports: StatePorts, options: StateOptions, source: Stat
   const auth = openAuth({ ...ports, backend, leases: lessor, tokenTtlSeconds: options.authTokenTtlSeconds ?? 0 });
   const quotas = new QuotaStore({ backend, store });
   declareQuotaMetrics(metrics, quotas);
-  const machine = new StateMachine({ store, lessor, alarms, membership, v2, auth, quotas, log, watchHub });
-  return { backend, store, lessor, alarms, membership, watchHub, v2, auth, quotas, machine };
+  const state = { store, lessor, alarms, membership, v2, auth, quotas, log, watchHub };
+  const replica = new ReplicaMachine({ state, backend, metrics });
+  const machine = new StateMachine({ ...state, readOnlyRefusal: () => replica.refusal });
+  machine.extend("replica", (payload, by) => replica.apply(payload, by));
+  return { backend, store, lessor, alarms, membership, watchHub, v2, auth, quotas, replica, machine };
 }
 
 /** Reloads all state after a snapshot has replaced the live store's content. Watchers resume from their current revisions. */
-export function reloadState({ store, lessor, alarms, membership, v2, auth, quotas, watchHub }: MemberState): void {
+export function reloadState(state: MemberState): void {
+  const { store, lessor, alarms, membership, v2, auth, quotas, replica, watchHub } = state;
   store.reload();
   lessor.reload();
   attachLeases(store, lessor);
@@ -114,6 +121,7 @@ export function reloadState({ store, lessor, alarms, membership, v2, auth, quota
   v2.reload();
   reloadAuth(auth);
   quotas.reload();
+  replica.reload();
   watchHub.restored();
 }
 

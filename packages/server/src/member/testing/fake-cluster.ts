@@ -16,7 +16,7 @@ import {
   type Survival,
 } from "../../testing/index.ts";
 import type { Member } from "../member.ts";
-import type { MemberOptions } from "../member-options.ts";
+import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { startMember } from "../start/start-member.ts";
 import { baseOptions } from "./fake-host.ts";
 
@@ -47,6 +47,8 @@ export class FakeCluster {
   readonly hosts: ClusterHost[] = [];
   /** The logger for members that start after it is set. */
   log: Logger = silentLogger;
+  /** Returns further ports for each member that starts. */
+  morePorts: () => Partial<MemberPorts> = () => ({});
   readonly #options: Partial<MemberOptions>;
 
   constructor(options: Partial<MemberOptions> = {}) {
@@ -102,6 +104,7 @@ export class FakeCluster {
         openBackend: () => new MemoryBackend({ disk: host.store }),
         openNetwork: (self) => network.join(self),
         peerClient: network.client,
+        ...this.morePorts(),
       },
       {
         ...baseOptions,
