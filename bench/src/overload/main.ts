@@ -1,0 +1,60 @@
+/** The command line of the overload benchmarks, `noisy` and `churn`. bench/README.md lists the options. */
+import { numberOption, type Options, parseOptions, textOption } from "@etcd-ts/test";
+import { runChurn } from "./churn.ts";
+import { MemoryCap } from "./memory-cap.ts";
+import { runNoisy } from "./noisy.ts";
+
+const mebibyte = 1024 * 1024;
+const noisyOptions = ["etcd", "only", "megabytes", "value-bytes", "seconds", "connections", "watches", "limit-mib"];
+
+/** Runs a benchmark, and resolves with the exit code: 1 if this server missed a target or a run was not possible. */
+export async function main([name, ...args]: readonly string[], binary: string): Promise<number> {
+  if (name === "noisy") return (await noisy(parseOptions(args, noisyOptions), binary)) ? 0 : 1;
+  if (name !== "churn") throw new Error(`unknown benchmark ${name}; expected noisy or churn`);
+  const options = parseOptions(args, ["exec", "quota-mib", "times"]);
+  const isMet = await runChurn({
+    binary: textOption(options, "exec", binary),
+    quotaBytes: numberOption(options, "quota-mib", 32) * mebibyte,
+    times: numberOption(options, "times", 20),
+  });
+  console.log(isMet ? "  targets met" : "  TARGETS MISSED");
+  return isMet ? 0 : 1;
+}
+
+async function noisy(options: Options, binary: string): Promise<boolean> {
+  const limitMib = numberOption(options, "limit-mib", 512);
+  const load = {
+    dataBytes: numberOption(options, "megabytes", 200) * 1e6,
+    valueBytes: numberOption(options, "value-bytes", 10_000),
+    seconds: numberOption(options, "seconds", 16),
+    listConnections: numberOption(options, "connections", 50),
+    watchConnections: 12,
+    watchesPerConnection: Math.ceil(numberOption(options, "watches", 1200) / 12),
+  };
+  const runs = [
+    { name: "ours", binary, flags: [], capBytes: undefined },
+    { name: "limited", binary, flags: ["--memory-limit", `${limitMib}MiB`], capBytes: limitMib * mebibyte },
+    // Uncapped, etcd takes all the memory of the machine.
+    { name: "etcd", binary: textOption(options, "etcd", ""), flags: [], capBytes: 4096 * mebibyte },
+  ];
+  const wanted = textOption(options, "only", "ours,limited,etcd").split(",");
+  let isOk = true;
+  for (const run of runs.filter((one) => wanted.includes(one.name) && one.binary !== "")) {
+    const cap = run.capBytes === undefined ? "" : `, each member capped at ${run.capBytes / mebibyte} MiB`;
+    console.log(`${run.name}${cap}`);
+    const refusal = run.capBytes === undefined ? undefined : refusalOfCap(run.capBytes);
+    const isMet = refusal === undefined && (await runNoisy({ ...load, ...run }));
+    console.log(`  ${refusal ?? (isMet ? "targets met" : "TARGETS MISSED")}`);
+    isOk &&= isMet || run.name === "etcd";
+  }
+  return isOk;
+}
+
+function refusalOfCap(bytes: number): string | undefined {
+  try {
+    new MemoryCap(bytes).remove();
+    return undefined;
+  } catch (error) {
+    return `not run: cannot create a cgroup: ${String(error)}`;
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * The noisy neighbour benchmark: three members, a client that lists everything in a loop, one that never reads its watches, and a
+ * well-behaved client whose puts and leases are measured. The noisy clients run at the lowest CPU priority, because real ones
+ * would run on other machines.
+ */
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { setPriority } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+import { services } from "@etcd-ts/proto";
+import { freePorts, processFigures, ServerProcess } from "@etcd-ts/test";
+import { LatencyHistogram } from "../latency-histogram.ts";
+import type { LoadClient } from "../load-client.ts";
+import { placeOfLeader } from "../servers.ts";
+import { connectWire } from "../wire-client.ts";
+import { ask, inParallel, mebibytes, putRandom } from "./calls.ts";
+import { MemoryCap } from "./memory-cap.ts";
+import type { NeighbourPlan, NeighbourReport } from "./neighbours.ts";
+
+const leaseCount = 10;
+const leaseTtlSeconds = 3;
+const putTimeoutMs = 5_000;
+
+/** One run: the server, its memory cap, and the size of the load. */
+export interface NoisyRun extends Omit<NeighbourPlan, "endpoints"> {
+  readonly binary: string;
+  readonly flags: readonly string[];
+  readonly capBytes: number | undefined;
+  readonly dataBytes: number;
+  readonly valueBytes: number;
+  readonly seconds: number;
+}
+
+/** Runs the benchmark, prints its figures, and resolves with whether the cluster met the targets. */
+export async function runNoisy(run: NoisyRun): Promise<boolean> {
+  const caps: MemoryCap[] = [];
+  const members: ServerProcess[] = [];
+  try {
+    const ports = await freePorts(6);
+    const initial = [0, 1, 2].map((i) => `m${i}=http://127.0.0.1:${ports[2 * i + 1]}`).join(",");
+    for (const i of [0, 1, 2]) {
+      if (run.capBytes !== undefined) caps.push(new MemoryCap(run.capBytes));
+      const flags = [...run.flags, "--name", `m${i}`, "--initial-cluster", initial];
+      const place = { ports: [ports[2 * i]!, ports[2 * i + 1]!] as const, via: caps[i]?.via ?? [] };
+      members.push(await ServerProcess.spawn({ binary: run.binary, flags, ...place }));
+    }
+    await Promise.all(members.map((member) => member.waitUntilHealthy(60_000)));
+    return await measure(members, run);
+  } finally {
+    await Promise.all(members.map((member) => member.kill().then(() => member.stop())));
+    for (const cap of caps) cap.remove();
+  }
+}
+
+async function measure(members: readonly ServerProcess[], run: NoisyRun): Promise<boolean> {
+  const peak = { rssBytes: 0, ownBytes: 0 };
+  const sampler = setInterval(() => {
+    for (const { rssBytes, ownBytes } of members.map(({ pid }) => processFigures(pid))) {
+      peak.rssBytes = Math.max(peak.rssBytes, rssBytes);
+      peak.ownBytes = Math.max(peak.ownBytes, ownBytes);
+    }
+  }, 200).unref();
+  const client = await connectWire(members[await placeOfLeader(members)]!.endpoint);
+  const term = () => inTime(ask(client, services.Maintenance.Status).then(({ raftTerm }) => Number(raftTerm)));
+  await inParallel(Math.ceil(run.dataBytes / run.valueBytes), (i) => putRandom(client, `/data/${i}`, run.valueBytes));
+  await putFor(client, 3);
+  const [termBefore, stopLeases] = [await term(), await holdLeases(client)];
+  const alone = await putFor(client, run.seconds / 2);
+  const plan: NeighbourPlan = { ...run, endpoints: members.map(({ endpoint }) => endpoint) };
+  const neighbours = fork(new URL("neighbours.js", import.meta.url), [JSON.stringify(plan)]);
+  setPriority(neighbours.pid!, 19);
+  const noisy = await putFor(client, run.seconds);
+  neighbours.send("report");
+  const [report] = (await once(neighbours, "message")) as [NeighbourReport];
+  const [lost, termAfter] = [await stopLeases(), await term()];
+  clearInterval(sampler);
+  client.close();
+  const [killed, ratio] = [members.filter(({ alive }) => !alive).length, noisy.p99Ms / alone.p99Ms];
+  console.log(`  puts alone: ${alone.text}\n  puts with neighbours: ${noisy.text}\n  p99 ratio: ${ratio.toFixed(2)}`);
+  const elections = termAfter === undefined || termBefore === undefined ? "unknown" : termAfter - termBefore;
+  console.log(`  new terms: ${elections}; leases lost: ${lost} of ${leaseCount}; members killed: ${killed}`);
+  console.log(`  peak memory of a member: ${mebibytes(peak.rssBytes)} resident, ${mebibytes(peak.ownBytes)} anonymous`);
+  console.log(`  neighbours: ${report.lists} lists completed, ${mebibytes(report.bytes)} received`);
+  for (const [error, count] of Object.entries(report.errors)) console.log(`    ${count} × ${error}`);
+  const fits = peak.rssBytes <= (run.capBytes ?? Number.POSITIVE_INFINITY);
+  return ratio <= 3 && noisy.failures === 0 && elections === 0 && lost === 0 && killed === 0 && fits;
+}
+
+/** Resolves with the result, or with undefined after a failure or a timeout. */
+function inTime<T>(result: Promise<T>): Promise<T | undefined> {
+  return Promise.race([result.catch(() => undefined), sleep(putTimeoutMs, undefined, { ref: false })]);
+}
+
+/** Puts one small value at a time, with a pause of 2 ms, and returns the latencies. */
+async function putFor(client: LoadClient, seconds: number) {
+  const latencies = new LatencyHistogram();
+  let failures = 0;
+  for (const endMs = performance.now() + 1000 * seconds; performance.now() < endMs; await sleep(2)) {
+    const startedMs = performance.now();
+    if ((await inTime(putRandom(client, "/quiet", 256))) === undefined) failures++;
+    latencies.record(performance.now() - startedMs);
+  }
+  const [p50Ms, p99Ms] = [latencies.percentileMs(0.5), latencies.percentileMs(0.99)];
+  const text = `${latencies.count}, ${failures} failed, p50 ${p50Ms.toFixed(2)} ms, p99 ${p99Ms.toFixed(2)} ms`;
+  return { p99Ms, failures, text };
+}
+
+/** Keeps leases alive until the returned function is called, which resolves with the number that are gone. */
+async function holdLeases(client: LoadClient): Promise<() => Promise<number>> {
+  const { LeaseGrant, LeaseKeepAlive, LeaseTimeToLive } = services.Lease;
+  const grants = Array.from({ length: leaseCount }, () => ask(client, LeaseGrant, { ttl: leaseTtlSeconds }));
+  const ids = (await Promise.all(grants)).map(({ id }) => id);
+  const stream = client.bidi(LeaseKeepAlive.path, { onMessage() {}, onEnd() {} });
+  const renew = () => {
+    for (const id of ids) stream.send(LeaseKeepAlive.request.encode({ id }));
+  };
+  const timer = setInterval(renew, (1000 * leaseTtlSeconds) / 3).unref();
+  return async () => {
+    const found = await Promise.all(ids.map((id) => inTime(ask(client, LeaseTimeToLive, { id }))));
+    clearInterval(timer);
+    return found.filter((lease) => lease === undefined || lease.ttl < 0).length;
+  };
+}
