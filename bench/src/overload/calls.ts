@@ -27,7 +27,7 @@ export async function inParallel(count: number, work: (index: number) => Promise
   await Promise.all(Array.from({ length: 32 }, worker));
 }
 
-/** Formats bytes as mebibytes. */
+/** Formats a number of bytes as mebibytes. */
 export function mebibytes(bytes: number): string {
   return `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 }

@@ -5,7 +5,7 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { RangeRequest, services, WatchCreateRequest, WatchRequest } from "@etcd-ts/proto";
 
-/** What the noisy clients do. */
+/** The targets and the size of the noisy clients' load. */
 export interface NeighbourPlan {
   readonly endpoints: readonly string[];
   readonly listConnections: number;
@@ -13,7 +13,7 @@ export interface NeighbourPlan {
   readonly watchesPerConnection: number;
 }
 
-/** What the noisy clients received. */
+/** The totals of what the noisy clients received. */
 export interface NeighbourReport {
   lists: number;
   bytes: number;
@@ -37,7 +37,12 @@ function open(index: number): ClientHttp2Session {
 }
 
 function call(session: ClientHttp2Session, path: string, message: Uint8Array): ClientHttp2Stream {
-  const stream = session.request({ ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" });
+  const stream = session.request({
+    ":method": "POST",
+    ":path": path,
+    "content-type": "application/grpc",
+    te: "trailers",
+  });
   const prefix = Buffer.alloc(5);
   prefix.writeUInt32BE(message.length, 1);
   stream.write(Buffer.concat([prefix, message]));

@@ -53,6 +53,8 @@ export interface HttpResponse {
    * disconnects.
    */
   readonly body: string | Uint8Array | AsyncIterable<Uint8Array>;
+  /** The approximate size of a streamed body, if it is known, for rate limits. */
+  readonly estimatedBytes?: number | undefined;
   /** Whether a string body is known to be ASCII, so that the transport can skip computing its byte length. */
   readonly isAscii?: boolean;
 }

@@ -7,6 +7,7 @@ export type { NodeForm } from "./event-json.ts";
 export { formatEvent, formatNode } from "./event-json.ts";
 export { formatTime, zeroTimeNs } from "./go-time.ts";
 export { firstReleaseWithoutTree, indexMarkerPath, recordIndexMarker } from "./index-marker.ts";
+export { largeViewBytes, listingPieces } from "./listing.ts";
 export type { RecordedMember } from "./member-records.ts";
 export {
   clusterConfigPath,

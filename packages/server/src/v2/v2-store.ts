@@ -10,6 +10,7 @@ import { applySync, applyWrite, v2Methods } from "./apply-request.ts";
 import { decodeV2Snapshot } from "./etcd-snapshot.ts";
 import { type V2Event, type V2Failure, type V2Result, v2Actions } from "./event.ts";
 import { EventHistory } from "./event-history.ts";
+import { isLargeDirectory } from "./listing.ts";
 import { type NodeView, viewWithChildren } from "./node.ts";
 import { cleanPath, namespaces } from "./paths.ts";
 import { liveNode, snapshotPieces } from "./snapshot-pieces.ts";
@@ -130,6 +131,12 @@ export class V2Store {
   /** Reads this member's tree as it is. */
   read({ path, recursive, sorted, nowMs }: ReadOptions): V2Result {
     return this.#read({ path, recursive, sorted }, nanosOf(nowMs));
+  }
+
+  /** Returns whether a read would list more than can be written in a millisecond. It does not count as a read. */
+  isLargeRead({ path, recursive }: Pick<ReadOptions, "path" | "recursive">): boolean {
+    const node = this.#tree.find(cleanPath(path));
+    return !isV2Failure(node) && isLargeDirectory(node, recursive);
   }
 
   /** Returns a node with what it holds, for the member's own use: nothing is counted, and its remaining time is that of the last entry. */

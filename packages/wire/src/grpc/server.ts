@@ -8,6 +8,7 @@ import { type ByteStream, defaultLimits, type WireClock, type WireLimits } from 
 import { assert } from "../lib/index.ts";
 import type { StreamCall, UnaryCall } from "./calls.ts";
 import type { MessageCodec } from "./compression.ts";
+import { FairReader } from "./fair-reader.ts";
 import { silentObserver, type WireObserver } from "./observer.ts";
 import { GrpcServerConnection, type Route, type ServerShared } from "./server-connection.ts";
 import { shedBuffers } from "./shed-buffers.ts";
@@ -69,7 +70,13 @@ export class GrpcServer {
       stream.destroy();
       return;
     }
-    const served = new GrpcServerConnection(this.#shared, { stream, clock: this.#clock, limits: this.#limits, http });
+    const fair = new FairReader(stream, this.#clock);
+    const served = new GrpcServerConnection(this.#shared, {
+      stream: fair,
+      clock: this.#clock,
+      limits: this.#limits,
+      http,
+    });
     this.#connections.add(served);
     served.connection.start();
   }

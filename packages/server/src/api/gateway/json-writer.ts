@@ -44,7 +44,8 @@ export function* jsonPieces<T>(
   yield out.take();
 }
 
-function isLeftOut(field: FieldInfo, value: unknown): boolean {
+/** Returns whether a field is omitted because it has its default value. */
+export function isLeftOut(field: FieldInfo, value: unknown): boolean {
   if (value === undefined) return true;
   if (field.repeated) return (value as readonly unknown[]).length === 0;
   if (field.oneof !== undefined || field.presence === "optional" || field.type === "message") return false;
@@ -52,7 +53,7 @@ function isLeftOut(field: FieldInfo, value: unknown): boolean {
 }
 
 /** A growing text of JSON in UTF-8. */
-class JsonBytes {
+export class JsonBytes {
   readonly #form: BytesForm;
   #bytes = new Uint8Array(1024);
   length = 0;

@@ -31,6 +31,7 @@ export function createV2Member(member: Member, { clock, stats }: V2MemberParts):
     nowMs: () => clock.wallMs(),
     propose: (request) => propose(member, request),
     read: (options) => v2.read(options),
+    listings: { ...member.overload, isLarge: (options) => v2.isLargeRead(options) },
     peek: (path) => v2.peek(path),
     watch: (options) => v2.watch(options),
     members: () => membership.members,

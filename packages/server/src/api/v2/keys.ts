@@ -7,6 +7,7 @@ import type { ClientSignal, HttpRequest, HttpResponse } from "../../ports/index.
 import {
   formatEvent,
   isCreated,
+  largeViewBytes,
   type NodeForm,
   namespaces,
   type V2Event,
@@ -19,6 +20,7 @@ import {
 import { encodesOnce, eventStream, failureAnswer, parseForm, refuseMethod } from "../http/index.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
 import { isProblem, type KeysRequest, parseKeysRequest } from "./keys-request.ts";
+import { listingBody, readInTurn } from "./large-listing.ts";
 import { asFailure } from "./propose.ts";
 import type { EndRequest, RequestMeter } from "./request-meter.ts";
 import type { V2Member } from "./v2-member.ts";
@@ -77,11 +79,19 @@ function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpRe
   const { request } = parsed;
   // A read through the log does not wait for an event, whatever else is asked.
   if (request.wait && !request.quorum) return watch(request, { ...call, signal: http.signal });
-  const asked = { call, ended: call.meter?.begin(request) };
+  const asked = { call, http, ended: call.meter?.begin(request) };
   const isRead = request.method === "GET" || request.method === "HEAD";
   if (isRead && !(request.quorum && request.method === "GET")) {
     const { path, recursive, sorted } = request;
-    return answerResult(member.read({ path, recursive, sorted, nowMs: member.nowMs() }), asked);
+    const { listings } = member;
+    if (listings?.isLarge(request) !== true)
+      return answerResult(member.read({ path, recursive, sorted, nowMs: member.nowMs() }), asked);
+    return readInTurn(listings, http, () =>
+      member.read({ path, recursive, sorted: false, nowMs: member.nowMs() }),
+    ).then(
+      (one) => answerResult(one, { ...asked, sorts: sorted }),
+      (error: unknown) => answerResult(asFailure(error), asked),
+    );
   }
   // `asFailure` makes an answer of a rejection here and not in `propose`: on the path of every write, a promise less.
   return member.propose(isRead ? { ...request, method: v2Methods.quorumGet } : request).then(
@@ -92,7 +102,7 @@ function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpRe
 
 function answerResult(
   { event, failure }: V2Result,
-  { call, ended }: { call: KeysCall; ended: EndRequest | undefined },
+  { call, http, ended, sorts }: { call: KeysCall; http: HttpRequest; ended: EndRequest | undefined; sorts?: boolean },
 ): HttpResponse {
   const { member, dialect, parsed } = call;
   if (event === undefined) {
@@ -106,6 +116,12 @@ function answerResult(
     return refusal;
   }
   const { node, prevNode } = event;
+  const estimatedBytes = event.action === v2Actions.get ? largeViewBytes(node) : undefined;
+  if (member.listings !== undefined && (sorts === true || estimatedBytes !== undefined)) {
+    ended?.(200);
+    const body = listingBody(member.listings, event, { http, form: clientForm, sorted: sorts === true });
+    return { status: 200, headers: answerHeaders(member, event.storeIndex), body, estimatedBytes };
+  }
   const isBrief = parsed.noValueOnSuccess && writeActions.has(event.action);
   const shown = isBrief ? `{"action":"${event.action}"}` : formatEvent(inDialect(event, dialect), clientForm);
   const status = isCreated(event) ? 201 : 200;

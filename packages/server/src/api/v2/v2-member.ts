@@ -3,6 +3,7 @@
  * changes goes through the log. Whatever a member cannot do now it refuses with an `EtcdError`, whose text clients see.
  */
 import type { Request } from "@etcd-ts/proto";
+import type { Overload } from "../../member/index.ts";
 import type { AppendCounts, AppendRates, FollowerStats } from "../../ports/index.ts";
 import type { NodeView, ReadOptions, V2Failure, V2Result, V2Stats, V2Watcher, WatchOptions } from "../../v2/index.ts";
 
@@ -38,6 +39,8 @@ export interface V2Member {
   /** Puts a request into the log; resolves with the result of applying it. */
   propose(request: Request): Promise<V2Result>;
   read(options: ReadOptions): V2Result;
+  /** Schedules large listings. If absent, they are served at once. */
+  readonly listings?: Overload & { isLarge(options: Pick<ReadOptions, "path" | "recursive">): boolean };
   /** A node of this member's tree with what it holds, without counting as a read. */
   peek(path: string): NodeView | undefined;
   watch(options: WatchOptions): V2Watcher | V2Failure;

@@ -95,3 +95,16 @@ test("a read that throws fails, and its place is free again", () => {
   assert.deepEqual(seen, Array(5).fill("failed: compacted"));
   assert.equal(reads.transactions.hasRoom, true);
 });
+
+test("a connection that holds every slot does not lock out another one", () => {
+  const { reads, seen, pass } = fixture();
+  function* read(name: string): LongRead {
+    yield reads.transactions;
+    seen.push(name);
+    yield { onWritable() {} };
+  }
+  for (const address of [...Array(10).fill("noisy"), "quiet"])
+    reads.run(read(address), assert.ifError, { peer: { address } });
+  pass();
+  assert.deepEqual(seen.sort(), ["noisy", "noisy", "noisy", "noisy", "quiet"]);
+});

@@ -10,7 +10,7 @@ import { ConnectionQueue, FairScheduler, type MemoryGuard } from "../../member/i
 const readingMax = 16;
 /** Limit of responses that are sent concurrently; each buffers about 200 KiB. */
 const sendingMax = 256;
-/** Limit of concurrent read-only transactions; each buffers its whole response, up to half a gigabyte. */
+/** Limit of concurrent transactions that measure their ranges; each may sort many of them. */
 const transactionsMax = 4;
 /** Limit of concurrent snapshots; each reads the whole store twice. */
 const snapshotsMax = 4;
@@ -47,6 +47,8 @@ export class LongReads {
   readonly sending: Places;
   readonly transactions: Places;
   readonly snapshots: Places;
+  /** For the ranges of transactions that have written. Never rejects: pending proposals bound the arrivals. */
+  readonly afterWrites: Places;
   readonly memory: ReadGuards["memory"];
   readonly #scheduler: FairScheduler;
 
@@ -62,6 +64,7 @@ export class LongReads {
     this.reading = new Places(Math.min(readingMax, Math.ceil(fitting / 4)), isLight);
     this.sending = new Places(Math.min(sendingMax, fitting), isLight);
     this.transactions = new Places(transactionsMax, isLight);
+    this.afterWrites = new Places(transactionsMax, isLight, Number.POSITIVE_INFINITY);
     this.snapshots = new Places(snapshotsMax, () => false);
   }
 
@@ -130,7 +133,8 @@ export class LongReads {
 
   /** A snapshot streams in little memory, and a backup matters most when the member is in trouble. */
   #mustHaveMemory(wanted: Places): void {
-    if (wanted !== this.snapshots && this.memory?.admits("read", "large") === false) throw etcdError("memoryLimit");
+    if (wanted === this.snapshots || wanted === this.afterWrites) return;
+    if (this.memory?.admits("read", "large") === false) throw etcdError("memoryLimit");
   }
 }
 
@@ -146,13 +150,15 @@ interface Place {
  */
 export class Places {
   readonly #countMax: number;
+  readonly #queuedMax: number;
   readonly #isLight: (connection: string) => boolean;
   readonly #waiting: ConnectionQueue<() => void>;
-  /** Slots held, by connection. */
+  /** The number of slots that each connection holds. */
   readonly #held = new Map<string, number>();
   #taken = 0;
 
-  constructor(countMax: number, isLight: (connection: string) => boolean) {
+  constructor(countMax: number, isLight: (connection: string) => boolean, queuedMax = waitingMax) {
+    this.#queuedMax = queuedMax;
     this.#countMax = countMax;
     this.#isLight = isLight;
     this.#waiting = new ConnectionQueue(isLight);
@@ -168,7 +174,8 @@ export class Places {
     const waiting = this.#waiting;
     const mayUseReserve = this.#taken < 2 * this.#countMax && !this.#held.has(connection);
     if (this.hasRoom || (mayUseReserve && this.#isLight(connection))) this.#grant(connection, start);
-    else if (waiting.size < (waiting.sizeOf(connection) === 0 ? 2 : 1) * waitingMax) waiting.add(connection, start);
+    else if (waiting.size < (waiting.sizeOf(connection) === 0 ? 2 : 1) * this.#queuedMax)
+      waiting.add(connection, start);
     else throw etcdError("requestTooManyRequests");
     let isReleased = false;
     const release = (): void => {

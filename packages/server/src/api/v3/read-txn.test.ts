@@ -31,12 +31,24 @@ function fixture(keys: number) {
     const ended = { response: undefined as TxnResponse | undefined, cancel() {} };
     const unary = {
       path: "/etcdserverpb.KV/Txn",
+      peer: { address: "client:1" },
       cancelled: false,
       onCancel: (run: () => void) => {
         ended.cancel = run;
       },
       reply: (message: Uint8Array) => {
         ended.response = TxnResponse.decode(message);
+      },
+      replyInPieces: (sizeBytes: number) => {
+        const message = new Uint8Array(sizeBytes);
+        let written = 0;
+        const write = (bytes: Uint8Array) => {
+          message.set(bytes, written);
+          written += bytes.length;
+          if (written === sizeBytes) ended.response = TxnResponse.decode(message);
+          return true;
+        };
+        return { write };
       },
       fail: () => assert.fail("a call failed"),
     };

@@ -1,20 +1,19 @@
 /**
  * Read-only transactions. They are not proposed, but evaluated locally, after a read index unless they are
- * serializable. A short one is served immediately; a longer one is read in slices, so that it delays neither writes nor
+ * serializable. A short one is served immediately; a longer one is streamed in slices, so that it delays neither writes nor
  * heartbeats.
  */
 import { etcdError, raw, type TxnRequest } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
-import { isFailure, TxnReading } from "../../mvcc/index.ts";
+import { deferReads, isFailure, type MvccStore, TxnReading } from "../../mvcc/index.ts";
 import { failCall, guard } from "./fail-call.ts";
 import type { LongRead, LongReads } from "./long-reads.ts";
+import { TxnStream } from "./txn-stream.ts";
 import type { V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** Budget of the first slice: bytes of records, and keys visited. */
 const firstSlice = { bytesMax: 1024 * 1024, keysMax: 2048 } as const;
-/** Budget of each later slice: about a millisecond of work. */
-const slice = { bytesMax: 512 * 1024, keysMax: 512 } as const;
 
 /** A Txn call and its dependencies. */
 export interface ReadTxnParts {
@@ -42,57 +41,35 @@ function isSerializable(request: TxnRequest): boolean {
 }
 
 function begin(parts: ReadTxnParts, request: TxnRequest): void {
-  const reading = open(parts, request);
-  if (!isContinued(reading, firstSlice)) respond(parts, reading);
-  else if (parts.call.cancelled) reading.close();
-  else {
-    const fail = (error: unknown) => failCall(parts.router, parts.call, error);
-    parts.call.onCancel(parts.reads.run(longTxn(parts, request, reading), fail));
-  }
+  const { router, member, reads, call } = parts;
+  const fail = (error: unknown) => failCall(router, call, error);
+  const start = () => {
+    const response = readShort(member.store, request);
+    if (response === undefined) return call.onCancel(reads.run(longTxn(parts, request), fail, call));
+    response.header = member.header(response.header?.revision ?? 0);
+    call.reply(raw.TxnResponseRaw.encode(response));
+  };
+  reads.serve(call, start, fail);
 }
 
-function open({ member }: ReadTxnParts, request: TxnRequest): TxnReading {
-  const reading = TxnReading.open(member.store, request);
+/** Returns the response if it can be read in one slice. */
+function readShort(store: MvccStore, request: TxnRequest): raw.TxnResponseRaw | undefined {
+  const reading = TxnReading.open(store, request);
   if (isFailure(reading)) throw etcdError(reading.error);
-  return reading;
-}
-
-/** Reads one slice and returns whether more remains. Closes the reading if it throws. */
-function isContinued(reading: TxnReading, budget: typeof firstSlice | typeof slice): boolean {
-  let failed = true;
   try {
-    const refusal = reading.step(budget);
+    const refusal = reading.step(firstSlice);
     if (refusal !== undefined) throw etcdError(refusal.error);
-    failed = false;
-  } finally {
-    if (failed) reading.close();
-  }
-  return !reading.done;
-}
-
-function respond({ member, call }: ReadTxnParts, reading: TxnReading): void {
-  const response = reading.response();
-  response.header = member.header(response.header?.revision ?? 0);
-  call.reply(raw.TxnResponseRaw.encode(response));
-}
-
-/**
- * Serves a read-only transaction in slices. It buffers its whole response, so concurrency is limited; a queued one
- * restarts when it gets a slot.
- */
-function* longTxn(parts: ReadTxnParts, request: TxnRequest, begun: TxnReading): LongRead {
-  const { transactions } = parts.reads;
-  let reading = begun;
-  try {
-    if (transactions.hasRoom) yield transactions;
-    else {
-      reading.close();
-      yield transactions;
-      reading = open(parts, request);
-    }
-    while (isContinued(reading, slice)) yield;
-    respond(parts, reading);
+    return reading.done ? reading.response() : undefined;
   } finally {
     reading.close();
   }
+}
+
+/** Serves a read-only transaction in slices. It is evaluated anew once it has a slot, and holds nothing while it waits. */
+function* longTxn({ member, reads, call }: ReadTxnParts, request: TxnRequest): LongRead {
+  const { store } = member;
+  yield reads.transactions;
+  const txn = deferReads(store, request);
+  if (isFailure(txn)) throw etcdError(txn.error);
+  yield* new TxnStream(store, txn, member.header(store.currentRevision)).send(call, reads);
 }

@@ -23,6 +23,7 @@ class SlowClient {
   onMessage: (message: Uint8Array) => void = () => {};
   onCancel = () => {};
   readonly call = {
+    peer: { address: "client:1" },
     limitStalls() {},
     onHalfClose() {},
     onMessage: (run: (message: Uint8Array) => void) => {

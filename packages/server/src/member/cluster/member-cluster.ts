@@ -165,10 +165,7 @@ export class MemberCluster {
     });
     this.#peers = new MemberPeers({
       ...shared,
-      version: options.version,
-      store: member.store,
-      v2: member.v2,
-      spaceReport: () => member.space.report,
+      ...peerViewOf(member),
       leases: this.leases,
       changes: this.changes,
       earlyElection: this.#earlyElection,
@@ -295,4 +292,10 @@ export class MemberCluster {
 
 function isVoter({ membership, memberId }: ClusterMember): boolean {
   return membership.voters.some(({ id }) => id === memberId);
+}
+
+/** Returns the state of a member that its peers can request. */
+function peerViewOf(member: ClusterMember) {
+  const { store, v2, options } = member;
+  return { store, v2, version: options.version, spaceReport: () => member.space.report };
 }

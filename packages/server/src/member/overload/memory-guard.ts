@@ -56,7 +56,7 @@ export function memoryBudgets(limitBytes = Number.POSITIVE_INFINITY): MemoryBudg
 
 /** How close the process is to its limit. */
 export const memoryPressures = { none: 0, high: 1, critical: 2 } as const;
-/** One of the `memoryPressures`. */
+/** A level of pressure, from `memoryPressures`. */
 export type MemoryPressure = (typeof memoryPressures)[keyof typeof memoryPressures];
 
 /** The kinds of request that can be rejected, as the label of the metric. */
@@ -115,7 +115,7 @@ export class MemoryGuard {
     return { limitBytes: this.#parts.memory?.limitBytes, usedBytes: this.#anonymousBytes, pressure: this.#pressure };
   }
 
-  /** Starts the periodic checks. */
+  /** Starts the periodic checks, which are more frequent near the limit. */
   start(): void {
     const { memory, clock } = this.#parts;
     if (memory === undefined) return;

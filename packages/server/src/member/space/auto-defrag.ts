@@ -25,7 +25,7 @@ const degradedWaitMs = 600_000;
 /** Why a worthwhile defragmentation has not started. */
 export type DefragObstacle = "snapshot" | "disk" | "peer-defragmenting" | "peer-unreachable";
 
-/** Dependencies of `AutoDefrag`. */
+/** Dependencies of `AutoDefrag`: the store, the disk and the peers. */
 export interface AutoDefragParts {
   readonly clock: Pick<Clock, "nowMs">;
   readonly log: Logger;
@@ -46,7 +46,7 @@ export interface AutoDefragParts {
 export class AutoDefrag {
   /** True from before the peers are asked until the run has ended. */
   isClaimed = false;
-  /** What postponed the last attempt; undefined if nothing is waiting. */
+  /** The reason why the last attempt was postponed; undefined if nothing is waiting. */
   obstacle: DefragObstacle | undefined;
   readonly #parts: AutoDefragParts;
   readonly #runs: Readonly<Record<"success" | "failure", Counter>>;
@@ -118,7 +118,7 @@ export class AutoDefrag {
 
   #postpone(obstacle: DefragObstacle): void {
     const { clock, log, rank, sizes } = this.#parts;
-    this.#notBeforeMs = clock.nowMs() + 1_000 * rank() + (obstacle === "peer-unreachable" ? restMsMin : 0);
+    this.#notBeforeMs = clock.nowMs() + 1_000 * (rank() + 1) + (obstacle === "peer-unreachable" ? restMsMin : 0);
     if (obstacle === this.obstacle) return;
     this.obstacle = obstacle;
     if (obstacle !== "disk") return log.info("postponed automatic defragmentation", { reason: obstacle });

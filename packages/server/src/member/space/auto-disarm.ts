@@ -9,7 +9,7 @@ import type { Counter, Logger, Metrics } from "../../ports/index.ts";
 import type { Propose } from "../requests/proposer.ts";
 import type { PeerSpace } from "./space-report.ts";
 
-/** Dependencies of `AutoDisarm`. */
+/** Dependencies of `AutoDisarm`: the alarms, the log and the peers. */
 export interface AutoDisarmParts {
   readonly alarms: Pick<Alarms, "get">;
   readonly log: Logger;

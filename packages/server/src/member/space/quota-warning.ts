@@ -1,5 +1,6 @@
 /** Logs a warning with the largest key prefixes when the store reaches 80 % of its quota, and hourly while it stays there. */
 import type { Clock, Logger } from "../../ports/index.ts";
+import type { UsageScanner } from "../../quota/index.ts";
 
 const warningShare = 0.8;
 /** The warning ends below this share, so that a store that hovers at the threshold does not repeat it. */
@@ -7,7 +8,8 @@ const clearedShare = 0.75;
 const repeatMs = 3_600_000;
 /** Minimum interval between warnings, each of which scans all keys. */
 const intervalMsMin = 10_000;
-const prefixesMax = 5;
+const prefixesMax = 8;
+const prefixBytesMax = 256;
 
 /** The space that the keys under one prefix take. */
 export interface PrefixSize {
@@ -17,14 +19,13 @@ export interface PrefixSize {
   readonly historyBytes: number;
 }
 
-/** Dependencies of `QuotaWarning`. */
+/** Dependencies of `QuotaWarning`: the size of the store and of its prefixes. */
 export interface QuotaWarningParts {
   readonly clock: Pick<Clock, "nowMs">;
   readonly log: Logger;
   readonly quotaBytes: number | undefined;
   usedBytes(): number;
-  /** Scans the store in slices, and resolves with prefixes that do not overlap. */
-  prefixSizes(): Promise<readonly PrefixSize[]>;
+  readonly scanner: Pick<UsageScanner, "scan">;
 }
 
 /** Warns before the quota is reached. */
@@ -43,15 +44,14 @@ export class QuotaWarning {
 
   /** Logs the warning if it is due. Call it about once a second; it never rejects. */
   async check(): Promise<void> {
-    const { clock, log, quotaBytes = Number.POSITIVE_INFINITY, prefixSizes } = this.#parts;
+    const { clock, log, quotaBytes = Number.POSITIVE_INFINITY } = this.#parts;
     const usedBytes = this.#parts.usedBytes();
     this.isActive = usedBytes >= (this.isActive ? clearedShare : warningShare) * quotaBytes;
     if (!this.isActive) [this.largest, this.#pauseMs] = [[], intervalMsMin];
     if (!this.isActive || clock.nowMs() < this.#warnedAtMs + this.#pauseMs) return;
     [this.#warnedAtMs, this.#pauseMs] = [clock.nowMs(), repeatMs];
     // The warning matters more than the list.
-    const sizes = await prefixSizes().catch(() => []);
-    this.largest = sizes.toSorted((left, right) => totalBytes(right) - totalBytes(left)).slice(0, prefixesMax);
+    this.largest = await this.#largestPrefixes().catch(() => []);
     log.warn("the store has reached 80% of its quota; delete keys, compact, or raise --quota-backend-bytes", {
       "used-bytes": usedBytes,
       "quota-size-bytes": quotaBytes,
@@ -63,8 +63,13 @@ export class QuotaWarning {
       })),
     });
   }
-}
 
-function totalBytes({ liveBytes, historyBytes }: PrefixSize): number {
-  return liveBytes + historyBytes;
+  /** Two levels, because one top directory often holds everything. Keys without directories give one row, for the empty prefix. */
+  async #largestPrefixes(): Promise<PrefixSize[]> {
+    const { total, rows } = await this.#parts.scanner.scan({ prefix: new Uint8Array(0), depth: 2, limit: prefixesMax });
+    return (rows.length > 0 ? rows : [total]).map((row) => ({
+      ...row,
+      prefix: new TextDecoder().decode(row.prefix.subarray(0, prefixBytesMax)),
+    }));
+  }
 }

@@ -10,7 +10,7 @@ import type { Propose } from "../requests/proposer.ts";
 import type { QuotaUsage } from "../requests/quota-usage.ts";
 import { AutoDefrag, type DefragObstacle } from "./auto-defrag.ts";
 import { AutoDisarm } from "./auto-disarm.ts";
-import { type PrefixSize, QuotaWarning } from "./quota-warning.ts";
+import { type PrefixSize, QuotaWarning, type QuotaWarningParts } from "./quota-warning.ts";
 import { type PeerSpace, requestSpaceReport, type SpaceReport } from "./space-report.ts";
 
 const checkMs = 1_000;
@@ -25,15 +25,16 @@ export interface SpaceMember {
   readonly isLeader: boolean;
   readonly alarms: Pick<Alarms, "get">;
   readonly sizes: { readonly sizeBytes: number; readonly sizeInUseBytes: number };
+  readonly usage: QuotaWarningParts["scanner"];
   readonly propose: Propose;
 }
 
-/** Dependencies of `SpaceKeeper`. */
+/** The inner components of a member that `SpaceKeeper` uses. */
 export interface SpaceKeeperParts {
   readonly ports: Pick<MemberPorts, "clock" | "log" | "metrics" | "disk">;
   readonly options: MemberOptions;
   readonly state: {
-    readonly backend: Pick<Backend, "defragment"> & { readonly openViews?: number };
+    readonly backend: Pick<Backend, "defragment" | "openViews">;
     readonly membership: Pick<Membership, "members">;
   };
   readonly usage: QuotaUsage;
@@ -41,7 +42,6 @@ export interface SpaceKeeperParts {
   readonly commitScheduler: Pick<CommitScheduler, "commit">;
   readonly counters: Pick<MemberCounters, "defragInflight" | "defragSeconds">;
   readonly lifetime: Pick<Lifetime, "isOver">;
-  prefixSizes(): Promise<readonly PrefixSize[]>;
 }
 
 /** The state of this member's disk space, for display. */
@@ -65,11 +65,11 @@ export class SpaceKeeper {
   #timer: Timer | undefined;
 
   constructor(member: SpaceMember, parts: SpaceKeeperParts) {
-    const { ports, options, state, usage, lifetime, prefixSizes } = parts;
+    const { ports, options, state, usage, lifetime } = parts;
     this.#member = member;
     this.#parts = parts;
     const shared = { ...ports, quotaBytes: options.quotaBackendBytes, askPeers: () => this.#askPeers() };
-    this.#warning = new QuotaWarning({ ...shared, prefixSizes, usedBytes: () => usage.bytes });
+    this.#warning = new QuotaWarning({ ...shared, scanner: member.usage, usedBytes: () => usage.bytes });
     this.#defrag = new AutoDefrag({
       ...shared,
       sizes: () => member.sizes,
@@ -95,7 +95,7 @@ export class SpaceKeeper {
     );
   }
 
-  /** What this member reports to its peers. */
+  /** The report that this member gives its peers. */
   get report(): SpaceReport {
     const { usage, options } = this.#parts;
     return {

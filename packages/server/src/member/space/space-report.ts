@@ -1,4 +1,4 @@
-/** What members tell each other about their stores, on the peer port. Go etcd and older releases respond with 404. */
+/** The report that members give each other about their stores, on the peer port. Go etcd and older releases respond with 404. */
 import { formatId } from "../../membership/index.ts";
 import type { PeerAnswer, PeerNetwork } from "../../ports/index.ts";
 

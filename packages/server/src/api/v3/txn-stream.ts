@@ -1,0 +1,152 @@
+/**
+ * Sends the response of a transaction with deferred ranges, in bounded memory whatever its size. Protobuf needs every length
+ * before the content, so the ranges are read twice: once to measure them, once to send them with backpressure. Their cursors pin
+ * the revisions, so compaction and later writes do not affect the result.
+ */
+import { etcdError, ResponseHeader, raw, sizeOfVarint32 } from "@etcd-ts/proto";
+import type { UnaryCall } from "@etcd-ts/wire";
+import { assert } from "../../lib/assert.ts";
+import { joined } from "../../lib/bytes.ts";
+import {
+  type DeferredRange,
+  isFailure,
+  type MvccStore,
+  type RangeCursor,
+  revisionHeader,
+  type TxnParts,
+} from "../../mvcc/index.ts";
+import { fieldBytes, readKvs } from "./kvs-field.ts";
+import type { LongRead, LongReads } from "./long-reads.ts";
+
+/** The work of one slice. A response that is measured in one slice is sent in one piece. */
+const slice = { bytesMax: 128 * 1024, keysMax: 512 } as const;
+/** Largest message that Go's gRPC lets a server send or a client receive. */
+const messageBytesMax = 2 ** 31 - 1;
+/** Tags of `TxnResponse.responses`, `ResponseOp.response_range` and `ResponseOp.response_txn`. */
+const tags = { responses: 0x1a, range: 0x0a, txn: 0x22 } as const;
+
+interface OpenRange {
+  readonly cursor: RangeCursor;
+  kvsBytes: number;
+}
+
+/** A stretch of the encoded response: bytes, and the key-values of ranges. */
+interface Layout {
+  readonly segments: readonly (Uint8Array | RangeCursor)[];
+  readonly sizeBytes: number;
+}
+
+/** One response, from the opening of its ranges until it is sent or closed. */
+export class TxnStream {
+  readonly #txn: TxnParts;
+  readonly #header: ResponseHeader;
+  readonly #ranges = new Map<DeferredRange, OpenRange>();
+  /** Ranges that are not measured yet. */
+  readonly #unmeasured = new Set<OpenRange>();
+
+  /** Opens the ranges, which were checked at the store's current revision. The caller must `close` the stream or run `send`. */
+  constructor(store: MvccStore, txn: TxnParts, header: ResponseHeader) {
+    this.#txn = txn;
+    this.#header = header;
+    this.#open(store, txn);
+  }
+
+  /** Measures for one slice, and returns whether everything is measured. */
+  measure(): boolean {
+    let { bytesMax, keysMax }: { bytesMax: number; keysMax: number } = slice;
+    for (const range of this.#unmeasured) {
+      if (bytesMax <= 0 || keysMax <= 0) return false;
+      const before = range.kvsBytes;
+      range.cursor.visit({ bytesMax, keysMax }, (kv) => {
+        range.kvsBytes += fieldBytes(kv.length);
+      });
+      if (!range.cursor.done) return false;
+      this.#unmeasured.delete(range);
+      bytesMax -= range.kvsBytes - before;
+      keysMax -= Math.max(1, range.cursor.count);
+    }
+    return true;
+  }
+
+  /** Returns the whole encoded response. Use it only if the first `measure` returned true. */
+  encode(): Uint8Array {
+    return joined(Array.from(piecesOf(this.#layoutOf(this.#txn, this.#header)), (piece) => piece.slice()));
+  }
+
+  /** Measures the rest, sends the response in pieces, and closes the stream. With `reads`, it takes a slot for the sending. */
+  *send(call: UnaryCall, reads?: LongReads): LongRead {
+    try {
+      while (!this.measure()) yield;
+      const layout = this.#layoutOf(this.#txn, this.#header);
+      if (layout.sizeBytes > messageBytesMax) throw etcdError("answerTooLarge");
+      yield reads?.sending;
+      const pieces = call.replyInPieces(layout.sizeBytes);
+      for (const piece of piecesOf(layout)) yield piece.length === 0 || pieces.write(piece) ? undefined : pieces;
+    } finally {
+      this.close();
+    }
+  }
+
+  /** Releases the pinned revisions. Idempotent. */
+  close(): void {
+    for (const { cursor } of this.#ranges.values()) cursor.close();
+  }
+
+  #open(store: MvccStore, { parts }: TxnParts): void {
+    for (const part of parts) {
+      if ("parts" in part) this.#open(store, part);
+      if (!("request" in part)) continue;
+      const cursor = store.openRangeUncounted(part.request);
+      assert(!isFailure(cursor), "a range of a transaction fails after it was checked");
+      const range = { cursor, kvsBytes: 0 };
+      this.#ranges.set(part, range);
+      this.#unmeasured.add(range);
+    }
+  }
+
+  /** Concatenated protobuf encodings decode as one merged message, so a message can be laid out field by field. */
+  #layoutOf({ succeeded, parts }: TxnParts, header: ResponseHeader): Layout {
+    const operations = parts.map((part) => {
+      if (part instanceof Uint8Array) return layoutOfBytes(part);
+      // etcd leaves the header of a nested transaction empty.
+      if ("parts" in part) return field(tags.txn, this.#layoutOf(part, ResponseHeader.create()));
+      return field(tags.range, this.#layoutOfRange(part));
+    });
+    const head = layoutOfBytes(raw.TxnResponseRaw.encode({ header, succeeded, responses: [] }));
+    return concatenated([head, ...operations.map((operation) => field(tags.responses, operation))]);
+  }
+
+  #layoutOfRange(range: DeferredRange): Layout {
+    const { cursor, kvsBytes } = this.#ranges.get(range)!;
+    const header = revisionHeader(range.headerRevision);
+    const head = raw.RangeResponseRaw.encode({ header, kvs: [], more: false, count: 0 });
+    const tail = raw.RangeResponseRaw.encode({ header: undefined, kvs: [], more: cursor.more, count: cursor.count });
+    return { segments: [head, cursor, tail], sizeBytes: head.length + kvsBytes + tail.length };
+  }
+}
+
+/** Yields the encoded response in order. A piece may be empty, and is valid until the next is read, by any range. */
+function* piecesOf({ segments }: Layout): Generator<Uint8Array> {
+  for (const segment of segments) {
+    if (segment instanceof Uint8Array) yield segment;
+    else for (segment.rewind(); !segment.done; ) yield readKvs(segment, slice);
+  }
+}
+
+function layoutOfBytes(bytes: Uint8Array): Layout {
+  return { segments: [bytes], sizeBytes: bytes.length };
+}
+
+function concatenated(layouts: readonly Layout[]): Layout {
+  const sizeBytes = layouts.reduce((sum, layout) => sum + layout.sizeBytes, 0);
+  return { segments: layouts.flatMap(({ segments }) => segments), sizeBytes };
+}
+
+/** Returns a length-delimited field with the given content. A length beyond 32 bits is never sent. */
+function field(tag: number, content: Layout): Layout {
+  const prefix = new Uint8Array(1 + sizeOfVarint32(content.sizeBytes));
+  prefix[0] = tag;
+  for (let at = 1, rest = content.sizeBytes; at < prefix.length; at++, rest >>>= 7)
+    prefix[at] = (rest & 0x7f) | (at < prefix.length - 1 ? 0x80 : 0);
+  return concatenated([layoutOfBytes(prefix), content]);
+}

@@ -1,0 +1,15 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseMemoryLimit } from "./memory-limit.ts";
+
+test("sizes are read as Kubernetes writes them", () => {
+  const values = { "512MiB": 2 ** 29, "512Mi": 2 ** 29, "1.5gib": 1.5 * 2 ** 30, "512MB": 512e6, "2 G": 2e9 };
+  const others = { "536870912": 2 ** 29, auto: "auto", "": "auto", off: "off", "0": "off" };
+  for (const [text, value] of Object.entries({ ...values, ...others }))
+    assert.deepEqual(parseMemoryLimit(text), { ok: true, value }, text);
+});
+
+test("a mistyped size, or one that no member fits into, is an error that says so", () => {
+  for (const text of ["lots", "-1GiB", "512XB", "MiB"]) assert.match(JSON.stringify(parseMemoryLimit(text)), /such as/);
+  assert.match(JSON.stringify(parseMemoryLimit("512")), /512 bytes is below the minimum of 128MiB/);
+});

@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FairScheduler } from "./fair-scheduler.ts";
+
+/** A scheduler on a clock that only work and timers advance. */
+function fixture() {
+  const world = { nowMs: 0, writes: 0, isWriting: false };
+  const turns: (() => void)[] = [];
+  const timers: { dueMs: number; run: () => void }[] = [];
+  const clock = {
+    nowMs: () => world.nowMs,
+    endOfTurn: (run: () => void) => void turns.push(run),
+    setTimer: (delayMs: number, run: () => void) => {
+      timers.push({ dueMs: world.nowMs + delayMs, run });
+      return { cancel() {} };
+    },
+  };
+  const scheduler = new FairScheduler({ clock, writeCount: () => (world.isWriting ? ++world.writes : world.writes) });
+  const turn = () => {
+    const timer = turns.length === 0 ? timers.shift() : undefined;
+    world.nowMs = Math.max(world.nowMs, timer?.dueMs ?? 0);
+    timer?.run();
+    for (const run of turns.splice(0)) run();
+  };
+  const workedMs = new Map<string, number>();
+  const work = (connection: string) => {
+    world.nowMs += 0.5;
+    workedMs.set(connection, (workedMs.get(connection) ?? 0) + 0.5);
+  };
+  const scan = (connection: string) =>
+    scheduler.queueSlice(connection, () => {
+      work(connection);
+      scan(connection);
+    });
+  const runFor = (ms: number) => {
+    workedMs.clear();
+    for (const endMs = world.nowMs + ms; world.nowMs < endMs; ) turn();
+  };
+  return { world, scheduler, turn, work, scan, runFor, workedMs };
+}
+
+test("a burst of short reads takes a millisecond per turn, and another connection does not wait behind it", () => {
+  const { world, scheduler, turn, work, workedMs } = fixture();
+  for (let i = 0; i < 1000; i++) scheduler.runShort("noisy", () => work("noisy"));
+  scheduler.runShort("quiet", () => work("quiet"));
+  assert.equal(world.nowMs, 1);
+  turn();
+  assert.deepEqual([world.nowMs, workedMs.get("quiet")], [2, 0.5]);
+  while (scheduler.queuedCount > 0) turn();
+  assert.equal(workedMs.get("noisy"), 500);
+});
+
+test("a connection with a hundred scans gets no more time than one with a single scan", () => {
+  const { scan, runFor, workedMs } = fixture();
+  for (let i = 0; i < 100; i++) scan("many");
+  scan("one");
+  runFor(1000);
+  assert.ok(Math.abs(workedMs.get("many")! - workedMs.get("one")!) <= 2, String([...workedMs]));
+});
+
+test("a newcomer gets half of the time beside fifty connections that have been scanning", () => {
+  const { scan, runFor, workedMs } = fixture();
+  for (let i = 0; i < 50; i++) scan(`noisy${i}`);
+  runFor(5000);
+  scan("quiet");
+  runFor(20);
+  assert.equal(workedMs.get("quiet"), 10);
+});
+
+test("sustained scans get a quarter of the time while writes arrive, and all of it otherwise", () => {
+  const { world, scan, runFor, workedMs } = fixture();
+  scan("noisy");
+  world.isWriting = true;
+  runFor(400);
+  assert.equal(workedMs.get("noisy"), 400, "the burst is not throttled");
+  runFor(1000);
+  runFor(1000);
+  assert.ok(Math.abs(workedMs.get("noisy")! - 250) < 5, String([...workedMs]));
+  world.isWriting = false;
+  runFor(100);
+  runFor(1000);
+  assert.equal(workedMs.get("noisy"), 1000);
+});
+
+test("a connection that overfills its queue is rejected, and others are not", () => {
+  const { scheduler, work } = fixture();
+  assert.throws(() => {
+    for (let i = 0; i < 20_000; i++) scheduler.runShort("noisy", () => work("noisy"));
+  }, /too many requests/);
+  scheduler.runShort("quiet", () => {});
+});

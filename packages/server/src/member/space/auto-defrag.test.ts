@@ -1,0 +1,95 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { silentLogger } from "../../ports/index.ts";
+import { RecordedMetrics } from "../../testing/index.ts";
+import { AutoDefrag } from "./auto-defrag.ts";
+import type { PeerSpace } from "./space-report.ts";
+
+const mebibyte = 1024 * 1024;
+
+/** Members whose files are 100 MiB with 10 MiB in use, and whose runs take three seconds. `others` are further peers. */
+function fixture(count: number, others: PeerSpace["report"][] = []) {
+  const world = { nowMs: 0, freeDiskBytes: 1024 * mebibyte, isRead: false, fails: false, mostRunning: 0, runs: 0 };
+  const running: { endMs: number; end(): void }[] = [];
+  const sizes = Array.from({ length: count }, () => ({ sizeBytes: 100 * mebibyte, sizeInUseBytes: 10 * mebibyte }));
+  const reportsFor = (rank: number) =>
+    members.filter((_, i) => i !== rank).map(({ isClaimed }) => ({ isDefragmenting: isClaimed, hasRoom: true }));
+  const members: AutoDefrag[] = sizes.map(
+    (size, rank) =>
+      new AutoDefrag({
+        clock: { nowMs: () => world.nowMs },
+        log: silentLogger,
+        metrics: new RecordedMetrics(),
+        quotaBytes: undefined,
+        sizes: () => ({ ...size }),
+        isRead: () => world.isRead,
+        freeDiskBytes: async () => world.freeDiskBytes,
+        askPeers: async () => [...reportsFor(rank), ...others].map((report) => ({ id: "1", report })),
+        rank: () => rank,
+        isStopped: () => false,
+        defragment: async () => {
+          world.runs++;
+          if (world.fails) throw new Error("EIO");
+          await new Promise<void>((end) => running.push({ endMs: world.nowMs + 3000, end }));
+          size.sizeBytes = size.sizeInUseBytes;
+        },
+      }),
+  );
+  const pass = async (seconds: number) => {
+    for (let i = 0; i < seconds; i++, world.nowMs += 1000) {
+      for (const member of members) void member.check();
+      for (let hop = 0; hop < 20; hop++) await undefined;
+      world.mostRunning = Math.max(world.mostRunning, running.length);
+      if (running[0] !== undefined && running[0].endMs <= world.nowMs) running.shift()!.end();
+    }
+  };
+  return { world, sizes, members, pass };
+}
+
+test("members that become due in the same instant all defragment, one at a time, beside a Go member", async () => {
+  const { world, pass } = fixture(5, ["unsupported"]);
+  await pass(90);
+  assert.deepEqual([world.runs, world.mostRunning], [5, 1]);
+});
+
+test("a file that is mostly in use, or only briefly is not, is left alone", async () => {
+  const { world, sizes, pass } = fixture(1);
+  await pass(3);
+  sizes[0]!.sizeInUseBytes = 70 * mebibyte;
+  await pass(60);
+  assert.equal(world.runs, 0);
+});
+
+test("a snapshot in progress and a nearly full disk postpone the run until they are over", async () => {
+  const { world, members, pass } = fixture(1);
+  Object.assign(world, { isRead: true, freeDiskBytes: 20 * mebibyte });
+  await pass(20);
+  assert.equal(members[0]!.obstacle, "snapshot");
+  world.isRead = false;
+  await pass(20);
+  assert.deepEqual([members[0]!.obstacle, world.runs], ["disk", 0]);
+  world.freeDiskBytes = 100 * mebibyte;
+  await pass(2);
+  assert.equal(world.runs, 1);
+});
+
+test("an unreachable member postpones the run for ten minutes, and a missing majority for good", async () => {
+  const [degraded, cutOff] = [fixture(1, ["unreachable", "unsupported"]), fixture(1, ["unreachable", "unreachable"])];
+  await degraded.pass(590);
+  assert.equal(degraded.world.runs, 0);
+  await Promise.all([degraded.pass(30), cutOff.pass(700)]);
+  assert.deepEqual([degraded.world.runs, cutOff.world.runs], [1, 0]);
+});
+
+test("runs are spaced by fifty times their duration, and a failed one is retried after a minute", async () => {
+  const { world, sizes, pass } = fixture(1);
+  await pass(12);
+  sizes[0]!.sizeBytes = 100 * mebibyte;
+  await pass(130);
+  assert.equal(world.runs, 1);
+  world.fails = true;
+  await pass(100);
+  assert.equal(world.runs, 2);
+  await pass(30);
+  assert.equal(world.runs, 3);
+});

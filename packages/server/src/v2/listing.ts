@@ -1,0 +1,93 @@
+/** Large directory listings: recognizing one before it is read, and writing one as JSON in slices. */
+import { sortInSlices } from "../mvcc/index.ts";
+import type { V2Event } from "./event.ts";
+import { formatNode, type NodeForm } from "./event-json.ts";
+import type { NodeView, TreeNode } from "./node.ts";
+import { compareKeys } from "./paths.ts";
+
+/** The size of a listing that takes well under a millisecond to write, in characters. */
+const sliceChars = 64 * 1024;
+/** The characters of a node's JSON beside its key and value. */
+const nodeChars = 60;
+const sortWork = { keysMax: 1024 };
+
+/** Returns whether a read of this node would return more than one slice. It looks at no more than that. */
+export function isLargeDirectory(node: TreeNode, recursive: boolean): boolean {
+  if (node.children === undefined) return false;
+  let chars = 0;
+  const waiting = [node.children];
+  for (const children of waiting) {
+    for (const child of children.values()) {
+      chars += nodeChars + child.path.length + child.value.length;
+      if (chars > sliceChars) return true;
+      if (recursive && child.children !== undefined) waiting.push(child.children);
+    }
+  }
+  return false;
+}
+
+/** Returns about how many bytes a view takes as JSON; undefined if it is small enough to write at once. */
+export function largeViewBytes(view: NodeView): number | undefined {
+  if (view.nodes === undefined) return undefined;
+  let chars = 0;
+  const waiting = [view.nodes];
+  for (const nodes of waiting) {
+    for (const node of nodes) {
+      chars += nodeChars + node.key.length + (node.value?.length ?? 0);
+      if (node.nodes !== undefined) waiting.push(node.nodes);
+    }
+  }
+  return chars > sliceChars ? chars : undefined;
+}
+
+/** A directory whose children are being written. */
+interface OpenDirectory {
+  readonly children: Iterator<NodeView>;
+  readonly closing: string;
+  separator: string;
+}
+
+/**
+ * Yields the line that `formatEvent` gives for a read, one slice per step; a step may yield nothing. With `sorted`, it sorts each
+ * directory on the way. No tree is too deep for it.
+ */
+export function* listingPieces(
+  event: V2Event,
+  { form, sorted }: { readonly form: NodeForm; readonly sorted: boolean },
+): Generator<Uint8Array | undefined, void, undefined> {
+  const encoder = new TextEncoder();
+  const open: OpenDirectory[] = [{ children: [event.node].values(), closing: "}\n", separator: "" }];
+  let text = `{"action":"${event.action}","node":`;
+  for (let directory = open.at(-1); directory !== undefined; directory = open.at(-1)) {
+    const next = directory.children.next();
+    if (next.done === true) {
+      text += open.pop()!.closing;
+      continue;
+    }
+    const view = next.value;
+    text += directory.separator;
+    directory.separator = ",";
+    if (view.nodes === undefined || view.nodes.length === 0) text += formatNode(view, form);
+    else {
+      const [opening, closing] = bracketsOf(view, form);
+      const nodes = sorted ? yield* sortInSlices([...view.nodes], byKey, sortWork) : view.nodes;
+      text += opening;
+      open.push({ children: nodes.values(), closing, separator: "" });
+    }
+    if (text.length < sliceChars / 2) continue;
+    yield encoder.encode(text);
+    text = "";
+  }
+  yield encoder.encode(text);
+}
+
+function byKey(left: NodeView, right: NodeView): number {
+  return compareKeys(left.key, right.key);
+}
+
+/** Returns the JSON of a directory before and after its children. Only the two indexes follow `nodes`. */
+function bracketsOf(view: NodeView, form: NodeForm): [opening: string, closing: string] {
+  const before = formatNode({ ...view, nodes: undefined, modifiedIndex: 0, createdIndex: 0 }, form).slice(0, -1);
+  const after = formatNode({ ...view, nodes: undefined }, form).slice(before.length);
+  return [`${before},"nodes":[`, `]${after}`];
+}

@@ -1,0 +1,77 @@
+/**
+ * Keeps one connection from holding the thread. Node reads up to 2 MiB from a socket before it looks at the next, which can be tens
+ * of thousands of requests. This wrapper pauses a connection for the rest of the event loop turn once its input has taken
+ * `turnMs`. Only large chunks are timed: a small one means that the socket had no more.
+ */
+import type { ByteListener, ByteStream, PeerInfo, WireClock } from "../http2/index.ts";
+
+const turnMs = 2;
+const timedChunkBytes = 8 * 1024;
+
+/** A byte stream whose input yields to other connections. */
+export class FairReader implements ByteStream {
+  readonly #stream: ByteStream;
+  readonly #clock: WireClock;
+  #spentMs = 0;
+  #isYielding = false;
+  #isPaused = false;
+
+  constructor(stream: ByteStream, clock: WireClock) {
+    this.#stream = stream;
+    this.#clock = clock;
+  }
+
+  get peer(): PeerInfo {
+    return this.#stream.peer;
+  }
+
+  /** An unknown number counts as nonzero, so that written arrays are not reused. */
+  get bufferedBytes(): number {
+    return this.#stream.bufferedBytes ?? 1;
+  }
+
+  write(bytes: Uint8Array): boolean {
+    return this.#stream.write(bytes);
+  }
+
+  end(): void {
+    this.#stream.end();
+  }
+
+  destroy(reason?: Error): void {
+    this.#stream.destroy(reason);
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+    this.#stream.pause();
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    if (!this.#isYielding) this.#stream.resume();
+  }
+
+  attach(listener: ByteListener): void {
+    this.#stream.attach({
+      onBytes: (chunk) => (chunk.length < timedChunkBytes ? listener.onBytes(chunk) : this.#timed(listener, chunk)),
+      onDrain: () => listener.onDrain(),
+      onEnd: () => listener.onEnd(),
+      onClose: (error) => listener.onClose(error),
+    });
+  }
+
+  #timed(listener: ByteListener, chunk: Uint8Array): void {
+    const startedMs = this.#clock.nowMs();
+    listener.onBytes(chunk);
+    this.#spentMs += this.#clock.nowMs() - startedMs;
+    if (this.#spentMs < turnMs || this.#isYielding) return;
+    this.#isYielding = true;
+    this.#stream.pause();
+    this.#clock.endOfTurn(() => {
+      this.#spentMs = 0;
+      this.#isYielding = false;
+      if (!this.#isPaused) this.#stream.resume();
+    });
+  }
+}
