@@ -86,4 +86,6 @@ for (let i = 0; i < plan.watchConnections; i++) {
   for (let n = 0; n < plan.watchesPerConnection; n++) call(session, services.Watch.Watch.path, watch).pause();
 }
 process.on("message", () => process.send!(report, () => process.exit(0)));
+// By then the requests are on their way, so the parent can lower this process's priority and start measuring.
+setTimeout(() => process.send!("started"), 500);
 process.on("disconnect", () => process.exit(0));

@@ -35,6 +35,13 @@ export interface NoisyRun extends Omit<NeighbourPlan, "endpoints"> {
 export async function runNoisy(run: NoisyRun): Promise<boolean> {
   const caps: MemoryCap[] = [];
   const members: ServerProcess[] = [];
+  const cleanUp = async () => {
+    await Promise.all(members.map((member) => member.kill().then(() => member.stop())));
+    for (const cap of caps.splice(0)) cap.remove();
+  };
+  // Cgroups and data directories would outlive an interrupted run.
+  const onSignal = () => void cleanUp().finally(() => process.exit(1));
+  process.on("SIGINT", onSignal).on("SIGTERM", onSignal);
   try {
     const ports = await freePorts(6);
     const initial = [0, 1, 2].map((i) => `m${i}=http://127.0.0.1:${ports[2 * i + 1]}`).join(",");
@@ -47,8 +54,8 @@ export async function runNoisy(run: NoisyRun): Promise<boolean> {
     await Promise.all(members.map((member) => member.waitUntilHealthy(60_000)));
     return await measure(members, run);
   } finally {
-    await Promise.all(members.map((member) => member.kill().then(() => member.stop())));
-    for (const cap of caps) cap.remove();
+    await cleanUp();
+    process.off("SIGINT", onSignal).off("SIGTERM", onSignal);
   }
 }
 
@@ -68,6 +75,7 @@ async function measure(members: readonly ServerProcess[], run: NoisyRun): Promis
   const alone = await putFor(client, run.seconds / 2);
   const plan: NeighbourPlan = { ...run, endpoints: members.map(({ endpoint }) => endpoint) };
   const neighbours = fork(new URL("neighbours.js", import.meta.url), [JSON.stringify(plan)]);
+  await once(neighbours, "message");
   setPriority(neighbours.pid!, 19);
   const noisy = await putFor(client, run.seconds);
   neighbours.send("report");
@@ -82,6 +90,8 @@ async function measure(members: readonly ServerProcess[], run: NoisyRun): Promis
   console.log(`  peak memory of a member: ${mebibytes(peak.rssBytes)} resident, ${mebibytes(peak.ownBytes)} anonymous`);
   console.log(`  neighbours: ${report.lists} lists completed, ${mebibytes(report.bytes)} received`);
   for (const [error, count] of Object.entries(report.errors)) console.log(`    ${count} × ${error}`);
+  if (report.bytes === 0)
+    console.log("  no list got as far as sending data: raise --seconds, or use a quieter machine");
   const fits = peak.rssBytes <= (run.capBytes ?? Number.POSITIVE_INFINITY);
   return ratio <= 3 && noisy.failures === 0 && elections === 0 && lost === 0 && killed === 0 && fits;
 }

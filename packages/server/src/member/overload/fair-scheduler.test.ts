@@ -71,8 +71,8 @@ test("sustained scans get a quarter of the time while writes arrive, and all of 
   const { world, scan, runFor, workedMs } = fixture();
   scan("noisy");
   world.isWriting = true;
-  runFor(400);
-  assert.equal(workedMs.get("noisy"), 400, "the burst is not throttled");
+  runFor(80);
+  assert.equal(workedMs.get("noisy"), 80, "the burst is not throttled");
   runFor(1000);
   runFor(1000);
   assert.ok(Math.abs(workedMs.get("noisy")! - 250) < 5, String([...workedMs]));

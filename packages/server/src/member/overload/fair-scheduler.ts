@@ -17,7 +17,7 @@ import { ConnectionQueue, RecentUse } from "./connection-queue.ts";
 
 const turnMs = 1;
 const scanShare = 0.25;
-const burstMs = 500;
+const burstMs = 100;
 /** Long reads stay throttled for this long after the last write. */
 const writeMemoryMs = 50;
 const queuedMax = 100_000;

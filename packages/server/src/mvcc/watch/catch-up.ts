@@ -22,6 +22,8 @@ const runEvents = 4096;
 const eventBytes = 256;
 /** Bytes that a stream may be sent in one round. */
 const quantumBytes = 256 * 1024;
+/** Bytes that one slice may be sent as, over all streams. The streams beyond that read it again in their own turn. */
+const fanOutBytes = 1024 * 1024;
 
 /** Collaborators of the catch-up: history and clock, and the hub it belongs to. */
 export interface CatchUpParts {
@@ -101,14 +103,15 @@ export class CatchUp {
         this.remove(watcher);
         stream.endCompacted(watcher);
         stream.answerProgress();
-      } else cost = this.#deliver(watcher.position, history.history(watcher.position, revision(), sliceEvents));
+      } else cost = this.#deliver(watcher, history.history(watcher.position, revision(), sliceEvents));
     }
     if (stream.lagging.size > 0 && stream.ready) this.#turns.add(stream!);
     return cost;
   }
 
   /** Sends a slice of history to every watcher that it brings forward without a gap; returns the cost in events. */
-  #deliver(from: number, batches: readonly RevisionEvents[]): number {
+  #deliver(first: Watcher, batches: readonly RevisionEvents[]): number {
+    const from = first.position;
     const { history, revision, synced } = this.#parts;
     const through = batches.at(-1)?.revision ?? revision();
     const cohort: Watcher[] = [];
@@ -128,20 +131,24 @@ export class CatchUp {
         cost += 1 + Math.floor((shared?.sizeBytes ?? event.kvRaw.length) / eventBytes);
       }
     }
-    for (const stream of new Set(cohort.map((watcher) => watcher.stream))) {
+    let sentBytes = 0;
+    for (const stream of new Set([first.stream, ...cohort.map((watcher) => watcher.stream)])) {
+      if (sentBytes >= fanOutBytes) break;
       stream.takeSentBytes();
       stream.drain();
-      stream.deficitBytes -= stream.takeSentBytes();
+      const bytes = stream.takeSentBytes();
+      stream.deficitBytes -= bytes;
+      sentBytes += bytes;
     }
     for (const watcher of cohort) {
       if (watcher.state !== watcherStates.lagging) continue;
-      // It got as far as the slice, or to the first event that the sink had no room for.
+      // It got as far as the slice, or to the first event that was not sent.
       watcher.position = watcher.stream.dropPending(watcher) ?? through + 1;
       if (watcher.position <= revision()) continue;
       this.remove(watcher);
       synced(watcher);
     }
     for (const watcher of cohort) watcher.stream.answerProgress();
-    return cost;
+    return Math.max(cost, sentBytes / eventBytes);
   }
 }
