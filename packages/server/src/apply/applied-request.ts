@@ -9,6 +9,7 @@ import type {
   LeaseRevokeResponse,
   raw,
 } from "@etcd-ts/proto";
+import type { AppliedTxn } from "../mvcc/index.ts";
 import type { V2Result } from "../v2/index.ts";
 import type { AuthResponses } from "./auth-machine.ts";
 
@@ -16,7 +17,7 @@ import type { AuthResponses } from "./auth-machine.ts";
 export interface AppliedResponses extends AuthResponses {
   put: raw.PutResponseRaw;
   deleteRange: raw.DeleteRangeResponseRaw;
-  txn: raw.TxnResponseRaw;
+  txn: AppliedTxn;
   compaction: CompactionApplied;
   leaseGrant: LeaseGrantResponse;
   leaseRevoke: LeaseRevokeResponse;

@@ -170,7 +170,7 @@ export class StateMachine {
   #createKeyAppliers(): Pick<Appliers, KeyField> {
     const { store, lessor, auth, quotas, watchHub } = this.#parts;
     const { authoriser } = auth;
-    const leases = { leases: lessor };
+    const leases = { leases: lessor, defersRanges: true };
     const checkOperations = (operations: readonly RequestOp[]) =>
       reject(quotas.prefixes.refusalOfOperations(operations));
     const withQuotas = { ...leases, checkOperations };

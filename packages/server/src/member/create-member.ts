@@ -123,7 +123,7 @@ function createOuter(member: Member, inner: InnerParts, replication: Replication
     replica: new Replica({ ...inner, admission: member.admission, onWritableChanged }),
     spaceAlarm: new SpaceAlarm(member),
     backup: createBackup(member, inner),
-    space: new SpaceKeeper(member, { ...inner, prefixSizes: async () => [] }),
+    space: new SpaceKeeper(member, inner),
     autoCompactor: new AutoCompactor(compacting, options.autoCompaction),
     corruptionMonitor: new CorruptionMonitor({
       clock,

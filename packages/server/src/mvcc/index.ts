@@ -3,6 +3,7 @@ export { intervalOf, type KeyInterval } from "./key-interval.ts";
 export type { HashKv } from "./maintenance/hash-kv.ts";
 export type { RangeCursor, SliceBudget } from "./range/range-cursor.ts";
 export { wholeRange } from "./range/range-cursor.ts";
+export { sortInSlices } from "./range/sort-in-slices.ts";
 export {
   appliedPairs,
   readAppliedIndex,
@@ -20,6 +21,7 @@ export { type CheckOptions, checkDeleteRange, checkPut, checkRange } from "./req
 export { checkTxn } from "./request/check-txn.ts";
 export { IntervalSet } from "./request/interval-set.ts";
 export { rangeResponse } from "./request/range-response.ts";
+export { type AppliedTxn, type DeferredRange, deferReads, type TxnParts } from "./request/txn-parts.ts";
 export { TxnReading } from "./request/txn-reading.ts";
 export { MvccStore, type RangeResult, type StoreOptions, type StoreParts } from "./store.ts";
 export { type EventType, eventTypes, type RevisionEvents, type StoredEvent } from "./stored-event.ts";

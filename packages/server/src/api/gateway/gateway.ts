@@ -13,6 +13,7 @@ import { type GatewayDialect, gatewayOf37 } from "./gateway-dialect.ts";
 import { JsonFieldError } from "./json-reader.ts";
 import { JsonSyntaxError } from "./json-values.ts";
 import { type BytesForm, jsonPieces } from "./json-writer.ts";
+import { unaryBody } from "./unary-body.ts";
 
 type Method = MethodInfo<unknown, unknown>;
 
@@ -77,8 +78,8 @@ async function answer(method: Method, { calls, dialect, request, caller }: Asked
   const form: BytesForm = new URLSearchParams(request.query).get("encoding") === "utf8" ? "utf8" : "base64";
   const requests = requestsOf(method, dialect.readRequests(method, decoder.decode(request.body), form));
   if (method.kind === "unary") {
-    const response = await calls.call(method, requests[0], caller);
-    return { status: 200, headers: jsonHeaders, body: wholeOrPieces(jsonPieces(method.response, response, form)) };
+    const body = await unaryBody(method, { calls, caller, request: requests[0], form });
+    return { status: 200, headers: jsonHeaders, body };
   }
   const stream = calls.open(method, caller);
   for (const one of requests) stream.send(one);
@@ -102,19 +103,6 @@ function requestsOf(method: Method, values: Iterable<unknown>): unknown[] {
     if (requests.length === 0) throw error;
   }
   return requests.length > 0 || method.kind === "bidi" ? requests : [method.request.create()];
-}
-
-/** Short answers go out at once with their length, long ones as they are written. */
-function wholeOrPieces(pieces: Generator<Uint8Array, void, undefined>): HttpResponse["body"] {
-  const first = pieces.next();
-  const second = pieces.next();
-  if (first.done === true) return "";
-  if (second.done === true) return first.value;
-  return (async function* () {
-    yield first.value;
-    yield second.value;
-    yield* pieces;
-  })();
 }
 
 async function* lines(

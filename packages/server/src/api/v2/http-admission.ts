@@ -46,7 +46,8 @@ export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): 
       // The first request with a password is identified only now that the password has been verified.
       if (request.client.user === "") request.client = { ...client, user: userOf(http) };
       const { body } = response;
-      const responseBytes = typeof body === "string" || body instanceof Uint8Array ? body.length : 0;
+      const responseBytes =
+        typeof body === "string" || body instanceof Uint8Array ? body.length : (response.estimatedBytes ?? 0);
       const { code, message } = refusal ?? { code: grpcCodes.ok, message: "" };
       const recorded = admission.finish(request, { code, message, responseBytes, http: response });
       if (kind === "watch") return countedAsWatch(response, { request, http, ...parts });

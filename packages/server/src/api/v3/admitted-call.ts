@@ -128,6 +128,16 @@ export class AdmittedUnary extends AdmittedCall<UnaryCall> implements UnaryCall 
     );
   }
 
+  /**
+   * Reports a write as successful ahead of a long response, which the client may cut short. Calls `proceed` once the write may be
+   * acknowledged, with the status to fail the call with if it may not.
+   */
+  reportWrite(summary: Uint8Array, proceed: (refusal?: GrpcStatus) => void): void {
+    const recorded = this.#succeed(summary.length, summary);
+    if (recorded === undefined) proceed();
+    else void recorded.then((refusal) => proceed(refusal && statusOfRefusal(refusal)));
+  }
+
   replyWith(sizeBytes: number, encode: EncodeMessage): void {
     void this.#succeed(sizeBytes, undefined);
     this.call.replyWith(sizeBytes, encode);

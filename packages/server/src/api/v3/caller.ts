@@ -1,5 +1,5 @@
 /** The client on whose behalf an in-process call is made. */
-import type { Metadata, PeerInfo, WireObserver } from "@etcd-ts/wire";
+import type { Metadata, PeerInfo, ReplyPieces, WireObserver } from "@etcd-ts/wire";
 import type { ClientSignal, Clock } from "../../ports/index.ts";
 
 /** A gRPC server's metrics observer and a clock, for calls that bypass that server. */
@@ -18,6 +18,9 @@ export interface CallPeer extends PeerInfo {
   readonly outerMethod?: string;
 }
 
+/** Takes the pieces of a large response, with backpressure. */
+export type PieceReceiver = Pick<ReplyPieces, "write" | "onWritable">;
+
 /** The identity and cancellation signal of an in-process call. */
 export interface Caller {
   readonly metadata: Metadata;
@@ -26,4 +29,6 @@ export interface Caller {
   readonly signal: ClientSignal;
   /** Records metrics for the calls; absent if they are part of an outer call that is already counted. */
   readonly observed?: CallObserver | undefined;
+  /** If set, takes a response that the handler writes in pieces, and the call itself resolves with an empty response. */
+  readonly receivePieces?: ((sizeBytes: number) => PieceReceiver) | undefined;
 }

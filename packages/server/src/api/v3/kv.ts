@@ -22,6 +22,7 @@ import { registerRangeStream } from "./range-stream.ts";
 import { type ReadTxnParts, readTxn } from "./read-txn.ts";
 import { serveUnary, type V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
+import { respondToWriteTxn } from "./write-txn-response.ts";
 
 /** Registers the calls of the KV service. */
 export function registerKv(router: V3Router, { member, reads }: { member: V3Member; reads: LongReads }): void {
@@ -75,8 +76,7 @@ function txn({ router, member, reads, call }: ReadTxnParts, checks: CheckOptions
   if (!member.admits(txnCostBytes(request))) throw etcdError("noSpace");
   const done: RequestDone<"txn"> = (error, response) => {
     if (response === undefined) return failCall(router, call, error);
-    response.header = member.header(response.header?.revision ?? 0);
-    call.reply(raw.TxnResponseRaw.encode(response));
+    respondToWriteTxn({ router, member, reads, call }, response);
   };
   member.propose("txn", call.message, done, router.callers.of(call));
 }

@@ -1,4 +1,4 @@
-/** An in-process unary call. The handler's response is assembled in memory and delivered in one piece. */
+/** An in-process unary call. The handler's response is delivered in one piece, unless the caller takes pieces. */
 import type { EncodeMessage, GrpcStatus, Metadata, PeerInfo, ReplyPieces, UnaryCall } from "@etcd-ts/wire";
 import { assert } from "../../lib/assert.ts";
 import type { Caller } from "./caller.ts";
@@ -54,18 +54,20 @@ export class LocalUnaryCall implements UnaryCall {
   }
 
   replyInPieces(sizeBytes: number): ReplyPieces {
-    const message = new Uint8Array(this.#done === undefined ? 0 : sizeBytes);
+    const receiver = this.#done === undefined ? undefined : this.#caller.receivePieces?.(sizeBytes);
+    const message = new Uint8Array(this.#done === undefined || receiver !== undefined ? 0 : sizeBytes);
     let written = 0;
     return {
       write: (bytes) => {
         if (this.#done === undefined) return true;
         assert(written + bytes.length <= sizeBytes, "more was written than announced");
-        message.set(bytes, written);
+        if (receiver === undefined) message.set(bytes, written);
+        const hasRoom = receiver?.write(bytes) ?? true;
         written += bytes.length;
         if (written === sizeBytes) this.#finish(message);
-        return true;
+        return hasRoom || written === sizeBytes;
       },
-      onWritable: () => {},
+      onWritable: (run) => receiver?.onWritable(run),
       abort: () => this.#finish({ code: 13, message: "the response could not be completed" }),
     };
   }

@@ -15,9 +15,15 @@ import { watchAllowanceOf } from "./watch-allowance.ts";
 /** Registers the call of the Watch service. */
 export function registerWatch(router: V3Router, member: V3Member): void {
   serveStream(router, services.Watch.Watch, (call) => {
+    const { memory } = member.overload;
+    // One event can fill the queues of thousands of streams before any timer runs.
+    const queued = (bytes: Uint8Array) => {
+      memory.allocated(bytes.length);
+      return false;
+    };
     const stream = member.watchHub.openStream({
-      send: (response) => call.send(response),
-      sendFramed: (frames, count) => call.sendFramed(frames, count),
+      send: (response) => call.send(response) || queued(response),
+      sendFramed: (frames, count) => call.sendFramed(frames, count) || queued(frames),
     });
     const api = (call.peer as CallPeer).gateway === undefined ? "grpc" : "json";
     const client = () => router.callers.clientOf(call);
@@ -31,7 +37,9 @@ export function registerWatch(router: V3Router, member: V3Member): void {
     return {
       onRequest(request) {
         if (request.createRequest !== undefined) {
-          const refusal = refusalOf(router, call, request.createRequest) ?? allowance.refusal();
+          const refusal =
+            refusalOf(router, call, request.createRequest) ??
+            (memory.admits("watch", "large") ? allowance.refusal() : formatStatus(etcdError("memoryLimit")));
           member.admission.watchCreated({ api, client, keys: request.createRequest, denial: refusal });
           if (refusal === undefined) stream.create(request.createRequest);
           else stream.refuse(refusal);

@@ -3,30 +3,32 @@
  * (missing leases and keys, compacted and future revisions of reads) is checked along the branches taken before the first
  * write, so that a transaction is done whole or not at all, on every member alike (etcd-io/etcd#18667, #21432).
  */
-import { type RequestOp, ResponseHeader, raw, type TxnRequest } from "@etcd-ts/proto";
+import { type RangeRequest, type RequestOp, ResponseHeader, raw, type TxnRequest } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { type Failure, isFailure } from "../failure.ts";
+import { isSingleKey } from "../key-interval.ts";
 import type { MvccStore } from "../store.ts";
 import type { WriteTxn } from "../write-txn.ts";
 import { type Applied, type ApplyContext, revisionHeader } from "./applied.ts";
 import { writeDeleteRange } from "./apply-delete-range.ts";
 import { refusedPut, writePut } from "./apply-put.ts";
 import { rangeResponse } from "./range-response.ts";
+import { type AppliedTxn, RangeDeferral, type TxnParts } from "./txn-parts.ts";
 import { findOnPath, operationsOn, refusedRange, type TxnPath, takePath } from "./txn-path.ts";
 import { answerBytesMax } from "./txn-reading.ts";
 
+const inlineBytesMax = 256 * 1024;
+
 /** The context of a transaction. */
 export interface TxnContext extends ApplyContext {
+  /** Whether ranges may be left unread in the response: see `txn-parts.ts`. */
+  readonly defersRanges?: boolean;
   /** Called before a valid transaction changes anything, with the operations that it will run, in order. Throws to reject it. */
   readonly checkOperations?: (operations: readonly RequestOp[]) => void;
 }
 
 /** Applies a transaction, or returns why it cannot be done. */
-export function applyTxn(
-  store: MvccStore,
-  request: TxnRequest,
-  ctx: TxnContext,
-): Applied<raw.TxnResponseRaw> | Failure {
+export function applyTxn(store: MvccStore, request: TxnRequest, ctx: TxnContext): Applied<AppliedTxn> | Failure {
   const tally = store.tally();
   const path = takePath(store, request, tally);
   const refused =
@@ -37,18 +39,30 @@ export function applyTxn(
   tally.end();
   if (refused !== undefined) return refused;
   ctx.checkOperations?.(operationsOn(path));
-  const answer = new TxnAnswer(store, ctx.answerBytesMax ?? answerBytesMax);
-  let responses: Uint8Array[] = [];
+  const answer = new TxnAnswer(
+    store,
+    ctx.answerBytesMax ?? answerBytesMax,
+    ctx.defersRanges === true ? path : undefined,
+  );
+  let parts: TxnParts["parts"] = [];
   const changes = store.write(ctx.leases, (txn) => {
-    responses = answer.run(txn, path);
+    parts = answer.run(txn, path);
   });
   const header = revisionHeader(store.currentRevision);
-  return { response: { header, succeeded: path.succeeded, responses }, changes, isTooLarge: answer.isTooLarge };
+  const { succeeded } = path;
+  const response = isEncoded(parts)
+    ? { header, succeeded, responses: parts }
+    : { header, succeeded, responses: [], deferred: { succeeded, parts } };
+  return { response, changes, isTooLarge: answer.isTooLarge };
 }
 
 /** Returns whether a transaction only reads, whichever branch it takes: such a one needs no log entry. */
 export function isReadOnly({ success, failure: otherwise }: TxnRequest): boolean {
   return success.every(isRead) && otherwise.every(isRead);
+}
+
+function isEncoded(parts: TxnParts["parts"]): parts is Uint8Array[] {
+  return parts.every((part) => part instanceof Uint8Array);
 }
 
 function isRead({ requestRange, requestTxn }: RequestOp): boolean {
@@ -63,9 +77,13 @@ function isRead({ requestRange, requestTxn }: RequestOp): boolean {
 class TxnAnswer {
   readonly #store: MvccStore;
   readonly #bytesMax: number;
+  readonly #deferredPath: TxnPath | undefined;
+  #deferral: RangeDeferral | undefined;
   #bytes = 0;
 
-  constructor(store: MvccStore, bytesMax: number) {
+  /** `deferredPath` is the transaction's path if its ranges may be deferred. */
+  constructor(store: MvccStore, bytesMax: number, deferredPath: TxnPath | undefined) {
+    this.#deferredPath = deferredPath;
     this.#store = store;
     this.#bytesMax = bytesMax;
   }
@@ -75,9 +93,9 @@ class TxnAnswer {
   }
 
   /** Does the operations along a path and returns their responses. */
-  run(txn: WriteTxn, path: TxnPath): Uint8Array[] {
+  run(txn: WriteTxn, path: TxnPath): TxnParts["parts"] {
     const store = this.#store;
-    const responses: Uint8Array[] = [];
+    const responses: TxnParts["parts"][number][] = [];
     let depth = 0;
     for (const { requestRange, requestPut, requestDeleteRange, requestTxn } of path.operations) {
       const response = raw.ResponseOpRaw.create();
@@ -85,10 +103,19 @@ class TxnAnswer {
         const nested = path.nested[depth++]!;
         // etcd leaves the header of a nested transaction empty.
         const [header, ran] = [ResponseHeader.create(), this.run(txn, nested)];
+        if (!isEncoded(ran)) {
+          responses.push({ succeeded: nested.succeeded, parts: ran });
+          continue;
+        }
         response.responseTxn = raw.TxnResponseRaw.encode({ header, succeeded: nested.succeeded, responses: ran });
       } else if (requestRange !== undefined) {
         txn.tally.range();
         if (this.isTooLarge) continue;
+        const later = this.#deferred(requestRange);
+        if (later !== undefined) {
+          responses.push({ request: later, headerRevision: txn.revision });
+          continue;
+        }
         const result = store.rangeAt(txn.revision, requestRange);
         assert(!isFailure(result), "a read of a transaction fails after it was checked");
         if (this.#isBeyond(result.kvs)) continue;
@@ -107,6 +134,15 @@ class TxnAnswer {
       responses.push(encoded);
     }
     return responses;
+  }
+
+  /** Returns the request to read after the transaction, or undefined to read now. Single keys are deferred only once they add up. */
+  #deferred(request: RangeRequest): RangeRequest | undefined {
+    if (this.#deferredPath === undefined) return undefined;
+    if (isSingleKey(request.rangeEnd) && this.#bytes < inlineBytesMax) return undefined;
+    // The store's revision advances only when the transaction ends.
+    this.#deferral ??= new RangeDeferral(this.#deferredPath, this.#store.currentRevision);
+    return this.#deferral.equivalentOf(request);
   }
 
   /** Returns whether these make the response too large, and notes it if so. */

@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, raw, TxnRequest } from "@etcd-ts/proto";
+import fc from "fast-check";
+import { applyPut, applyTxn, checkTxn, isFailure, MvccStore } from "../../mvcc/index.ts";
+import { silentLogger } from "../../ports/index.ts";
+import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
+import { TxnStream } from "./txn-stream.ts";
+
+const leases = { exists: () => true, attach() {}, detach() {} };
+const key = fc.integer({ min: 1, max: 8 }).map((byte) => Uint8Array.of(byte));
+const put = key.map((one) => RequestOp.create({ requestPut: PutRequest.create({ key: one, value: one }) }));
+const remove = key.map((one) => RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key: one }) }));
+const range = fc
+  .record({ key, rangeEnd: key, limit: fc.nat(3), revision: fc.constantFrom(0, 0, 3), keysOnly: fc.boolean() })
+  .chain((fields) => fc.constantFrom(fields, { ...fields, sortOrder: 2 as const, sortTarget: 3 as const }))
+  .map((fields) => RequestOp.create({ requestRange: RangeRequest.create(fields) }));
+const operations = fc.array(fc.oneof(put, remove, range, range), { maxLength: 5 });
+const nested = operations.map((success) => RequestOp.create({ requestTxn: TxnRequest.create({ success }) }));
+const request = fc.tuple(operations, nested, operations).map((all) => TxnRequest.create({ success: all.flat() }));
+
+function filledStore(): MvccStore {
+  const backend = new MemoryBackend({ disk: new MemoryDisk() });
+  const store = MvccStore.open({ backend, clock: new FakeClock(), log: silentLogger, metrics: new RecordedMetrics() });
+  for (const byte of [2, 3, 5, 6]) applyPut(store, PutRequest.create({ key: Uint8Array.of(byte) }), { leases });
+  return store;
+}
+
+test("a response whose ranges are read after later writes equals the one built during the transaction", () => {
+  let deferredCount = 0;
+  const property = fc.property(request, (txn) => {
+    fc.pre(checkTxn(txn, { maxTxnOps: 128, lenientFromKey: true, lenientSort: false }) === undefined);
+    const store = filledStore();
+    const [expected, applied] = [
+      applyTxn(filledStore(), txn, { leases }),
+      applyTxn(store, txn, { leases, defersRanges: true }),
+    ];
+    assert.ok(!isFailure(expected) && !isFailure(applied));
+    const { deferred, header } = applied.response;
+    if (deferred === undefined) return assert.deepEqual(applied.response, expected.response);
+    deferredCount++;
+    const stream = new TxnStream(store, deferred, header!);
+    for (const byte of [1, 3, 4, 6]) applyPut(store, PutRequest.create({ key: Uint8Array.of(byte) }), { leases });
+    while (!stream.measure());
+    assert.deepEqual([...stream.encode()], [...raw.TxnResponseRaw.encode(expected.response)]);
+  });
+  fc.assert(property, { numRuns: 200 });
+  assert.ok(deferredCount > 80, String(deferredCount));
+});

@@ -1,0 +1,40 @@
+/**
+ * Responds to a transaction that went through the log. Its writes have taken effect, so its deferred ranges are never rejected for
+ * lack of memory or of room in a queue: the client would take that for a failed write.
+ */
+import { raw } from "@etcd-ts/proto";
+import type { GrpcStatus } from "@etcd-ts/wire";
+import type { AppliedTxn } from "../../mvcc/index.ts";
+import { AdmittedUnary } from "./admitted-call.ts";
+import { failCall } from "./fail-call.ts";
+import type { LongRead } from "./long-reads.ts";
+import type { ReadTxnParts } from "./read-txn.ts";
+import { TxnStream } from "./txn-stream.ts";
+
+/** Sends the response. Call it right after the transaction was applied, before the store changes again. */
+export function respondToWriteTxn({ router, member, reads, call }: ReadTxnParts, response: AppliedTxn): void {
+  const header = member.header(response.header?.revision ?? 0);
+  response.header = header;
+  if (response.deferred === undefined || call.cancelled) return call.reply(raw.TxnResponseRaw.encode(response));
+  const stream = new TxnStream(member.store, response.deferred, header);
+  function* send(): LongRead {
+    try {
+      if (stream.measure()) return call.reply(stream.encode());
+      let refusal: GrpcStatus | undefined;
+      if (call instanceof AdmittedUnary) {
+        const onWritable = (resume: () => void) =>
+          call.reportWrite(raw.TxnResponseRaw.encode(response), (status) => {
+            refusal = status;
+            resume();
+          });
+        yield { onWritable };
+      }
+      if (refusal !== undefined) return call.fail(refusal);
+      yield reads.afterWrites;
+      yield* stream.send(call);
+    } finally {
+      stream.close();
+    }
+  }
+  call.onCancel(reads.run(send(), (error) => failCall(router, call, error), call));
+}
