@@ -13,6 +13,7 @@ import {
   PinoLogger,
   PromMetrics,
   parseYaml,
+  releaseMemoryWhenIdle,
   type ServiceState,
   tellServiceManager,
   watchDescriptors,
@@ -108,6 +109,7 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
   }
   tell("READY=1");
   watchDescriptors({ clock, log });
+  if (ports.memory !== undefined) releaseMemoryWhenIdle({ clock, memory: ports.memory });
   clock.setTimer(settledMs, () => {
     metrics.observeProcess();
     // `bin/launch.cjs` tunes V8 for a long-running process on this event.

@@ -25,6 +25,7 @@ export { defaultHost } from "./net/default-host.ts";
 export { NodeDns } from "./net/node-dns.ts";
 export { TcpGateway, type TcpGatewayOptions } from "./net/tcp-gateway.ts";
 export { watchDescriptors } from "./os/descriptor-watch.ts";
+export { releaseMemoryWhenIdle } from "./os/idle-release.ts";
 export { NodeClock } from "./os/node-clock.ts";
 export { NodeDisk } from "./os/node-disk.ts";
 export { openProcessMemory } from "./os/node-memory.ts";
