@@ -1,0 +1,36 @@
+/** Restores to a PostgreSQL journal by way of a temporary data directory, so that every kind of restore can end in a journal. */
+import { LmdbBackend, NodeDisk, NodeRandom, openSha256, PostgresJournal } from "../../adapters/index.ts";
+import { JournalUnavailableError } from "../../journal/index.ts";
+import { checkRestorable, memberPaths, restoreJournal } from "../../member/index.ts";
+import { silentLogger } from "../../ports/index.ts";
+
+/** The journal to restore to, and the restore that provides its data. */
+export interface JournalRestore {
+  readonly url: string;
+  /** The directory in which the temporary one is created. It needs room for the store. */
+  readonly scratchDir: string;
+  /** Restores to this data directory, which does not exist yet. */
+  restore(dataDir: string): Promise<void>;
+}
+
+/** Creates a journal from a restore, and returns its location without the password. Rejects if the database already holds one. */
+export async function restoreToJournal({ url, scratchDir, restore }: JournalRestore): Promise<string> {
+  const database = new PostgresJournal(url, { log: silentLogger });
+  const random = new NodeRandom();
+  const dataDir = `${scratchDir}/etcd-restore-${random.uint64().toString(16)}`;
+  try {
+    await checkRestorable(database);
+    await restore(dataDir);
+    const backend = LmdbBackend.open(memberPaths({ dataDir, walDir: undefined }).store);
+    await restoreJournal({ database, openDigest: openSha256, random }, backend).finally(() => backend.close());
+    return database.location;
+  } catch (error) {
+    if (!(error instanceof JournalUnavailableError)) throw error;
+    throw new Error(
+      `cannot write to the journal at ${database.location}: ${error.message}. Check --journal-url, then restore again`,
+    );
+  } finally {
+    await database.close();
+    await new NodeDisk().remove(dataDir);
+  }
+}
