@@ -11,6 +11,7 @@ export {
   verifyTimeline,
 } from "./backup/index.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
+export { checkRestorable, restoreJournal } from "./journal/restore-journal.ts";
 export { startJournalMember } from "./journal/start-journal-member.ts";
 export { Member } from "./member.ts";
 export type { LocalPorts, MemberOptions, MemberPorts } from "./member-options.ts";

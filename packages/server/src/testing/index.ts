@@ -1,8 +1,12 @@
+export { openSha256, PostgresJournal } from "../adapters/index.ts";
 export { MemoryNetwork, type NetworkFaults } from "../adapters/memory/index.ts";
 export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";
 export { extensionKinds } from "../apply/index.ts";
 export { type FlagRow, flagRows } from "../config/index.ts";
 export { objectStoreContract } from "../ports/index.ts";
+export { type JournalDatabase, JournalUnavailableError } from "../journal/index.ts";
+export { type JournalLink, journalDatabaseContract, MemoryJournal } from "../journal/testing/index.ts";
+export { startJournalMember } from "../member/index.ts";
 export { DatagramReceiver } from "./datagram-receiver.ts";
 export type { DiskFault, DiskOperation } from "./disk-operation.ts";
 export { PowerCutError } from "./disk-operation.ts";

@@ -2,3 +2,4 @@
 export { backUpDirectory, defragmentDirectory, type RestoredMember, restoreDirectory } from "./data-directory.ts";
 export { exportDirectory } from "./export-directory.ts";
 export { rebuildDirectory } from "./rebuild-directory.ts";
+export { restoreToJournal } from "./restore-to-journal.ts";
