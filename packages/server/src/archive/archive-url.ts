@@ -13,7 +13,7 @@ export interface S3Location {
   /** The URL without its query. */
   readonly url: string;
   readonly bucket: string;
-  /** Empty, or ends in `/`. */
+  /** The start of every object key. It is empty, or ends in `/`. */
   readonly prefix: string;
   readonly endpoint: string | undefined;
   readonly region: string | undefined;

@@ -24,7 +24,7 @@ export interface ApplySettings {
   readonly maxLearners: number;
 }
 
-/** What a checkpoint records in addition to its name and content. */
+/** The facts that a checkpoint records in addition to its name and content. */
 export interface CheckpointDetails {
   readonly parent: TimelineParent | undefined;
   readonly settings: ApplySettings;

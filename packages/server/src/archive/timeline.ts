@@ -39,7 +39,7 @@ const substitutesMax = 16;
 /** Reads and appends to one timeline. It caches nothing, so every call sees what has been uploaded since. */
 export class Timeline {
   readonly store: ObjectStore;
-  /** `<cluster ID>/<timeline ID>`. */
+  /** The folder of the timeline: `<cluster ID>/<timeline ID>`. */
   readonly path: string;
 
   constructor(store: ObjectStore, path: string) {

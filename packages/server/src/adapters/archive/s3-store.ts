@@ -29,6 +29,8 @@ export class S3Store implements ObjectStore {
   readonly #client: S3Client;
   readonly #running = new Set<AbortController>();
   #isClosed = false;
+  /** False for a server that sorts listings by time and ignores `StartAfter`, as rclone does. Found out at the first long listing. */
+  #listsInOrder: boolean | undefined;
 
   /** Creates a client without contacting the server. `credentials` replace the AWS credential chain. */
   static async open(location: S3Location, credentials?: S3ClientConfig["credentials"]): Promise<S3Store> {
@@ -75,24 +77,24 @@ export class S3Store implements ObjectStore {
     });
   }
 
-  async list(folder: string, { startAfter, limit }: ListOptions): Promise<ObjectInfo[]> {
-    const { prefix } = this.#location;
+  async list(folder: string, { startAfter = "", limit }: ListOptions): Promise<ObjectInfo[]> {
     const found: ObjectInfo[] = [];
-    const request = { MaxKeys: limit, ...(startAfter !== undefined && { StartAfter: prefix + startAfter }) };
-    for await (const { Contents = [] } of this.#pages(folder, request)) {
-      for (const { Key = "", Size = 0 } of Contents) found.push({ name: Key.slice(prefix.length), sizeBytes: Size });
-      if (found.length >= limit) break;
+    if (this.#listsInOrder !== false) {
+      // "!" sorts before every character of a name. A marker that names no object is harmless on servers that list in another order.
+      const request = { MaxKeys: limit, ...(startAfter !== "" && { StartAfter: `${this.#object(startAfter).Key}!` }) };
+      for await (const page of this.#pages(folder, request)) {
+        found.push(...this.#objectsOf(page).filter(({ name }) => name > startAfter));
+        if (page.IsTruncated === true) this.#listsInOrder ??= await this.#honoursStartAfter(folder);
+        if (found.length >= limit || this.#listsInOrder === false) break;
+      }
     }
-    return found.slice(0, limit);
+    if (this.#listsInOrder !== false) return found.sort(byName).slice(0, limit);
+    return await this.#walk(folder, { startAfter, limit });
   }
 
   async folders(folder: string): Promise<string[]> {
-    const skipped = this.#location.prefix.length + folder.length;
-    const found = new Set<string>();
-    for await (const { CommonPrefixes = [] } of this.#pages(folder, { Delimiter: "/" })) {
-      for (const { Prefix = "" } of CommonPrefixes) found.add(Prefix.slice(skipped).replace(/\/$/, ""));
-    }
-    return [...found].sort();
+    const names = (await this.#childrenOf(folder)).map(({ name }) => name);
+    return names.flatMap((name) => (name.endsWith("/") ? [name.slice(folder.length, -1)] : [])).sort();
   }
 
   delete(name: string): Promise<void> {
@@ -107,6 +109,48 @@ export class S3Store implements ObjectStore {
     this.#isClosed = true;
     for (const controller of this.#running) controller.abort(new Error("it is closed"));
     this.#client.destroy();
+  }
+
+  /** Returns whether the server lists nothing after a marker that follows all names of a folder which is not empty. */
+  async #honoursStartAfter(folder: string): Promise<boolean> {
+    const { value } = await this.#pages(folder, { MaxKeys: 1, StartAfter: `${this.#object(folder).Key}~` }).next();
+    return this.#objectsOf(value).length === 0;
+  }
+
+  /** Lists in name order by reading one folder at a time. */
+  async #walk(folder: string, { startAfter, limit }: { startAfter: string; limit: number }): Promise<ObjectInfo[]> {
+    const found: ObjectInfo[] = [];
+    for (const child of await this.#childrenOf(folder)) {
+      const { name } = child;
+      if (found.length >= limit) break;
+      if (!name.endsWith("/")) {
+        if (name > startAfter) found.push(child);
+      } else if (name > startAfter || startAfter.startsWith(name)) {
+        found.push(...(await this.#walk(name, { startAfter, limit: limit - found.length })));
+      }
+    }
+    return found;
+  }
+
+  /** Returns the objects and folders directly in a folder, sorted. The names of folders end in `/`. */
+  async #childrenOf(folder: string): Promise<ObjectInfo[]> {
+    const found = new Map<string, ObjectInfo>();
+    for await (const page of this.#pages(folder, { Delimiter: "/" })) {
+      for (const object of this.#objectsOf(page)) found.set(object.name, object);
+      for (const { Prefix = "" } of page.CommonPrefixes ?? []) {
+        const name = Prefix.slice(this.#location.prefix.length).replace(/\/?$/, "/");
+        found.set(name, { name, sizeBytes: 0 });
+      }
+    }
+    found.delete(folder);
+    return [...found.values()].sort(byName);
+  }
+
+  #objectsOf({ Contents = [] }: ListObjectsV2CommandOutput): ObjectInfo[] {
+    return Contents.map(({ Key = "", Size = 0 }) => ({
+      name: Key.slice(this.#location.prefix.length),
+      sizeBytes: Size,
+    }));
   }
 
   #object(name: string): { Bucket: string; Key: string } {
@@ -151,6 +195,10 @@ export class S3Store implements ObjectStore {
       this.#running.delete(controller);
     }
   }
+}
+
+function byName(a: ObjectInfo, b: ObjectInfo): number {
+  return a.name < b.name ? -1 : 1;
 }
 
 /** Returns the region of the AWS profile. Without one, requests start at us-east-1, which redirects to the bucket's region. */

@@ -1,10 +1,10 @@
-/** What a member knows about a timeline's objects, from listings and from its own uploads. */
+/** Tracks the objects of a timeline, from listings and from its own uploads. */
 import type { ArchivePoint, CheckpointInfo, SegmentInfo, Timeline } from "../../archive/index.ts";
 
 /** Tracks the end of a timeline, and the newest point that has an unbroken chain behind it. */
 export class ArchiveProgress {
   readonly timeline: Timeline;
-  /** Oldest first. */
+  /** The complete checkpoints, oldest first. */
   checkpoints: readonly CheckpointInfo[] = [];
   /** The segment that reaches furthest. */
   tail: SegmentInfo | undefined;

@@ -2,9 +2,9 @@
 import type { ArchivePoint } from "../../archive/index.ts";
 import type { Clock, Counter, Metrics } from "../../ports/index.ts";
 
-/** What one member knows about the archive. A member on standby learns it from listings, a few seconds late. */
+/** The state of the archive, as one member sees it. A member on standby learns it from listings, a few seconds late. */
 export interface BackupStatus {
-  /** The destination, without credentials. */
+  /** The URL of the destination, without credentials. */
   readonly url: string;
   /** Empty until the cluster has chosen a timeline. */
   readonly timeline: string;

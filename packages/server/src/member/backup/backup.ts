@@ -21,7 +21,7 @@ import { SegmentWriter } from "./segment-writer.ts";
 import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
 import { Upkeep } from "./upkeep.ts";
 
-/** Dependencies of `Backup`. */
+/** The ports, settings and parts of the member that `Backup` uses. */
 export interface BackupParts {
   readonly ports: Pick<MemberPorts, "clock" | "random" | "log" | "metrics" | "passwords">;
   readonly options: BackupOptions;

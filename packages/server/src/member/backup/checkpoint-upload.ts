@@ -14,13 +14,13 @@ import { type Backend, type BackendView, buckets, type Clock, type Timer } from 
 import type { Quota } from "../requests/quota.ts";
 import { encodeContent } from "../snapshot/store-content.ts";
 
-/** Dependencies of `CheckpointUpload`. */
+/** The store to upload, and the limits on its growth. */
 export interface CheckpointParts {
   readonly backend: Pick<Backend, "view" | "sizeBytes" | "sizeInUseBytes">;
   readonly quota: Quota;
   readonly clock: Clock;
   readonly settings: ApplySettings;
-  /** Commits the backend. */
+  /** Makes the staged writes visible to a view. */
   commit(): Promise<void>;
   /** Returns the free space of the data directory's file system. */
   freeBytes(): Promise<number>;

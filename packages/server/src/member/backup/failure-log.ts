@@ -1,7 +1,7 @@
 /** Reports the failures of one recurring backup task, without flooding the log during an outage. */
 import type { Clock, Counter, Logger } from "../../ports/index.ts";
 
-/** Dependencies of `FailureLog`. */
+/** The log and the counter to which failures are reported. */
 export interface FailureLogParts {
   readonly clock: Clock;
   readonly log: Logger;

@@ -7,7 +7,7 @@ import type { BackupLog } from "./backup-parts.ts";
 import type { RecentEntries } from "./recent-entries.ts";
 import { withoutSecrets } from "./without-secrets.ts";
 
-/** Dependencies of `SegmentWriter`. */
+/** The timeline to write, and the sources of its entries. */
 export interface SegmentWriterParts {
   readonly progress: ArchiveProgress;
   readonly recent: RecentEntries;

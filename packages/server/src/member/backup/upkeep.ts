@@ -14,7 +14,7 @@ import type { BackupCounters } from "./backup-status.ts";
 import { type CheckpointParts, CheckpointUpload } from "./checkpoint-upload.ts";
 import { FailureLog } from "./failure-log.ts";
 
-/** Dependencies of `Upkeep`. */
+/** The store to upload, the schedule, and the receivers of results. */
 export interface UpkeepParts extends CheckpointParts {
   readonly options: BackupOptions;
   readonly counters: BackupCounters;

@@ -1,0 +1,109 @@
+/**
+ * `npm run bench:backup [-- --only put|restore --keys N --seconds S --rounds N --url URL --etcdutl GO_ETCDUTL]`: the cost of
+ * continuous backup for puts, and the time and memory of a restore compared with Go's `etcdutl snapshot restore` of the same state.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { numberOption, type Options, parseOptions, processFigures, ServerProcess, textOption } from "@etcd-ts/test";
+import { bigStoreLoads, loads } from "./loads.ts";
+import { type Figures, measure } from "./measurement.ts";
+import { median } from "./median.ts";
+import { targetOf } from "./servers.ts";
+
+const quota = ["--quota-backend-bytes", String(8 * 2 ** 30)];
+const job = { client: "wire", warmUpSeconds: 1, fill: false };
+
+/** The folder of our binaries, a scratch folder, and the command line. */
+interface Run {
+  readonly bin: string;
+  readonly dir: string;
+  readonly options: Options;
+}
+
+/** Runs the benchmarks and prints their figures. */
+export async function main(args: readonly string[], bin: string): Promise<void> {
+  const options = parseOptions(args, ["only", "keys", "seconds", "rounds", "url", "etcdutl"]);
+  const dir = mkdtempSync(join(tmpdir(), "etcd-bench-backup-"));
+  try {
+    if (options["only"] !== "restore") await measurePuts({ bin, dir, options });
+    if (options["only"] !== "put") await measureRestore({ bin, dir, options });
+  } finally {
+    rmSync(dir, { recursive: true, force: true });
+  }
+}
+
+async function measurePuts({ bin, dir, options }: Run): Promise<void> {
+  const load = loads.find(({ name }) => name === "put-256")!;
+  const backup = ["--backup-url", textOption(options, "url", `file://${dir}/puts`)];
+  const figures = { off: [] as Figures[], on: [] as Figures[] };
+  for (let round = 0; round < numberOption(options, "rounds", 3); round++) {
+    for (const side of ["off", "on"] as const) {
+      const server = await ServerProcess.start({
+        binary: join(bin, "etcd"),
+        flags: [...quota, ...(side === "on" ? backup : [])],
+      });
+      const measuring = measure(targetOf(server), { ...job, load, seconds: numberOption(options, "seconds", 5) });
+      figures[side].push((await measuring.finally(() => server.stop())).figures);
+    }
+  }
+  for (const name of ["throughput", "cpuUsPerOp", "rssMb"] as const) {
+    const [off = 0, on = 0] = [figures.off, figures.on].map((all) => median(all.map((one) => one[name] ?? 0)));
+    console.log(
+      `put ${name}: ${off.toFixed(1)} without backup, ${on.toFixed(1)} with it (${(on / off).toFixed(3)} times)`,
+    );
+  }
+}
+
+async function measureRestore({ bin, dir, options }: Run): Promise<void> {
+  const keyCount = numberOption(options, "keys", 1_000_000);
+  const [url, dataDir, file] = [`file://${dir}/archive`, join(dir, "original"), join(dir, "snapshot.db")];
+  // The first pass creates the keys. The second begins with a snapshot of them, and changes each once.
+  for (const flags of [[], ["--backup-url", url]]) {
+    const server = await ServerProcess.start({
+      binary: join(bin, "etcd"),
+      dataDir,
+      flags: [...quota, ...flags],
+      startTimeoutMs: 120_000,
+    });
+    try {
+      await measure(targetOf(server), { ...job, load: { ...bigStoreLoads.fill, keyCount }, seconds: 0 });
+      if (flags.length > 0)
+        await timed(join(bin, "etcdctl"), ["--endpoints", server.endpoint, "snapshot", "save", file]);
+    } finally {
+      await server.stop();
+    }
+  }
+  const ours = await timed(join(bin, "etcdutl"), ["snapshot", "restore", url, "--data-dir", join(dir, "ours")]);
+  console.log(`${ours.output.split("\n")[0]}\nrestore of ${keyCount} keys and as many changes: ${ours.text}`);
+  const goTool = textOption(options, "etcdutl", "");
+  if (goTool === "") return;
+  const go = await timed(goTool, ["snapshot", "restore", file, "--data-dir", join(dir, "go")]);
+  console.log(
+    `Go's etcdutl on a snapshot file of the final state: ${go.text}; ours takes ${(ours.seconds / go.seconds).toFixed(2)} times as long`,
+  );
+}
+
+/** Runs a command, and samples its CPU time and its memory without mapped files. */
+async function timed(program: string, args: readonly string[]) {
+  const startMs = performance.now();
+  const child = spawn(program, args, { stdio: ["ignore", "ignore", "pipe"] });
+  let [output, ownBytes, cpuUs] = ["", 0, 0];
+  child.stderr.on("data", (chunk) => {
+    output += String(chunk);
+  });
+  const sampler = setInterval(() => {
+    const now = processFigures(child.pid!);
+    [ownBytes, cpuUs] = [Math.max(ownBytes, now.ownBytes), Math.max(cpuUs, now.cpuUs)];
+  }, 20);
+  const [code] = await once(child, "close").finally(() => clearInterval(sampler));
+  if (code !== 0) throw new Error(`${program} failed: ${output}`);
+  const seconds = (performance.now() - startMs) / 1000;
+  return {
+    seconds,
+    output,
+    text: `${seconds.toFixed(2)} s, ${(cpuUs / 1e6).toFixed(2)} s of CPU, ${Math.round(ownBytes / 1e6)} MB`,
+  };
+}
