@@ -23,7 +23,7 @@ async function fixture(
     store.intercept = async (operation, act) => {
       const fault = destination.fault(operation);
       if (fault === "hangs") await new Promise(() => {});
-      if (fault !== undefined) throw fault;
+      if (fault instanceof Error) throw fault;
       return act();
     };
     return { store, intervalMs: 100, snapshotIntervalMs: hourMs, retentionMs: hourMs, ...backup };
