@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { eventually, ServerProcess } from "../harness/index.ts";
-import { ApiServer } from "../kubernetes/api-server.ts";
+import { ApiServer } from "../kubernetes/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
 import { workingTree } from "../upgrade/index.ts";
 import { addressOf, LocalPods } from "./local-pods.ts";

@@ -5,7 +5,7 @@
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts, type Message } from "../harness/index.ts";
-import type { ApiServer } from "../kubernetes/api-server.ts";
+import type { ApiServer } from "../kubernetes/index.ts";
 import { type Environment, imagePath, output, Service } from "./programs.ts";
 
 /** Returns the loopback address of a pod; `{ordinal}` stays a placeholder. */

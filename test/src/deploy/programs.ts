@@ -5,7 +5,7 @@ import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 import { workingTree } from "../upgrade/index.ts";
 
-/** Environment variables by name. */
+/** The values of environment variables, by name. */
 export type Environment = Readonly<Record<string, string>>;
 
 /** The directory of the files under test. */

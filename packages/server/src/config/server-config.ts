@@ -133,7 +133,7 @@ export interface ServerConfig {
   readonly audit: AuditConfig | undefined;
   /** The database that holds the log; undefined under Raft. */
   readonly journal: JournalConfig | undefined;
-  /** Undefined without `--backup-url`. */
+  /** The settings of continuous backup; undefined without `--backup-url`. */
   readonly backup: BackupConfig | undefined;
   /** Serve profiles of the process. */
   readonly enablePprof: boolean;

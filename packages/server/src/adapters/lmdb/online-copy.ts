@@ -23,9 +23,9 @@ const batchBytes = 1024 * 1024;
 /** Commits wait for the last round, which begins when so few keys are left, or after so many rounds. */
 const lastRound = { keys: 1000, after: 8 } as const;
 
-/** The store to copy. */
+/** The store that an online copy reads from. */
 export interface CopySource {
-  /** Reads the latest commit. */
+  /** Reads the latest commit of the store. */
   readonly reader: Pick<RecordReader, "get" | "scanStored">;
   readonly compresses: boolean;
   /** Makes the copy reject with the signal's reason. */

@@ -8,7 +8,7 @@ import { DataFileReader, type OverflowCheck } from "./file/index.ts";
 import { decodeManifest, type Manifest, manifestDatabase } from "./manifest.ts";
 import { allBuckets, bodyDatabases, headerBytes, storedChecksum } from "./record-format.ts";
 
-/** Settings of the verification. */
+/** Settings of the verification of a store file. */
 export interface VerifyOptions {
   /** From this file size on, the overflow pages of bucket "key" are left to `pendingCheck`. */
   readonly largeFromBytes: number;

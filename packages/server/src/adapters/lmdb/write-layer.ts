@@ -19,7 +19,7 @@ const appendBytesMin = 512;
 /** Appended records of one transaction: about 30 ms of the event loop. */
 const appendedMax = { entries: 16_384, bytes: 8 * 1024 * 1024 } as const;
 
-/** Settings of one commit. */
+/** Settings of one commit of staged writes. */
 export interface WriteOptions {
   readonly compresses?: boolean;
   readonly times?: CommitTimes | undefined;

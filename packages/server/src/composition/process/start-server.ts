@@ -101,16 +101,8 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   const opsFor = createOpsOptions({ metrics, log, enablePprof: config.enablePprof }, member);
   const login = { ...ports, passwords, signer, trustsCertificates };
   const clientPorts = { ...ports, metrics, clock: parts.place?.connectionClock ?? ports.clock };
-  const clients = new ClientServer({
-    config,
-    ports: clientPorts,
-    member,
-    peers: peers.client,
-    login,
-    v2,
-    opsFor,
-    searchAudit: audit?.search,
-  });
+  const apis = { login, v2, opsFor, searchAudit: audit?.search };
+  const clients = new ClientServer({ config, ports: clientPorts, member, peers: peers.client, ...apis });
   const isReached = (id: bigint) => peers.reaches(id);
   const keeper = config.compat === "0.4" ? new MachineKeeper({ ...ports, member: v2Member, isReached }) : undefined;
   const stop = async (graceMs: number): Promise<void> => {

@@ -154,6 +154,9 @@ const operations: readonly AccessCase[] = [
   row("-?++++", services.Replica.Status),
   row("-?xxx+", services.Replica.Promote),
   row("-?xxx+", services.Audit.FindChanges),
+  row("-?xxx+", services.Backup.Status),
+  // Without a prefix, Usage reads the whole key space.
+  ...Object.values<MethodInfo<unknown, unknown>>(services.Quota).map((method) => row("-?xxx+", method)),
   row("++++++", Health.Check),
   row("++++++", Health.List),
   row("++++++", Health.Watch),

@@ -1,0 +1,8 @@
+// `npm run lint`: checks formatting and lint rules, types, then the lint rules that need types.
+import { join } from "node:path";
+import { build, install, root, run } from "./setup.mjs";
+
+install();
+run(process.execPath, [join(root, "node_modules/@biomejs/biome/bin/biome"), "check", "--error-on-warnings", "."]);
+build();
+run(process.execPath, [join(root, "node_modules/eslint/bin/eslint.js"), "--max-warnings=0", "."]);
