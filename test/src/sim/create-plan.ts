@@ -30,10 +30,12 @@ export interface PlanOptions {
   readonly seconds: number;
   /** 0 or left out: drawn, from 1 to 7. */
   readonly hosts?: number;
+  /** Whether the log is a journal in a database, and not Raft. */
+  readonly journal?: boolean;
 }
 
 /** Draws a plan from the seed. */
-export function createPlan({ seed, seconds, hosts: wanted = 0 }: PlanOptions): Plan {
+export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false }: PlanOptions): Plan {
   const durationMs = seconds * 1000;
   const draw = new Draw(new SeededRandom(seed));
   const hosts = wanted > 0 ? wanted : draw.pick(clusterSizes);
@@ -74,7 +76,8 @@ export function createPlan({ seed, seconds, hosts: wanted = 0 }: PlanOptions): P
   for (const [at, { atMs, what }] of auth.entries()) add(atMs, what, at % hosts);
   steps.sort((a, b) => a.atMs - b.atMs);
   const v2Dialect = seed % 3 === 0 ? "2.3" : "3.4";
-  return { seed, hosts, bootstrapMembers, durationMs, snapshotCount, v2Dialect, ...ending, steps };
+  const plan = { seed, hosts, bootstrapMembers, durationMs, snapshotCount, v2Dialect, ...ending, steps } as const;
+  return journal ? { ...plan, journal, bootstrapMembers: hosts, forcedStart: undefined } : plan;
 }
 
 /** How members start, and whether all but one are lost in the end. */

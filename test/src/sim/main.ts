@@ -2,7 +2,7 @@
  * `npm run sim -- --seed N [--seeds COUNT] [--seconds S] [--hosts M] [--all]`: runs schedules from one seed on, and
  * stops at the first that fails, with the command that repeats it and its steps, as few as were found to be enough. With
  * `--all` it goes on, and names each that fails with its first complaint. With `--quotas` it runs the schedules of
- * `quota-simulation.ts` instead.
+ * `quota-simulation.ts` instead, and with `--journal` the members run on a journal in place of Raft.
  */
 import { numberOption, parseOptions } from "../harness/index.ts";
 import { createPlan, type PlanOptions } from "./create-plan.ts";
@@ -19,17 +19,18 @@ const complaintLengthMax = 600;
 
 /** Runs what the arguments ask for; answers the exit code. */
 export async function main(args: readonly string[], print: (line: string) => void): Promise<number> {
-  const options = parseOptions(args, ["seed", "seeds", "seconds", "hosts", "all", "quotas"]);
+  const options = parseOptions(args, ["seed", "seeds", "seconds", "hosts", "all", "quotas", "journal"]);
   const seed = numberOption(options, "seed", 1);
   const seeds = numberOption(options, "seeds", 1);
   const seconds = numberOption(options, "seconds", 30);
   const hosts = numberOption(options, "hosts", 0);
+  const journal = options["journal"] === true;
   if (options["quotas"] === true) return runQuotaSeeds({ seed, seeds, seconds }, print);
-  if (seeds === 1) return runOne({ seed, seconds, hosts }, print);
+  if (seeds === 1) return runOne({ seed, seconds, hosts, journal }, print);
   const begunMs = performance.now();
   const goesOn = options["all"] === true;
   const totals = { schedules: 0, failed: 0, calls: 0, answered: 0, lives: 0, events: 0 };
-  const failed = await runSeeds({ seed, end: seed + seeds, seconds, hosts }, (each, report) => {
+  const failed = await runSeeds({ seed, end: seed + seeds, seconds, hosts, journal }, (each, report) => {
     totals.schedules++;
     if (report.complaints.length > 0) {
       totals.failed++;
@@ -41,7 +42,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
       print(`${totals.schedules - totals.failed} of ${totals.schedules} schedules passed`);
     return true;
   });
-  if (failed !== undefined) return runOne({ seed: failed, seconds, hosts }, print);
+  if (failed !== undefined) return runOne({ seed: failed, seconds, hosts, journal }, print);
   const tookSeconds = (performance.now() - begunMs) / 1000;
   print(
     `${seeds - totals.failed} of ${seeds} schedules of ${seconds} s passed in ${tookSeconds.toFixed(1)} s (${(seeds / tookSeconds).toFixed(1)} a second): ` +
@@ -70,10 +71,12 @@ interface Failure {
 }
 
 async function fail(options: PlanOptions, { report, thread, print }: Failure): Promise<number> {
-  const { seed, seconds, hosts } = options;
+  const { seed, seconds, hosts, journal } = options;
   print(`seed ${seed} failed: ${report.isStuck ? "it has no end" : `history ${report.hash}`}`);
   printComplaints(report.complaints, print);
-  print(`repeat with: npm run sim -- --seed ${seed} --seconds ${seconds} --hosts ${hosts}`);
+  print(
+    `repeat with: npm run sim -- --seed ${seed} --seconds ${seconds} --hosts ${hosts}${journal === true ? " --journal" : ""}`,
+  );
   // What has no end takes as long each time.
   if (report.isStuck) return 1;
   const isFailing = async (plan: Plan) => (await thread.run({ plan })).complaints.length > 0;

@@ -8,6 +8,8 @@ export interface SeedRange {
   readonly end: number;
   readonly seconds: number;
   readonly hosts: number;
+  /** Whether the log is a journal in a database, and not Raft. */
+  readonly journal?: boolean;
   /** Name of the mutation to run with. */
   readonly mutation?: string;
 }
@@ -45,6 +47,6 @@ export async function runSeeds(
   return refused;
 }
 
-function jobOf(seed: number, { seconds, hosts, mutation }: Omit<SeedRange, "seed" | "end">): Job {
-  return { plan: { seed, seconds, hosts }, ...(mutation === undefined ? {} : { mutation }) };
+function jobOf(seed: number, { mutation, ...options }: Omit<SeedRange, "seed" | "end">): Job {
+  return { plan: { seed, ...options }, ...(mutation === undefined ? {} : { mutation }) };
 }

@@ -8,6 +8,7 @@ import { AuthSimulation } from "./auth-simulation.ts";
 import { Clients } from "./clients.ts";
 import { ForcedStart } from "./forced-start.ts";
 import type { History, WatchLog } from "./history.ts";
+import { JournalSimulation } from "./journal-simulation.ts";
 import { Network } from "./network.ts";
 import { Operator } from "./operator.ts";
 import type { Pulse } from "./pulse.ts";
@@ -74,6 +75,7 @@ class Simulation {
   readonly #operator: Operator;
   readonly #v2: V2Simulation;
   readonly #auth: AuthSimulation;
+  readonly #journal: JournalSimulation | undefined;
   readonly #watches: { client: WatchClient; host: number }[] = [];
   #lastCallMs = 0;
 
@@ -82,6 +84,8 @@ class Simulation {
     this.#world = new World(pulse);
     this.#network = new Network(this.#world, plan.seed);
     this.#clients = new Clients(this.#world, this.#history);
+    const around = { world: this.#world, hosts: () => this.#hosts, complain: (text: string) => this.#complain(text) };
+    this.#journal = plan.journal === true ? new JournalSimulation({ ...around, seed: plan.seed }) : undefined;
     this.#hosts = Array.from({ length: plan.hosts }, (_, index) => {
       return new SimulatedHost({
         world: this.#world,
@@ -91,6 +95,7 @@ class Simulation {
         options: index < plan.bootstrapMembers ? memberOptions(plan, index) : undefined,
         v2Dialect: plan.v2Dialect,
         mutation,
+        journal: this.#journal,
         onServing: (life) => this.#serving(index, life),
         onEnd: () => this.#ended(index),
         onRemoved: () => {
@@ -115,20 +120,26 @@ class Simulation {
     const { clock } = this.#world;
     for (const host of this.#hosts) host.start();
     for (const step of this.#plan.steps) clock.setTimer(step.atMs, () => this.#do(step));
+    let v2 = this.#v2.history;
     try {
       await this.#world.runUntil(this.#plan.durationMs);
       await this.#conclude();
+      if (this.#journal !== undefined) {
+        v2 = { ...structuredClone(v2), isOnJournal: true };
+        if (this.#plan.seed % 2 === 1) await this.#loseTail(this.#journal);
+      }
     } catch (error) {
       this.#complain(`the simulation ended: ${error instanceof Error ? error.stack : String(error)}`);
     }
     const lives = this.#hosts.reduce((sum, host) => sum + host.lives, 0);
     const { eventCount: events } = this.#world;
     const { history, complaints } = { history: this.#history, complaints: this.#complaints };
-    return { history, v2: this.#v2.history, complaints, lastCallMs: this.#lastCallMs, events, lives };
+    return { history, v2, complaints, lastCallMs: this.#lastCallMs, events, lives };
   }
 
   async #conclude(): Promise<void> {
     this.#network.heal();
+    this.#journal?.heal();
     for (const host of this.#hosts) {
       host.heal();
       host.start();
@@ -144,6 +155,12 @@ class Simulation {
     if (!(await this.#recovered())) return this.#complain("somebody does not serve after an orderly restart");
     await this.#readEverything();
     if (this.#plan.forcedStart !== undefined) await this.#forceStart(this.#plan.forcedStart);
+  }
+
+  /** The histories end before this, because their checks assume that nothing is lost. */
+  async #loseTail(journal: JournalSimulation): Promise<void> {
+    for (const { client } of this.#watches.splice(0)) client.drop();
+    await journal.loseTail();
   }
 
   /** Loses all hosts but one, and builds the cluster up again around it. */
@@ -226,7 +243,9 @@ class Simulation {
     return this.#world.runUntil(this.#world.clock.nowMs() + ms);
   }
 
-  #do({ what, host: index, number }: Step): void {
+  #do(step: Step): void {
+    if (this.#journal?.do(step) === true) return;
+    const { what, host: index, number } = step;
     const host = this.#hosts[index]!;
     switch (what.kind) {
       case "watch":

@@ -45,6 +45,8 @@ export interface SimulatedHostParts {
   readonly network: Network;
   readonly v2Dialect: V2Dialect;
   readonly mutation?: Mutation | undefined;
+  /** Set if the member runs on a journal. */
+  readonly journal?: HostJournal | undefined;
   /** A life began to serve, or ended. */
   onServing(life: Life): void;
   onEnd(life: Life): void;
@@ -52,6 +54,15 @@ export interface SimulatedHostParts {
   onRemoved(): void;
   /** Something happened that must not happen. */
   onComplaint(text: string): void;
+}
+
+/** Starts members on a journal, and knows which of their failures are expected. */
+export interface HostJournal {
+  start(
+    host: { readonly index: number; readonly life: Life; onFatal(error: Error): void },
+    member: { readonly ports: MemberPorts; readonly options: MemberOptions },
+  ): Promise<Member>;
+  excuses(error: Error): boolean;
 }
 
 /** One run of the member's process. */
@@ -115,7 +126,7 @@ export class SimulatedHost {
   start(): void {
     const options = this.#options;
     if (this.#life !== undefined || options === undefined) return;
-    const { world } = this.#parts;
+    const { world, index, journal } = this.#parts;
     if (world.clock.nowMs() < this.#downUntilMs) {
       world.clock.setTimer(this.#downUntilMs - world.clock.nowMs(), () => this.start());
       return;
@@ -125,7 +136,10 @@ export class SimulatedHost {
     const ports = this.#ports(life);
     const onFatal = (error: Error) => this.#failed(life, error);
     const onRemoved = () => this.#removed(life);
-    startMember(ports, { ...options, forceNewCluster: this.#forced }, { onFatal, onRemoved }).then(
+    const starting =
+      journal?.start({ index, life, onFatal }, { ports, options }) ??
+      startMember(ports, { ...options, forceNewCluster: this.#forced }, { onFatal, onRemoved });
+    starting.then(
       (member) => this.#started(life, member),
       (error) => this.#failed(life, error),
     );
@@ -151,6 +165,14 @@ export class SimulatedHost {
     this.#options = undefined;
     if (this.#life !== undefined) this.#end(this.#life, "kill");
     this.#drives.replace();
+  }
+
+  /** Kills the process, and starts it again on new drives. */
+  wipe(): void {
+    const options = this.#options;
+    this.retire();
+    this.#options = options;
+    this.start();
   }
 
   /** Gives it a place in a cluster that runs. */
@@ -274,7 +296,8 @@ export class SimulatedHost {
   #failed(life: Life, error: Error): void {
     if (life.clock.dead) return;
     if (this.#drives.disk.isOff) return this.#end(life, "power");
-    if (!life.troubled && !this.#excused) this.#parts.onComplaint(`the member ended by itself: ${error.stack}`);
+    const isExpected = life.troubled || this.#excused || this.#parts.journal?.excuses(error) === true;
+    if (!isExpected) this.#parts.onComplaint(`the member ended by itself: ${error.stack}`);
     this.#downUntilMs = Math.max(this.#downUntilMs, this.#parts.world.clock.nowMs() + restartMs);
     this.#end(life, "kill");
   }

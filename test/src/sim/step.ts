@@ -144,6 +144,8 @@ export interface Plan {
   readonly preVote: boolean;
   /** How the schedule ends with a forced start, if it does. */
   readonly forcedStart: ForcedStartPlan | undefined;
+  /** Whether the log is a journal in a database, and not Raft. */
+  readonly journal?: boolean;
   /** Which release's v2 API the members serve. */
   readonly v2Dialect: V2Dialect;
   readonly steps: readonly Step[];

@@ -122,4 +122,6 @@ export interface V2History {
   readonly watches: V2WatchLog[];
   readonly samples: V2Sample[];
   readonly dumps: V2Dump[];
+  /** Set if writes do not pass through the leader. Only those that it serves itself then prove that it is running. */
+  readonly isOnJournal?: boolean;
 }

@@ -22,6 +22,7 @@ const overdueMs = 2_000;
 /** One leader with one calendar, for as long as looks at it find it so. */
 interface Reign {
   readonly key: string;
+  readonly host: number;
   readonly offsetMs: number;
   readonly fromMs: number;
   toMs: number;
@@ -49,7 +50,7 @@ export class V2Times {
       if (offsetMs > (this.#ahead.at(-1)?.offsetMs ?? 0)) this.#ahead.push({ ms, offsetMs });
     }
     this.#collectReigns();
-    this.#assign(history.calls);
+    this.#assign(history);
   }
 
   /** The end of the node that an event made or changed is what its author asked for. */
@@ -110,7 +111,7 @@ export class V2Times {
       const key = `${host}/${life}/${term}/${offsetMs}`;
       const last = this.#reigns.at(-1);
       if (last?.key === key) last.toMs = ms;
-      else this.#reigns.push({ key, offsetMs, fromMs: ms, toMs: ms, calls: [] });
+      else this.#reigns.push({ key, host, offsetMs, fromMs: ms, toMs: ms, calls: [] });
     }
   }
 
@@ -126,11 +127,11 @@ export class V2Times {
     return leaders;
   }
 
-  #assign(calls: readonly V2Call[]): void {
+  #assign({ calls, isOnJournal }: V2History): void {
     for (const call of calls) {
       if (!isLogged(call) || (call.index ?? 0) === 0) continue;
       const reign = this.#reigns.find(({ fromMs, toMs }) => fromMs <= call.calledMs && call.returnedMs <= toMs);
-      if (reign === undefined) continue;
+      if (reign === undefined || (isOnJournal === true && call.host !== reign.host)) continue;
       reign.calls.push(call);
       this.#reignOf.set(call, reign);
     }

@@ -1,0 +1,168 @@
+/**
+ * The database of a schedule that runs on a journal in place of Raft, and its faults: slow, lost and late statements, lost
+ * responses and hints, and servers that are cut off. Some schedules end with a failover that loses the journal's tail.
+ */
+import { PutRequest } from "@etcd-ts/proto";
+import type { Member, MemberOptions, MemberPorts } from "@etcd-ts/server";
+import {
+  type JournalLink,
+  JournalUnavailableError,
+  MemoryJournal,
+  openSha256,
+  SeededRandom,
+  startJournalMember,
+} from "@etcd-ts/server/testing";
+import type { Weather } from "./network.ts";
+import type { Life, SimulatedHost } from "./simulated-host.ts";
+import type { Step } from "./step.ts";
+import type { World } from "./world.ts";
+
+/** As the PostgreSQL adapter's, after which a statement's outcome is unknown. */
+const silenceMs = 3_000;
+/** Even in calm weather, one statement in a hundred fails. */
+const calm: Weather = { lossShare: 10, duplicateShare: 0, delayMs: 0 };
+const lostTailMessage = "entries were lost or replaced";
+
+/** The world and the hosts that a `JournalSimulation` acts on. */
+export interface JournalSimulationParts {
+  readonly world: World;
+  readonly seed: number;
+  hosts(): readonly SimulatedHost[];
+  complain(text: string): void;
+}
+
+/** Starts members on one fake database, and injects the faults that replace those of the peer network. */
+export class JournalSimulation {
+  readonly #parts: JournalSimulationParts;
+  readonly #random: SeededRandom;
+  readonly #journal: MemoryJournal;
+  readonly #cutUntilMs = new Map<number, number>();
+  #weather = calm;
+  #isHealed = false;
+  #hasLostTail = false;
+
+  constructor(parts: JournalSimulationParts) {
+    this.#parts = parts;
+    this.#random = new SeededRandom(parts.seed * 3 + 9_000_000);
+    this.#journal = new MemoryJournal({ clock: parts.world.clock, openDigest: openSha256 });
+  }
+
+  /** Starts the member of a host's new life. */
+  start(
+    { index, life, onFatal }: { readonly index: number; readonly life: Life; onFatal(error: Error): void },
+    { ports, options }: { readonly ports: MemberPorts; readonly options: MemberOptions },
+  ): Promise<Member> {
+    const database = this.#journal.connect(this.#linkOf(index, life));
+    return startJournalMember(ports, options, { database, openDigest: openSha256, checkpointIntervalMs: 0, onFatal });
+  }
+
+  /** Returns whether a member may end with this error. */
+  excuses({ message }: Error): boolean {
+    return message.startsWith("cannot open the journal") || (this.#hasLostTail && message.includes(lostTailMessage));
+  }
+
+  /** Carries out a step that means something else on a journal. Returns false for all others. */
+  do({ what, host: index }: Step): boolean {
+    const { world, hosts } = this.#parts;
+    if (what.kind === "place" || what.kind === "damage") hosts()[index]!.wipe();
+    else if (what.kind === "partition") {
+      // If the partition has two sides that are cut in both directions, the database is down for everybody.
+      for (const [from] of what.links) this.#cutUntilMs.set(from, world.clock.nowMs() + what.forMs);
+    } else if (what.kind === "weather") {
+      this.#weather = what.weather;
+      world.clock.setTimer(what.forMs, () => {
+        this.#weather = calm;
+      });
+    } else return false;
+    return true;
+  }
+
+  /** Ends all faults of the database and its connections. */
+  heal(): void {
+    this.#isHealed = true;
+  }
+
+  /**
+   * Rolls the database back to before an acknowledged write, while the server that acknowledged it is frozen or restarts, and
+   * lets the others write over the lost entries. In the end no server may serve.
+   */
+  async loseTail(): Promise<void> {
+    const { world, hosts, complain } = this.#parts;
+    const pass = (ms: number) => world.runUntil(world.clock.nowMs() + ms);
+    const witness = hosts()[this.#random.below(hosts().length)]!;
+    const others = hosts().filter((host) => host !== witness);
+    const standby = structuredClone(this.#journal.tables);
+    for (const host of others) host.pause(1_600);
+    let isAcknowledged = false;
+    put(witness, (error) => {
+      isAcknowledged = error === undefined;
+    });
+    // Long enough for the witness to commit its store, so that it remembers the write after a crash.
+    await pass(1_500);
+    if (!isAcknowledged) return complain("a write before the failover was not acknowledged");
+    if (this.#random.below(2) === 0) witness.pause(1_000);
+    else witness.crash("kill", 1_000);
+    this.#journal.tables = standby;
+    this.#hasLostTail = true;
+    await pass(200);
+    // Few enough that no checkpoint replaces the history before the witness has seen it.
+    for (let count = this.#random.below(4); count > 0 && others.length > 0; count--) put(others[0]!, () => {});
+    await pass(5_000);
+    if (hosts().some(({ life }) => life?.serving === true)) complain("a server serves although entries were lost");
+  }
+
+  #linkOf(index: number, life: Life): JournalLink {
+    const carryHint = (deliver: () => void) => {
+      if (!this.#isLost(index)) life.clock.setTimer(this.#delayMs(), deliver);
+    };
+    // Every third server is behind a pooler.
+    return {
+      carry: (operation) => this.#carry(operation, { index, life }),
+      carryHint: index % 3 === 2 ? undefined : carryHint,
+    };
+  }
+
+  #carry<T>(operation: () => T, { index, life }: { readonly index: number; readonly life: Life }): Promise<T> {
+    const { clock } = this.#parts.world;
+    return new Promise((resolve, reject) => {
+      if (life.clock.dead) return;
+      const fail = () => {
+        const afterMs = this.#random.below(4) === 0 ? silenceMs : this.#delayMs();
+        life.clock.setTimer(afterMs, () => reject(new JournalUnavailableError("the connection was lost")));
+      };
+      if (this.#isLost(index)) {
+        // The statement may still arrive, even after its retry.
+        if (this.#random.below(2) === 0)
+          clock.setTimer(this.#random.below(silenceMs), () => void this.#late(operation, life));
+        return fail();
+      }
+      clock.setTimer(this.#delayMs(), () => {
+        const result = operation();
+        if (this.#isLost(index)) fail();
+        else life.clock.setTimer(this.#delayMs(), () => resolve(result));
+      });
+    });
+  }
+
+  /** A statement does not outlive its process by long: that would be a heartbeat of a second process with the same ID. */
+  #late(operation: () => unknown, life: Life): void {
+    if (!life.clock.dead) operation();
+  }
+
+  #isLost(index: number): boolean {
+    if (this.#isHealed) return false;
+    const isCut = this.#parts.world.clock.nowMs() < (this.#cutUntilMs.get(index) ?? 0);
+    return isCut || this.#random.below(1_000) < this.#weather.lossShare;
+  }
+
+  #delayMs(): number {
+    const extraMs = this.#isHealed || this.#weather.delayMs === 0 ? 0 : this.#random.below(this.#weather.delayMs);
+    return 0.2 + this.#random.below(1_000) / 1_024 + extraMs;
+  }
+}
+
+function put({ life }: SimulatedHost, done: (error: Error | undefined) => void): void {
+  const request = PutRequest.encode(PutRequest.create({ key: Uint8Array.of(1) }));
+  const root = { username: "root", authRevision: life?.member?.auth.store.revision ?? 0 };
+  life?.clock.enter(() => life.member?.propose("put", request, done, root));
+}
