@@ -1,7 +1,8 @@
 // `npm run cluster [-- flags for every member]`: starts three members on this machine, m1 to m3, in `./cluster/`, with
 // clients on 2379, 22379 and 32379 and peers one port higher each, and prefixes what they say with their names. Ctrl-C
 // stops all; a second start goes on with the same data. One member can be killed and started again by itself: the
-// printed command lines are complete.
+// printed command lines are complete. With `--journal-url URL` they are three servers on that journal, in
+// `./cluster/journal/`, without peer ports.
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -13,6 +14,8 @@ build();
 const clientPorts = [2379, 22379, 32379];
 const members = clientPorts.map((port, i) => ({ name: `m${i + 1}`, client: port, peer: port + 1 }));
 const initialCluster = members.map(({ name, peer }) => `${name}=http://127.0.0.1:${peer}`).join(",");
+const usesJournal =
+  process.argv.some((word) => /^--?journal-url(=|$)/.test(word)) || Boolean(process.env.ETCD_JOURNAL_URL);
 const binary = join(root, "bin/etcd");
 const running = new Set(members.map(start));
 let stopping = false;
@@ -26,14 +29,19 @@ for (const signal of ["SIGINT", "SIGTERM"]) {
 
 function start({ name, client, peer }) {
   const [clientUrl, peerUrl] = [`http://127.0.0.1:${client}`, `http://127.0.0.1:${peer}`];
-  const flags = [
-    ["--name", name, "--data-dir", join("cluster", name)],
-    ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
+  const raftFlags = [
     ["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl],
     ["--initial-cluster", initialCluster, "--initial-cluster-token", "etcd-cluster-local"],
+  ].flat();
+  const flags = [
+    ["--name", name, "--data-dir", join("cluster", usesJournal ? "journal" : "", name)],
+    ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
+    usesJournal ? [] : raftFlags,
     ["--log-format", "console", ...process.argv.slice(2)],
   ].flat();
-  console.log(`${name}: ${[binary, ...flags].join(" ")}`);
+  // The URL may hold a password.
+  const shown = flags.map((word) => word.replace(/postgres(ql)?:\/\/.*/s, "URL"));
+  console.log(`${name}: ${[binary, ...shown].join(" ")}`);
   const child = spawn(binary, flags, { stdio: ["ignore", "pipe", "pipe"] });
   for (const stream of [child.stdout, child.stderr]) {
     createInterface({ input: stream }).on("line", (line) => console.log(`${name} | ${line}`));

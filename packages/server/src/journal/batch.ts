@@ -10,7 +10,7 @@ import type { OpenDigest } from "../ports/index.ts";
 
 /** The kinds of record. Each takes one log index; those that are not applied reach the state machine as empty entries. */
 export const recordKinds = {
-  /** A log entry. */
+  /** A log entry that is always applied. */
   entry: 0,
   /** A log entry of the leader's tasks. It is applied only if it was committed in the term that it names. */
   duty: 1,

@@ -81,7 +81,7 @@ export interface ServerRecord {
   readonly id: bigint;
   /** Identifies the process, so that two processes with one ID are detected. */
   readonly session: bigint;
-  /** Opaque to the database. */
+  /** A description that is opaque to the database. */
   readonly info: string;
 }
 

@@ -1,5 +1,5 @@
 export { Appender } from "./appender.ts";
-export { initialHash, type JournalRecord, recordKinds, sha256 } from "./batch.ts";
+export { decodeBatch, initialHash, type JournalRecord, recordKinds, sha256 } from "./batch.ts";
 export { readChunks, writeChunks } from "./checkpoints.ts";
 export type {
   AppendRequest,

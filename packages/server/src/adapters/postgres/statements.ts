@@ -42,7 +42,7 @@ const withLockTimeout = `set_config('lock_timeout', '${lockTimeoutMs}', true) <>
 const withoutWaiting = `${withLockTimeout} AND set_config('synchronous_commit', 'off', true) <> ''`;
 const isOwnDraft = "id = 1 AND cluster_id = $1 AND term = $2 AND draft_id = $3";
 
-/** The statements, by operation. */
+/** The statements of one engine, by operation. */
 export type Statements = ReturnType<typeof statementsFor>;
 
 /** Returns the statements. With `isPostgres` they also send hints and bound their wait for locks. */

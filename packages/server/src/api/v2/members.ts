@@ -39,6 +39,7 @@ export function createMembers(parts: MembersParts): (request: HttpRequest, rest:
       return await (request.method === "PUT" ? update(request, call) : remove(call));
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
+      if (error.code === "notCapable") return messageAnswer(501, error.message, call.headers);
       return messageAnswer(500, "Internal Server Error", call.headers);
     }
   };
@@ -78,7 +79,8 @@ async function remove(call: Call): Promise<HttpResponse> {
   const id = memberId(call);
   if (typeof id !== "bigint") return id;
   const members = call.member.members();
-  const isLast = members.length === 1 && members[0]?.id === id;
+  // A journal server has no peer URLs, and gives its own reason for refusing.
+  const isLast = members.length === 1 && members[0]?.id === id && members[0].peerUrls.length > 0;
   if (isLast && !call.dialect.removesLastMember) return messageAnswer(500, "Internal Server Error", call.headers);
   return settle(await call.member.removeMember(id), { ...call, id });
 }

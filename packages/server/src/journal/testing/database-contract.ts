@@ -4,7 +4,7 @@ import type { OpenDigest } from "../../ports/index.ts";
 import { sha256 } from "../batch.ts";
 import type { AppendRequest, JournalDatabase } from "../database.ts";
 
-/** An implementation under test. */
+/** The implementation of the port that is under test. */
 export interface JournalDatabaseSubject {
   readonly openDigest: OpenDigest;
   /** Connects one more server to the database, which is empty at first. */

@@ -7,6 +7,7 @@
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
 import {
   Appender,
+  decodeBatch,
   type JournalDatabase,
   type JournalHead,
   type JournalPosition,
@@ -17,6 +18,7 @@ import {
 } from "../../journal/index.ts";
 import { assert } from "../../lib/assert.ts";
 import type { Clock, Logger, OpenDigest, Timer } from "../../ports/index.ts";
+import type { WantedEntries } from "../../wal/index.ts";
 import type { LogConsumer, ReplicatedLog } from "../replicated-log.ts";
 import type { JournalLeader } from "./journal-leader.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
@@ -140,7 +142,7 @@ export class JournalLog implements ReplicatedLog {
     this.#attached = consumer;
   }
 
-  /** Reads the journal now. */
+  /** Reads the journal without waiting for the next tick. */
   poll(): void {
     this.#tail.poll();
   }
@@ -190,6 +192,18 @@ export class JournalLog implements ReplicatedLog {
     return this.#tail.idle();
   }
 
+  /** Reads applied entries again, as far as the journal still has them. Rejects if the database is unavailable. */
+  async readEarlier({ firstIndex, lastIndex, consume }: WantedEntries): Promise<void> {
+    for (let next = firstIndex; next <= lastIndex; ) {
+      const { batches } = await this.#parts.database.read(next - 1);
+      const decoded = batches.map((batch) => ({ ...batch, records: decodeBatch(batch.data) }));
+      const entries = entriesOf(decoded, () => {}).filter(({ index }) => index >= next && index <= lastIndex);
+      if (entries[0]?.index !== next) return;
+      await consume(entries);
+      next += entries.length;
+    }
+  }
+
   /** Counts a failed database operation, and logs it unless another was logged recently. */
   reportUnavailable(error: JournalUnavailableError): void {
     const { clock, log, metrics, database } = this.#parts;
@@ -234,16 +248,10 @@ export class JournalLog implements ReplicatedLog {
 
   #deliver(batches: readonly VerifiedBatch[]): void {
     const { clock, position, head: headAtStart, onMessage } = this.#parts;
-    const entries: Entry[] = [];
     const messages: Uint8Array[] = [];
-    for (const { index: lastIndex, term, records } of batches) {
-      let index = lastIndex - records.length;
-      for (const { kind, term: dutyTerm, data } of records) {
-        const isApplied = kind === recordKinds.entry || (kind === recordKinds.duty && dutyTerm === term);
-        entries.push({ index: ++index, term, type: EntryType.normal, data: isApplied ? data : noBytes });
-        if (kind === recordKinds.message && index > headAtStart.index) messages.push(data);
-      }
-    }
+    const entries = entriesOf(batches, (index, message) => {
+      if (index > headAtStart.index) messages.push(message);
+    });
     const last = batches.at(-1)!;
     const before = position.read();
     position.write(last);
@@ -266,4 +274,18 @@ export class JournalLog implements ReplicatedLog {
     await this.#consumer.installSnapshot(snapshot, { term, vote: noNode, commit: index });
     return this.#parts.position.read();
   }
+}
+
+/** Returns one entry per record, and passes each message to `onMessage`. */
+function entriesOf(batches: readonly VerifiedBatch[], onMessage: (index: number, data: Uint8Array) => void): Entry[] {
+  const entries: Entry[] = [];
+  for (const { index: lastIndex, term, records } of batches) {
+    let index = lastIndex - records.length;
+    for (const { kind, term: dutyTerm, data } of records) {
+      const isApplied = kind === recordKinds.entry || (kind === recordKinds.duty && dutyTerm === term);
+      entries.push({ index: ++index, term, type: EntryType.normal, data: isApplied ? data : noBytes });
+      if (kind === recordKinds.message) onMessage(index, data);
+    }
+  }
+  return entries;
 }

@@ -1,4 +1,4 @@
-/** The `etcd_journal_*` metrics. */
+/** Declares the `etcd_journal_*` metrics of a journal server. */
 import type { JournalHead } from "../../journal/index.ts";
 import type { Metrics } from "../../ports/index.ts";
 

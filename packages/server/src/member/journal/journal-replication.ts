@@ -64,6 +64,7 @@ export function journalReplication(resources: JournalResources): CreateReplicati
         throw new Error("a journal contains no membership changes");
       },
       onApplied: () => {},
+      readEarlier: (wanted) => journal.readEarlier(wanted),
       connect: (member, inner) => {
         const parts = { ...inputs, ...inner, journal };
         inner.applier.startAt(readPosition(basic.state.backend)?.index ?? 0, emptyConfState());

@@ -70,7 +70,7 @@ export class Mailbox {
     this.#send({ to: everybody, id: 0n, status: 0, line: "", body });
   }
 
-  /** Rejects all waiting requests. */
+  /** Rejects all requests that are waiting for a response. */
   failAll(reason: string): void {
     for (const id of [...this.#pending.keys()]) this.#settle(id, new Error(reason));
   }

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readConnectionSettings } from "./connection-settings.ts";
+
+const env = { HOME: "/nonexistent", PGUSER: "fallback" };
+
+test("a URL is read as libpq reads it", () => {
+  const locations = {
+    "postgresql://u:p@h/d": "postgres://u@h:5432/d",
+    "postgres://h": "postgres://fallback@h:5432/fallback",
+    "postgres://u@a:1,[::1]:2,c/d": "postgres://u@a:1,[::1]:2,c:5432/d",
+    "postgres:///d?host=/run/pg&port=7&user=a%40b": "postgres://a@b@%2Frun%2Fpg:7/d",
+    "postgres://me@server:p@h/d\n": "postgres://me@server@h:5432/d",
+    "postgres://h?password=a@b": "postgres://fallback@h:5432/fallback",
+  };
+  for (const [url, location] of Object.entries(locations))
+    assert.equal(readConnectionSettings(url, env).location, location);
+  assert.equal(readConnectionSettings("postgres://u:a@b:c?d#e+%2F@h/d", env).given.password, "a@b:c?d#e+/");
+});
+
+test("the URL takes precedence over the environment", () => {
+  const variables = { ...env, PGHOST: "other", PGPORT: "7", PGSSLMODE: "require" };
+  const { location, sslMode } = readConnectionSettings("postgres://h/d?sslmode=disable", variables);
+  assert.deepEqual([location, sslMode], ["postgres://fallback@h:7/d", "disable"]);
+});
+
+test("an invalid URL gets an error that names the fault and not the password", () => {
+  const faults = {
+    "mysql://u:secret@h/d": /must have the form/,
+    "host=h password=secret": /must have the form/,
+    "postgres://u:secret/x@h/d": /percent-encode/,
+    "postgres://u:12/secret@h/d": /percent-encode/,
+    "postgres://u:secret%@h/d": /percent-encoding/,
+    "postgres://u:secret@h:99999/d": /port/,
+    "postgres://u:secret@h/d?sslmod=require": /unknown parameter "sslmod"/,
+    "postgres://u:secret@h/d?sslmode=yes": /sslmode "yes"/,
+    "postgres://u:secret@h/d?target_session_attrs=standby": /needs the primary/,
+  };
+  for (const [url, fault] of Object.entries(faults)) {
+    const isClear = ({ message }: Error) => fault.test(message) && !message.includes("secret");
+    assert.throws(() => readConnectionSettings(url, env), isClear, url);
+  }
+});
