@@ -27,22 +27,22 @@ const skippedNames = {
 /** Answers of etcd 3.7.1 to the same steps, where 3.4 let in whom later releases do not: by scenario and step. */
 const answersOf37 = join(root, "scripts/testdata/answers-of-3.7.json");
 
-/** The job that replays all transcripts, or what the replayer's own options in `passed` choose. */
-export function grpcJobs({ exec = ownServer, passed = [] } = {}) {
+/** The job that replays all transcripts, or what the replayer's own options in `passed` choose, except those in `without`. */
+export function grpcJobs({ exec = ownServer, passed = [], flags = [], without = [] } = {}) {
   const kit = resolve(process.env.ETCD_TS_CONFORMANCE ?? join(dirname(root), "shared/conformance/grpc"));
   if (!existsSync(join(kit, "replay.mjs"))) throw new Error(`no conformance kit in ${kit}; set ETCD_TS_CONFORMANCE`);
   const files = filesOf(join(kit, "golden")).filter(
-    (name) => !Object.hasOwn(skippedNames, name.replace(/\.json$/, "")),
+    (name) => ![...Object.keys(skippedNames), ...without].includes(name.replace(/\.json$/, "")),
   );
-  return [{ title: "gRPC", run: (say) => replay(say, { kit, files, exec, passed }) }];
+  return [{ title: "gRPC", run: (say) => replay(say, { kit, files, exec, passed, flags }) }];
 }
 
-async function replay(say, { kit, files, exec, passed }) {
+async function replay(say, { kit, files, exec, passed, flags }) {
   const { ServerProcess } = await import("../test/dist/harness/index.js");
   const copy = mkdtempSync(join(tmpdir(), "etcd-conformance-"));
   // The recorded server was 3.4, which had v2 off by default; ours answers like 3.7 unless it is told, and has it on.
   const compat = exec === ownServer ? ["--compat", "3.4"] : [];
-  const server = await ServerProcess.start({ binary: exec, flags: [...compat, "--enable-v2=false"] });
+  const server = await ServerProcess.start({ binary: exec, flags: [...compat, "--enable-v2=false", ...flags] });
   try {
     copyKit(copy, { kit, files });
     const tags = passed.includes("--skip-tags") ? [] : ["--skip-tags", skippedTag];

@@ -30,8 +30,14 @@ export const httpLanes = 2;
 /** Number of ports that each replayer gets. */
 const portsOfJob = 40;
 
-/** The jobs that replay everything, or one dialect; `passed` are the replayer's own options. */
-export function httpJobs({ dialect, portBase = 24_100, passed = [] } = {}) {
+/** The jobs that replay everything, or one dialect; `passed` are the replayer's own options. `program` starts a server, and `keeps` selects scenarios by name. */
+export function httpJobs({
+  dialect,
+  portBase = 24_100,
+  passed = [],
+  program = join(root, "bin/etcd"),
+  keeps = () => true,
+} = {}) {
   const kit = resolve(process.env.ETCD_TS_CONFORMANCE_HTTP ?? join(dirname(root), "shared/conformance/http"));
   if (!existsSync(join(kit, "replay.mjs")))
     throw new Error(`no conformance kit in ${kit}; set ETCD_TS_CONFORMANCE_HTTP`);
@@ -39,21 +45,21 @@ export function httpJobs({ dialect, portBase = 24_100, passed = [] } = {}) {
   const dialects = dialect === undefined ? Object.keys(commandLines) : [dialect];
   // A release's recordings stay together, in one replayer: some scenarios count on what those before them left.
   const jobs = dialects.map((each) => {
-    const names = isChosen ? [] : ["--only", namesOf(kit, each).join(",")];
+    const names = isChosen ? [] : ["--only", namesOf(kit, each).filter(keeps).join(",")];
     return { dialect: each, names };
   });
   // What takes longest begins first.
   jobs.sort((a, b) => b.names.join().length - a.names.join().length);
   return jobs.map((job, at) => ({
     title: `HTTP ${job.dialect}`,
-    run: (say) => replay(say, { ...job, kit, passed, port: portBase + portsOfJob * at }),
+    run: (say) => replay(say, { ...job, kit, passed, program, port: portBase + portsOfJob * at }),
   }));
 }
 
-function replay(say, { dialect, names, kit, passed, port }) {
+function replay(say, { dialect, names, kit, passed, program, port }) {
   const line = commandLines[dialect];
   if (line === undefined) throw new Error(`no recordings of a release ${dialect}`);
-  const exec = `${join(root, "bin/etcd")} --compat ${dialect} ${line} {args}`;
+  const exec = `${program} --compat ${dialect} ${line} {args}`;
   // By its real name: reached by a link the kit takes itself for a module, and replays nothing.
   const replayer = realpathSync(join(kit, "replay.mjs"));
   const options = ["--dialect", dialect, "--port-base", String(port), ...names, "--exec", exec, ...passed];

@@ -1,1 +1,2 @@
 export { ApiServer } from "./api-server.ts";
+export { ConfigMapLoad } from "./config-map-load.ts";

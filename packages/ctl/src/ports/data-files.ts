@@ -53,6 +53,15 @@ export interface DataFiles {
   /** Returns the SHA-256 of a file's first bytes. */
   sha256(file: DataFile, sizeBytes: number): Promise<Uint8Array>;
   restore(file: BoltFile, restoring: Restoring): Promise<void>;
+  /**
+   * Runs `restore` on a temporary directory below `scratchDir`, and creates a journal from the result. Resolves with the journal's
+   * URL without the password.
+   */
+  restoreToJournal(to: {
+    url: string;
+    scratchDir: string | undefined;
+    restore(dataDir: string): Promise<void>;
+  }): Promise<string>;
   /** Gives free space back to the disk. Rejects when the member runs for longer than `timeoutMs`. */
   defragment(dataDir: string, timeoutMs: number): Promise<void>;
   /** Makes a member rebuild its store at its next start. Rejects when the member runs for longer than `timeoutMs`. */

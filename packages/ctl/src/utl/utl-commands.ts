@@ -6,6 +6,7 @@ import { formatBytes } from "../print/index.ts";
 import { archiveCommands, archiveRestoreFlags, refuseArchiveFlags, restoreFromArchive } from "./archive-commands.ts";
 import { hashKeys, isDamage, readingDatabase, statusOf } from "./database-file.ts";
 import { describeDropped } from "./describe-dropped.ts";
+import { withJournalTarget } from "./journal-target.ts";
 import { verifyChecksum, verifyForRestore } from "./snapshot-checksum.ts";
 import type { UtlSession } from "./utl-session.ts";
 
@@ -130,7 +131,7 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
 export const snapshotCommand: Command<UtlSession> = {
   use: "snapshot <subcommand>",
   short: "Manages etcd node snapshots",
-  commands: [restoreCommand, statusCommand, ...archiveCommands],
+  commands: [withJournalTarget(restoreCommand), statusCommand, ...archiveCommands],
 };
 
 /** Describes `etcdutl hashkv` and runs it. */

@@ -2,6 +2,7 @@
  * Data files on this machine's disk. A folder of its own, so that `etcdctl` does not carry the server's storage along.
  */
 import { open, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
   backUpDirectory,
@@ -9,6 +10,7 @@ import {
   exportDirectory,
   rebuildDirectory,
   restoreDirectory,
+  restoreToJournal,
 } from "@etcd-ts/server/node";
 import type { DataFile, DataFiles } from "../../ports/index.ts";
 import { hashFile } from "./hash-file.ts";
@@ -33,6 +35,8 @@ export const nodeDataFiles: DataFiles = {
   async restore(file, restoring) {
     await restoreDirectory(file, restoring);
   },
+
+  restoreToJournal: ({ scratchDir = tmpdir(), ...rest }) => restoreToJournal({ scratchDir, ...rest }),
 
   async defragment(dataDir, timeoutMs) {
     await defragmentDirectory(dataDir, timeoutMs);

@@ -1,0 +1,36 @@
+/** Adds `--journal-url` to `snapshot restore`: the restore goes to a temporary directory, and from there into a new journal. */
+import type { Command } from "../cli/index.ts";
+import { ExitError, exitCodes } from "../ports/index.ts";
+import type { UtlSession } from "./utl-session.ts";
+
+/** Flags that describe a Raft member, which a journal does not have. */
+const raftFlags = ["name", "wal-dir", "initial-cluster", "initial-cluster-token", "initial-advertise-peer-urls"];
+
+/** Returns the restore command with the flag added. Without the flag it runs unchanged. */
+export function withJournalTarget(restore: Command<UtlSession>): Command<UtlSession> {
+  const usage = "Restore to a new journal in this PostgreSQL database; --data-dir then only holds temporary files";
+  return {
+    ...restore,
+    flags: [...(restore.flags ?? []), { name: "journal-url", kind: "string", preset: "", usage }],
+    async run(session) {
+      const { flags, files, shell } = session;
+      if (!flags.isSet("journal-url")) return restore.run!(session);
+      const raftFlag = raftFlags.find((name) => flags.isSet(name));
+      if (raftFlag !== undefined)
+        throw new ExitError(exitCodes.badArgs, `--${raftFlag} cannot be used with --journal-url`);
+      const restoring = files.restoreToJournal({
+        url: flags.text("journal-url"),
+        scratchDir: flags.text("data-dir") || undefined,
+        restore: async (dataDir) => {
+          flags.set(flags.flag("data-dir")!, dataDir);
+          await restore.run!(session);
+          shell.err("uploading that temporary directory to the journal\n");
+        },
+      });
+      const location = await restoring.catch((error: Error) => {
+        throw error instanceof ExitError ? error : new ExitError(exitCodes.error, error.message);
+      });
+      shell.err(`created the journal at ${location}: start servers with --journal-url and empty data directories\n`);
+    },
+  };
+}

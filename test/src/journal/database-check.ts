@@ -1,0 +1,190 @@
+/** The PostgreSQL adapter on a real server: the port's contract, PgBouncer, TLS, passwords, privileges and standbys. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { chmodSync, chownSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, type TestContext, test } from "node:test";
+import { silentLogger } from "@etcd-ts/server";
+import { journalDatabaseContract, openSha256, PostgresJournal } from "@etcd-ts/server/testing";
+import pg from "pg";
+import {
+  eventually,
+  freePorts,
+  PostgresProcess,
+  postgresDirectory,
+  postgresProgram,
+  postgresUser,
+} from "../harness/index.ts";
+import { makeCa, makeCert } from "../process/index.ts";
+import { serve } from "./journal-fixture.ts";
+
+const files = postgresDirectory();
+const file = (name: string) => join(files, name);
+await Promise.all([makeCa(files, "ca"), makeCa(files, "other")]);
+await makeCert(files, "server", "ca", { names: "IP:127.0.0.1" });
+chmodSync(file("server-key.pem"), 0o600);
+if (postgresUser.uid !== undefined) chownSync(file("server-key.pem"), postgresUser.uid, postgresUser.uid);
+const tls = { ssl: "on", ssl_cert_file: file("server.pem"), ssl_key_file: file("server-key.pem") };
+const postgres = await PostgresProcess.start({ fsync: "off", ...tls });
+const [poolerPort] = await freePorts(1);
+writeFileSync(file("users.txt"), '"postgres" ""\n');
+writeFileSync(
+  file("pgbouncer.ini"),
+  `[databases]\n* = host=127.0.0.1 port=${postgres.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = ${poolerPort}\n` +
+    `unix_socket_dir =\nauth_type = trust\nauth_file = ${file("users.txt")}\npool_mode = transaction\ndefault_pool_size = 2\n`,
+);
+const pooler = spawn(postgresProgram("pgbouncer"), [file("pgbouncer.ini")], { ...postgresUser, stdio: "ignore" });
+process.on("exit", () => pooler.kill("SIGKILL"));
+after(async () => {
+  pooler.kill("SIGKILL");
+  await Promise.all([once(pooler, "close"), postgres.stop()]);
+  rmSync(files, { recursive: true });
+});
+
+const address = `127.0.0.1:${postgres.port}`;
+const pooled = (database: string) => `postgres://postgres@127.0.0.1:${poolerPort}/${database}`;
+const initial = { clusterId: 1n, hash: new Uint8Array(32), stopReason: undefined };
+const password = "p@ss/w:rd\\%";
+await postgres.query(`CREATE USER app PASSWORD '${password}'`);
+
+function connect(t: TestContext, url: string, env: Record<string, string> = {}): PostgresJournal {
+  const journal = new PostgresJournal(url, { log: silentLogger, env: { HOME: files, ...env } });
+  t.after(() => journal.close());
+  return journal;
+}
+
+await postgres.query("CREATE DATABASE strict");
+await postgres.query("ALTER DATABASE strict SET default_transaction_isolation = serializable");
+await postgres.query("CREATE DATABASE plain");
+const ways = [
+  { way: "direct", database: "plain", url: postgres.url("plain") },
+  { way: "at SERIALIZABLE", database: "strict", url: postgres.url("strict") },
+  { way: "through PgBouncer", database: "plain", url: pooled("plain") },
+];
+for (const { way, database, url } of ways) {
+  for (const { name, run } of journalDatabaseContract) {
+    test(`${way}: ${name}`, async (t) => {
+      await postgres.query("DROP TABLE IF EXISTS etcd_head, etcd_batches, etcd_checkpoints, etcd_servers", database);
+      await run({ openDigest: openSha256, connect: () => connect(t, url) });
+    });
+  }
+}
+
+test("two servers work through PgBouncer in transaction mode, by polling", async (t) => {
+  const url = pooled(await postgres.createDatabase());
+  const [one, other] = await Promise.all([serve(t, { url }), serve(t, { url })]);
+  const watch = other.client.stream("Watch.Watch").on("error", () => {});
+  watch.write({ createRequest: { key: Buffer.from("a"), startRevision: 1 } });
+  await one.put("a", "1");
+  for await (const { events } of watch) if (events[0]?.kv.value.toString() === "1") break;
+  assert.equal(await other.get("a"), "1");
+});
+
+test("a direct connection delivers hints", async (t) => {
+  const url = postgres.url(await postgres.createDatabase());
+  const journal = connect(t, url);
+  await journal.create(initial);
+  await journal.open();
+  await journal.read(0);
+  const hinted = new Promise((resolve) => journal.onHint(resolve));
+  await journal.append(request);
+  assert.deepEqual(await hinted, { writer: 7n, index: 1 });
+});
+
+const content = { entryCount: 1, data: Uint8Array.of(1), digest: new Uint8Array(32) };
+const request = { clusterId: 1n, writer: 7n, sequence: 1, ...content, afterIndex: 0, claim: undefined, notifies: true };
+
+test("a server that freezes inside a statement loses the head's lock", async (t) => {
+  const database = await postgres.createDatabase();
+  const journal = connect(t, postgres.url(database));
+  await journal.create(initial);
+  await journal.open();
+  const frozen = new pg.Client({ connectionString: postgres.url(database), application_name: "etcd-journal" });
+  await frozen.on("error", () => {}).connect();
+  // Everything but the final Sync message, on which the statement would commit.
+  const wire = frozen.connection;
+  wire.parse({ name: "", text: "UPDATE etcd_head SET last_index = 99", types: [] }, false);
+  wire.bind({}, false);
+  wire.execute({}, false);
+  const holders = "SELECT 1 FROM pg_stat_activity WHERE backend_xid IS NOT NULL AND wait_event = 'ClientRead'";
+  await eventually("the lock is held", async () => (await postgres.query(holders))[0]);
+  await eventually("an append succeeds", () => journal.append(request));
+  assert.equal((await journal.read(0)).head.index, 1);
+});
+
+test("the password comes from the URL, PGPASSWORD, a password file or a service file", async (t) => {
+  const url = `postgres://app@${address}/postgres`;
+  await connect(t, `postgres://app:${encodeURIComponent(password)}@${address}/postgres?channel_binding=require`).open();
+  const variables = { PGHOST: "127.0.0.1", PGPORT: String(postgres.port), PGUSER: "app", PGDATABASE: "postgres" };
+  await connect(t, "postgres://", { ...variables, PGPASSWORD: password }).open();
+  await assert.rejects(connect(t, url).open(), /there is no password file/);
+  writeFileSync(
+    file(".pgpass"),
+    `# comment\r\nother:*:*:app:no\r\n*:*:*:app:${password.replace(/[\\:]/g, "\\$&")}\r\n`,
+    { mode: 0o644 },
+  );
+  await assert.rejects(connect(t, url).open(), /group or world access/);
+  chmodSync(file(".pgpass"), 0o600);
+  await connect(t, url).open();
+  writeFileSync(
+    file(".pg_service.conf"),
+    `[a]\nport=1\n[b]\nhost=127.0.0.1\nport=${postgres.port}\nuser=app\ndbname=postgres\n`,
+  );
+  await connect(t, "postgres://?service=b").open();
+  await assert.rejects(
+    connect(t, url, { PGPASSWORD: "wrong" }).open(),
+    /password authentication failed for user "app"/,
+  );
+  await assert.rejects(
+    connect(t, `${url}?sslmode=disable&channel_binding=require`).open(),
+    /channel_binding is required/,
+  );
+});
+
+test("sslmode has libpq's meanings", async (t) => {
+  let count = 0;
+  const isEncrypted = async (query: string, env: Record<string, string> = {}) => {
+    const name = `tls${++count}`;
+    await connect(t, `${postgres.url()}?application_name=${name}&${query}`, env).open();
+    const sql = `SELECT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE application_name = '${name}'`;
+    return (await postgres.query<{ ssl: boolean }>(sql))[0]!.ssl;
+  };
+  const ca = `sslrootcert=${file("ca.pem")}`;
+  for (const query of [
+    "",
+    "sslmode=require",
+    `sslmode=verify-full&${ca}`,
+    `sslmode=verify-ca&${ca}&host=a.test&hostaddr=127.0.0.1`,
+  ])
+    assert.equal(await isEncrypted(query), true, query);
+  assert.equal(await isEncrypted("sslmode=allow"), false);
+  assert.equal(await isEncrypted("", { PGSSLMODE: "disable" }), false);
+  await assert.rejects(isEncrypted(`sslmode=verify-full&${ca}&host=a.test&hostaddr=127.0.0.1`), /does not match/);
+  await assert.rejects(isEncrypted(`sslmode=require&sslrootcert=${file("other.pem")}`), /certificate/);
+  await assert.rejects(isEncrypted("sslmode=verify-ca"), /cannot read the sslrootcert/);
+});
+
+test("a missing database or privilege is named", async (t) => {
+  await assert.rejects(connect(t, postgres.url("none")).open(), /database "none" does not exist/);
+  const database = await postgres.createDatabase();
+  await postgres.query("REVOKE CREATE ON SCHEMA public FROM PUBLIC", database);
+  const app = connect(t, `postgres://app@${address}/${database}`, { PGPASSWORD: password });
+  await assert.rejects(app.create(initial), /permission denied for schema public.*GRANT CREATE/);
+  await connect(t, postgres.url(database)).create(initial);
+  await assert.rejects(app.open(), /permission denied for table etcd_head.*GRANT SELECT/);
+  await postgres.query("GRANT SELECT ON ALL TABLES IN SCHEMA public TO app", database);
+  await assert.rejects(app.open(), /no INSERT privilege on etcd_head/);
+});
+
+test("a standby is skipped, and named if there is no primary", async (t) => {
+  const standby = await postgres.copy({ isStandby: true });
+  t.after(() => standby.stop());
+  await assert.rejects(connect(t, standby.url()).open(), /read-only \(a standby\)/);
+  const journal = connect(
+    t,
+    `postgres://postgres@127.0.0.1:${standby.port},${address}/${await postgres.createDatabase()}`,
+  );
+  await journal.create(initial);
+  assert.equal((await journal.open())?.clusterId, 1n);
+});

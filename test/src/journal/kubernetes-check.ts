@@ -1,0 +1,36 @@
+/** A real kube-apiserver on two journal servers, through the loss of a server and a crash of the database. */
+import { test } from "node:test";
+import { PostgresProcess } from "../harness/index.ts";
+import { ApiServer, ConfigMapLoad } from "../kubernetes/index.ts";
+import { makeCa, makeCert } from "../process/index.ts";
+import { scratch, serve } from "./journal-fixture.ts";
+
+test("kube-apiserver loses no acknowledged write", async (t) => {
+  const dir = scratch(t);
+  await makeCa(dir, "ca");
+  await makeCert(dir, "kube-apiserver", "ca");
+  const postgres = await PostgresProcess.start();
+  t.after(() => postgres.stop());
+  const options = {
+    url: postgres.url(),
+    flags: ["--snapshot-count=200", "--snapshot-catchup-entries=10", "--journal-checkpoint-interval=0s"],
+  };
+  const [first, second] = [await serve(t, options), await serve(t, options)];
+  const apiServer = new ApiServer(dir);
+  t.after(() => apiServer.stop());
+  await apiServer.start([first, second].map(({ server }) => `http://${server.endpoint}`));
+  const load = new ConfigMapLoad(apiServer);
+  try {
+    await load.expectProgress();
+    await first.server.kill();
+    await serve(t, { ...options, ports: first.server.ports });
+    await postgres.crash();
+    await postgres.restart();
+    await load.expectProgress();
+  } finally {
+    await load.stop();
+  }
+  await apiServer.waitUntilReady();
+  await load.expectNothingLost();
+  t.diagnostic(`${load.acknowledged} acknowledged writes, ${load.failed} failed`);
+});
