@@ -26,7 +26,8 @@ const membership = {
   http: ["boot-index", "members", "members-add", "members-remove-self", "peer-endpoints"],
 };
 /** Steps about membership in scenarios that are about something else. */
-const membershipSteps = /^FAIL auth-enabled #\d+ \[(GET \/v2\/members|DELETE \/v2\/members\/1234)\]/;
+const membershipSteps =
+  /^FAIL (auth-enabled #\d+ \[(GET|DELETE) \/v2\/members|auth-permission-admin step 31 call Cluster\.MemberList: ok\.members\[0\]\.peerURLs)/;
 
 const isAll = process.argv.includes("--all");
 const chosen = process.argv.slice(2).filter((word) => word !== "--all");
@@ -61,7 +62,7 @@ function checks() {
 }
 
 function grpc() {
-  return grpcJobs({ flags: ["--journal-url", postgres.url()], without: membership.grpc });
+  return grpcJobs({ flags: ["--journal-url", postgres.url()], without: membership.grpc }).map(exceptMembershipSteps);
 }
 
 /** The replayer starts a new server for some scenarios, and each gets an empty schema, named after its port. */
