@@ -21,5 +21,6 @@ export {
   type RestoredMember,
   rebuildDirectory,
   restoreDirectory,
+  restoreToJournal,
 } from "./offline/index.ts";
 export { type ClientDiscovery, discoverClients } from "./process/discover-clients.ts";
