@@ -17,27 +17,27 @@ function fixture(clusterVersion: string | undefined) {
     membership,
     failure: undefined,
     stopping: false,
-    cluster: { versionDecided: () => (state.decided ? Promise.resolve() : new Promise<void>(() => {})) },
     propose: (field: string, _raw: Uint8Array, done: (error: Error | undefined, response: undefined) => void) => {
       log.push(field);
       if (state.isLost) return;
       done(state.hasLeader ? undefined : new Error("no leader"), undefined);
     },
   } as unknown as PublishingMember;
-  return { member, log, clock, state };
+  const cluster = { versionDecided: () => (state.decided ? Promise.resolve() : new Promise<void>(() => {})) };
+  return { member, log, clock, state, cluster };
 }
 
 test("a member publishes itself once the cluster has a version, whatever that is", async () => {
   for (const version of ["3.0.0", "3.4.0", "3.7.0"]) {
-    const { member, log, clock } = fixture(version);
-    await publishSelf(member, { clock, clientUrls });
+    const { member, log, clock, cluster } = fixture(version);
+    await publishSelf(member, { clock, clientUrls, cluster });
     assert.deepEqual(log, ["clusterMemberAttrSet"]);
   }
 });
 
 test("while the cluster has no version, nobody can tell who is there, and nothing is published", async () => {
-  const { member, log, clock } = fixture(undefined);
-  void publishSelf(member, { clock, clientUrls });
+  const { member, log, clock, cluster } = fixture(undefined);
+  void publishSelf(member, { clock, clientUrls, cluster });
   for (let hop = 0; hop < 10; hop++) await undefined;
   assert.deepEqual(log, []);
 });

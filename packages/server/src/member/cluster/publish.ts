@@ -18,9 +18,17 @@ export interface PublishingMember {
   readonly propose: Propose;
 }
 
+/** The URLs to publish, and what publishing waits for. */
+export interface PublishOptions {
+  readonly clock: Clock;
+  readonly clientUrls: readonly string[];
+  /** Absent on a journal, where no member of another release can take part. */
+  readonly cluster?: { versionDecided(): Promise<void> };
+}
+
 /**
- * Publishes the member's attributes. Call it once the cluster version is set. Resolves when the attributes are applied; retries
- * until the member stops.
+ * Publishes the member's attributes. Resolves when the cluster version is set and the attributes are applied; retries until the
+ * member stops.
  *
  * Retries wait one heartbeat interval; a proposal that fails synchronously would otherwise starve the event loop, and the member
  * would never learn of a leader. An attempt times out after two heartbeat intervals, doubling up to an election timeout.
@@ -29,8 +37,9 @@ export interface PublishingMember {
  */
 export async function publishSelf(
   member: PublishingMember,
-  { clock, clientUrls }: { readonly clock: Clock; readonly clientUrls: readonly string[] },
+  { clock, clientUrls, cluster }: PublishOptions,
 ): Promise<void> {
+  await cluster?.versionDecided();
   const { name, electionMs, heartbeatMs } = member.options;
   const request = membershippb.ClusterMemberAttrSetRequest.encode({
     memberId: member.memberId,

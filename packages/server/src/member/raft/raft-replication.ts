@@ -112,8 +112,7 @@ function connect(member: Member, parts: RaftParts & { readonly snapshots: Snapsh
     },
     publish: async (clientUrls) => {
       await cluster.checkBootstrapData();
-      await cluster.versionDecided();
-      await publishSelf(member, { clock: ports.clock, clientUrls });
+      await publishSelf(member, { clock: ports.clock, clientUrls, cluster });
     },
     tick: () => {
       parts.stalls.tick();
