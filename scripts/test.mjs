@@ -3,8 +3,8 @@
 // A file that is still not through after a quarter of an hour is ended, and has failed.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
-import { join } from "node:path";
-import { build, install, run, seeded, testFiles, testFolders } from "./setup.mjs";
+import { join, relative } from "node:path";
+import { build, install, root, run, seeded, testFiles, testFolders } from "./setup.mjs";
 
 install();
 build();
@@ -13,7 +13,7 @@ const wanted = process.argv.slice(2);
 const longFirst = ["test/dist/sim/", "test/dist/", ""];
 const rankOf = (file) => longFirst.findIndex((folder) => file.includes(folder));
 const files = testFiles(testFolders())
-  .filter((file) => wanted.length === 0 || wanted.some((name) => file.includes(name)))
+  .filter((file) => wanted.length === 0 || wanted.some((name) => relative(root, file).includes(name)))
   .sort((a, b) => rankOf(a) - rankOf(b));
 if (files.length === 0) {
   console.error(`no test file matches ${wanted.join(" ")}`);
