@@ -35,8 +35,6 @@ class SocketTransport implements Transport {
     return connect({
       ...place,
       timeoutMs,
-      // Proxies that only terminate TLS often select no protocol. The HTTP/2 handshake then shows what is behind them.
-      allowsMissingAlpn: true,
       ...(isSecure ? { tls: this.#secured(host) } : {}),
     });
   }

@@ -13,8 +13,8 @@ export interface ConnectOptions {
   readonly path?: string;
   /** TLS options (CAs, client certificate and so on). Setting this enables TLS. */
   readonly tls?: ConnectionOptions;
-  /** Accepts a TLS server that selects no protocol by ALPN, such as a proxy that only terminates TLS. */
-  readonly allowsMissingAlpn?: boolean;
+  /** Refuses a TLS server that selects no protocol by ALPN, such as a proxy that only terminates TLS. */
+  readonly requiresAlpn?: boolean;
   /** Connect timeout, including the TLS handshake. Default: 10 s. */
   readonly timeoutMs?: number;
 }
@@ -46,7 +46,7 @@ export function connect(options: ConnectOptions): Promise<ByteStream> {
     socket.once("close", onClose);
     socket.once(tls === undefined ? "connect" : "secureConnect", () => {
       const { alpnProtocol = "h2" } = stream;
-      if (alpnProtocol !== "h2" && (alpnProtocol !== false || options.allowsMissingAlpn !== true)) {
+      if (alpnProtocol !== "h2" && (alpnProtocol !== false || options.requiresAlpn === true)) {
         const selected = alpnProtocol || "no protocol";
         socket.destroy(new Error(`the server selected ${selected} by ALPN instead of h2: enable HTTP/2 on it`));
         return;

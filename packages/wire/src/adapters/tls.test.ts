@@ -110,16 +110,16 @@ describe("certificateOf()", () => {
 });
 
 describe("connecting over TLS", () => {
-  it("refuses a server that does not select h2 by ALPN, unless that is allowed", async (t) => {
+  it("refuses a server that does not select h2 by ALPN, if that is required", async (t) => {
     const server = createTlsServer({ key: file("server.key"), cert: file("server.crt") }, (socket) => {
       socket.on("error", () => {}).resume();
     });
     t.after(() => server.close());
     await once(server.listen(0, "127.0.0.1"), "listening");
     const target = { port: (server.address() as AddressInfo).port, tls: { ca } };
-    const refused = connect(target).then((stream) => stream.destroy());
+    const refused = connect({ ...target, requiresAlpn: true }).then((stream) => stream.destroy());
     await assert.rejects(refused, /the server selected no protocol by ALPN instead of h2/);
-    const stream = await connect({ ...target, allowsMissingAlpn: true });
+    const stream = await connect(target);
     const { alpnProtocol } = stream;
     stream.destroy();
     assert.equal(alpnProtocol, false);
