@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
+import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from "playwright-core";
 
 const programs = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 /** Longest wait for anything that a page is to show. */
@@ -57,4 +57,14 @@ export async function openPage(
 export async function closePage({ page, problems }: WatchedPage): Promise<void> {
   assert.deepEqual(problems, []);
   await page.context().close();
+}
+
+/** Opens a view of the dashboard, such as `live/locks`, without reloading the page. */
+export async function goTo(page: Page, view: string): Promise<void> {
+  await page.goto(`${page.url().replace(/#.*/, "")}#${view}`);
+}
+
+/** Returns the first table row that contains all these texts. */
+export function rowWith(page: Page, ...texts: readonly string[]): Locator {
+  return texts.reduce((rows, hasText) => rows.filter({ hasText }), page.getByRole("row")).first();
 }

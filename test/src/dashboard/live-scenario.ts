@@ -8,7 +8,7 @@ import { closePage, openPage } from "./browser.ts";
 import type { Scenario } from "./scenario.ts";
 
 const phone = { viewport: { width: 375, height: 700 }, isMobile: true, hasTouch: true };
-const views = ["#cluster", "#graphs", "#keys", "#live/locks", "#users"];
+const views = ["#cluster", "#graphs", "#keys", "#live/locks", "#operations/limits", "#users"];
 
 export const liveScenario: Scenario = {
   title: "changes, leases and locks are shown as they are; on a phone, behind a proxy, and to those who may only look",

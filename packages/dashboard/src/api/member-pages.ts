@@ -1,5 +1,5 @@
-/** Answers that the member has for this page alone: the cluster, figures of the last hour, slow requests, watchers and locks. */
-import type { ClusterAnswer, HistoryAnswer, LockAnswer, SlowRequest, WatchedAnswer } from "@etcd-ts/server";
+/** Answers that the member has for this page alone: the cluster, figures of the last hour, and locks. */
+import type { ClusterAnswer, HistoryAnswer, LockAnswer } from "@etcd-ts/server";
 import type { Connection } from "./connection.ts";
 
 /** Asks the member for what it knows; see `packages/server/src/api/dashboard/answers.ts`. */
@@ -22,16 +22,6 @@ export class MemberPages {
   ): Promise<HistoryAnswer> {
     const since = sinceMs === undefined ? "" : `&since=${Math.round(sinceMs)}`;
     return this.#connection.ask(`api/history?member=${member}${since}`, { signal });
-  }
-
-  /** Returns the slowest requests to this member, the slowest first. */
-  slow(signal: AbortSignal): Promise<readonly SlowRequest[]> {
-    return this.#connection.ask("api/slow", { signal });
-  }
-
-  /** Returns the watched keys, the most watched first. */
-  watchers(signal: AbortSignal): Promise<readonly WatchedAnswer[]> {
-    return this.#connection.ask("api/watchers", { signal });
   }
 
   /** Returns the locks that are held, the most wanted first. */

@@ -7,6 +7,7 @@ import { judgeCluster } from "./judge-cluster.ts";
 import { LatencyTable } from "./latency-table.tsx";
 import { MemberTable } from "./member-table.tsx";
 import { Pulse } from "./pulse.tsx";
+import { ReplicaNotice } from "./replica-notice.tsx";
 
 const eventsShown = 12;
 /** How long the latest event stays in the page header. */
@@ -40,6 +41,7 @@ export function ClusterView({ cluster }: { readonly cluster: ClusterAnswer }) {
       {kinds.map((kind) => (
         <AlarmHelp key={kind} kind={kind} cluster={cluster} />
       ))}
+      <ReplicaNotice cluster={cluster} />
       <MemberTable cluster={cluster} />
       <Pulse cluster={cluster} />
       <div class="columns">

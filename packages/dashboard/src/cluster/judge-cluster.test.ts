@@ -51,6 +51,12 @@ const cases: readonly (readonly [cluster: ClusterAnswer, state: string, title: s
     "Data corruption detected on b",
     /rejected/,
   ],
+  [
+    clusterOf([{ ...a, role: "leader", lag: 12_000 }, b, memberNamed("c")]),
+    "good",
+    "All 3 members are healthy",
+    /leader/,
+  ],
   [clusterOf([a, b, memberNamed("c", { lag: 12_000 })]), "warn", "c is lagging", /12,000 Raft log entries/],
   [clusterOf([a, b, memberNamed("c", { errors: ["slow disk"] })]), "warn", "c is unhealthy", /slow disk/],
   [clusterOf([a, b, memberNamed("c", { dbBytes: 850 })]), "warn", "The database uses 85 % of its quota", /Compact/],

@@ -40,6 +40,12 @@ export function nameOf(member: MemberAnswer | undefined): string {
   return member?.name || member?.peerUrls[0] || member?.id || "unknown member";
 }
 
+/** Names members by everything that an operator needs to find or replace them. */
+function restartAdvice(members: readonly MemberAnswer[]): string {
+  const described = members.map((one) => `${nameOf(one)} (ID ${one.id}, peer URL ${one.peerUrls.join(", ")})`);
+  return `Restart or reconnect ${listed(described)}.`;
+}
+
 /** Yields what is wrong; nothing when the cluster is healthy. */
 type Rule = (cluster: ClusterAnswer) => Iterable<Judgement>;
 
@@ -62,7 +68,8 @@ function* ofQuorum({ members }: ClusterAnswer): Iterable<Judgement> {
   const there = voters.filter(({ isReachable }) => isReachable).length;
   if (there >= needed) return;
   const title = `Quorum lost: ${there} of ${counted(voters.length, "member")} reachable`;
-  yield { state: "bad", title, detail: `Writes fail until ${needed} are reachable. Restart the others.` };
+  const advice = restartAdvice(voters.filter(({ isReachable }) => !isReachable));
+  yield { state: "bad", title, detail: `Writes fail until ${needed} are reachable. ${advice}` };
 }
 
 function* ofLeader({ leader }: ClusterAnswer): Iterable<Judgement> {
@@ -91,7 +98,7 @@ function* ofAbsence({ members, now }: ClusterAnswer): Iterable<Judgement> {
   yield {
     state: "warn",
     title: `${listed(away.map(nameOf))} ${verb} unreachable`,
-    detail: `No response for ${since}. The cluster still has a quorum. ${next}`,
+    detail: `No response for ${since}. The cluster still has a quorum. ${next} ${restartAdvice(away)}`,
   };
 }
 
@@ -99,7 +106,7 @@ function* ofMembers({ members }: ClusterAnswer): Iterable<Judgement> {
   for (const member of members) {
     const [error] = member.errors;
     if (error !== undefined) yield { state: "warn", title: `${nameOf(member)} is unhealthy`, detail: error };
-    if ((member.lag ?? 0) > lagMax)
+    if (member.role !== "leader" && (member.lag ?? 0) > lagMax)
       yield {
         state: "warn",
         title: `${nameOf(member)} is lagging`,

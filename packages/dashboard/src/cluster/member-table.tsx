@@ -8,6 +8,7 @@ import { nameOf } from "./judge-cluster.ts";
 export function MemberTable({ cluster }: { readonly cluster: ClusterAnswer }) {
   const columns: Column<MemberAnswer>[] = [
     { name: "Member", show: (member) => <Name member={member} self={cluster.self} /> },
+    { name: "Address", show: (member) => <Addresses member={member} /> },
     { name: "Health", show: (member) => <Reached member={member} now={cluster.now} /> },
     { name: "Role", show: ({ role }) => <span class={role === "leader" ? "leader" : undefined}>{role}</span> },
     { name: "Version", show: ({ version }) => version ?? "–" },
@@ -30,7 +31,23 @@ function Name({ member, self }: { readonly member: MemberAnswer; readonly self: 
         {nameOf(member)}
       </a>
       {member.id === self && <span class="hint"> this member</span>}
+      <span class="detail">{member.id}</span>
     </>
+  );
+}
+
+function Addresses({ member: { clientUrls, peerUrls } }: { readonly member: MemberAnswer }) {
+  return (
+    <div class="addresses">
+      {clientUrls.map((url) => (
+        <div key={url}>{url}</div>
+      ))}
+      {peerUrls.map((url) => (
+        <span key={url} class="detail">
+          peer {url}
+        </span>
+      ))}
+    </div>
   );
 }
 

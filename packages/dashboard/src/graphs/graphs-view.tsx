@@ -62,6 +62,23 @@ const drawings: readonly Drawing[] = [
     ],
   },
   {
+    title: "Backend commit latency",
+    format: formatMs,
+    lines: [
+      ["p50", "commitP50"],
+      ["p99", "commitP99"],
+    ],
+  },
+  {
+    title: "Proposals",
+    format: threeDigits,
+    lines: [
+      ["pending", "proposalsPending"],
+      ["failed per second", "proposalsFailed"],
+    ],
+  },
+  { title: "Leader changes", format: threeDigits, lines: [["since the member started", "leaderChanges"]] },
+  {
     title: "Database size",
     format: formatBytes,
     lines: [

@@ -3,6 +3,7 @@ import { useMemo } from "preact/hooks";
 import type { ByteString } from "../lib/byte-string.ts";
 import { counted } from "../lib/format.ts";
 import { aroundChanges, compareLines } from "../lib/line-difference.ts";
+import { SecretGuard } from "./kubernetes-view.tsx";
 import { formsOf, type ValueForm, valueLines } from "./value-view.tsx";
 
 const signs = { same: " ", removed: "−", added: "+" };
@@ -26,19 +27,21 @@ export function DifferenceView({
   }, [before, after]);
   if (before === after) return <p class="empty">This revision did not change the value.</p>;
   return (
-    <pre class="difference">
-      {lines.slice(0, linesMax).map((line, at) => {
-        if (line.kind === "skipped") return <div class="skipped">{counted(line.count, "unchanged line")}</div>;
-        return (
-          <div key={at} class={line.kind}>
-            <span aria-hidden="true">{signs[line.kind]} </span>
-            <span class="unseen">{words[line.kind]}</span>
-            {line.text}
-          </div>
-        );
-      })}
-      {lines.length > linesMax && <div class="skipped">diff truncated</div>}
-    </pre>
+    <SecretGuard values={[before ?? "", after]}>
+      <pre class="difference">
+        {lines.slice(0, linesMax).map((line, at) => {
+          if (line.kind === "skipped") return <div class="skipped">{counted(line.count, "unchanged line")}</div>;
+          return (
+            <div key={at} class={line.kind}>
+              <span aria-hidden="true">{signs[line.kind]} </span>
+              <span class="unseen">{words[line.kind]}</span>
+              {line.text}
+            </div>
+          );
+        })}
+        {lines.length > linesMax && <div class="skipped">diff truncated</div>}
+      </pre>
+    </SecretGuard>
   );
 }
 

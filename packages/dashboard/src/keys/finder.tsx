@@ -8,6 +8,7 @@ import { type Asked, Choice, placeText, useApp } from "../ui/index.ts";
 import type { Extent, GoToKeys, KeySpace } from "./key-space.ts";
 import type { KeyTree } from "./key-tree.ts";
 import { Refusal } from "./refusal.tsx";
+import { SearchResults } from "./search-results.tsx";
 import { TreeView } from "./tree-view.tsx";
 
 /** Where the finder stands, and what it can change. */
@@ -31,19 +32,35 @@ const separators = ["/", ".", ":", ""] as const;
 /** Lets somebody find a key by its name. */
 export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ...others }: FinderOptions) {
   const { isReadOnly } = useApp();
+  const [typed, setTyped] = useState("");
+  const text = space.name === "v3" ? bytesOfShown(typed) : "";
+  const isSearching = text !== "";
   const error = asked.error ?? tree?.error;
   return (
     <section class="finder" aria-label="Find keys">
       <h1 class="unseen">Keys</h1>
       <Tools space={space} {...others} />
       <PrefixField prefix={prefix} onType={(to) => onGo({ prefix: to })} />
+      {space.name === "v3" && (
+        <input
+          type="search"
+          aria-label="Key contains"
+          placeholder="Key contains"
+          spellcheck={false}
+          value={typed}
+          onInput={(event) => setTyped(event.currentTarget.value)}
+        />
+      )}
       {error !== undefined && <Refusal space={space} onV2Login={onV2Login} onGo={onGo} error={error} />}
-      {tree !== undefined && tree.rows === 0 && <p class="empty">No keys have this prefix.</p>}
-      {tree !== undefined && <TreeView tree={tree} chosen={chosen} onChoose={(key) => onGo({ key })} />}
+      {isSearching && error === undefined && (
+        <SearchResults prefix={prefix} text={text} onChoose={(key) => onGo({ key })} />
+      )}
+      {!isSearching && tree !== undefined && tree.rows === 0 && <p class="empty">No keys have this prefix.</p>}
+      {!isSearching && tree !== undefined && <TreeView tree={tree} chosen={chosen} onChoose={(key) => onGo({ key })} />}
       <footer>
-        {asked.value?.keys !== undefined && counted(asked.value.keys, "key")}
+        {!isSearching && asked.value?.keys !== undefined && counted(asked.value.keys, "key")}
         <span class="spring" />
-        {!isReadOnly && prefix !== space.root && tree !== undefined && tree.rows > 0 && (
+        {!isReadOnly && !isSearching && prefix !== space.root && tree !== undefined && tree.rows > 0 && (
           <button type="button" class="quiet danger" onClick={others.onRemoveAll}>
             Delete all
           </button>

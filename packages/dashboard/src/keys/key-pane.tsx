@@ -8,6 +8,7 @@ import { Choice, CopyButton, Dialog, KeyText, Notice, placeText, useApp, useAske
 import { ConflictError } from "./conflict-error.ts";
 import { HistoryView } from "./history-view.tsx";
 import type { Entry, KeySpace } from "./key-space.ts";
+import { KubernetesSummary, SecretGuard } from "./kubernetes-view.tsx";
 import { ValueEditor } from "./value-editor.tsx";
 import { ValueView } from "./value-view.tsx";
 
@@ -58,10 +59,18 @@ export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
       {entry !== undefined && (
         <>
           <Facts entry={entry} />
+          <KubernetesSummary value={entry.value} />
           {part !== "edit" && <Tools space={space} entry={entry} part={part} setPart={setPart} onDeleted={deleted} />}
-          {part === "value" && <ValueView name={name} value={entry.value} />}
           {part === "history" && <HistoryView key={entry.revision} space={space} entry={entry} />}
-          {part === "edit" && <ValueEditor space={space} entry={entry} onDone={saved} />}
+          {part !== "history" && (
+            <SecretGuard values={[entry.value]}>
+              {part === "value" ? (
+                <ValueView name={name} value={entry.value} />
+              ) : (
+                <ValueEditor space={space} entry={entry} onDone={saved} />
+              )}
+            </SecretGuard>
+          )}
         </>
       )}
     </section>

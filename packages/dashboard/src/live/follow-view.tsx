@@ -5,9 +5,10 @@ import { explain, followChanges } from "../api/index.ts";
 import { placeOfKey } from "../keys/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { counted, formatCount, formatTime } from "../lib/format.ts";
-import { bytesOfShown, shownLines, shownText } from "../lib/shown-text.ts";
+import { bytesOfShown, shownText } from "../lib/shown-text.ts";
 import { type Column, KeyText, Notice, type Place, placeText, Table, useApp } from "../ui/index.ts";
 import { ChangeLog, changesMax, type LoggedChange } from "./change-log.ts";
+import { ValueExcerpt } from "./value-excerpt.tsx";
 
 const retryMs = 1_000;
 
@@ -32,7 +33,7 @@ const columns: readonly Column<LoggedChange>[] = [
   {
     name: "Value",
     isWide: true,
-    show: ({ value }) => <bdi class="excerpt">{shownLines(value ?? "")}</bdi>,
+    show: ({ key, value }) => <ValueExcerpt name={key} value={value ?? ""} />,
   },
 ];
 

@@ -1,4 +1,5 @@
 /** Everything that goes on now: changes, locks, leases, slow requests, watchers. Only the part that is shown asks for anything. */
+import type { ClusterAnswer } from "@etcd-ts/server";
 import { moveTo } from "../adapters/index.ts";
 import { Choice, type Place } from "../ui/index.ts";
 import { FollowView } from "./follow-view.tsx";
@@ -16,7 +17,7 @@ const parts = [
 type Part = (typeof parts)[number][0];
 
 /** Shows one part of what goes on. */
-export function LiveView({ place }: { readonly place: Place }) {
+export function LiveView({ cluster, place }: { readonly cluster: ClusterAnswer; readonly place: Place }) {
   const part: Part = parts.find(([name]) => name === place.part)?.[0] ?? "follow";
   return (
     <>
@@ -25,10 +26,10 @@ export function LiveView({ place }: { readonly place: Place }) {
         <Choice name="View" choices={parts} chosen={part} onChoose={(name) => moveTo(`live/${name}`)} />
       </div>
       {part === "follow" && <FollowView key={place.about.get("prefix")} place={place} />}
-      {part === "locks" && <LocksView />}
+      {part === "locks" && <LocksView cluster={cluster} />}
       {part === "leases" && <LeasesView place={place} />}
-      {part === "slow" && <SlowView />}
-      {part === "watchers" && <WatchersView />}
+      {part === "slow" && <SlowView cluster={cluster} />}
+      {part === "watchers" && <WatchersView cluster={cluster} />}
     </>
   );
 }

@@ -1,14 +1,16 @@
-/** Those who ask this member for much: the slowest requests of the last minutes, and the keys that most watch. */
-import type { SlowRequest, WatchedAnswer } from "@etcd-ts/server";
-import { MemberPages } from "../api/index.ts";
+/** The slowest recent requests and the most watched keys, of all members. */
+import type { ClusterAnswer, SlowRequest, WatchedAnswer } from "@etcd-ts/server";
 import { endOfPrefix } from "../lib/byte-string.ts";
 import { formatBytes, formatCount, formatMs, formatTime } from "../lib/format.ts";
-import { Awaited, type Column, KeyText, Table, useApp, useAsked } from "../ui/index.ts";
+import { AllMembers, type Column, KeyText, type Reported, Table } from "../ui/index.ts";
 
-const everyMs = 2_000;
+const slowMax = 100;
 
-const slowColumns: readonly Column<SlowRequest>[] = [
+type OfMember<T> = T & { readonly member: string };
+
+const slowColumns: readonly Column<OfMember<SlowRequest>>[] = [
   { name: "Latency", isFigure: true, show: ({ ms }) => <b>{formatMs(ms)}</b> },
+  { name: "Member", show: ({ member }) => member },
   { name: "Request", show: ({ kind }) => kind },
   { name: "Key", isWide: true, show: ({ key, rangeEnd }) => <Keys from={key} to={rangeEnd} /> },
   { name: "Finished", show: ({ at }) => <time>{formatTime(at)}</time> },
@@ -17,45 +19,56 @@ const slowColumns: readonly Column<SlowRequest>[] = [
   { name: "Client", show: ({ from }) => from },
 ];
 
-/** Shows the slowest requests to the member that serves the page. */
-export function SlowView() {
-  const { connection } = useApp();
-  const asked = useAsked((signal) => new MemberPages(connection).slow(signal), { everyMs });
+/** Shows the slowest requests, slowest first. */
+export function SlowView({ cluster }: { readonly cluster: ClusterAnswer }) {
   return (
-    <Awaited asked={asked} empty="No request to this member took 1 ms or more in the last 15 minutes.">
-      {(rows) => (
-        <Table
-          name="Slow requests"
-          columns={slowColumns}
-          rows={rows}
-          keyOf={({ at, ms, from }) => `${at} ${ms} ${from}`}
-        />
-      )}
-    </Awaited>
+    <AllMembers<readonly SlowRequest[]> cluster={cluster} topic="slow">
+      {(reports) => {
+        const rows = rowsOf(reports)
+          .sort((left, right) => right.ms - left.ms)
+          .slice(0, slowMax);
+        if (rows.length === 0) return <p class="empty">No request took 1 ms or more in the last 15 minutes.</p>;
+        return (
+          <Table
+            name="Slow requests"
+            columns={slowColumns}
+            rows={rows}
+            keyOf={({ member, at, ms, from }) => `${member} ${at} ${ms} ${from}`}
+          />
+        );
+      }}
+    </AllMembers>
   );
 }
 
-const watchColumns: readonly Column<WatchedAnswer>[] = [
+const watchColumns: readonly Column<OfMember<WatchedAnswer>>[] = [
   { name: "Watchers", isFigure: true, show: ({ count }) => formatCount(count) },
+  { name: "Member", show: ({ member }) => member },
   { name: "Keys", isWide: true, show: ({ key, rangeEnd }) => <Keys from={key} to={rangeEnd} /> },
 ];
 
-/** Shows what is watched at the member that serves the page. */
-export function WatchersView() {
-  const { connection } = useApp();
-  const asked = useAsked((signal) => new MemberPages(connection).watchers(signal), { everyMs });
+/** Shows the watched keys, most watched first. */
+export function WatchersView({ cluster }: { readonly cluster: ClusterAnswer }) {
   return (
-    <Awaited asked={asked} empty="This member has no watchers.">
-      {(rows) => (
-        <Table
-          name="Watched keys"
-          columns={watchColumns}
-          rows={rows}
-          keyOf={({ key, rangeEnd }) => `${key} ${rangeEnd}`}
-        />
-      )}
-    </Awaited>
+    <AllMembers<readonly WatchedAnswer[]> cluster={cluster} topic="watchers">
+      {(reports) => {
+        const rows = rowsOf(reports).sort((left, right) => right.count - left.count);
+        if (rows.length === 0) return <p class="empty">There are no watchers.</p>;
+        return (
+          <Table
+            name="Watched keys"
+            columns={watchColumns}
+            rows={rows}
+            keyOf={({ member, key, rangeEnd }) => `${member} ${key} ${rangeEnd}`}
+          />
+        );
+      }}
+    </AllMembers>
   );
+}
+
+function rowsOf<T>(reports: readonly Reported<readonly T[]>[]): OfMember<T>[] {
+  return reports.flatMap(({ member, report }) => report.map((row) => ({ ...row, member })));
 }
 
 /** Names a range as people would: a prefix by its beginning. */

@@ -7,6 +7,7 @@ import { ClusterView, judgeCluster } from "../cluster/index.ts";
 import { GraphsView } from "../graphs/index.ts";
 import { KeysView } from "../keys/index.ts";
 import { LiveView } from "../live/index.ts";
+import { OperationsView } from "../operations/index.ts";
 import { appContext, Notice, type Place, useAsked, usePlace } from "../ui/index.ts";
 import { UsersView } from "../users/index.ts";
 import { LoginView } from "./login-view.tsx";
@@ -84,7 +85,9 @@ function View({
     case "keys":
       return <KeysView place={place} />;
     case "live":
-      return <LiveView place={place} />;
+      return <LiveView cluster={cluster} place={place} />;
+    case "operations":
+      return <OperationsView cluster={cluster} place={place} />;
     case "users":
       return <UsersView />;
     default:

@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
 import { Notice, useSubmit } from "../ui/index.ts";
+import { QuorumNotice } from "./quorum-notice.tsx";
 import type { Session } from "./use-session.ts";
 
 /** The session to begin; `onDone` is called when it has. */
@@ -18,6 +19,7 @@ export function LoginView({ session, onDone }: LoginViewOptions) {
   return (
     <form class="login stack" onSubmit={submit}>
       <h1>Log in</h1>
+      <QuorumNotice />
       <p>
         {session.userName === undefined
           ? "This cluster requires authentication."

@@ -10,6 +10,7 @@ const views = [
   ["graphs", "Graphs"],
   ["keys", "Keys"],
   ["live", "Live"],
+  ["operations", "Operations"],
   ["users", "Users"],
 ] as const;
 

@@ -1,3 +1,4 @@
+export { AllMembers, type Reported, useAllMembers } from "./all-members.tsx";
 export { type App, appContext, useApp } from "./app-context.ts";
 export { Awaited } from "./awaited.tsx";
 export { Choice } from "./choice.tsx";

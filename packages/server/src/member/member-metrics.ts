@@ -86,9 +86,9 @@ export function createCounters(metrics: Metrics) {
 
 /** Declares and returns the metrics for backend commits, defragmentation and snapshots. */
 function createDiskTimes(metrics: Metrics) {
-  const histogram = (name: string, help: string, from: { seconds: number; count: number }) => {
+  const histogram = (name: string, help: string, from: { seconds: number; count: number; isFine?: boolean }) => {
     const buckets = Array.from({ length: from.count }, (_, i) => from.seconds * 2 ** i);
-    return metrics.histogram({ name, help, buckets });
+    return metrics.histogram({ name, help, buckets, isFine: from.isFine ?? false });
   };
   return {
     defragInflight: metrics.gauge({
@@ -122,6 +122,7 @@ function createDiskTimes(metrics: Metrics) {
       {
         seconds: 0.001,
         count: 14,
+        isFine: true,
       },
     ),
   } as const;

@@ -21,6 +21,15 @@ export interface ClusterAnswer {
   readonly isReadOnly: boolean;
   /** Security warnings: APIs that are open without a login although authentication is enabled. */
   readonly warnings?: readonly string[];
+  /** The response of the Replica.Status RPC. */
+  readonly replica?: {
+    readonly state: string;
+    readonly timeline: string;
+    readonly revision: number;
+    readonly lastChangeMs: number;
+    readonly lagMs: number;
+    readonly problem: string;
+  };
   /** All members by name, then by id. */
   readonly members: readonly MemberAnswer[];
   readonly alarms: readonly AlarmAnswer[];
@@ -43,7 +52,7 @@ export interface MemberAnswer {
   /** Index of the last entry that this member knows to be committed. */
   readonly raftIndex: number | null;
   readonly appliedIndex: number | null;
-  /** Committed entries of the cluster that this member has not applied yet. */
+  /** Committed entries of the cluster that this member has not applied yet; 0 for the leader. */
   readonly lag: number | null;
   readonly dbBytes: number | null;
   readonly dbInUseBytes: number | null;
@@ -56,6 +65,23 @@ export interface MemberAnswer {
   readonly alarms: readonly string[];
   /** Whatever else is wrong with it, in words. */
   readonly errors: readonly string[];
+  /** Absent if the member does not report them. */
+  readonly resources?: MemberResources | undefined;
+}
+
+/** A member's disk space and memory. */
+export interface MemberResources {
+  /** The bytes that count against the storage quota. */
+  readonly quotaUsedBytes: number;
+  readonly isNearQuota: boolean;
+  readonly isDefragmenting: boolean;
+  /** Why a due automatic defragmentation does not run. */
+  readonly defragObstacle: string | null;
+  readonly memoryLimitBytes: number | null;
+  /** Measured only if there is a limit. */
+  readonly memoryUsedBytes: number;
+  /** 0: none. 1: high. 2: critical. */
+  readonly memoryPressure: number;
 }
 
 /** An alarm that is raised for a member. */
@@ -88,6 +114,10 @@ export const figureNames = [
   ...["peerSentBytes", "peerReceivedBytes"],
   // Share of one processor: 1 is all of it.
   "cpu",
+  // Proposals in flight, failed proposals per second, and leader changes since the member started.
+  ...["proposalsPending", "proposalsFailed", "leaderChanges"],
+  // Milliseconds that a backend commit took.
+  ...["commitP50", "commitP99"],
 ] as const;
 
 /** The name of one series. */
@@ -143,6 +173,8 @@ export interface LockKey {
   readonly lease: string;
   /** Revision of the key's creation: the lowest holds the lock. */
   readonly createRevision: number;
+  /** The start of the key's value: in an election, what the candidate proclaims. `null` without read permission. */
+  readonly value: string | null;
 }
 
 /** A lock or an election, in `api/locks`. */

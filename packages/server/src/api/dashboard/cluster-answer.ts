@@ -41,6 +41,7 @@ export function clusterAnswer(parts: ClusterAnswerParts): ClusterAnswer {
     leader: leaderId === 0n ? null : formatId(leaderId),
     quotaBytes: quota.quotaBytes ?? null,
     isReadOnly,
+    replica: member.replica.status(),
     members: membership.members
       .toSorted((left, right) => (left.name < right.name ? -1 : left.name > right.name ? 1 : 0))
       .map((one) => memberAnswer(one, reportBy(one.id), view)),
@@ -80,7 +81,9 @@ function memberAnswer(one: ReadonlyMember, report: MemberReport | undefined, vie
     since: sinceMs,
     raftIndex: known?.raftIndex ?? heldIndex ?? null,
     appliedIndex: known?.appliedIndex ?? null,
-    lag: reached === undefined ? null : Math.max(0, committed - reached),
+    // The reports differ in age, so a follower's can be ahead of the leader's. The leader itself never lags.
+    lag: reached === undefined ? null : one.id === member.leaderId ? 0 : Math.max(0, committed - reached),
+    resources: known?.resources,
     dbBytes: known?.dbBytes ?? null,
     dbInUseBytes: known?.dbInUseBytes ?? null,
     revision: known?.revision ?? null,

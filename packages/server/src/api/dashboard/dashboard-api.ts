@@ -1,6 +1,6 @@
-/** The answers below `api/` that the page asks for, but for those of v3 and v2. All are of this member's own state, as of now. */
-import { grpcCodes } from "@etcd-ts/proto";
-import { keyBytes } from "../../lib/key-string.ts";
+/** The answers below `api/` that the page asks for, but for those of v3 and v2. With `member=ID`, some are forwarded to another member. */
+import { grpcCodes, KeyValue } from "@etcd-ts/proto";
+import { joined } from "../../lib/bytes.ts";
 import { formatId, parseId } from "../../membership/index.ts";
 import type { Clock, HttpRequest, HttpResponse, PeerClient } from "../../ports/index.ts";
 import type { ChildAnswer, ClusterAnswer, LockAnswer, SlowRequest, WatchedAnswer } from "./answers.ts";
@@ -12,8 +12,11 @@ import type { ClusterWatch } from "./cluster-watch.ts";
 import type { DashboardMember } from "./dashboard-member.ts";
 import type { FigureHistory } from "./figure-history.ts";
 import { errorAnswer, jsonAnswer, jsonLines } from "./json-answers.ts";
-import { type Lock, locksOf, type QueuedKey } from "./locks.ts";
-import { historyPath } from "./peer-pages.ts";
+import { searchKeys } from "./key-search.ts";
+import type { LeaseOwners } from "./lease-owners.ts";
+import { type Lock, locksMax, locksOf, type QueuedKey } from "./locks.ts";
+import { type Activity, type ActivityTopic, activityReports } from "./member-activity.ts";
+import { activityPath, historyPath } from "./peer-pages.ts";
 import type { ReportCollector } from "./report-collector.ts";
 import type { KeyRange, RequestGuard } from "./request-guard.ts";
 import type { SlowRequests } from "./slow-requests.ts";
@@ -28,6 +31,7 @@ export interface DashboardApiParts {
   readonly watch: ClusterWatch;
   readonly reports: ReportCollector;
   readonly slow: SlowRequests;
+  readonly owners: LeaseOwners;
   readonly changes: ChangeStreams;
   readonly isReadOnly: boolean;
   /** Returns the warnings about APIs that are open without a login. */
@@ -35,11 +39,9 @@ export interface DashboardApiParts {
 }
 
 const childrenMax = 1_000;
-const slowMax = 50;
-const locksMax = 200;
-const watchedMax = 200;
-/** Ranges that are looked at to find those. */
-const rangesMax = 20_000;
+/** The length of a holder's or candidate's value that is sent. */
+const lockValueBytesMax = 256;
+const slash = Uint8Array.of(0x2f);
 const noBytes = new Uint8Array(0);
 
 /** Answers by name; each takes the request and its parameters. */
@@ -48,10 +50,14 @@ export class DashboardApi {
   readonly #answers = new Map<string, (request: HttpRequest, query: URLSearchParams) => Promise<HttpResponse>>([
     ["cluster", () => this.#cluster()],
     ["history", (_request, query) => this.#history(query)],
-    ["slow", (request) => this.#slow(request)],
+    ["slow", (request, query) => this.#slow(request, query)],
+    ["clients", (request, query) => this.#forRoot("clients", request, query)],
+    ["backup", (request, query) => this.#forRoot("backup", request, query)],
+    ["holders", (request, query) => this.#forRoot("holders", request, query)],
+    ["search", (request, query) => this.#search(request, query)],
     ["children", (request, query) => this.#children(request, query)],
     ["changes", (request, query) => this.#changes(request, query)],
-    ["watchers", (request) => this.#watchers(request)],
+    ["watchers", (request, query) => this.#watchers(request, query)],
     ["locks", (request) => this.#locks(request)],
   ]);
 
@@ -61,6 +67,8 @@ export class DashboardApi {
 
   /** Answers the request for what has this name; undefined when nothing has. */
   answer(name: string, request: HttpRequest): Promise<HttpResponse> | undefined {
+    // The login page needs this without a token. It reveals no more than `/health`.
+    if (name === "quorum") return Promise.resolve(jsonAnswer({ hasLeader: this.#parts.member.leaderId !== 0n }));
     const give = this.#answers.get(name);
     return give && this.#guarded(request, give);
   }
@@ -83,23 +91,25 @@ export class DashboardApi {
   }
 
   async #history(query: URLSearchParams): Promise<HttpResponse> {
-    const { member, history, peers } = this.#parts;
     const since = query.get("since");
     if (since !== null && !/^\d{1,15}$/.test(since)) return invalid("since must be a whole number of milliseconds");
     const sinceMs = since === null ? undefined : Number(since);
+    return (await this.#askPeer(query, historyPath(sinceMs))) ?? jsonAnswer(this.#parts.history.since(sinceMs));
+  }
+
+  /** Returns the response of the member that the query names, or an error; undefined if that is this member. */
+  async #askPeer(query: URLSearchParams, path: string): Promise<HttpResponse | undefined> {
+    const { member, peers } = this.#parts;
     const wanted = query.get("member") ?? formatId(member.memberId);
     const other = member.membership.member(parseId(wanted) ?? 0n);
     if (other === undefined) return errorAnswer(404, `member ${wanted} not found`, grpcCodes.notFound);
-    if (other.id === member.memberId) return jsonAnswer(history.since(sinceMs));
+    if (other.id === member.memberId) return undefined;
     for (const url of other.peerUrls) {
       try {
-        const { status, body } = await peers.ask(url, { method: "GET", path: historyPath(sinceMs), body: noBytes });
+        const { status, body } = await peers.ask(url, { method: "GET", path, body: noBytes });
         if (status === 200) return jsonAnswer(body);
-        return errorAnswer(
-          501,
-          `${other.name} runs another etcd implementation, which has no metrics history`,
-          grpcCodes.unimplemented,
-        );
+        const message = `${other.name} runs another etcd implementation or version, which does not report this`;
+        return errorAnswer(501, message, grpcCodes.unimplemented);
       } catch {
         // It may answer at its next address.
       }
@@ -107,14 +117,40 @@ export class DashboardApi {
     return errorAnswer(503, `${other.name || wanted} is unreachable`, grpcCodes.unavailable);
   }
 
-  async #slow(request: HttpRequest): Promise<HttpResponse> {
-    const entries = this.#parts.slow.entries.slice(0, slowMax);
-    const answers = entries.map(async ({ kind, keys, ms, endedMs, ...sizes }): Promise<SlowRequest> => {
-      const isShown = keys !== undefined && (await this.#mayRead(request, keys));
-      const [key, rangeEnd] = isShown ? [keys.key, keys.rangeEnd].map(bytesToBase64) : [];
-      return { kind, key: key ?? null, rangeEnd: rangeEnd || null, ms, at: endedMs, ...sizes };
-    });
-    return jsonAnswer(await Promise.all(answers));
+  /** Responds with a report of the member that the query names, as `filter` leaves it. */
+  async #activity<Topic extends ActivityTopic>(
+    topic: Topic,
+    query: URLSearchParams,
+    filter: (report: Activity<Topic>) => Promise<object>,
+  ): Promise<HttpResponse> {
+    const answer = await this.#askPeer(query, activityPath(topic));
+    if (answer !== undefined && answer.status !== 200) return answer;
+    const report: unknown =
+      answer === undefined
+        ? activityReports[topic](this.#parts)
+        : JSON.parse(new TextDecoder().decode(answer.body as Uint8Array));
+    return jsonAnswer(await filter(report as Activity<Topic>));
+  }
+
+  async #forRoot(topic: ActivityTopic, request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
+    return (await this.#parts.guard.refusalUnlessRoot(request)) ?? this.#activity(topic, query, async (all) => all);
+  }
+
+  #slow(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
+    const redacted = async (one: SlowRequest): Promise<SlowRequest> =>
+      one.key !== null && (await this.#mayRead(request, rangeOf(one))) ? one : { ...one, key: null, rangeEnd: null };
+    return this.#activity("slow", query, (all) => Promise.all(all.map(redacted)));
+  }
+
+  async #search(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
+    const [prefix, text, after] = ["prefix", "text", "after"].map((name) => bytesFromBase64(query.get(name) ?? ""));
+    if (prefix === undefined || text === undefined || after === undefined)
+      return invalid("prefix, text and after must be base64");
+    const refusal = await this.#parts.guard.refusalToRead(request, allFrom(prefix));
+    if (refusal !== undefined) return refusal;
+    const search = { prefix, text, after: query.has("after") ? after : undefined };
+    const { keys, next } = searchKeys(this.#parts.member.store, search);
+    return jsonAnswer({ keys: keys.map(bytesToBase64), next: next === undefined ? null : bytesToBase64(next) });
   }
 
   async #children(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
@@ -143,27 +179,28 @@ export class DashboardApi {
     return jsonLines(this.#parts.changes.follow({ ...keys, fromRevision, signal: request.signal }));
   }
 
-  async #watchers(request: HttpRequest): Promise<HttpResponse> {
-    const ranges: { readonly key: Uint8Array; readonly end: string | undefined; readonly count: number }[] = [];
-    for (const { start, end, count } of this.#parts.member.watchHub.watched()) {
-      ranges.push({ key: keyBytes(start), end: end === start ? undefined : (end ?? "\0"), count });
-      if (ranges.length === rangesMax) break;
-    }
-    ranges.sort((left, right) => right.count - left.count);
-    const answers: WatchedAnswer[] = [];
-    for (const { key, end, count } of ranges.slice(0, watchedMax)) {
-      const rangeEnd = end === undefined ? noBytes : keyBytes(end);
-      if (!(await this.#mayRead(request, { key, rangeEnd }))) continue;
-      answers.push({ key: bytesToBase64(key), rangeEnd: end === undefined ? null : bytesToBase64(rangeEnd), count });
-    }
-    return jsonAnswer(answers);
+  #watchers(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
+    return this.#activity("watchers", query, async (all) => {
+      const readable: WatchedAnswer[] = [];
+      for (const one of all) if (await this.#mayRead(request, rangeOf(one))) readable.push(one);
+      return readable;
+    });
   }
 
   async #locks(request: HttpRequest): Promise<HttpResponse> {
     const answers: LockAnswer[] = [];
-    for (const lock of locksOf(this.#parts.member).slice(0, locksMax))
-      if (await this.#mayRead(request, { key: lock.name, rangeEnd: noBytes })) answers.push(lockAnswer(lock));
+    for (const lock of locksOf(this.#parts.member).slice(0, locksMax)) {
+      // The values belong to the keys below the name, so permission for the name alone does not reveal them.
+      const hasValues = await this.#mayRead(request, allFrom(joined([lock.name, slash])));
+      if (hasValues || (await this.#mayRead(request, { key: lock.name, rangeEnd: noBytes })))
+        answers.push(lockAnswer(lock, (key) => (hasValues ? this.#valueExcerpt(key) : null)));
+    }
     return jsonAnswer(answers);
+  }
+
+  #valueExcerpt(key: Uint8Array): string | null {
+    const record = this.#parts.member.store.get(key);
+    return record === undefined ? null : bytesToBase64(KeyValue.decode(record).value.subarray(0, lockValueBytesMax));
   }
 
   async #mayRead(request: HttpRequest, keys: KeyRange): Promise<boolean> {
@@ -176,15 +213,20 @@ function allFrom(prefix: Uint8Array): KeyRange {
   return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: endOfPrefix(prefix) ?? Uint8Array.of(0) };
 }
 
+function rangeOf({ key, rangeEnd }: Pick<SlowRequest, "key" | "rangeEnd">): KeyRange {
+  return { key: bytesFromBase64(key ?? "") ?? noBytes, rangeEnd: bytesFromBase64(rangeEnd ?? "") ?? noBytes };
+}
+
 function invalid(message: string): HttpResponse {
   return errorAnswer(400, message, grpcCodes.invalidArgument);
 }
 
-function lockAnswer({ name, queue }: Lock): LockAnswer {
+function lockAnswer({ name, queue }: Lock, excerptOf: (key: Uint8Array) => string | null): LockAnswer {
   const shown = ({ key, lease, createRevision }: QueuedKey) => ({
     key: bytesToBase64(key),
     lease: formatId(BigInt.asUintN(64, lease)),
     createRevision,
+    value: excerptOf(key),
   });
   const [holder, ...waiting] = queue.map(shown);
   return { name: bytesToBase64(name), holder: holder!, waiting };

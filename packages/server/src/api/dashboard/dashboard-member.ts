@@ -18,4 +18,9 @@ export type DashboardMember = Pick<
   | "alarms"
   | "quota"
   | "sizes"
+  | "traffic"
+  | "backupStatus"
+  | "replica"
+  | "space"
+  | "overload"
 >;

@@ -70,6 +70,7 @@ export class FigureSampler {
       ["v2Get", received(...v2Reads)],
       ["v2Set", received(...v2Changes)],
       ["refused", new SeriesGroup(metrics, "grpc_server_handled_total", isRefused)],
+      ["proposalsFailed", new SeriesGroup(metrics, "etcd_server_proposals_failed_total")],
       ["peerSentBytes", new SeriesGroup(metrics, "etcd_network_peer_sent_bytes_total")],
       ["peerReceivedBytes", new SeriesGroup(metrics, "etcd_network_peer_received_bytes_total")],
     ];
@@ -82,11 +83,14 @@ export class FigureSampler {
       ["deleteP50", [requests("DeleteRange")]],
       ["v2GetP50", [ofV2(...v2Reads)]],
       ["v2SetP50", [ofV2(...v2Changes)]],
+      ["commitP50", [new SeriesGroup(metrics, "etcd_disk_backend_commit_duration_seconds")]],
       ["syncP50", [new SeriesGroup(metrics, "etcd_disk_wal_fsync_duration_seconds")]],
     ];
     const gauges: readonly (readonly [FigureName, string])[] = [
       ["dbBytes", "etcd_mvcc_db_total_size_in_bytes"],
       ["dbInUseBytes", "etcd_mvcc_db_total_size_in_use_in_bytes"],
+      ["proposalsPending", "etcd_server_proposals_pending"],
+      ["leaderChanges", "etcd_server_leader_changes_seen_total"],
       ["watchers", "etcd_debugging_mvcc_watcher_total"],
     ];
     this.#counted = counted.map(([name, group]) => ({ at: placeOf.get(name)!, group, before: 0 }));

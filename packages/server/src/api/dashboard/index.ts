@@ -21,6 +21,7 @@ export type { DashboardMember } from "./dashboard-member.ts";
 export { createDashboardPages, type DashboardPages, dashboardRedirect, pageHeader } from "./dashboard-pages.ts";
 export { FigureHistory } from "./figure-history.ts";
 export { errorAnswer } from "./json-answers.ts";
+export { LeaseOwners } from "./lease-owners.ts";
 export { answerPeer } from "./peer-pages.ts";
 export { ReportCollector } from "./report-collector.ts";
 export { RequestGuard } from "./request-guard.ts";

@@ -8,6 +8,9 @@ import type { DashboardMember } from "./dashboard-member.ts";
 /** Keys on leases that are looked at; a cluster with more shows some of its locks. */
 const keysMax = 50_000;
 
+/** The number of locks that are shown. */
+export const locksMax = 200;
+
 /** A key in the queue of a lock. */
 export interface QueuedKey {
   readonly key: Uint8Array;

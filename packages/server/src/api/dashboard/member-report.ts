@@ -1,5 +1,6 @@
 /** The words of one member to another about itself, for the dashboard: JSON over the peer port. Members of other makes have none. */
 import { formatId } from "../../membership/index.ts";
+import type { MemberResources } from "./answers.ts";
 import type { DashboardMember } from "./dashboard-member.ts";
 
 /** A member by its own word. */
@@ -11,6 +12,8 @@ export interface MemberReport {
   readonly dbBytes: number;
   readonly dbInUseBytes: number;
   readonly errors: readonly string[];
+  /** Absent from the reports of earlier releases. */
+  readonly resources?: MemberResources;
   /** Way to each other member and back, by id. */
   readonly latenciesMs: Readonly<Record<string, number>>;
   /** Last entry of the log that each member holds, by id; only the leader knows. */
@@ -34,8 +37,24 @@ export function reportOf(member: DashboardMember): MemberReport {
     dbBytes: sizeBytes,
     dbInUseBytes: sizeInUseBytes,
     errors: leaderId === 0n ? ["no leader"] : [],
+    resources: resourcesOf(member),
     latenciesMs: Object.fromEntries(latencies),
     heldIndexes: Object.fromEntries([...cluster.heldIndexes()].map(([id, index]) => [formatId(id), index])),
+  };
+}
+
+/** Leaves out the largest prefixes, because every user may see this. */
+function resourcesOf({ space, overload }: DashboardMember): MemberResources {
+  const { usedBytes, isNearQuota, isDefragmenting, defragObstacle } = space.state;
+  const memory = overload.memory.state;
+  return {
+    quotaUsedBytes: usedBytes,
+    isNearQuota,
+    isDefragmenting,
+    defragObstacle: defragObstacle ?? null,
+    memoryLimitBytes: memory.limitBytes ?? null,
+    memoryUsedBytes: memory.usedBytes,
+    memoryPressure: memory.pressure,
   };
 }
 

@@ -1,8 +1,8 @@
 /** The pages that members have for each other's dashboards, on the peer port. Whoever reaches that port is trusted as a member is. */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
-import type { DashboardMember } from "./dashboard-member.ts";
 import type { FigureHistory } from "./figure-history.ts";
 import { jsonAnswer } from "./json-answers.ts";
+import { type ActivitySources, activityReports } from "./member-activity.ts";
 import { reportOf } from "./member-report.ts";
 import { reportPath } from "./report-collector.ts";
 
@@ -13,13 +13,20 @@ export function historyPath(sinceMs: number | undefined): string {
   return `${historyPrefix}${sinceMs ?? ""}`;
 }
 
+/** Returns the path of a member's report on a topic. */
+export function activityPath(topic: string): string {
+  return `/dashboard/activity/${topic}`;
+}
+
 /** Answers another member; undefined for paths that are not the dashboard's. */
 export function answerPeer(
-  { member, history }: { readonly member: DashboardMember; readonly history: FigureHistory },
+  { history, ...sources }: ActivitySources & { readonly history: FigureHistory },
   { path, method }: HttpRequest,
 ): HttpResponse | undefined {
   if (method !== "GET") return undefined;
-  if (path === reportPath) return jsonAnswer(reportOf(member));
+  if (path === reportPath) return jsonAnswer(reportOf(sources.member));
+  for (const [topic, report] of Object.entries(activityReports))
+    if (path === activityPath(topic)) return jsonAnswer(report(sources));
   const since = path.startsWith(historyPrefix) ? path.slice(historyPrefix.length) : undefined;
   if (since === undefined || !/^\d*$/.test(since)) return undefined;
   return jsonAnswer(history.since(since === "" ? undefined : Number(since)));

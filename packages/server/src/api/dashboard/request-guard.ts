@@ -46,6 +46,14 @@ export class RequestGuard {
     return answer.status === 200 ? undefined : answer;
   }
 
+  /** Returns the refusal for a caller without the role `root`. */
+  async refusalUnlessRoot(request: HttpRequest): Promise<HttpResponse | undefined> {
+    if (!this.#parts.isAuthEnabled()) return undefined;
+    // This call requires root, and works without a quorum.
+    const answer = await this.#ask(request, "/v3/usage/clients", {});
+    return answer.status === 200 ? undefined : answer;
+  }
+
   async #ask(request: HttpRequest, path: string, body: object): Promise<HttpResponse> {
     const { headers, remoteAddress, signal, connectionSignal } = request;
     const call = { method: "POST", path, query: "", headers, tls: undefined, remoteAddress, signal, connectionSignal };

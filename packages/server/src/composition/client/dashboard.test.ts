@@ -63,6 +63,17 @@ test("locks are shown with their queues", async (t) => {
   );
 });
 
+test("a search continues where its previous step ended", async (t) => {
+  const { ask } = await serve(t);
+  const keys = Array.from({ length: 250 }, (_, at) => btoa(`a/${1000 + at}/Web`));
+  for (const part of [keys.slice(0, 125), keys.slice(125), [btoa("a/db"), btoa("b/web")]])
+    await ask("/dashboard/api/v3/kv/txn", { success: part.map((key) => ({ request_put: { key } })) });
+  const path = `/dashboard/api/search?prefix=${btoa("a/")}&text=${btoa("wEB")}`;
+  const first = (await ask(path)).json;
+  const second = (await ask(`${path}&after=${first.next}`)).json;
+  assert.deepEqual([[...first.keys, ...second.keys], second.next], [keys, null]);
+});
+
 test("what cannot be answered says why", async (t) => {
   const { ask } = await serve(t);
   for (const [path, status] of [
@@ -73,6 +84,8 @@ test("what cannot be answered says why", async (t) => {
     ["changes?from=x", 400],
     ["history?since=x", 400],
     ["history?member=1", 404],
+    ["slow?member=1", 404],
+    ["search?text=%C3", 400],
     ["nothing", 404],
     ["v3/nothing", 404],
     ["v2/keys/a//b", 404],
@@ -151,5 +164,8 @@ test("with users, everybody logs in, and sees the keys that they may read", asyn
     ],
     [200, 200, 200, 403, 403],
   );
+  for (const path of ["search", "clients", "backup", "holders"]) assert.equal(await seen(path), 403, path);
+  assert.equal(await seen(`search?prefix=${btoa("mine/")}`), 200);
+  assert.deepEqual((await ask("/dashboard/api/quorum")).json, { hasLeader: true });
   assert.equal((await ask("/dashboard/api/cluster", undefined, { ...pageHeaders, Authorization: "x" })).status, 401);
 });

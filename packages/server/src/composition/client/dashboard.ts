@@ -10,6 +10,7 @@ import {
   DashboardApi,
   type DashboardPages,
   FigureHistory,
+  LeaseOwners,
   ReportCollector,
   RequestGuard,
   SlowRequests,
@@ -44,6 +45,7 @@ export class Dashboard {
   readonly slow: SlowRequests;
   readonly #parts: DashboardParts;
   readonly #reports: ReportCollector;
+  readonly #owners: LeaseOwners;
   readonly #watch: ClusterWatch;
   readonly #history: FigureHistory;
   readonly #changes: ChangeStreams;
@@ -52,6 +54,8 @@ export class Dashboard {
     const { member, clock, metrics, peers, clientCount } = parts;
     this.#parts = parts;
     this.slow = new SlowRequests(clock);
+    this.#owners = new LeaseOwners(member, clock);
+    member.admission.addObserver(this.#owners.observe);
     this.#changes = new ChangeStreams({ hub: member.watchHub, clock });
     member.auth.store.onEnabled(() => this.#changes.endOpen());
     this.#reports = new ReportCollector({ client: peers, clock });
@@ -82,6 +86,7 @@ export class Dashboard {
       watch: this.#watch,
       reports: this.#reports,
       slow: this.slow,
+      owners: this.#owners,
       changes: this.#changes,
     };
     const api = new DashboardApi({ ...this.#parts, ...noted, guard });
@@ -90,6 +95,9 @@ export class Dashboard {
 
   /** Handles a request from another member's dashboard. Returns undefined for any other peer request. */
   answerPeer(request: HttpRequest): HttpResponse | undefined {
-    return answerPeer({ member: this.#parts.member, history: this.#history }, request);
+    return answerPeer(
+      { member: this.#parts.member, slow: this.slow, owners: this.#owners, history: this.#history },
+      request,
+    );
   }
 }

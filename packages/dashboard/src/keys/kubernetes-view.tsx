@@ -1,0 +1,53 @@
+/** The metadata of a Kubernetes object, and the guard that hides a Secret's data. */
+import type { ComponentChildren } from "preact";
+import { useMemo, useState } from "preact/hooks";
+import type { ByteString } from "../lib/byte-string.ts";
+import { decodeKubernetesObject, mayBeSecret } from "../lib/kubernetes-object.ts";
+import { Notice } from "../ui/index.ts";
+
+/** Shows kind, name, namespace and labels; nothing if the value is not a Kubernetes object. */
+export function KubernetesSummary({ value }: { readonly value: ByteString }) {
+  const object = useMemo(() => decodeKubernetesObject(value), [value]);
+  if (value.startsWith("k8s:enc:")) return <p class="hint">kube-apiserver has encrypted this object.</p>;
+  if (object === undefined) return null;
+  const { kind, apiVersion, name, namespace, labels } = object;
+  const facts = Object.entries({ Kind: kind, "API version": apiVersion, Name: name, Namespace: namespace });
+  return (
+    <section class="kubernetes" aria-label="Kubernetes object">
+      <dl class="facts">
+        {facts.map(([title, text]) => (
+          <div key={title}>
+            <dt>{title}</dt>
+            <dd>{text || "–"}</dd>
+          </div>
+        ))}
+      </dl>
+      <div class="roles">
+        {labels.map(([label, text]) => (
+          <bdi key={label} class="role">{`${label}=${text}`}</bdi>
+        ))}
+      </div>
+    </section>
+  );
+}
+
+/** The content to guard, and the values that it reveals. */
+export interface SecretGuardOptions {
+  readonly values: readonly ByteString[];
+  readonly children: ComponentChildren;
+}
+
+/** Shows its children, but only on request if one of the values is a Secret. */
+export function SecretGuard({ values, children }: SecretGuardOptions) {
+  const [isRevealed, setRevealed] = useState(false);
+  const isSecret = useMemo(() => values.some(mayBeSecret), values);
+  if (isRevealed || !isSecret) return <>{children}</>;
+  return (
+    <Notice state="none">
+      <p>The data of this Secret is hidden.</p>
+      <button type="button" onClick={() => setRevealed(true)}>
+        Show secret data
+      </button>
+    </Notice>
+  );
+}

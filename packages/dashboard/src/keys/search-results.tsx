@@ -1,0 +1,52 @@
+/** The v3 keys whose names contain a text. */
+import { type Connection, explain } from "../api/index.ts";
+import type { ByteString } from "../lib/byte-string.ts";
+import { KeyText, Notice, useApp, useAsked } from "../ui/index.ts";
+
+const shownMax = 200;
+
+interface Search {
+  readonly prefix: ByteString;
+  readonly text: ByteString;
+}
+
+/** The search, and what to do with a key that the user selects. */
+export interface SearchResultsOptions extends Search {
+  readonly onChoose: (key: ByteString) => void;
+}
+
+/** Lists the first matches among the keys with the prefix. */
+export function SearchResults({ prefix, text, onChoose }: SearchResultsOptions) {
+  const { connection } = useApp();
+  const { value: keys, error } = useAsked((signal) => search(connection, { prefix, text }, signal), {
+    about: [prefix, text],
+  });
+  if (error !== undefined) return <Notice state="warn">{explain(error)}</Notice>;
+  if (keys === undefined) return <p class="empty">Searching…</p>;
+  if (keys.length === 0) return <p class="empty">No keys contain this text.</p>;
+  return (
+    <ul class="plain matches" aria-label="Matching keys">
+      {keys.slice(0, shownMax).map((key) => (
+        <li key={key}>
+          <button type="button" class="link" onClick={() => onChoose(key)}>
+            <KeyText bytes={key} />
+          </button>
+        </li>
+      ))}
+      {keys.length > shownMax && <li class="hint">Only the first {shownMax} matches are shown.</li>}
+    </ul>
+  );
+}
+
+/** Continues the search until it is complete or has more matches than are shown. */
+async function search(connection: Connection, { prefix, text }: Search, signal: AbortSignal): Promise<ByteString[]> {
+  const query = new URLSearchParams({ prefix: btoa(prefix), text: btoa(text) });
+  const found: ByteString[] = [];
+  while (found.length <= shownMax) {
+    const step = await connection.ask<{ keys: string[]; next: string | null }>(`api/search?${query}`, { signal });
+    found.push(...step.keys.map((key) => atob(key)));
+    if (step.next === null) break;
+    query.set("after", step.next);
+  }
+  return found;
+}

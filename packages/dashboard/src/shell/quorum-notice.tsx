@@ -1,0 +1,24 @@
+/** Tells a user who cannot log in that the cluster has no quorum. */
+import { Command, Notice, useApp, useAsked } from "../ui/index.ts";
+
+const everyMs = 1_000;
+
+/** Shows recovery steps while the member has no leader. Needs no login. */
+export function QuorumNotice() {
+  const { connection } = useApp();
+  const { value } = useAsked((signal) => connection.ask<{ hasLeader: boolean }>("api/quorum", { signal }), { everyMs });
+  if (value?.hasLeader !== false) return null;
+  return (
+    <Notice state="bad">
+      <h2>No quorum</h2>
+      <p>This member has no leader. Logins and writes fail until a majority of the members can reach each other.</p>
+      <p>
+        Start the members that are down, and check the network between their peer URLs. This member's log names the
+        peers that it cannot reach. If only this member is cut off, open the dashboard of another one.
+      </p>
+      <p>If a majority is lost permanently, restore a snapshot, or restart one surviving member with this flag:</p>
+      <Command lines={["--force-new-cluster"]} />
+      <p>Both can lose recent writes.</p>
+    </Notice>
+  );
+}

@@ -1,0 +1,64 @@
+/** Data that each member has only about itself, collected from all of them. */
+import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ComponentChildren } from "preact";
+import { useRef } from "preact/hooks";
+import { explain, RequestError } from "../api/index.ts";
+import { listed } from "../lib/format.ts";
+import { useApp } from "./app-context.ts";
+import { Notice } from "./state-mark.tsx";
+import { useAsked } from "./use-asked.ts";
+
+const everyMs = 2_000;
+/** A member that hangs must not stall the view. */
+const timeoutMs = 3_000;
+
+/** One member's report, with the member's name. */
+export interface Reported<T> {
+  readonly member: string;
+  readonly report: T;
+}
+
+/** The route below `api/` to poll, and how to show the reports. */
+export interface AllMembersOptions<T> {
+  readonly cluster: ClusterAnswer;
+  readonly topic: "slow" | "watchers" | "holders" | "clients" | "backup";
+  readonly children: (reports: readonly Reported<T>[]) => ComponentChildren;
+}
+
+/** Polls every member; `missing` names those that gave no report. */
+export function useAllMembers<T>({ cluster, topic }: Omit<AllMembersOptions<T>, "children">) {
+  const { connection } = useApp();
+  const members = useRef(cluster.members);
+  members.current = cluster.members;
+  const collect = async (signal: AbortSignal) => {
+    const missing: string[] = [];
+    const reports = members.current.map(async ({ id, name, isReachable }): Promise<Reported<T>[]> => {
+      const member = name || id;
+      try {
+        if (isReachable)
+          return [{ member, report: await connection.ask<T>(`api/${topic}?member=${id}`, { signal, timeoutMs }) }];
+      } catch (error) {
+        if (error instanceof RequestError && ["login", "forbidden"].includes(error.failure)) throw error;
+      }
+      missing.push(member);
+      return [];
+    });
+    return { reports: (await Promise.all(reports)).flat(), missing: missing.sort() };
+  };
+  return useAsked(collect, { everyMs, about: [topic] });
+}
+
+/** Shows the reports of the members that respond, and names the others. */
+export function AllMembers<T>({ children, ...options }: AllMembersOptions<T>) {
+  const { value, error } = useAllMembers<T>(options);
+  if (error !== undefined) return <Notice state="warn">{explain(error)}</Notice>;
+  if (value === undefined) return null;
+  return (
+    <>
+      {value.missing.length > 0 && (
+        <Notice state="warn">Not included: {listed(value.missing)} (unreachable, or another etcd version).</Notice>
+      )}
+      {value.reports.length > 0 && children(value.reports)}
+    </>
+  );
+}

@@ -1,0 +1,48 @@
+/** Remembers which client created each lease through this member, to name the holders of locks. A restart clears it. */
+import { LeaseGrantResponse, services } from "@etcd-ts/proto";
+import type { Client, RequestObserver } from "../../member/admission/index.ts";
+import type { Clock } from "../../ports/index.ts";
+import type { DashboardMember } from "./dashboard-member.ts";
+
+const ownersMax = 100_000;
+const pruneEveryMin = 1_000;
+const grantPath = services.Lease.LeaseGrant.path;
+
+/** The client that created a lease, and when. If a lease ID is reused, the latest record of any member is the right one. */
+export interface LeaseOwner extends Client {
+  readonly at: number;
+}
+
+/** Records the clients of successful LeaseGrant calls. */
+export class LeaseOwners {
+  readonly #member: Pick<DashboardMember, "lessor">;
+  readonly #clock: Pick<Clock, "wallMs">;
+  readonly #owners = new Map<bigint, LeaseOwner>();
+  #grantsUntilPrune = pruneEveryMin;
+
+  constructor(member: Pick<DashboardMember, "lessor">, clock: Pick<Clock, "wallMs">) {
+    this.#member = member;
+    this.#clock = clock;
+  }
+
+  /** To be added to the member's `Admission`. */
+  readonly observe: RequestObserver = (request, { code, response }) => {
+    if (request.method !== grantPath || code !== 0 || response === undefined) return;
+    if (--this.#grantsUntilPrune === 0) this.#prune();
+    const { id } = LeaseGrantResponse.decode(response);
+    const { user, commonName, address } = request.client;
+    this.#owners.delete(id);
+    if (this.#owners.size < ownersMax) this.#owners.set(id, { user, commonName, address, at: this.#clock.wallMs() });
+  };
+
+  /** Returns the owner; undefined if the lease was not created through this member. */
+  ownerOf(lease: bigint): LeaseOwner | undefined {
+    return this.#owners.get(lease);
+  }
+
+  /** Forgets the leases that have ended, at a constant amortized cost per grant. */
+  #prune(): void {
+    for (const id of this.#owners.keys()) if (!this.#member.lessor.exists(id)) this.#owners.delete(id);
+    this.#grantsUntilPrune = Math.max(pruneEveryMin, this.#owners.size);
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * Reports that each member gives about itself: slow requests, watchers, clients, lock holders and backup. The reports are unfiltered; the member that
+ * serves the page applies the caller's permissions.
+ */
+import { keyBytes } from "../../lib/key-string.ts";
+import { formatId } from "../../membership/index.ts";
+import type { SlowRequest, WatchedAnswer } from "./answers.ts";
+import { bytesToBase64 } from "./base64.ts";
+import type { DashboardMember } from "./dashboard-member.ts";
+import type { LeaseOwner, LeaseOwners } from "./lease-owners.ts";
+import { locksMax, locksOf } from "./locks.ts";
+import type { SlowRequests } from "./slow-requests.ts";
+
+const slowMax = 50;
+const watchedMax = 200;
+/** The number of ranges that are examined to find the most watched. */
+const rangesMax = 20_000;
+
+/** The sources of the reports. */
+export interface ActivitySources {
+  readonly member: DashboardMember;
+  readonly slow: SlowRequests;
+  readonly owners: LeaseOwners;
+}
+
+/** Builds this member's report on each topic, as a JSON value. */
+export const activityReports = {
+  slow: slowestRequests,
+  watchers: watchedRanges,
+  holders: lockLeaseOwners,
+  clients: ({ member }: ActivitySources): object => member.traffic.report(),
+  backup: ({ member }: ActivitySources) => ({ status: member.backupStatus() }),
+} as const;
+
+/** The name of a report. */
+export type ActivityTopic = keyof typeof activityReports;
+
+/** The report on a topic. */
+export type Activity<Topic extends ActivityTopic> = ReturnType<(typeof activityReports)[Topic]>;
+
+function slowestRequests({ slow }: ActivitySources): SlowRequest[] {
+  return slow.entries.slice(0, slowMax).map(({ keys, endedMs, ...others }) => {
+    const [key, rangeEnd] = keys === undefined ? [] : [keys.key, keys.rangeEnd].map(bytesToBase64);
+    return { ...others, key: key ?? null, rangeEnd: rangeEnd || null, at: endedMs };
+  });
+}
+
+function lockLeaseOwners({ member, owners }: ActivitySources): (LeaseOwner & { readonly lease: string })[] {
+  const locks = locksOf(member).slice(0, locksMax);
+  const leases = new Set(locks.flatMap(({ queue }) => queue.map(({ lease }) => lease)));
+  return [...leases].flatMap((lease) => {
+    const owner = owners.ownerOf(lease);
+    return owner === undefined ? [] : { ...owner, lease: formatId(BigInt.asUintN(64, lease)) };
+  });
+}
+
+function watchedRanges({ member }: ActivitySources): WatchedAnswer[] {
+  const ranges: { readonly start: string; readonly end: string | undefined; readonly count: number }[] = [];
+  for (const { start, end, count } of member.watchHub.watched()) {
+    ranges.push({ start, end, count });
+    if (ranges.length === rangesMax) break;
+  }
+  ranges.sort((left, right) => right.count - left.count);
+  return ranges.slice(0, watchedMax).map(({ start, end, count }) => ({
+    key: bytesToBase64(keyBytes(start)),
+    rangeEnd: end === start ? null : bytesToBase64(keyBytes(end ?? "\0")),
+    count,
+  }));
+}

@@ -1,0 +1,87 @@
+/** An operator examines three members from one of them, and then tries to log in after two have failed. */
+import type { Page } from "playwright-core";
+import { type ClusterMember, eventually, ProcessCluster } from "../harness/index.ts";
+import { closePage, goTo, openPage, rowWith } from "./browser.ts";
+import type { Scenario, ScenarioParts } from "./scenario.ts";
+
+const password = "a long secret";
+
+export const incidentScenario: Scenario = {
+  title: "an operator sees the addresses, requests, watchers and lock holders of all members, and a lost quorum",
+  run: async ({ browser, binary, shoot }) => {
+    const cluster = await ProcessCluster.start(3, { binary, flags: ["--bcrypt-cost", "4"] });
+    try {
+      const [near, far, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+      const url = `http://127.0.0.1:${near.ports[0]}/dashboard/`;
+      const watched = await openPage(browser, url);
+      const { page } = watched;
+      const { header } = await far.client.call("Maintenance.Status", {});
+      const farId = BigInt(header.memberId).toString(16);
+      await rowWith(page, farId, far.peerUrl, `:${far.ports[0]}`).waitFor();
+      await shoot(page, "members");
+      await showsActivity(page, far, shoot);
+      await showsGraphs(page, shoot);
+
+      await near.client.call("Auth.UserAdd", { name: "root", password });
+      await near.client.call("Auth.RoleAdd", { name: "root" });
+      await near.client.call("Auth.UserGrantRole", { user: "root", role: "root" });
+      await near.client.call("Auth.AuthEnable", {});
+      await goTo(page, "cluster");
+      await page.getByLabel("User").fill("root");
+      await page.getByLabel("Password").fill(password);
+      await page.getByRole("button", { name: "Log in" }).click();
+      await page.getByRole("heading", { name: "All 3 members are healthy" }).waitFor();
+      for (const member of [far, third]) await member.process!.kill();
+      await page.getByRole("heading", { name: "Quorum lost" }).waitFor();
+      await page.getByText(`${far.name} (ID ${farId}, peer URL ${far.peerUrl})`).waitFor();
+      await shoot(page, "outage");
+      await goTo(page, "operations/clients");
+      await page.getByText(`Not included: ${far.name} and ${third.name}`).waitFor();
+      await page.getByRole("button", { name: /Log out/ }).click();
+      await page.getByRole("heading", { name: "No quorum" }).waitFor();
+      await page.getByText("Start the members that are down").waitFor();
+      await shoot(page, "login");
+      await closePage(watched);
+    } finally {
+      await cluster.stop();
+    }
+  },
+};
+
+/** Everything happens on a member other than the one that serves the page. */
+async function showsActivity(page: Page, { client, name }: ClusterMember, shoot: ScenarioParts["shoot"]) {
+  const watch = client.stream("Watch.Watch").on("error", () => undefined);
+  watch.write({ createRequest: { key: Buffer.from("watched/far") } });
+  await client.call("KV.Put", { key: Buffer.from("large/far"), value: Buffer.alloc(1_000_000) });
+  for (const candidate of ["<b>worker-1</b>", "worker-2"]) {
+    const { ID: lease } = await client.call("Lease.LeaseGrant", { TTL: 600 });
+    const key = Buffer.from(`scheduler/${BigInt(lease).toString(16)}`);
+    await client.call("KV.Put", { key, value: Buffer.from(candidate), lease });
+  }
+  const views = {
+    "live/slow": ["large/far", name],
+    "live/watchers": ["watched/far", name],
+    "live/locks": ["scheduler", "127.0.0.1, lease", "<b>worker-1</b>", "worker-2"],
+    "operations/clients": ["127.0.0.1", "address"],
+  };
+  for (const [view, texts] of Object.entries(views)) {
+    await goTo(page, view);
+    await rowWith(page, ...texts).waitFor();
+    await shoot(page, view.replace("/", "-"));
+  }
+  watch.cancel();
+}
+
+async function showsGraphs(page: Page, shoot: ScenarioParts["shoot"]): Promise<void> {
+  await goTo(page, "graphs/live");
+  const legends = { Proposals: /failed per second \d/, "Leader changes": /started [1-9]/ };
+  for (const [name, hasText] of Object.entries(legends))
+    await page.getByRole("figure", { name }).getByRole("listitem").filter({ hasText }).waitFor();
+  await page.getByRole("figure", { name: "Backend commit latency" }).waitFor();
+  await eventually("a backend commit is measured", async () => {
+    const response = await fetch(new URL("api/history", page.url()));
+    const { series } = (await response.json()) as { series: { commitP99: (number | null)[] } };
+    return series.commitP99.find((ms) => ms !== null) ?? undefined;
+  });
+  await shoot(page, "graphs");
+}
