@@ -37,10 +37,10 @@ function partsOf(store: MvccStore): number[] {
   return counts;
 }
 
-test("history() reads about a mebibyte of large values at a time, and a larger revision whole", () => {
-  const half = 512 * 1024;
+test("history() reads about 256 KiB of large values at a time, and a larger revision whole", () => {
+  const half = 128 * 1024;
   assert.deepEqual(partsOf(storeOf({ revisions: 5, eventsEach: 1, valueBytes: half })), [1, 1, 1, 1, 1]);
-  assert.deepEqual(partsOf(storeOf({ revisions: 40, eventsEach: 1, valueBytes: 100_000 })), [10, 10, 10, 10]);
+  assert.deepEqual(partsOf(storeOf({ revisions: 40, eventsEach: 1, valueBytes: 25_000 })), [10, 10, 10, 10]);
   assert.deepEqual(partsOf(storeOf({ revisions: 3, eventsEach: 5, valueBytes: half })), [1, 1, 1]);
 });
 
