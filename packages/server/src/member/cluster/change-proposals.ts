@@ -32,7 +32,7 @@ export class ChangeProposals {
     this.#parts = parts;
   }
 
-  /** Proposes a membership change and waits until it is applied here, which is after its commit index is durable. */
+  /** Proposes a membership change and waits until it is applied locally, which is after its commit index is durable. */
   configure(change: Omit<ConfChange, "id">): Promise<ChangeOutcome> {
     const { pending, ids, lifetime, clock } = this.#parts;
     if (lifetime.isOver) return Promise.resolve(etcdError("stopped"));

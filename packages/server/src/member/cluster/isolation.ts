@@ -1,6 +1,6 @@
 /**
  * The state of a restarted member that cannot find a leader. It opens its client listeners anyway, so that an operator can read and
- * back up the last copy of the data. It stays isolated, and reports that it is not ready, until it has published itself.
+ * back up the last copy of the data. It stays isolated, and reports that it is not ready, until it has published its attributes.
  */
 import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
 import { readLogRequest } from "../../apply/index.ts";
@@ -8,7 +8,7 @@ import type { Membership } from "../../membership/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import { namespaces } from "../../v2/index.ts";
 
-/** The member's state, and the log that may be ahead of it. */
+/** Dependencies of `Isolation`: the member's applied state, and the Raft log, which may be ahead of that state. */
 export interface IsolationParts {
   readonly memberId: bigint;
   readonly membership: Pick<Membership, "member" | "clusterVersion">;
@@ -71,7 +71,7 @@ export class Isolation {
     this.#listeners.clear();
   }
 
-  /** Calls `run` when the state ends; returns a function that cancels the call. */
+  /** Calls `run` when isolation ends; returns a function that cancels the call. */
   onEnd(run: () => void): () => void {
     this.#listeners.add(run);
     return () => this.#listeners.delete(run);

@@ -103,7 +103,7 @@ export class MemberCluster {
   readonly #firstElection: FirstElection;
   readonly #earlyElection: EarlyElection;
   readonly #electionRetry: ElectionRetry;
-  /** Members that were known when this one started. */
+  /** The cluster members that were known when this member started. */
   #known: readonly ReadonlyMember[] = [];
   #removal: Timer | undefined;
 

@@ -18,11 +18,11 @@ export interface PublishingMember {
   readonly propose: Propose;
 }
 
-/** The URLs to publish, and what publishing waits for. */
+/** The client URLs to publish, the retry clock, and a way to wait for the cluster version. */
 export interface PublishOptions {
   readonly clock: Clock;
   readonly clientUrls: readonly string[];
-  /** Absent on a journal, where no member of another release can take part. */
+  /** Waits for the cluster version. Absent when an external journal replaces Raft, because members of other releases cannot join. */
   readonly cluster?: { versionDecided(): Promise<void> };
 }
 

@@ -8,7 +8,7 @@ import { formatId } from "../../membership/index.ts";
 import type { Clock, Logger, PeerNetwork } from "../../ports/index.ts";
 import type { QuotaStore } from "../../quota/index.ts";
 
-/** This member, and its view of the peers. */
+/** Dependencies of `QuotaFence`: this member's state, the peers' releases and the snapshot sender. */
 export interface QuotaFenceParts {
   readonly member: {
     readonly memberId: bigint;
@@ -25,11 +25,11 @@ export interface QuotaFenceParts {
 const warningIntervalMs = 60_000;
 const snapshotIntervalMs = 10_000;
 
-/** See the top of this file. */
+/** Drops Raft messages from members that cannot enforce quotas, while any quota or rate limit exists. */
 export class QuotaFence {
   readonly #parts: QuotaFenceParts;
   #warnedMs = Number.NEGATIVE_INFINITY;
-  /** When a snapshot was last seen to be on its way to each peer. */
+  /** The last time that a snapshot transfer was started or seen in progress, by peer ID. */
   readonly #sendingMs = new Map<bigint, number>();
 
   constructor(parts: QuotaFenceParts) {
@@ -46,7 +46,7 @@ export class QuotaFence {
     return messages.filter(({ from }) => !this.#lacksQuotas(from));
   }
 
-  /** Call it when replication to a peer has paused before a quota entry. Sends a snapshot if no quota or rate limit is left. */
+  /** Sends a snapshot to a peer whose replication has paused before a quota entry, provided that no quota or rate limit is left. */
   paused(to: bigint): void {
     const { member, snapshots, clock } = this.#parts;
     if (!member.isLeader || !member.quotas.isEmpty) return;

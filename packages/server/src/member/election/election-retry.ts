@@ -11,8 +11,8 @@ import type { Clock, Random, Timer } from "../../ports/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 
 /**
- * Retry delay and jitter, as fractions of the election timeout. An election takes about a quarter of it on the slowest network
- * that suits it.
+ * Retry delay and jitter, as fractions of the election timeout. An election takes about a quarter of that timeout on the slowest network
+ * that the timeout is suitable for.
  */
 const waitPerElectionMin = 0.2;
 const waitPerElectionSpread = 0.25;

@@ -15,7 +15,7 @@ export interface BootstrapCheckParts {
   catchUp(): Promise<void>;
 }
 
-/** Throws if a peer is at a higher revision than applying the Raft log produces. */
+/** Throws if a peer is at a higher revision than this member reaches by applying the Raft log. */
 export async function checkBootstrapData({ store, peers, catchUp }: BootstrapCheckParts): Promise<void> {
   const others = await peers.at(0);
   await catchUp();

@@ -20,7 +20,7 @@ export interface LeadingMember {
   readonly cluster: { lead(): void };
   readonly leaderId: bigint;
   readonly isLeader: boolean;
-  /** In a read-only replica nothing expires: the primary's entries say when it does. */
+  /** The replica state. A read-only replica cluster does not expire anything itself; it replicates expiry from its primary. */
   readonly replica?: { readonly isReadOnly: boolean };
   linearizableRead(done: ReadDone): void;
   proposeWhileLeading(field: "leaseRevoke" | "leaseCheckpoint", request: Uint8Array): void;

@@ -44,19 +44,19 @@ export class ChangeCommits {
     this.appended(entries);
   }
 
-  /** Notes new entries of the log, which replace those from their first index on. */
+  /** Records the membership changes among appended entries, which overwrite the log from their first index on. */
   appended(entries: readonly Entry[]): void {
     if (entries.length === 0 || (this.#pending.length === 0 && !entries.some(isChange))) return;
     const kept = this.#pending.filter(({ index }) => index < entries[0]!.index);
     this.#setPending([...kept, ...entries.filter(isChange)]);
   }
 
-  /** Returns whether this commit index covers a pending change, and so has to be synced. */
+  /** Returns whether this commit index covers a pending change, and so must be fsynced. */
   isCoveredBy(commit: number): boolean {
     return this.#pending.length > 0 && this.#pending[0]!.index <= commit;
   }
 
-  /** Releases the changes that a commit index covers which is now durable. */
+  /** Releases the pending membership changes up to `commit`. Call it once that commit index is durable. */
   synced(commit: number): void {
     if (this.isCoveredBy(commit)) this.#setPending(this.#pending.filter(({ index }) => index > commit));
   }

@@ -8,20 +8,20 @@
 import { type MemoryStorage, noBytes } from "@etcd-ts/raft";
 
 const mebibyte = 1024 * 1024;
-/** The log is trimmed in spans of at least this size. */
+/** Minimum size of a span, the group of entries that is trimmed from the log at once. */
 const spanBytes = mebibyte;
 /** Approximate size of an entry's objects on the heap. */
 const entryOverheadBytes = 200;
 const tail = { bytesMin: 8 * mebibyte, bytesMax: 64 * mebibyte, shareOfStore: 1 / 64 } as const;
 const laggingBytesMax = 256 * mebibyte;
 
-/** Dependencies of `LogTrimmer`: the log, and what decides how much of it is needed. */
+/** Dependencies of `LogTrimmer`: the in-memory Raft log, and the inputs that determine how much of it to retain. */
 export interface LogTrimmerParts {
   readonly raftLog: MemoryStorage;
-  /** Returns the last index that all followers have acknowledged; infinity unless this member leads. */
+  /** Returns the last index that all followers have acknowledged; infinity unless this member is the leader. */
   replicatedIndex(): number;
   storeBytes(): number;
-  /** The memory limit's budget for the log, which overrides the larger bounds; infinity without a limit. */
+  /** The log's share of the memory limit, which caps the other size bounds; infinity if there is no memory limit. */
   readonly bytesMax: number;
   /** Returns whether a snapshot is being written or sent. It needs the entries from its index on. */
   isSnapshotting(): boolean;
@@ -33,7 +33,7 @@ interface Span {
   readonly bytes: number;
 }
 
-/** Drops applied entries from the in-memory log; see the top of this file. */
+/** Drops applied entries from the in-memory Raft log to bound its size in bytes. */
 export class LogTrimmer {
   readonly #parts: LogTrimmerParts;
   /** The spans that the log still holds, oldest first. */
@@ -47,7 +47,7 @@ export class LogTrimmer {
     this.#parts = parts;
   }
 
-  /** Records that the entries up to `index` were applied, and returns the size of those that are new. Call `trim` afterwards. */
+  /** Records that the entries up to `index` were applied, and returns the size of the newly applied ones. Call `trim` afterwards. */
   applied(index: number): number {
     const { raftLog } = this.#parts;
     const first = Math.max(this.#appliedIndex + 1, raftLog.firstIndex());
@@ -85,7 +85,7 @@ export class LogTrimmer {
     raftLog.compact(through);
   }
 
-  /** Returns whether at least `bytes` would be left without the oldest span. */
+  /** Returns whether at least `bytes` would remain in the log after dropping the oldest span. */
   #exceeds(bytes: number): boolean {
     return this.#spansBytes - (this.#spans[0]?.bytes ?? 0) >= bytes;
   }

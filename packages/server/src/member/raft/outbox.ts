@@ -2,7 +2,7 @@
  * Sends Raft messages to peers and coalesces them. Every rule that drops or delays an outgoing message is here:
  *
  * - A message that a later one in the same batch supersedes is dropped (`isSuperseded`).
- * - An append response that tells the leader nothing new is deferred until the next message to the leader (`respond`).
+ * - An append response with no new information for the leader is deferred until the next message to the leader (`respond`).
  *
  * Neither affects safety: each is equivalent to a lost or delayed message, which Raft tolerates.
  */

@@ -12,7 +12,7 @@ import type {
 
 /** The Raft-specific complement of `ReplicatedLog`. Once the log has stopped, proposals, elections and peer traffic are ignored. */
 export interface RaftControl {
-  /** Applies the committed entries of the stored log. `peers` bootstraps a new cluster, and must be empty unless the log is. */
+  /** Applies the committed entries of the stored log. `peers` bootstraps a new cluster, and must be empty unless the log is empty. */
   start(peers: readonly BootstrapPeer[]): void;
   /** Proposes a membership change. While another is unapplied, the leader commits an empty entry in its place. */
   proposeConfChange(change: ConfChange): ProposeResult;
@@ -32,8 +32,8 @@ export interface RaftControl {
   reportUnreachable(id: bigint): void;
   /** Reports the outcome of a snapshot transfer. The peer receives no entries until this is called. */
   reportSnapshot(id: bigint, ok: boolean): void;
-  /** Returns the full status, with the membership and each follower's progress. */
+  /** Returns the full Raft status, with the membership and each follower's progress. */
   status(): Status;
-  /** Returns the part of the status that is cheap to compute. */
+  /** Returns the part of the Raft status that is cheap to compute. */
   basicStatus(): BasicStatus;
 }

@@ -21,7 +21,7 @@ export interface RaftReplicaParts extends Omit<RaftDriverParts, "node" | "consum
   readonly leader: RaftDriverParts["leader"] & LeaderView;
 }
 
-/** This member's replica of the Raft log. The two interfaces document its methods. */
+/** This member's replica of the Raft log. `ReplicatedLog` and `RaftControl` document its methods. */
 export class RaftReplica implements ReplicatedLog, RaftControl {
   readonly leader: LeaderView;
   readonly #node: RawNode;

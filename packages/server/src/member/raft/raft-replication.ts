@@ -45,7 +45,7 @@ type RaftParts = InnerParts &
   RaftResources &
   RaftCore & { readonly snapshotter: Snapshotter; readonly trimmer: LogTrimmer };
 
-/** Returns the replication of a Raft member, for `createMember`. */
+/** Returns the Raft-based replication layer of a member, for `createMember`. */
 export function raftReplication(resources: RaftResources): CreateReplication {
   return (basic) => {
     const core = createCore({ ...basic, ...resources });
@@ -172,7 +172,7 @@ function createCore(parts: BasicParts & RaftResources): RaftCore {
   return { stalls, heartbeats, raft };
 }
 
-/** Creates the component for local snapshots. `isSending` tells whether a snapshot is being sent to a peer. */
+/** Creates the component for local snapshots. `isSending` returns whether a snapshot is being sent to a peer. */
 function createSnapshotter(parts: BasicParts & DiskParts & RaftResources, isSending: () => boolean): Snapshotter {
   const { ports, options, storage, state, counters, events } = parts;
   const { raftLog, wal, snapshots: files } = storage;

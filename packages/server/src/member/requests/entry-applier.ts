@@ -88,7 +88,7 @@ export class EntryApplier {
     return this.#appliedIndex;
   }
 
-  /** Set while `beforeEntry` delays the rest of a batch. Resolves when that is applied; `apply` must not be called until then. */
+  /** Set while `beforeEntry` delays the rest of a batch. Resolves when the batch is applied; `apply` must not be called until then. */
   get paused(): Promise<void> | undefined {
     return this.#paused;
   }

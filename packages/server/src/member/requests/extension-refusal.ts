@@ -1,4 +1,4 @@
-/** Checks that every member can apply a kind of log entry that only etcd-ts knows (`apply/extension.ts`). */
+/** Checks that every member can apply a kind of log entry that only etcd-ts supports (`apply/extension.ts`). */
 import { type EtcdError, etcdError } from "@etcd-ts/proto";
 import type { ExtensionKind } from "../../apply/index.ts";
 import { formatId, type Membership } from "../../membership/index.ts";
@@ -11,7 +11,7 @@ export interface ClusterReleases {
   readonly network: Pick<PeerNetwork, "releaseOf">;
 }
 
-/** Returns an error that names the first member not known to apply entries of this kind; undefined if all are. */
+/** Returns an error that names the first member not known to support this kind of entry; undefined if all members support it. */
 export function refusalOfExtension(kind: ExtensionKind, cluster: ClusterReleases): EtcdError | undefined {
   for (const { id, name } of cluster.membership.members) {
     if (id === cluster.memberId) continue;

@@ -7,7 +7,7 @@ import { isSkippedByFirstRelease, type RequestField } from "../../apply/index.ts
 import type { Membership } from "../../membership/index.ts";
 import type { Logger, PeerNetwork } from "../../ports/index.ts";
 
-/** The members, their releases, and the log that names the member to upgrade. */
+/** The members, their releases, and a logger to report which member needs an upgrade. */
 export interface FirstReleaseSurroundings {
   readonly membership: Pick<Membership, "members">;
   readonly network: Pick<PeerNetwork, "releaseOf">;

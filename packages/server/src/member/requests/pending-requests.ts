@@ -48,7 +48,7 @@ interface Waiter extends Queued<Waiter> {
 /** Describes a proposal that timed out. */
 export interface EndedWait {
   readonly id: bigint;
-  /** The field name that was passed to `add`. */
+  /** The v3 request type (its field name), as passed to `add`. */
   readonly field: string | undefined;
   readonly startedMs: number;
 }

@@ -17,7 +17,7 @@ import type { CommitScheduler } from "./commit-scheduler.ts";
 import { PendingRequests, type ProposalDone, type ProposedV2 } from "./pending-requests.ts";
 import type { RequestTimes } from "./request-times.ts";
 
-/** The message size limit that etcd leaders use. */
+/** Maximum size of a proposal batch: the message size limit that etcd leaders use. */
 const batchBytesMax = 1024 * 1024;
 const batchCountMax = 4_096;
 const queuedBytesMax = 256 * 1024 * 1024;
@@ -56,7 +56,7 @@ export interface ProposerParts {
   readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
   /** Records the latency of v3 requests that time out. */
   readonly answerTimes: Pick<RequestTimes, "observe">;
-  /** Absent if there is no memory limit. */
+  /** The memory budget for proposals; absent if there is no memory limit. */
   readonly memory?: ProposalMemory;
 }
 
@@ -75,7 +75,7 @@ export interface Proposal {
   readonly data: Uint8Array;
   /** Checked just before submission to Raft: if false, the proposal fails with "leader changed". Default: always submit. */
   readonly isWanted?: (() => boolean) | undefined;
-  /** The leader's term, if this is one of its tasks: see `ReplicatedLog.propose`. */
+  /** The leader's term, if a leader-only task made this proposal: see `ReplicatedLog.propose`. */
   readonly term?: number | undefined;
   /** The decoded v2 request; set only if decoding `data` would yield an equal value. */
   readonly request?: ProposedV2["request"] | undefined;

@@ -9,19 +9,19 @@
 import { settleImportedSize } from "../../bolt/index.ts";
 import type { Backend } from "../../ports/index.ts";
 
-/** The part of the live store that is measured. */
+/** The subset of the backend that is needed to measure quota usage. */
 export type MeasuredStore = Pick<
   Backend,
   "get" | "put" | "sizeBytes" | "sizeInUseBytes" | "stagedBytes" | "spareBytes"
 >;
 
-/** Measures the live store for the quota. */
+/** Measures how much of the storage quota the live store uses. */
 export class QuotaUsage {
-  /** Set while the disk is nearly full, so that the alarm stops writes before the file can fill it. */
+  /** Set while the disk is nearly full, so that the NOSPACE alarm stops writes before the store file fills the disk. */
   countsFreePages = false;
   readonly #backend: MeasuredStore;
   #allowanceBytes = 0;
-  /** The allowance as a share of the store's size at the import. */
+  /** The import allowance (bytes exempt from the quota), as a fraction of the store's size at import time. */
   #allowanceShare = 0;
 
   constructor(backend: MeasuredStore) {
@@ -29,14 +29,14 @@ export class QuotaUsage {
     this.reload();
   }
 
-  /** The counted bytes, including staged writes. */
+  /** The bytes that count against the quota, including staged writes. */
   get bytes(): number {
     const fileBytes = this.#fileBytes;
     const allowance = Math.min(this.#allowanceBytes, Math.round(fileBytes * this.#allowanceShare));
     return fileBytes - allowance + this.#backend.stagedBytes;
   }
 
-  /** Reads the allowance again; call it when a snapshot has replaced the store. */
+  /** Reloads the import allowance (bytes exempt from the quota); call it when a snapshot has replaced the store. */
   reload(): void {
     const { databaseBytes = 0, storeBytes = 0 } = settleImportedSize(this.#backend, Math.max(1, this.#fileBytes)) ?? {};
     this.#allowanceBytes = Math.max(0, storeBytes - databaseBytes);

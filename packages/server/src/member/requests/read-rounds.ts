@@ -31,7 +31,7 @@ export interface ReadRoundsParts {
   readonly lifetime: Pick<Lifetime, "isOver">;
   /** Counters for rounds that timed out and for rounds that failed because the leader changed. */
   readonly counters: Pick<MemberCounters, "slowReadIndexes" | "readIndexesFailed">;
-  /** Included in every context, so that responses meant for another member, or for this one before a restart, are ignored. */
+  /** A nonce included in every read index context, so that responses meant for another member, or for this one before a restart, are ignored. */
   readonly nonce: bigint;
 }
 

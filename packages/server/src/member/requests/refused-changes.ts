@@ -22,7 +22,7 @@ export function writeRefused(backend: Pick<Backend, "get" | "put">, index: numbe
   backend.put(buckets.meta, key(), new TextEncoder().encode(JSON.stringify(indexes)));
 }
 
-/** Stages the removal of the records, for a store that continues with another log. */
+/** Stages the deletion of all records of rejected changes, for a store that continues with a different Raft log. */
 export function forgetRefused(backend: Pick<Backend, "delete">): void {
   backend.delete(buckets.meta, key());
 }

@@ -1,13 +1,13 @@
-/** Holds received snapshots as files of the content stream, for backends that cannot write a store ahead of its use. */
+/** Stores received snapshots as content files (`store-content.ts` format), for backends that cannot build a replacement store in advance. */
 import { ended } from "../../lib/ended.ts";
 import type { Backend, BackendPair, Disk, DiskFile, InstallHooks, Replacements } from "../../ports/index.ts";
 import { decodeContent, encodePairs } from "./store-content.ts";
 
 const readBytes = 1024 * 1024;
-/** Ends the name of a complete content file, and is part of the name of every temporary file of a transfer. */
+/** File name suffix of a complete snapshot content file. The names of a transfer's temporary files also contain it. */
 export const contentSuffix = ".store";
 
-/** The content files in one directory. Releases before stored format 2 kept every received snapshot in one. */
+/** Manages the snapshot content files in a directory. Releases before storage format 2 stored every received snapshot in such a file. */
 export class ContentFiles implements Omit<Replacements, "install"> {
   readonly #disk: Disk;
   readonly #dir: string;
@@ -41,7 +41,7 @@ export class ContentFiles implements Omit<Replacements, "install"> {
     return files.map((file) => file.slice(0, -contentSuffix.length));
   }
 
-  /** Replaces the backend's content with that of a file, which stays. */
+  /** Replaces the backend's content with that of the named content file. The file is not removed. */
   async install(name: string, backend: Backend, { onReplaced }: InstallHooks): Promise<void> {
     const file = await this.#disk.open(this.#pathOf(name), "read");
     try {
@@ -60,7 +60,7 @@ export class ContentFiles implements Omit<Replacements, "install"> {
   }
 }
 
-/** Writes chunks to a file, one after another from its start. */
+/** Writes chunks to a file, sequentially from offset 0. */
 export async function writeChunks(file: DiskFile, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   let position = 0;
   for await (const chunk of chunks) {

@@ -40,11 +40,11 @@ export interface SentState {
   readonly clusterVersion: string | undefined;
 }
 
-/** The two parts of a snapshot. */
+/** A snapshot in Go etcd's format: the v2 tree and the bbolt database. */
 export interface EtcdSnapshot {
   /** The v2 tree, sent in the Raft snapshot message. */
   readonly data: Uint8Array;
-  /** The bbolt database. The view is closed when this generator finishes or is aborted. */
+  /** The bbolt database. The backend view is closed when this generator finishes or is aborted. */
   readonly content: AsyncGenerator<Uint8Array>;
 }
 
@@ -104,7 +104,7 @@ export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: Disk
   yield* [...staged, ...appliedPairs(metadata)];
 }
 
-/** Returns the sender's v2 tree if it keeps one, and otherwise a new, marked tree with the members of its database. */
+/** Returns the sender's v2 tree if it keeps one, and otherwise a new tree with its database's members and a v2 index marker. */
 async function treeOf(data: Uint8Array, database: BoltFile): Promise<SnapshotRecords> {
   const keepsTree = compareMinor((await clusterVersionIn(database)) ?? "", firstReleaseWithoutTree) < 0;
   if (keepsTree && data.length > 0) return snapshotRecords(data);

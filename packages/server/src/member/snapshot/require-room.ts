@@ -5,7 +5,7 @@
 import type { Disk } from "../../ports/index.ts";
 
 const mebibyte = 1024 * 1024;
-/** Space that stays free for the WAL and for backend commits. */
+/** Disk space that is reserved for the WAL and for backend commits. */
 const reserveBytes = 32 * mebibyte;
 /** Free space is checked again after this many bytes. */
 const checkBytes = 4 * mebibyte;
@@ -13,8 +13,8 @@ const checkBytes = 4 * mebibyte;
 const installFactor = 1.25;
 
 /**
- * Passes the content on; throws an ENOSPC error as soon as the disk lacks the room to install what has arrived. `isCopied` is false when
- * the content is written as a store at once, and needs no more room later.
+ * Passes snapshot content through; throws ENOSPC as soon as the disk lacks the space to install the data received. `isCopied` is false when
+ * the content is written directly as a store, so that installing it needs no extra space.
  */
 export async function* requireRoom(
   content: AsyncIterable<Uint8Array>,

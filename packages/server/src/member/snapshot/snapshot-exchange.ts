@@ -49,7 +49,7 @@ export interface SnapshotExchangeParts {
 interface Sending {
   readonly to: bigint;
   view: BackendView | undefined;
-  /** Whether reading of the content stream has started. The stream then closes the view. */
+  /** Whether reading of the content stream has started. If so, the stream is responsible for closing the backend view. */
   isBegun: boolean;
 }
 

@@ -41,7 +41,7 @@ export interface SnapshotInboxParts {
   readonly metrics: Metrics;
   /** The directory that contains the snapshot files. */
   readonly dir: string;
-  /** Where the backend keeps received stores; absent: they are kept as content files in `dir`. */
+  /** The backend's storage for received stores. If absent, they are stored as content files in `dir`. */
   readonly replacements?: Replacements | undefined;
 }
 
@@ -134,7 +134,7 @@ export class SnapshotInbox {
     }
   }
 
-  /** Yields the pairs of a Go etcd snapshot. The database is spooled to a temporary file, because it cannot be read until complete. */
+  /** Yields the key-value pairs of a Go etcd snapshot. The database is spooled to a temporary file, because it cannot be read until complete. */
   async *#converted(snapshot: Snapshot, content: AsyncIterable<Uint8Array>): AsyncGenerator<BackendPair> {
     const { disk, dir } = this.#parts;
     const database = `${dir}/${nameOf(snapshot)}${contentSuffix}.${this.#receiving++}.tmp.db`;

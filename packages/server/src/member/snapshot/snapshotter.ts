@@ -42,16 +42,16 @@ export interface SnapshotterOptions {
 /** Maximum size of the v2 tree in a snapshot file. A larger tree is omitted, because this server could not read it back. */
 export const treeBytesMax: number = 512 * 1024 * 1024;
 
-/** Size of the applied entries that makes a snapshot due, whatever their number. A restart reads all later entries into memory. */
+/** Size of the applied entries that triggers a snapshot, regardless of their count. A restart reads all later entries into memory. */
 const snapshotBytes = 128 * 1024 * 1024;
 /** Serializing the v2 tree delays later snapshots by this multiple of the time it took, which limits its cost to 1% of the time. */
 const treeRest = 100;
 /**
- * Burst allowance for that rate limit, so that small trees are not delayed, even after a first run that is slow because V8 is
+ * Burst allowance for the v2 tree serialization rate limit, so that small trees are not delayed, even after a first run that is slow because V8 is
  * still compiling.
  */
 const treeAheadMs = 5_000;
-/** The rate limit is ignored once this multiple of `snapshotCount` entries has accumulated. */
+/** The v2 tree serialization rate limit is ignored once this multiple of `snapshotCount` entries has accumulated. */
 const waitFactorMax = 10;
 /** Backoff after a snapshot failed for lack of a resource. */
 const retryMs = 1_000;

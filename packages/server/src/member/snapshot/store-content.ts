@@ -33,7 +33,7 @@ export class StoreContentError extends Error {
   override readonly name = "StoreContentError";
 }
 
-/** Encodes all pairs of a view as a stream. Closes the view when the stream finishes or is aborted. */
+/** Encodes all key-value pairs of a backend view as a stream. Closes the view when the stream finishes or is aborted. */
 export async function* encodeContent(view: BackendView): AsyncGenerator<Uint8Array> {
   const writer = new ContentWriter();
   try {
@@ -50,7 +50,7 @@ export async function* encodeContent(view: BackendView): AsyncGenerator<Uint8Arr
   }
 }
 
-/** Encodes pairs from any source as a content stream. */
+/** Encodes key-value pairs from any source as a content stream. */
 export async function* encodePairs(source: AsyncIterable<BackendPair>): AsyncGenerator<Uint8Array> {
   const writer = new ContentWriter();
   for await (const pair of source) {
@@ -85,7 +85,7 @@ class ContentWriter {
     this.#size = valueAt + value.length;
   }
 
-  /** Returns the buffered records in an array of their own. */
+  /** Returns the buffered records in a separate byte array. */
   takePiece(): Uint8Array {
     const piece = this.#bytes.slice(0, this.#size);
     this.#size = 0;

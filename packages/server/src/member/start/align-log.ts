@@ -1,9 +1,9 @@
 /**
- * Reconciles the log with the live store at a start. The store holds only committed entries, so it can prove more than the log does:
+ * Reconciles the log with the live store at startup. The store holds only committed entries, so its index is known to be committed:
  *
  * - The log's commit index is synced lazily and may be behind the store. It is raised.
  * - A log that ends before the store has lost entries, and perhaps votes, so the member must not rejoin its cluster. Only with
- *   `--force-new-cluster`, where no other member counts, does the log go on from a snapshot at the store's position.
+ *   `--force-new-cluster`, which ignores the other members, does the log continue from a snapshot at the store's position.
  */
 import { emptyConfState, noBytes } from "@etcd-ts/raft";
 import { ended } from "../../lib/ended.ts";
@@ -23,7 +23,7 @@ export interface OpenedMember {
   readonly state: Pick<MemberState, "backend" | "store" | "membership">;
 }
 
-/** Makes the log's commit index cover the store, durably. Throws `WalCorruptionError` if the log ends before the store. */
+/** Durably raises the log's commit index to the store's applied index. Throws `WalCorruptionError` if the log ends before the store. */
 export async function alignLog(opened: OpenedMember): Promise<void> {
   const { options, storage, state } = opened;
   const { raftLog, wal } = storage;

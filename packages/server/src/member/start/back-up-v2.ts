@@ -69,7 +69,7 @@ async function copyLog(ports: BackupPorts, { from, to }: Backup): Promise<number
   return commit;
 }
 
-/** Writes a database that holds only the copy's last index, which Go's etcd requires. */
+/** Writes a database that holds only the backup's last index, which Go etcd requires. */
 async function writeIndex(disk: Disk, { path, lastIndex }: { path: string; lastIndex: number }): Promise<void> {
   const key = new TextEncoder().encode("consistent_index");
   const value = new Uint8Array(8);

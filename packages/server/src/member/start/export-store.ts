@@ -45,7 +45,7 @@ const firstWithoutV2 = "3.6.0";
 /** The target release if the cluster version has not been set yet. */
 const oldestRelease = "3.4.0";
 /**
- * Name of the temporary file. At startup, etcd removes files that start with `tmp`, and this server removes those that contain
+ * Name of the temporary database file. At startup, etcd removes files that start with `tmp`, and this server removes those that contain
  * `.store`.
  */
 const partialName = "tmp.db.store";

@@ -15,7 +15,7 @@ export interface FetchParts {
   readonly memberId: bigint;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Must not have been started. */
+  /** The peer network, which must not have been started yet. */
   readonly network: PeerNetwork;
   readonly inbox: Pick<SnapshotInbox, "receive">;
   /** The snapshot must cover the log up to this index. */
@@ -134,7 +134,7 @@ class SnapshotFetcher implements PeerReceiver {
   onSnapshotSent(): void {}
 }
 
-/** Starts a network, and returns it with a `start` that replaces the receiver. */
+/** Starts the peer network, and returns a wrapper whose `start` only replaces the message receiver. */
 function startReplaceable(network: PeerNetwork, first: PeerReceiver): PeerNetwork {
   let receiver = first;
   network.start({

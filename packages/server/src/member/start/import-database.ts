@@ -131,7 +131,7 @@ async function findDatabase(
   return undefined;
 }
 
-/** Finds an intact database that Go's etcd has advanced beyond a usable store. Without one, the log brings that store up to date. */
+/** Finds an intact database that Go etcd has advanced past the live store's index. Without one, log replay updates the store. */
 async function findNewerDatabase(
   { ports, options, storage }: Omit<DatabaseImport, "backend">,
   storeIndex: number,

@@ -33,7 +33,7 @@ export interface MemberState {
   readonly auth: Auth;
   /** Prefix quotas and rate limits. */
   readonly quotas: QuotaStore;
-  /** How far a replica cluster has followed its primary. */
+  /** A replica cluster's progress in replicating from its primary. */
   readonly replica: ReplicaMachine;
   readonly machine: StateMachine;
 }
@@ -50,10 +50,10 @@ export interface StateSource {
   leaderId?(): bigint;
 }
 
-/** The ports that the state needs. */
+/** The ports needed to open the replicated state. */
 export type StatePorts = Pick<MemberPorts, "clock" | "random" | "log" | "metrics" | "passwords">;
 
-/** The settings that the state needs. */
+/** The settings needed to open the replicated state. */
 export type StateOptions = Pick<
   MemberOptions,
   | "heartbeatMs"

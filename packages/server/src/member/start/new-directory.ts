@@ -1,5 +1,5 @@
 /**
- * Builds a new data directory offline, all or nothing. The data directory and the WAL directory may be mount points on different file
+ * Builds a new data directory offline and atomically. The data directory and the WAL directory may be mount points on different file
  * systems, so no rename can publish the result. A marker file does: it is durable before anything else is written, and is removed after
  * everything else is durable. No member starts on a directory with the marker, and the next build discards what an interrupted one left.
  */
@@ -9,9 +9,9 @@ import { type MemberOptions, memberPaths } from "../member-options.ts";
 /** A data directory, and its WAL directory if that is elsewhere. */
 export type DirectoryPaths = Pick<MemberOptions, "dataDir" | "walDir">;
 
-/** Names the directory to build, and what it may hold already. */
+/** The paths of the data directory to build, and whether it may already contain other files. */
 export interface NewDirectory extends DirectoryPaths {
-  /** Whether the data directory may hold unrelated files beside `member`. */
+  /** Whether the data directory may contain unrelated files in addition to `member`. */
   readonly allowsOtherFiles?: boolean;
 }
 
@@ -52,7 +52,7 @@ export async function buildDirectory(disk: Disk, target: NewDirectory, fill: () 
   }
 }
 
-/** Locks the marker to exclude concurrent builds. Also throws if another build has finished and removed the marker since it was opened. */
+/** Locks the marker file to exclude concurrent builds. Throws if another build holds the lock, or has finished and removed the file. */
 async function own(disk: Disk, marker: DiskFile): Promise<void> {
   if (marker.tryLock() && (await disk.stat(marker.path)) !== undefined) return;
   throw new Error(`another restore is writing to this data directory (${marker.path} is locked): wait for it`);
@@ -62,7 +62,7 @@ interface Build {
   readonly target: NewDirectory;
   readonly isRetry: boolean;
   readonly marker: DiskFile;
-  /** Paths that did not exist before. */
+  /** Paths that did not exist before this build started. */
   readonly created: readonly string[];
 }
 
@@ -129,7 +129,7 @@ async function refuseUsed(disk: Disk, { dataDir, walDir, allowsOtherFiles }: New
   if (walDir !== undefined && (await contentsOf(disk, walDir)).length > 0) throw walInUse(walDir);
 }
 
-/** A retry may name another WAL directory than the interrupted run did. It only discards the one that the marker names. */
+/** Throws if a retry's WAL directory is not empty and is not the one that the interrupted build recorded in the marker file. */
 async function refuseForeignWal(disk: Disk, { target: { walDir }, marker }: Build): Promise<void> {
   if (walDir === undefined || (await contentsOf(disk, walDir)).length === 0) return;
   const note = new Uint8Array(Math.min(await marker.sizeBytes(), noteBytesMax));
@@ -137,7 +137,7 @@ async function refuseForeignWal(disk: Disk, { target: { walDir }, marker }: Buil
   if (new TextDecoder().decode(note) !== noteOn(walDir)) throw walInUse(walDir);
 }
 
-/** Records the WAL directory in the marker, durably, before anything is written there. */
+/** Records the WAL directory in the marker file, durably, before anything is written to that directory. */
 async function noteWal({ target: { walDir }, marker }: Build): Promise<void> {
   if (walDir === undefined) return;
   await marker.truncate(0);
@@ -153,7 +153,7 @@ function walInUse(walDir: string): Error {
   return new Error(`wal-dir "${walDir}" exists and is not empty: empty it, or choose another directory`);
 }
 
-/** Empties the WAL directory and `member`, which stay because either may be a mount point. */
+/** Empties the WAL directory and `member`. The directories are not removed, because either may be a mount point. */
 async function discard(disk: Disk, target: DirectoryPaths): Promise<void> {
   const { member } = memberPaths(target);
   for (const dir of target.walDir === undefined ? [member] : [target.walDir, member]) {
@@ -173,7 +173,7 @@ async function missingPaths(disk: Disk, target: DirectoryPaths): Promise<string[
   return missing;
 }
 
-/** Returns the paths in a directory, without those of an empty volume. A file counts as its own content. */
+/** Returns the paths in a directory, except file system entries such as `lost+found`. For a file, returns its own path. */
 async function contentsOf(disk: Disk, path: string): Promise<string[]> {
   const found = await disk.stat(path);
   if (found?.kind !== "directory") return found === undefined ? [] : [path];

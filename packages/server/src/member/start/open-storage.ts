@@ -18,10 +18,10 @@ export interface Identity {
   readonly clusterId: bigint;
 }
 
-/** The ports that storage needs. */
+/** The ports needed to open a member's storage. */
 export type StoragePorts = Pick<MemberPorts, "disk" | "clock" | "log" | "metrics">;
 
-/** The settings that storage needs. */
+/** The settings needed to open a member's storage. */
 export type StorageOptions = Pick<MemberOptions, "dataDir" | "walDir" | "maxWals" | "walTuning" | "forceNewCluster">;
 
 /** A member's identity, directory lock, open WAL and snapshot files. */

@@ -1,5 +1,5 @@
 /**
- * Rebuilds a damaged store. The WAL is kept, so the member keeps its id, its vote and every entry that it has acknowledged, and Raft's
+ * Rebuilds a corrupt store. The WAL is kept, so the member keeps its id, its vote and every entry that it has acknowledged, and Raft's
  * guarantees hold throughout.
  *
  * `etcdutl rebuild` moves the store aside. While that copy exists, a start rebuilds the store before Raft runs: by replaying the WAL if it
@@ -23,7 +23,7 @@ export interface StartingMember {
   readonly backend: Backend;
 }
 
-/** Returns where a damaged store is kept until it has been rebuilt. */
+/** Returns the path where a corrupt store is kept until it has been rebuilt. */
 export function damagedStorePath(dataDir: string): string {
   return `${memberPaths({ dataDir, walDir: undefined }).store}.corrupt`;
 }
@@ -86,7 +86,7 @@ async function installFromPeer(starting: StartingMember, neededIndex: number): R
   return { storage: { ...storage, snapshot }, network };
 }
 
-/** Returns whether the log shows no sign of another member. */
+/** Returns whether the Raft log has at most one member in its ConfState and contains no membership changes. */
 function isAlone(raftLog: MemoryStorage): boolean {
   const { voters, learners } = raftLog.initialState().confState;
   const entries = raftLog.entries(raftLog.firstIndex(), raftLog.lastIndex() + 1, Number.POSITIVE_INFINITY);

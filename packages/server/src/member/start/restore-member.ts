@@ -35,7 +35,7 @@ import { bootstrapPeers } from "./bootstrap-peers.ts";
 import { buildDirectory } from "./new-directory.ts";
 import type { Identity, StoragePorts } from "./open-storage.ts";
 
-/** The ports that restoring needs. */
+/** The ports needed to restore a member from a snapshot. */
 export type RestorePorts = StoragePorts & Pick<MemberPorts, "openBackend">;
 
 /** The configuration of the restored member, and the revision bump. */
@@ -53,13 +53,13 @@ export interface RestoreOptions
   readonly verify?: (() => Promise<void>) | undefined;
 }
 
-/** Revisions are exact up to 2^53 - 1. This limit leaves 7 * 10^12 of them: 22 years at 10,000 writes a second. */
+/** Maximum revision after a bump. Revisions are exact up to 2^53 - 1, so 7 * 10^12 remain: 22 years at 10,000 writes a second. */
 const bumpedRevisionMax = 9e15;
 
 /** Fills an empty store, leaving it without members, and resolves with its latest revision. */
 export type FillStore = (backend: Backend) => Promise<number>;
 
-/** Fills an empty data directory and returns the new member's ids. If it rejects, no member starts on what it wrote. */
+/** Fills an empty data directory and returns the new member and cluster IDs. If it rejects, no member can start on the partial data. */
 export async function restoreMember(
   ports: RestorePorts,
   options: RestoreOptions,
@@ -162,7 +162,7 @@ function bumpRevision(
   writeScheduledCompaction(backend, revision);
 }
 
-/** Passes the pairs through and records the highest revision in `newest`. */
+/** Passes the key-value pairs through and records the highest revision in `newest`. */
 async function* noting(content: AsyncIterable<BackendPair>, newest: { revision: number }): AsyncGenerator<BackendPair> {
   for await (const pair of content) {
     if (pair.bucket === buckets.key) newest.revision = Math.max(newest.revision, decodeRevisionKey(pair.key).main);

@@ -84,7 +84,7 @@ interface Opening {
   readonly events: MemberEvents;
   readonly storage: MemberStorage;
   readonly network: PeerNetwork;
-  /** Set on a member's first start. */
+  /** The bootstrap or join plan; set only on a member's first start. */
   readonly plan: StartPlan | undefined;
 }
 
