@@ -5,9 +5,9 @@
  */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 
-/** The sender of a request. A part that does not apply is empty. */
+/** The sender of a request. A field that does not apply is empty. */
 export interface Client {
-  /** The authenticated user. Never a name that is only claimed. */
+  /** The authenticated user. Never an unverified name. */
   readonly user: string;
   /** The common name of the verified client certificate. */
   readonly commonName: string;
@@ -32,11 +32,11 @@ export interface ClientRequest {
   readonly client: Client;
   /** Whether the server makes this call itself, as a step of a Lock or Election call that was already admitted. */
   readonly isNested: boolean;
-  /** The path of that Lock or Election call. */
+  /** If `isNested`, the method path of the enclosing Lock or Election call. */
   readonly outerMethod?: string | undefined;
   /** The encoded request of a unary v3 call. */
   readonly message: Uint8Array | undefined;
-  /** The request, if `api` is `http`. */
+  /** The HTTP request, if `api` is `http`. */
   readonly http: HttpRequest | undefined;
 }
 
@@ -85,11 +85,11 @@ export interface WatchCreation {
   readonly api: "grpc" | "json";
   client(): Client;
   readonly keys: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
-  /** Why the client may not watch these keys, if it may not. */
+  /** The reason why the watch was denied; undefined if it was allowed. */
   readonly denial: string | undefined;
 }
 
-/** The checks and observers of one member. */
+/** The admission checks and request observers of one member. */
 export class Admission {
   readonly #checks: AdmissionCheck[] = [];
   readonly #observers: RequestObserver[] = [];
@@ -105,7 +105,7 @@ export class Admission {
     this.#observers.push(observer);
   }
 
-  /** Sets the one recorder, which runs after the observers. */
+  /** Sets the only `RequestRecorder`, which runs after the observers. */
   setRecorder(recorder: RequestRecorder): void {
     this.#recorder = recorder;
   }

@@ -15,14 +15,14 @@ type Activity = quotapb.ClientActivity;
 const windowSeconds = 10;
 const namesMax = 2_000;
 const unfoldedMax = 1_000;
-/** The most names in a report. */
+/** The maximum number of client names in a report. */
 const reportedMax = 1_000;
 
 /** The recent activity of clients at one member. */
 export class ClientStats {
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #startedMs: number;
-  /** Counts by name, by the second on the clock, oldest first. */
+  /** Request counts by client name for each second, oldest first. */
   readonly #seconds = new Map<number, Map<string, Activity>>();
   readonly #unfolded = new Map<Client, Activity>();
   #second = 0;
@@ -66,7 +66,7 @@ export class ClientStats {
     return { windowMs: Math.max(1, Math.round(nowMs - sinceMs)), clients: busiest(totals, reportedMax) };
   }
 
-  /** Moves the unfolded counts into their second, and continues with `next`. */
+  /** Merges the per-connection counts into the current second's counts by name, then starts second `next`. */
   #fold(next: number): void {
     let byName = this.#seconds.get(this.#second) ?? new Map<string, Activity>();
     for (const [client, counts] of this.#unfolded) for (const name of namesOf(client)) add(byName, name, counts);
@@ -89,7 +89,7 @@ function add(totals: Map<string, Activity>, name: string, counts: Activity): voi
   total.watches += counts.watches;
 }
 
-/** Ranks by requests and watches, and counts every 4 KiB as a further request: a few huge reads are a load too. */
+/** Returns the busiest clients by requests and watches. Every 4 KiB counts as one more request, so large reads rank high too. */
 function busiest(byName: ReadonlyMap<string, Activity>, countMax: number): Activity[] {
   const loadOf = (one: Activity) =>
     one.writes + one.reads + one.rejected + one.watches + (one.writeBytes + one.readBytes) / 4096;

@@ -13,7 +13,7 @@ export interface ClientTraffic extends Pick<RateLimiter, "watches" | "refusalOfW
   report(): { windowMs: number; clients: quotapb.ClientActivity[] };
 }
 
-/** Adds the limiter and the statistics to `admission`. */
+/** Adds the rate limiter and the client statistics to `admission`. */
 export function trackTraffic(
   admission: Admission,
   { quotas, auth }: { readonly quotas: QuotaStore; readonly auth: Pick<Auth, "store"> },

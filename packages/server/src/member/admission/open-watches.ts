@@ -10,7 +10,7 @@ export interface WatchHolder {
 /** Notified of the change in a client's number of watches. */
 export type WatchListener = (client: Client, change: number) => void;
 
-/** The open watches, by holder. */
+/** The open watches of each stream or long poll. */
 export class OpenWatches {
   readonly #holders = new Map<object, WatchHolder>();
   readonly #onChange: WatchListener;
@@ -19,7 +19,7 @@ export class OpenWatches {
     this.#onChange = onChange;
   }
 
-  /** Records how many watches `owner` has open now; all of them count for `client`. Set 0 when it ends. */
+  /** Records how many watches `owner` has open now; all of them count for `client`. Set 0 when `owner` closes. */
   set(owner: object, holder: WatchHolder): void {
     const before = this.#holders.get(owner);
     if (holder.count === 0) this.#holders.delete(owner);

@@ -12,7 +12,7 @@ import type { Client, ClientRequest, Refusal, RequestResult } from "./admission.
 import { namesOf } from "./client-names.ts";
 import { OpenWatches } from "./open-watches.ts";
 
-/** The rules, and what the limiter needs to apply them. */
+/** Dependencies of `RateLimiter`, including the configured rate limits. */
 export interface RateLimiterParts {
   readonly rules: Pick<QuotaStore, "rateLimits" | "changeCount">;
   readonly clock: Pick<Clock, "nowMs">;
@@ -23,11 +23,11 @@ export interface RateLimiterParts {
 const rates = { writes: "writes", reads: "reads", readBytes: "read bytes" } as const;
 type Rate = keyof typeof rates;
 
-/** The most budgets that are kept. Beyond it the older half is dropped, which refills them. */
+/** The maximum number of cached budgets. Beyond it the older half is dropped, which refills them. */
 const budgetsMax = 50_000;
 /** The response to a write counts as read bytes from this size on: a transaction can also read. */
 const writeResponseBytesMin = 1024;
-/** Nobody knows when a watch will be closed. */
+/** The retry delay suggested after a rejected watch. It is fixed, because the time until a watch closes is unknown. */
 const watchRetryMs = 1_000;
 
 /** Token buckets that refill at the limit's rates and hold one second's worth. */
@@ -35,7 +35,7 @@ class Budget {
   readonly limit: quotapb.RateLimit;
   writes: number;
   reads: number;
-  /** Negative after a large response, whose size is known only afterwards. */
+  /** The remaining read-byte tokens. Negative after a large response, whose size is known only afterwards. */
   readBytes: number;
   #refilledMs: number;
 
@@ -81,7 +81,7 @@ export class RateLimiter {
   readonly watches = new OpenWatches((client, change) => this.#countWatches(client, change));
   readonly #parts: RateLimiterParts;
   readonly #rejected: Readonly<Record<Rate | "watches", Counter>>;
-  /** By `Match.key`. A budget moves from `#older` to `#recent` when it is used. */
+  /** Recently used budgets, by `Match.key`. A budget moves from `#older` to `#recent` when it is used. */
   #recent = new Map<string, Budget>();
   #older = new Map<string, Budget>();
   /** Derived from the rules as of `#changeCount`: the matches of each client, and the open watches by `Match.key`. */
@@ -186,7 +186,7 @@ export class RateLimiter {
     return budget;
   }
 
-  /** Rebuilds what is derived from the rules if they have changed. */
+  /** Rebuilds the cached matches and watch counts if the rate limits have changed. */
   #followRules(): void {
     const { changeCount } = this.#parts.rules;
     if (changeCount === this.#changeCount) return;

@@ -1,12 +1,12 @@
-/** Tracks the objects of a timeline, from listings and from its own uploads. */
+/** Tracks the objects of a timeline, from listings and from this member's uploads. */
 import type { ArchivePoint, CheckpointInfo, SegmentInfo, Timeline } from "../../archive/index.ts";
 
-/** Tracks the end of a timeline, and the newest point that has an unbroken chain behind it. */
+/** Tracks the end of a timeline, and the newest point that has an unbroken chain of segments from a checkpoint. */
 export class ArchiveProgress {
   readonly timeline: Timeline;
   /** The complete checkpoints, oldest first. */
   checkpoints: readonly CheckpointInfo[] = [];
-  /** The segment that reaches furthest. */
+  /** The segment with the highest last index. */
   tail: SegmentInfo | undefined;
   restorable: ArchivePoint | undefined;
   /** False until the timeline has been listed once. */
@@ -45,7 +45,7 @@ export class ArchiveProgress {
     else await this.readAll();
   }
 
-  /** Lists the checkpoints and the chain after the newest one. Nothing changes if it rejects. */
+  /** Lists the checkpoints and the segments after the newest one. Nothing changes if it rejects. */
   async readAll(): Promise<void> {
     const found = new ArchiveProgress(this.timeline);
     found.checkpoints = await this.timeline.checkpoints();
@@ -58,7 +58,7 @@ export class ArchiveProgress {
     Object.assign(this, found, { isKnown: true });
   }
 
-  /** Notes a segment that was listed or uploaded. */
+  /** Records a segment that was listed or uploaded. */
   add(segment: SegmentInfo): void {
     const { tail, restorable } = this;
     if (tail === undefined || segment.index > tail.index) this.tail = segment;

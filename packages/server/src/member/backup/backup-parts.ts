@@ -14,7 +14,7 @@ export interface BackupOptions {
   readonly recentLimits?: RecentLimits | undefined;
 }
 
-/** All that backup needs of the replicated log, whichever kind it is. */
+/** The operations that backup needs from the replicated log (Raft or journal). */
 export interface BackupLog {
   readonly leader: { readonly id: bigint; readonly isSelf: boolean };
   /** Resolves once every entry that was committed before the call is applied. */

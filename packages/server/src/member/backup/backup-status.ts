@@ -6,15 +6,15 @@ import type { Clock, Counter, Metrics } from "../../ports/index.ts";
 export interface BackupStatus {
   /** The URL of the destination, without credentials. */
   readonly url: string;
-  /** Empty until the cluster has chosen a timeline. */
+  /** The current timeline; empty until the cluster has chosen one. */
   readonly timeline: string;
   readonly isUploading: boolean;
   readonly newestRestorable: ArchivePoint | undefined;
   readonly oldestRestorable: ArchivePoint | undefined;
   readonly lastSnapshot: ArchivePoint | undefined;
-  /** For how long the oldest change that is not restorable has waited; 0 if there is none. */
+  /** The age of the oldest change that is not restorable yet; 0 if there is none. */
   readonly lagMs: number;
-  /** The failure that holds up the backup; undefined once it has resumed. */
+  /** The error that blocks the backup; undefined once it has resumed. */
   readonly error: string | undefined;
 }
 

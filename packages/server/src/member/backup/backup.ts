@@ -1,8 +1,8 @@
 /**
  * Continuous backup of one member. Once per interval it lists the end of the timeline and, if it is the uploader, appends what is new.
  *
- * The leader uploads. Any other member takes over when the archive has stood still for a few seconds although there are changes, as
- * it does under a leader that runs without backup or cannot reach the destination. It steps back when it sees another member's
+ * The leader uploads. Any other member takes over when the archive has not advanced for a few seconds although there are changes, as
+ * it does under a leader that runs without backup or cannot reach the destination. It goes on standby when it sees another member's
  * segment. No lock is needed, because two members can only upload the same entries. Nothing here blocks the request path.
  */
 import type { Entry } from "@etcd-ts/raft";
@@ -40,10 +40,10 @@ const recentLimits = { bytesMax: 16 * 1024 * 1024, stampsMax: 100_000 };
 const [startMsMax, stopMsMax] = [1_000, 3_000];
 /** How often the checkpoints are listed, and the segments while there is nothing to upload. */
 const idleListMs = 10_000;
-/** How often the uploader lists its whole chain, to notice deleted objects. */
+/** How often the uploader lists its whole chain of segments, to notice deleted objects. */
 const fullListMs = 600_000;
 
-/** Keeps the archive up to date; see the top of this file. */
+/** Runs a member's continuous backup, which keeps the archive up to date. */
 export class Backup {
   readonly #parts: BackupParts;
   readonly #recent: RecentEntries;
@@ -92,7 +92,7 @@ export class Backup {
     if (parts.isForced) this.#leave(readTimelineRecord(state.v2).timeline);
   }
 
-  /** Notes a batch of entries. Call it right after they are applied; it keeps the entry objects. */
+  /** Buffers a batch of entries for upload. Call it right after they are applied; it keeps the entry objects. */
   applied(entries: readonly Entry[]): void {
     const { ports, state } = this.#parts;
     const index = entries.at(-1)?.index;
@@ -103,7 +103,7 @@ export class Backup {
     this.#behindSinceMs ??= timeMs;
   }
 
-  /** Starts once the member has caught up. Waits briefly for the first round, so that the first snapshot precedes clients' writes. */
+  /** Starts the backup once the member has caught up. Waits briefly for the first round, so that the first snapshot precedes client writes. */
   async start(): Promise<void> {
     if (this.#phase !== "catchingUp") return;
     this.#phase = "running";
@@ -246,7 +246,7 @@ export class Backup {
     if (progress.archivedIndex !== before) this.#stalledSinceMs = undefined;
   }
 
-  /** Takes over as the uploader, or goes on standby. Branches off if the timeline holds another history. */
+  /** Takes over as the uploader, or goes on standby. Starts a new timeline if the current one has diverged from this member's log. */
   async #reconsider(): Promise<void> {
     const { replicated, ports } = this.#parts;
     const { progress, writer, parent } = this.#target!;
@@ -294,7 +294,7 @@ export class Backup {
     return false;
   }
 
-  /** Returns whether the archive has stood still for `waitMs`, counted from the first such call. */
+  /** Returns whether the archive has not advanced for `waitMs`, counted from the first such call. */
   #isOverdue(waitMs: number): boolean {
     const nowMs = this.#parts.ports.clock.nowMs();
     this.#stalledSinceMs ??= nowMs;

@@ -27,10 +27,10 @@ export interface CheckpointParts {
 }
 
 const growthCheckMs = 200;
-/** The growth that is allowed for a small store. A larger store may double. */
+/** How much a small store may grow during an upload. A larger store may double. */
 const growthBytesMin = 256 * 1024 * 1024;
 
-/** One upload of the state as it is when `open` resolves. */
+/** One checkpoint upload, of the store as it is when `open` resolves. */
 export class CheckpointUpload {
   /** The name of the checkpoint's manifest. */
   readonly name: string;
@@ -63,7 +63,7 @@ export class CheckpointUpload {
     this.#watchGrowth({ unusedBytes: backend.sizeBytes - backend.sizeInUseBytes, growthBytesMax });
   }
 
-  /** Uploads the checkpoint, and closes the view as soon as it is read. */
+  /** Uploads the checkpoint, and closes the store view as soon as it is read. */
   async run(parent: TimelineParent | undefined): Promise<void> {
     const { settings } = this.#parts;
     try {
@@ -73,7 +73,7 @@ export class CheckpointUpload {
     }
   }
 
-  /** Closes the view now. Unless it has been read completely, `run` rejects with `reason`. */
+  /** Closes the store view now. Unless it has been read completely, `run` rejects with `reason`. */
   abort(reason: Error): void {
     if (this.#isViewOpen) this.#abortReason = reason;
     this.#closeView();

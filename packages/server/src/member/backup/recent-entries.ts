@@ -1,6 +1,6 @@
 /**
  * The applied entries that are not known to be archived, and when they were applied. Every member keeps them, so that any member can
- * continue the archive. The oldest entries are dropped at a size limit; their stamps stay, for when they are read from the log again.
+ * continue the archive. The oldest entries are dropped at a size limit; their timestamps stay, in case they are reread from the log.
  */
 import type { Entry } from "@etcd-ts/raft";
 import type { Stamp } from "../../archive/index.ts";
@@ -22,14 +22,14 @@ export class RecentEntries {
   #bytes = 0;
   #lastIndex = 0;
   #isComplete = true;
-  /** The first entry that the oldest stamp was made for. */
+  /** The index of the first entry that the oldest timestamp covers. */
   #stampedFrom = 0;
 
   constructor(limits: RecentLimits) {
     this.#limits = limits;
   }
 
-  /** The index of the oldest entry that is held; `lastIndex + 1` if none is. */
+  /** The index of the oldest buffered entry; `lastIndex + 1` if none is. */
   get firstIndex(): number {
     return this.#lastIndex + 1 - this.#entries.length;
   }
@@ -38,7 +38,7 @@ export class RecentEntries {
     return this.#lastIndex;
   }
 
-  /** Whether every entry from index 1 on was added, and none was forgotten by `dropBefore`. */
+  /** Whether every entry from index 1 on was added, and none was removed by `dropBefore`. */
   get hasSeenAll(): boolean {
     return this.#isComplete && this.#stampedFrom === 0;
   }
@@ -61,14 +61,14 @@ export class RecentEntries {
     if (this.#stamps.length > this.#limits.stampsMax) this.#thinStamps();
   }
 
-  /** Forgets the entries before `index`. */
+  /** Removes the entries before `index`. */
   dropBefore(index: number): void {
     this.#drop(Math.min(index - this.firstIndex, this.#entries.length));
     const dropped = this.#stamps.splice(0, Math.min(this.#stampPosition(index), this.#stamps.length - 1));
     if (dropped.length > 0) this.#stampedFrom = dropped.at(-1)!.index + 1;
   }
 
-  /** Returns the entries from `index` on, at least one and up to about `bytesMax`; none if entry `index` is not held. */
+  /** Returns the entries from `index` on, at least one and up to about `bytesMax`; none if entry `index` is not buffered. */
   from(index: number, bytesMax: number): Entry[] {
     const start = index - this.firstIndex;
     if (start < 0) return [];
@@ -77,12 +77,12 @@ export class RecentEntries {
     return this.#entries.slice(start, end);
   }
 
-  /** Returns the stamp that covers entry `index`; undefined if that entry is not applied yet. */
+  /** Returns the timestamp that covers entry `index`; undefined if that entry is not applied yet. */
   stampOf(index: number): Stamp | undefined {
     return this.#stamps[this.#stampPosition(index)];
   }
 
-  /** Returns the stamps of a range of applied entries. The last one has `lastIndex`. */
+  /** Returns the timestamps of a range of applied entries. The last one has the index `lastIndex`. */
   stampsOf(firstIndex: number, lastIndex: number): Stamp[] {
     const stamps = this.#stamps.slice(this.#stampPosition(firstIndex), this.#stampPosition(lastIndex) + 1);
     if (firstIndex < this.#stampedFrom) stamps[0] = { ...stamps[0]!, isLate: true };
@@ -104,7 +104,7 @@ export class RecentEntries {
     for (const { data } of this.#entries.splice(0, count)) this.#bytes -= data.length + entryOverheadBytes;
   }
 
-  /** Merges the older half of the stamps in pairs. Their entries then have only an upper bound for their time. */
+  /** Merges the older half of the timestamps in pairs. Their entries then have only an upper bound for their time. */
   #thinStamps(): void {
     const older = this.#stamps.splice(0, 2 * Math.ceil(this.#stamps.length / 4));
     const merged = older.filter((_, at) => at % 2 === 1).map((stamp) => ({ ...stamp, isLate: true }));

@@ -13,14 +13,14 @@ import type { Backend } from "../../ports/index.ts";
 import { decodeContent, StoreContentError } from "../snapshot/store-content.ts";
 import { type MemberState, openState, type StatePorts } from "../start/member-state.ts";
 
-/** How far a restore is: bytes of the snapshot first, then entries. */
+/** The progress of a restore: bytes of the snapshot first, then entries. */
 export interface ReplayProgress {
   readonly phase: "snapshot" | "changes";
   readonly done: number;
   readonly total: number;
 }
 
-/** The store to fill, the timeline to read, and the receivers of progress and warnings. */
+/** The store to restore into, the timeline to read, and the callbacks for progress and warnings. */
 export interface ReplayParts {
   readonly ports: StatePorts;
   readonly backend: Backend;
@@ -37,7 +37,7 @@ export interface ReplayLimits {
 }
 
 const commitBytes = 16 * 1024 * 1024;
-/** Settings that do not affect the stored state. */
+/** Member options for an offline replay. They do not affect the stored state. */
 const offlineOptions = {
   compactionSleepMs: 0,
   compactionBatchLimit: 50_000,
@@ -87,7 +87,7 @@ export class Replay {
 
   /**
    * Applies whole entries up to a limit or the end of the timeline; `endIndex` is the expected end, for the progress. If it rejects
-   * with damage to the archive, `point` is the last one before that damage.
+   * because the archive is corrupt, `point` is the last entry before the corruption.
    */
   async advance(limits: ReplayLimits, endIndex: number): Promise<void> {
     const { ports, backend, timeline, onProgress } = this.#parts;
@@ -127,7 +127,7 @@ export class Replay {
     return this.#point.index >= toIndex || this.#point.revision >= toRevision;
   }
 
-  /** Returns whether a limit was reached. */
+  /** Applies a run of archived entries, and returns whether a replay limit was reached. */
   #applyRun({ segment, entries, stamps }: EntryRun, limits: ReplayLimits): boolean {
     const { store } = this.state;
     const {
@@ -159,7 +159,7 @@ export class Replay {
     return false;
   }
 
-  /** Membership changes are applied too, because they advance the v2 index that later v2 requests compare with. */
+  /** Applies one entry. Membership changes are applied too, because they advance the v2 index that later v2 requests compare with. */
   #apply(entry: Entry, objectName: string): void {
     const { machine } = this.state;
     try {

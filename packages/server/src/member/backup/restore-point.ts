@@ -13,7 +13,7 @@ import { forgetRefused } from "../requests/refused-changes.ts";
 import { Replay, type ReplayParts } from "./replay.ts";
 import { recordBranch } from "./timeline-record.ts";
 
-/** The store to fill, and the receivers of progress and warnings. */
+/** The store to restore into, and the callbacks for progress and warnings. */
 export type RestoreParts = Omit<ReplayParts, "timeline">;
 
 /**

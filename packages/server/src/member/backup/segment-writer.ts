@@ -18,7 +18,7 @@ export interface SegmentWriterParts {
   onGap(): void;
 }
 
-/** The outcome of `SegmentWriter.check`. `damaged` means that the end is unreadable, and only a new checkpoint repairs the chain. */
+/** The outcome of `SegmentWriter.check`. `damaged` means that the timeline's end is unreadable, which only a new checkpoint repairs. */
 export type Continuity = "continues" | "damaged" | { readonly reasonToBranch: string };
 
 const segmentBytesMax = 2 * 1024 * 1024;
@@ -26,16 +26,16 @@ const segmentBytesMax = 2 * 1024 * 1024;
 /** Writes the segments of one timeline. */
 export class SegmentWriter {
   readonly #parts: SegmentWriterParts;
-  /** The tail that this member has written or checked. */
+  /** The last segment that this member has written or checked. */
   #link: SegmentLink | undefined;
-  /** Where an empty timeline starts. */
+  /** The index of the first entry to upload to an empty timeline. */
   #startIndex = 1;
 
   constructor(parts: SegmentWriterParts) {
     this.#parts = parts;
   }
 
-  /** Whether nobody else has extended the timeline since this member last checked or extended it. */
+  /** Whether no other member has extended the timeline since this member last checked or extended it. */
   get isAtTail(): boolean {
     return this.#link?.name === this.#parts.progress.tail?.name;
   }
@@ -93,7 +93,7 @@ export class SegmentWriter {
     }
   }
 
-  /** Some S3-compatible servers keep half of an object when they crash. It is deleted if this member can upload its entries again. */
+  /** Deletes a corrupt last segment if this member can upload its entries again. Some S3-compatible servers keep partial objects after a crash. */
   async #removeDamagedTail(): Promise<void> {
     const { progress, log } = this.#parts;
     const { tail, timeline } = progress;

@@ -6,7 +6,7 @@ import { Request } from "@etcd-ts/proto";
 import type { TimelineParent } from "../../archive/index.ts";
 import { namespaces, type V2Store } from "../../v2/index.ts";
 
-/** The path of the record in the v2 tree. */
+/** The path of the timeline record in the v2 tree. */
 export const timelineRecordPath: string = `${namespaces.members}/backup`;
 
 /** The timeline that the cluster writes to, and where it came from. */
@@ -16,12 +16,12 @@ export interface TimelineRecord {
   readonly parent?: TimelineParent | undefined;
 }
 
-/** Returns the record in the tree, or an empty one. */
+/** Returns the timeline record in the v2 tree, or an empty one. */
 export function readTimelineRecord(v2: Pick<V2Store, "peek">): TimelineRecord {
   return JSON.parse(v2.peek(timelineRecordPath)?.value ?? "{}") as TimelineRecord;
 }
 
-/** Returns the request that replaces the record. */
+/** Returns the request that replaces the timeline record. */
 export function recordTimeline(record: TimelineRecord): Request {
   return Request.create({ method: "PUT", path: timelineRecordPath, val: JSON.stringify(record) });
 }

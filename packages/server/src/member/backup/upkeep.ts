@@ -14,7 +14,7 @@ import type { BackupCounters } from "./backup-status.ts";
 import { type CheckpointParts, CheckpointUpload } from "./checkpoint-upload.ts";
 import { FailureLog } from "./failure-log.ts";
 
-/** The store to upload, the schedule, and the receivers of results. */
+/** The store to upload, the backup schedule, and the callbacks for results. */
 export interface UpkeepParts extends CheckpointParts {
   readonly options: BackupOptions;
   readonly counters: BackupCounters;
@@ -54,12 +54,12 @@ export class Upkeep {
     return this.#snapshotFailures.error ?? this.#pruneFailures.error;
   }
 
-  /** Makes a checkpoint due, whatever the schedule says. */
+  /** Requests a checkpoint regardless of the schedule. */
   requestCheckpoint(): void {
     this.#isRequested = true;
   }
 
-  /** Forgets failures and backoff: after an outage, or when another member has taken over. */
+  /** Resets the failure state and backoff: after an outage, or when another member has taken over. */
   reset(): void {
     this.#snapshotFailures.error = undefined;
     this.#pruneFailures.error = undefined;
@@ -96,7 +96,7 @@ export class Upkeep {
     await this.#uploading;
   }
 
-  /** Closes the view of a checkpoint in progress. */
+  /** Starts no more tasks, and aborts a checkpoint upload in progress. */
   abort(): void {
     this.#isStopped = true;
     this.#upload?.abort(new Error("the member is stopping"));

@@ -92,7 +92,7 @@ async function finish(replay: Replay): Promise<Reached> {
   }
 }
 
-/** Users are compared by the auth revision, because members can hold different salted hashes of one password. */
+/** Hashes the state for comparison. Users are compared by auth revision, because members can hold different salted hashes of one password. */
 async function hashesOf({ store, backend, auth, v2 }: MemberState) {
   const kv = await store.hashKv(0);
   assert(!isFailure(kv), "the current revision can be hashed");

@@ -1,6 +1,6 @@
 /**
  * Removes the secrets from entries before they leave the member: the simple token of a login, which is valid while the cluster runs,
- * and passwords that members older than 3.5 write in clear. Replaying the result gives the same stored state.
+ * and passwords that members older than 3.5 write in plaintext. Replaying the result gives the same stored state.
  */
 import {
   AuthUserAddRequest,
@@ -16,7 +16,7 @@ import type { Passwords } from "../../ports/index.ts";
 /** Nearly every entry starts with a protobuf tag from `put` to `lease_checkpoint`, and needs no decoding. */
 const [putTag, leaseCheckpointTag] = [0x22, 0x5a];
 
-/** Returns the entries without tokens and clear passwords. The given ones are not modified. */
+/** Returns the entries without tokens and plaintext passwords. The input entries are not modified. */
 export async function withoutSecrets(entries: readonly Entry[], hash: Passwords["hash"]): Promise<Entry[]> {
   const result = [...entries];
   for (let at = 0; at < result.length; at++) {

@@ -1,5 +1,5 @@
 /**
- * The leader's duty to write checkpoints and trim the journal. A checkpoint is the content of the store, as Raft members send it to
+ * Writes checkpoints and trims the journal, on the leader only. A checkpoint is the content of the store, as Raft members send it to
  * each other (`snapshot/store-content.ts`). The database fences each step by the term, so a former leader publishes nothing.
  *
  * A checkpoint is due when the batches since the last one are as large as that checkpoint, which bounds both the journal's size
@@ -13,7 +13,7 @@ import { encodeContent } from "../snapshot/store-content.ts";
 import type { JournalLog } from "./journal-log.ts";
 import { readPosition } from "./position-record.ts";
 
-/** Appended bytes that count as much as `snapshotCount` entries. */
+/** The number of appended bytes that counts like `snapshotCount` entries toward the next checkpoint. */
 const worthwhileBytes = 64 * 1024 * 1024;
 /** The database's space for a row and its index entries, counted for each entry in case it is a batch of its own. */
 const rowBytes = 200;
@@ -50,7 +50,7 @@ export class Checkpointer {
     this.#notBeforeMs = parts.clock.nowMs() + parts.intervalMs;
   }
 
-  /** Starts the work that is due. Call it on every tick. */
+  /** Starts a checkpoint or cleanup if one is due. Call it on every tick. */
   tick(): void {
     const { journal, clock, log } = this.#parts;
     if (this.#running !== undefined || !journal.leader.isSelf) return;
@@ -99,7 +99,7 @@ export class Checkpointer {
     await this.#sweep();
   }
 
-  /** Keeps entries for servers that lag or restart, but none from before the previous checkpoint. */
+  /** Returns the index to trim the journal to. Keeps entries for servers that lag or restart, but none from before the previous checkpoint. */
   #trimmedIndexFor(index: number): number {
     const { journal, options, slowestIndex } = this.#parts;
     const needed = Math.min(index - options.snapshotCatchupEntries, slowestIndex());

@@ -1,6 +1,6 @@
 /**
  * The operations of a journal server that involve other servers. Requests for the leader go through the `Mailbox`; versions and
- * progress come from the servers' rows. Operations that exist only under Raft fail with an error that says what to do instead.
+ * progress come from the servers' database rows. Operations that exist only under Raft fail with an error that says what to do instead.
  */
 import { type EtcdError, etcdError, membershippb } from "@etcd-ts/proto";
 import { ended } from "../../lib/ended.ts";
@@ -40,7 +40,7 @@ function unsupported(advice: string): () => Promise<EtcdError> {
 const noMembershipChange = unsupported("so its members are the running servers: start or stop a server instead");
 const noDowngrade = unsupported("which Go etcd cannot read: save a snapshot and restore it instead of a downgrade");
 
-/** Returns the release of a server from its description. */
+/** Returns the release of a server from its `ServerInfo`. */
 export function releaseIn(info: ServerInfo | undefined): PeerRelease | undefined {
   return info && { version: info.version, isOurs: true, extensions: info.extensions };
 }
@@ -54,7 +54,7 @@ export class JournalCluster implements ClusterOperations {
     promote: noMembershipChange,
   };
   readonly downgrades = { validate: noDowngrade, enable: noDowngrade, cancel: noDowngrade };
-  /** A server that cannot reach the database at its start does not serve: its store is only a cache. */
+  /** Isolated mode is never active. A server that cannot reach the database at startup does not serve: its store is only a cache. */
   readonly isolation = { isActive: false, begin: () => false, end: () => {}, onEnd: () => () => {} };
   readonly leases: ClusterOperations["leases"];
   readonly leadership: ClusterOperations["leadership"];
@@ -138,7 +138,7 @@ export class JournalCluster implements ClusterOperations {
     return answerPeer({ ...state, linearizableRead, ...operations }, request);
   }
 
-  /** Reads the keys locally, to keep them out of the journal. This server has applied every entry before the leader's response. */
+  /** Gets a lease's TTL from the leader. Its keys stay out of the journal: they are read locally, where all earlier entries are applied. */
   async #timeToLive(id: bigint, { keys }: { readonly keys: boolean }) {
     const { lessor } = this.#parts.member;
     const lease = await this.#leaseCalls.timeToLive(id, { keys: false });
@@ -163,7 +163,7 @@ export class JournalCluster implements ClusterOperations {
     return member.leaderId === target ? undefined : etcdError("timeoutLeaderTransfer");
   }
 
-  /** A failure is harmless: another server claims the next term when this one's row is gone. */
+  /** Transfers leadership to another server. A failure is harmless: another server claims the next term when this one's row is gone. */
   async #giveAway(): Promise<void> {
     const { memberId, membership, options } = this.#parts.member;
     const successor = membership.members.find(({ id }) => id !== memberId);

@@ -50,7 +50,7 @@ async function refuseRaftDirectory(disk: Disk, options: Directory): Promise<void
   }
 }
 
-/** Writes the identity atomically and durably. */
+/** Writes the server's identity file atomically and durably. */
 export async function writeIdentity(disk: Disk, options: Directory & Identity): Promise<void> {
   const path = pathOf(options);
   const text = `cluster ${formatId(options.clusterId)}\nmember ${formatId(options.memberId)}\n`;

@@ -1,8 +1,8 @@
 /**
- * Tracks who holds the leader's duties. Terms begin in the journal, so every server sees the same ones in the same order.
+ * Tracks which server is the leader. Terms begin in the journal, so every server sees the same ones in the same order.
  *
  * A term is usable by its holder only without interruption. After a restart, a checkpoint load or lost contact with the database,
- * the holder needs a new term, which fences off any duty of the old one that is still on its way to the journal.
+ * the holder needs a new term, which fences off any leader-only entry of the old term that is still in flight.
  */
 import type { JournalTerm } from "../../journal/index.ts";
 import { formatId } from "../../membership/index.ts";
@@ -68,7 +68,7 @@ export class JournalLeader implements LeaderView {
     this.#update();
   }
 
-  /** Call it when this server has applied everything up to a head that it has just read. */
+  /** Call it when this server has applied everything up to a journal head that it has just read. */
   caughtUp(): void {
     this.#isCurrent = true;
     this.#update();

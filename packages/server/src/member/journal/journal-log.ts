@@ -1,6 +1,6 @@
 /**
  * Implements the replicated log with a journal in a database. Proposals go through the `Appender`, and committed entries and read
- * indexes come from the `Tail`. Messages, and duties that were committed after their term, are delivered as empty entries.
+ * indexes come from the `Tail`. Messages, and leader-only entries committed after their term, are delivered as empty entries.
  *
  * The journal is polled on every tick. Hints make that faster; without them it is polled every `activePollMs` while it changes.
  */
@@ -28,7 +28,7 @@ const activePollMs = 5;
 const activeMs = 1_000;
 const warningPauseMs = 5_000;
 
-/** The position of the local state, which is stored together with that state. */
+/** Reads and writes the journal position of the local state, which is stored together with that state. */
 export interface PositionRecord {
   read(): JournalPosition;
   write(position: JournalPosition): void;
@@ -43,7 +43,7 @@ export interface JournalLogParts {
   readonly metrics: JournalMetrics;
   readonly leader: JournalLeader;
   readonly position: PositionRecord;
-  /** The head when this server started. Messages up to it are not delivered. */
+  /** The journal head when this server started. Messages up to it are not delivered. */
   readonly head: JournalHead;
   readonly serverName: string;
   /** A random ID of this process. */
@@ -54,9 +54,9 @@ export interface JournalLogParts {
   /** Returns whether the local store is too far behind to take more entries. */
   isPaused(): boolean;
   hasOtherServers(): boolean;
-  /** Receives a message, after the entries before it have been applied. */
+  /** Receives a message from a server, after the entries before it have been applied. */
   onMessage(data: Uint8Array): void;
-  /** Called when proposals that were dropped because the queue was full can be made again. */
+  /** Called when proposals that were dropped because the queue was full can be retried. */
   onReady(): void;
   onFatal(error: Error): void;
 }
@@ -123,7 +123,7 @@ export class JournalLog implements ReplicatedLog {
     return this.#tail.knownIndex;
   }
 
-  /** The head as of the last read. While a checkpoint is being installed, it names that checkpoint. */
+  /** The journal head as of the last read. While a checkpoint is being installed, it names that checkpoint. */
   get head(): JournalHead {
     return this.#head;
   }

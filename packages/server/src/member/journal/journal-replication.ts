@@ -28,7 +28,7 @@ const startPollMs = 5;
 export interface JournalResources {
   readonly database: JournalDatabase;
   readonly openDigest: OpenDigest;
-  /** The head as it was read at startup. */
+  /** The journal head as it was read at startup. */
   readonly head: JournalHead;
   readonly membership: LiveMembership;
   /** The minimum time between two checkpoints. */
@@ -212,7 +212,7 @@ async function publish(member: Member, parts: JournalParts & Peers & { readonly 
   throw member.failure ?? new Error("the server stopped before it had caught up with the journal");
 }
 
-/** Tells the other servers that this one stops. It waits for the database for at most two election timeouts. */
+/** Notifies the other servers that this one is shutting down. It waits for the database for at most two election timeouts. */
 async function leave(parts: JournalParts & Peers): Promise<void> {
   const { ports, options, servers } = parts;
   await new Promise<void>((resolve) => {

@@ -11,13 +11,13 @@ import type { Clock, Logger, Timer } from "../../ports/index.ts";
 import type { JournalLog } from "./journal-log.ts";
 import type { LiveMembership } from "./live-membership.ts";
 
-/** Heartbeats per lifetime of a row. */
+/** The number of heartbeats per TTL of a server's database row. */
 const heartbeatsPerTtl = 8;
 
-/** The description that a server publishes in its row, as JSON. A newer release may add fields. */
+/** The description that a server publishes in its database row, as JSON. A newer release may add fields. */
 export interface ServerInfo {
   readonly name: string;
-  /** Undefined until the server has caught up. It is not listed as a member before. */
+  /** The client URLs; undefined until the server has caught up. Until then it is not listed as a member. */
   readonly clientUrls?: readonly string[] | undefined;
   readonly version: string;
   /** The kinds of extension entries that the server can apply. */
@@ -78,7 +78,7 @@ export class LiveServers {
     return true;
   }
 
-  /** Stops the heartbeats. The row then expires. */
+  /** Stops the heartbeats. This server's database row then expires. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();

@@ -10,7 +10,7 @@ import type { Clock, PeerAnswer, PeerRequest, Random, Timer } from "../../ports/
 
 const pendingMax = 100_000;
 const headerBytes = 27;
-/** The recipient of an announcement. */
+/** The recipient ID that addresses an announcement to all servers. */
 const everybody = 0n;
 
 /** Dependencies of `Mailbox`, and the handlers of incoming messages. */
@@ -21,7 +21,7 @@ export interface MailboxParts {
   readonly timeoutMs: number;
   /** Appends a message to the journal. Returns false if it was dropped. */
   send(data: Uint8Array): boolean;
-  /** Handles a request. The headers of the response are not sent. */
+  /** Handles a request from another server. The headers of the response are not sent. */
   onRequest(request: PeerRequest): Promise<PeerAnswer>;
   onAnnouncement(from: bigint, body: Uint8Array): void;
 }

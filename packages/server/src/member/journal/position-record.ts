@@ -7,7 +7,7 @@ import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
 
 const key = new TextEncoder().encode("journalPosition");
 
-/** Returns the record of a position, in new buffers. */
+/** Encodes a journal position as a backend key-value pair, in new buffers. */
 export function positionPair({ index, hash }: JournalPosition): BackendPair {
   const value = new Uint8Array(8 + hash.length);
   new DataView(value.buffer).setBigUint64(0, BigInt(index));
@@ -15,13 +15,13 @@ export function positionPair({ index, hash }: JournalPosition): BackendPair {
   return { bucket: buckets.meta, key: key.slice(), value };
 }
 
-/** Stages the position that the entries being applied lead to. */
+/** Stages a write of the journal position that follows the entries being applied. */
 export function writePosition(backend: Pick<Backend, "put">, position: JournalPosition): void {
   const pair = positionPair(position);
   backend.put(pair.bucket, pair.key, pair.value);
 }
 
-/** Returns the stored position, or undefined if the store has applied nothing. */
+/** Returns the stored journal position, or undefined if the store has applied nothing. */
 export function readPosition(backend: Pick<Backend, "get">): JournalPosition | undefined {
   const value = backend.get(buckets.meta, key);
   if (value === undefined) return undefined;

@@ -24,7 +24,7 @@ export interface JournalRestoreParts {
   readonly random: Random;
 }
 
-/** Returns the head of an unfinished restore, or undefined if the database is empty. Throws if it holds a cluster. */
+/** Returns the journal head of an unfinished restore, or undefined if the database is empty. Throws if it holds a cluster. */
 export async function checkRestorable(database: JournalDatabase): Promise<JournalHead | undefined> {
   const head = await database.open();
   if (head === undefined || head.stopReason === restoringReason) return head;
@@ -34,7 +34,7 @@ export async function checkRestorable(database: JournalDatabase): Promise<Journa
   );
 }
 
-/** Uploads a store that `restoreMember` has filled, which it changes on the way. */
+/** Uploads a store that `restoreMember` has filled as the journal's first checkpoint. Modifies the store. */
 export async function restoreJournal(
   { database, openDigest, random }: JournalRestoreParts,
   backend: Backend,

@@ -28,7 +28,7 @@ const connectRetryMs = 500;
 
 /** The journal of a member, and its failure callback. */
 export interface JournalStart {
-  /** The member closes it, also if the start fails. */
+  /** The journal's database. The member closes it, even if startup fails. */
   readonly database: JournalDatabase;
   readonly openDigest: OpenDigest;
   /** The minimum time between two checkpoints. */
@@ -85,7 +85,7 @@ export async function startJournalMember(
   }
 }
 
-/** Retries for a few seconds, because the database may be starting together with this server. */
+/** Retries a database operation for a few seconds, because the database may be starting together with this server. */
 async function whenAvailable<T>({ ports: { clock, log }, options, database }: Starting, attempt: () => Promise<T>) {
   const deadlineMs = clock.nowMs() + requestTimeoutMs(options);
   for (let isFirst = true; ; isFirst = false) {

@@ -1,14 +1,14 @@
 /** A queue that is fair between connections, and the record of how much time each connection has used lately. */
 import type { Clock } from "../../ports/index.ts";
 
-/** Time constant of the exponential decay of a connection's use. */
+/** Time constant of the exponential decay of a connection's recorded execution time. */
 const decayMs = 10_000;
-/** A connection is light while its decayed use is below this. */
+/** A connection is light while its decayed execution time is below this threshold. */
 const lightMs = 20;
 const forgottenMs = 0.1;
 const sweepSizeMin = 1024;
 
-/** Tracks the recent time use of connections. Entries that have decayed are dropped whenever their number doubles. */
+/** Tracks the recent execution time of connections. Entries that have decayed are dropped whenever their number doubles. */
 export class RecentUse {
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #uses = new Map<string, { usedMs: number; atMs: number }>();

@@ -3,13 +3,13 @@ import type { MemberPorts } from "../member-options.ts";
 import { FairScheduler } from "./fair-scheduler.ts";
 import { MemoryGuard } from "./memory-guard.ts";
 
-/** The guards of a member's thread and memory, shared by all APIs. */
+/** A member's read scheduler and memory guard, shared by all APIs. */
 export interface Overload {
   readonly scheduler: FairScheduler;
   readonly memory: MemoryGuard;
 }
 
-/** Creates the guards. `writeCount` returns a number that changes with every applied write. */
+/** Creates the read scheduler and the memory guard. `writeCount` returns a number that changes with every applied write. */
 export function createOverload(
   ports: Pick<MemberPorts, "clock" | "log" | "metrics" | "memory">,
   writeCount: () => number,

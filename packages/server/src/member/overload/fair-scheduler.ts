@@ -23,7 +23,7 @@ const writeMemoryMs = 50;
 const queuedMax = 100_000;
 const queuedPerConnectionMax = 16_384;
 
-/** Dependencies of `FairScheduler`: a clock and a sign of writes. */
+/** Dependencies of `FairScheduler`: a clock and a write counter. */
 export interface FairSchedulerParts {
   readonly clock: Pick<Clock, "nowMs" | "setTimer" | "endOfTurn">;
   /** Returns a number that changes whenever the member applies a write. */

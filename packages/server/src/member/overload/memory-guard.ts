@@ -1,7 +1,7 @@
 /**
  * Keeps the process under `--memory-limit`, in two ways.
  *
- * Budgets give each kind of buffer a fixed share of the limit (`memoryBudgets`). Whoever holds a buffer enforces its budget,
+ * Budgets give each kind of buffer a fixed share of the limit (`memoryBudgets`). The owner of a buffer enforces its budget,
  * except for connections: the guard resets streams of those that hold the most.
  *
  * Measurement catches the rest. As resident memory grows, the guard releases mapped pages, collects garbage, rejects large
@@ -11,25 +11,25 @@
 import type { Clock, Counter, Logger, MemoryUse, Metrics, ProcessMemory, Timer } from "../../ports/index.ts";
 
 const mebibyte = 1024 * 1024;
-/** Shares of the limit, in anonymous memory. The rest is headroom for the program's code and for bursts between checks. */
+/** Thresholds for anonymous memory, as fractions of the memory limit. The rest is headroom for code and for bursts between checks. */
 const collectShare = 0.6;
 const highShare = 0.72;
 const criticalShare = 0.82;
-/** Share of the limit, in all resident memory, above which mapped pages are released. */
+/** Resident memory (RSS), as a fraction of the memory limit, above which mapped pages are released. */
 const releaseShare = 0.85;
-/** Growth, as a share of the limit, that justifies another collection or release. */
+/** Growth, as a fraction of the memory limit, that justifies another garbage collection or release of mapped pages. */
 const growthShare = 0.05;
-/** The JavaScript heap is at its own limit when this share of the memory limit is considered used. */
+/** A full JavaScript heap counts as using this fraction of the memory limit. */
 const fullHeapShare = 0.9;
-/** Allocation rate that checks must keep up with. */
+/** The allocation rate that memory checks must keep up with. */
 const growthBytesPerMs = 2 * mebibyte;
 const checkMsMin = 10;
 const checkMsMax = 1_000;
-/** While load is shed, collections take at most one part in this many of the time. */
+/** While load is shed, garbage collection takes at most 1/`collectRest` of the time. */
 const collectRest = 50;
 const warningIntervalMs = 10_000;
 
-/** Sizes that follow from a memory limit, in bytes. */
+/** Buffer size limits derived from a memory limit, in bytes. */
 export interface MemoryBudgets {
   /** Unsent responses and watch events, and incomplete requests, of all client connections. */
   readonly connectionBytes: number;
@@ -37,7 +37,7 @@ export interface MemoryBudgets {
   readonly responseBytes: number;
   /** Proposals that are not applied yet. Each is copied several times on its way. */
   readonly proposalBytes: number;
-  /** Writes that wait for a backend commit before one is started at once. */
+  /** Uncommitted backend writes. Exceeding this size triggers an immediate backend commit. */
   readonly stagedBytes: number;
   /** Applied entries in the in-memory Raft log. */
   readonly logBytes: number;
@@ -54,7 +54,7 @@ export function memoryBudgets(limitBytes = Number.POSITIVE_INFINITY): MemoryBudg
   };
 }
 
-/** How close the process is to its limit. */
+/** How close the process is to its memory limit. */
 export const memoryPressures = { none: 0, high: 1, critical: 2 } as const;
 /** A level of pressure, from `memoryPressures`. */
 export type MemoryPressure = (typeof memoryPressures)[keyof typeof memoryPressures];
@@ -62,9 +62,9 @@ export type MemoryPressure = (typeof memoryPressures)[keyof typeof memoryPressur
 /** The kinds of request that can be rejected, as the label of the metric. */
 export type ShedKind = "read" | "watch" | "write" | "stream";
 
-/** Client connections, as far as they hold memory. */
+/** A set of client connections whose buffered data can be dropped to free memory. */
 export interface BufferingConnections {
-  /** If they buffer more than `bytesMax`, resets streams until they buffer clearly less. Returns the number of streams reset. */
+  /** If the connections buffer more than `bytesMax`, resets streams until they buffer clearly less. Returns the number of streams reset. */
   shed(bytesMax: number): number;
 }
 
@@ -87,7 +87,7 @@ export class MemoryGuard {
   #reservedBytes = 0;
   /** Bytes that may have been allocated since the last check. */
   #uncheckedBytes = 0;
-  /** The lowest share of the limit that was used since the last collection. */
+  /** The lowest share of the memory limit that was used since the last garbage collection. */
   #lowestShare = 0;
   #mappedFloorBytes = 0;
   #collectAtMs = 0;
@@ -110,12 +110,12 @@ export class MemoryGuard {
     gauge("pressure", "0: none, 1: large requests are rejected, 2: most requests are rejected.", () => this.#pressure);
   }
 
-  /** The limit and the result of the last check. */
+  /** The memory limit and the result of the last check. */
   get state(): { limitBytes: number | undefined; usedBytes: number; pressure: MemoryPressure } {
     return { limitBytes: this.#parts.memory?.limitBytes, usedBytes: this.#anonymousBytes, pressure: this.#pressure };
   }
 
-  /** Starts the periodic checks, which are more frequent near the limit. */
+  /** Starts the periodic memory checks, which are more frequent near the limit. */
   start(): void {
     const { memory, clock } = this.#parts;
     if (memory === undefined) return;
@@ -129,12 +129,12 @@ export class MemoryGuard {
     this.#timer?.cancel();
   }
 
-  /** Puts connections under the budget for connections. */
+  /** Registers connections whose buffers count against `budgets.connectionBytes`. */
   watch(connections: BufferingConnections): void {
     this.#connections.push(connections);
   }
 
-  /** Returns whether a request may start now, and counts it if not. A large one is rejected earlier than a small one. */
+  /** Returns whether a request may start now, and counts it as rejected if not. A large one is rejected earlier than a small one. */
   admits(kind: ShedKind, size: "small" | "large"): boolean {
     if (this.#pressure < (size === "large" ? memoryPressures.high : memoryPressures.critical)) return true;
     this.countShed(kind);
@@ -151,7 +151,7 @@ export class MemoryGuard {
     return true;
   }
 
-  /** Returns bytes that `reserve` took. */
+  /** Gives bytes taken by `reserve` back to the response budget. */
   release(bytes: number): void {
     this.#reservedBytes -= bytes;
   }

@@ -9,7 +9,7 @@ import { namespaces } from "../../v2/index.ts";
 import type { ProposalDone } from "../requests/pending-requests.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 
-/** Proposals up to this size are counted at this size, which includes their call. */
+/** Proposals up to this size are counted at this size, which includes the overhead of their RPC. */
 const smallBytes = 2048;
 /** Under high memory pressure, writes above this size are rejected. */
 const largeBytes = 64 * 1024;

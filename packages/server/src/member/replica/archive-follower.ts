@@ -23,9 +23,9 @@ import type { ReplicaSource } from "./replica-source.ts";
 
 type Command = Partial<replicapb.ReplicaCommand>;
 
-/** The archive, the replicated record, and the way into the log. */
+/** Dependencies of `ArchiveFollower`: the archive, the `ReplicaRecord`, and a function to propose commands. */
 export interface ArchiveFollowerParts {
-  /** Undefined if this member was started without `--replica-of`. */
+  /** The primary's archive; undefined if this member was started without `--replica-of`. */
   readonly source: ReplicaSource | undefined;
   readonly machine: Pick<ReplicaMachine, "record">;
   readonly clock: Pick<Clock, "nowMs" | "wallMs" | "setTimer">;
@@ -36,11 +36,11 @@ export interface ArchiveFollowerParts {
 
 const commandBytes = 4 * 1024;
 const partBytes = 8 * 1024;
-/** The most commands that are in flight. */
+/** The maximum number of proposed commands in flight. */
 const windowCommands = 128;
 const pollMs = 250;
 const checkMs = 1_000;
-/** A checkpoint can appear before the segments that lead to it, and a listing can miss an object that is being written. */
+/** How long a gap in the archive is tolerated: a checkpoint can appear before its segments, and a listing can miss a new object. */
 const gapPatienceMs = 3_000;
 const timelineCheckMs = 30_000;
 
@@ -60,7 +60,7 @@ export class ArchiveFollower {
     this.#parts = parts;
   }
 
-  /** Follows until `stop`. Never rejects: a problem is recorded for every member to report, and the round is retried. */
+  /** Follows the archive until `stop`. Never rejects: a problem is recorded for every member to report, and the round is retried. */
   async run(): Promise<void> {
     while (!this.#isStopped) {
       const delayMs = await this.#round().then(
@@ -215,7 +215,7 @@ export class ArchiveFollower {
   }
 }
 
-/** Cuts a run into commands. Each ends with the position after its last entry. */
+/** Splits a run of archived entries into commands. Each ends with the position after its last entry. */
 function commandsOf({ entries, stamps }: EntryRun): Command[] {
   const commands: Command[] = [];
   let [run, bytes, stampAt]: [replicapb.ReplicaEntry[], number, number] = [[], 0, 0];

@@ -1,6 +1,6 @@
 /**
  * Replaces a replica's store with the checkpoint whose parts the log has delivered. The new store has the checkpoint's data, and this
- * cluster's own members, alarms and position in its log. The replacement is atomic, so after a crash the install is simply due again.
+ * cluster's own members, alarms and position in its log. The replacement is atomic, so after a crash the install is repeated.
  */
 import { etcdError, replicapb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
@@ -19,7 +19,7 @@ import { decodeContent } from "../snapshot/store-content.ts";
 import { reloadState } from "../start/member-state.ts";
 import { clusterBuckets, partKey, primaryKey, replicaPrefix, stateKey } from "./replica-records.ts";
 
-/** The parts of the member that an install uses. */
+/** The parts of the member that installing a checkpoint uses. */
 export type InstallParts = Pick<InnerParts, "state" | "commitScheduler" | "lifetime" | "usage" | "ports">;
 
 /** The records in bucket "meta" that belong to a cluster's own log. */

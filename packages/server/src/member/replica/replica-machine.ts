@@ -4,7 +4,7 @@
  * The primary's entries run through a second `StateMachine` over the same keys, leases, users and v2 tree, but with the primary's
  * membership and alarms and at the primary's indexes. So they have the same results as on the primary, revisions and v2 indexes included.
  *
- * Invariants: a command that does not continue from the record changes nothing, so any command may be proposed twice. The state
+ * Invariants: a command that does not continue from the recorded position changes nothing, so any command may be proposed twice. The state
  * is always one that the primary had, also while a checkpoint is being loaded. Promotion is final.
  */
 import { type EtcdError, etcdError, Request, replicapb } from "@etcd-ts/proto";
@@ -36,7 +36,7 @@ type ReplicaRecord = Readonly<replicapb.ReplicaRecord>;
 
 /** Applies the log entries of kind `replica`. */
 export class ReplicaMachine {
-  /** Called after the record has changed. */
+  /** Called after the `ReplicaRecord` has changed. */
   onChanged: () => void = () => {};
   readonly #parts: ReplicaMachineParts;
   #record: ReplicaRecord | undefined;
@@ -49,7 +49,7 @@ export class ReplicaMachine {
     this.reload();
   }
 
-  /** Undefined if the cluster has never been a replica. */
+  /** The replicated `ReplicaRecord`; undefined if the cluster has never been a replica. */
   get record(): ReplicaRecord | undefined {
     return this.#record;
   }
@@ -65,7 +65,7 @@ export class ReplicaMachine {
     return store.currentRevision === 1 && !v2.hasKeys && auth.store.userNames().length === 0;
   }
 
-  /** Reads the record again, after the backend's content was replaced. */
+  /** Reads the `ReplicaRecord` again, after the backend's content was replaced. */
   reload(): void {
     const stored = this.#parts.backend.get(buckets.meta, stateKey());
     this.#primary = undefined;
@@ -73,7 +73,7 @@ export class ReplicaMachine {
     this.#set(stored && replicapb.ReplicaRecord.decode(stored));
   }
 
-  /** Applies a command. Throws an `EtcdError`, on every member, if it does not fit the state. */
+  /** Applies a `ReplicaCommand`. Throws an `EtcdError`, on every member, if it is invalid in the current state. */
   apply(payload: Uint8Array, by: Requester): void {
     const { load, part, install, run, check, promote } = replicapb.ReplicaCommand.decode(payload);
     if (this.#record?.isPromoted === true) throw etcdError("notReplica");

@@ -1,4 +1,4 @@
-/** A member's part in a replica cluster: startup, the leader's follower, status, promotion, and the refusal of client requests. */
+/** A member's role in a replica cluster: startup, following the archive as leader, status, promotion, and the refusal of client requests. */
 import { type EtcdError, etcdError, replicapb, wrapInternalRequest } from "@etcd-ts/proto";
 import { encodeExtension } from "../../apply/index.ts";
 import type { Requester } from "../../auth/index.ts";
@@ -34,7 +34,7 @@ const waitStepMs = 50;
 const drainTimeoutMs = 30_000;
 const healthRoutes: ReadonlySet<string> = new Set(["GET /health", "GET /readyz"]);
 
-/** Exists on every member, and does nothing unless the cluster is a replica or the member has a source to follow. */
+/** Manages replica mode. Exists on every member, and does nothing unless the cluster is a replica or the member has a source to follow. */
 export class Replica {
   readonly #parts: ReplicaParts;
   #follower: { readonly task: ArchiveFollower; readonly term: number } | undefined;
@@ -97,7 +97,7 @@ export class Replica {
     void task.run();
   }
 
-  /** Returns the state as this member has applied it. */
+  /** Returns the replica status as this member has applied it. */
   status(): replicapb.ReplicaStatusResponse {
     const { source, position, isPromoted, idleAtMs = 0, problem = "" } = this.#parts.state.replica.record ?? {};
     const { revision = 0, timeMs: lastChangeMs = 0 } = position ?? {};
@@ -119,7 +119,7 @@ export class Replica {
     });
   }
 
-  /** Resolves once a look at the archive that began after this call has found its end. */
+  /** Resolves once a poll of the archive that began after this call has reached the archive's end. */
   async #drained(): Promise<void> {
     const { ports, state, lifetime } = this.#parts;
     const deadlineMs = ports.clock.nowMs() + drainTimeoutMs;
@@ -162,7 +162,7 @@ export class Replica {
     this.#parts.onWritableChanged();
   }
 
-  /** Adds the admission check and the metrics, which other clusters do without. */
+  /** Adds the admission check and the metrics, which only replica clusters need. */
   #activate(): void {
     if (this.#isActive) return;
     this.#isActive = true;
@@ -185,7 +185,7 @@ export class Replica {
     );
   }
 
-  /** Refuses writes early; the state machine rejects whatever else would change data. An empty replica has no users yet, and serves nobody. */
+  /** Refuses writes early; the state machine rejects whatever else would change data. An empty replica has no users yet, and rejects clients. */
   #refusalOf({ kind, method }: ClientRequest): Refusal | undefined {
     const refuse = ({ grpc, text }: EtcdError): Refusal => ({ code: grpc, message: text });
     if (kind === "write" || kind === "keepAlive") return refuse(etcdError("readOnlyReplica"));

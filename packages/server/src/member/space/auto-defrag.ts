@@ -11,11 +11,11 @@ import type { PeerSpace } from "./space-report.ts";
 
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
-/** A run is worthwhile when the free pages are at least this share of the pages in use. */
+/** Defragmentation is worthwhile when the free pages are at least this share of the pages in use. */
 const freeShareMin = 0.5;
-/** The condition must hold this long, so that a compaction can finish and pages that are reused at once are not given back. */
+/** How long free pages must exceed the threshold, so that a compaction can finish and briefly free pages do not trigger defragmentation. */
 const settleMs = 5_000;
-/** The pause after a run, as a multiple of its duration. It limits defragmentation to 2 % of the time. */
+/** The pause after a defragmentation, as a multiple of its duration. It limits defragmentation to 2 % of the time. */
 const restFactor = 50;
 const restMsMin = 10_000;
 const restMsMax = 3_600_000;
@@ -44,9 +44,9 @@ export interface AutoDefragParts {
 
 /** Decides when to defragment, and does it. */
 export class AutoDefrag {
-  /** True from before the peers are asked until the run has ended. */
+  /** True from before the peers are queried until the defragmentation has ended. */
   isClaimed = false;
-  /** The reason why the last attempt was postponed; undefined if nothing is waiting. */
+  /** The reason why the last defragmentation attempt was postponed; undefined if nothing is waiting. */
   obstacle: DefragObstacle | undefined;
   readonly #parts: AutoDefragParts;
   readonly #runs: Readonly<Record<"success" | "failure", Counter>>;
@@ -70,7 +70,7 @@ export class AutoDefrag {
     );
   }
 
-  /** Starts a run if one is due and possible, and resolves when it has ended. Call it about once a second; it never rejects. */
+  /** Starts a defragmentation if one is due and possible, and resolves when it has ended. Call it about once a second; it never rejects. */
   async check(): Promise<void> {
     const { clock, log, isStopped } = this.#parts;
     if (this.isClaimed || !this.#isDue()) return;
@@ -148,7 +148,7 @@ export class AutoDefrag {
   }
 }
 
-/** Returns the free disk space that a run needs: the copy, and a reserve for the WAL and for commits while it is made. */
+/** Returns the free disk space that a defragmentation needs: the copy, and a reserve for the WAL and for commits while it is made. */
 function neededDiskBytes(inUseBytes: number): number {
   return Math.ceil(1.1 * inUseBytes) + Math.min(128 * mebibyte, 32 * mebibyte + inUseBytes);
 }

@@ -1,6 +1,6 @@
 /**
- * Clears the NOSPACE alarm once every member has room again (`--auto-disarm-nospace`). The leader does it. A member that cannot
- * be asked, because it is down or does not report its size, keeps the alarm active: it might be the one that is full.
+ * Clears the NOSPACE alarm once every member is below its quota again (`--auto-disarm-nospace`). The leader does it. A member that cannot
+ * be queried, because it is down or does not report its size, keeps the alarm active: it might be the one that is full.
  */
 import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
 import type { Alarms } from "../../alarm/index.ts";
@@ -40,7 +40,7 @@ export class AutoDisarm {
     });
   }
 
-  /** Disarms the alarm if it is active and every member has room. Call it about once a second; it never rejects. */
+  /** Disarms an active NOSPACE alarm if every member is well below its quota. Call it about once a second; it never rejects. */
   async check(): Promise<void> {
     const { alarms, isLeader, hasRoom, askPeers, log } = this.#parts;
     const active = alarms.get(AlarmType.NOSPACE);

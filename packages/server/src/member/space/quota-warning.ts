@@ -3,7 +3,7 @@ import type { Clock, Logger } from "../../ports/index.ts";
 import type { UsageScanner } from "../../quota/index.ts";
 
 const warningShare = 0.8;
-/** The warning ends below this share, so that a store that hovers at the threshold does not repeat it. */
+/** The warning is cleared below this fraction of the quota, so that a store that hovers at the threshold does not repeat it. */
 const clearedShare = 0.75;
 const repeatMs = 3_600_000;
 /** Minimum interval between warnings, each of which scans all keys. */
@@ -30,7 +30,7 @@ export interface QuotaWarningParts {
 
 /** Warns before the quota is reached. */
 export class QuotaWarning {
-  /** Whether the store has reached the threshold and not fallen clearly below it since. */
+  /** Whether the store has reached the warning threshold and not fallen clearly below it since. */
   isActive = false;
   /** The largest prefixes at the last warning, largest first; empty while there is no warning. */
   largest: readonly PrefixSize[] = [];
@@ -42,7 +42,7 @@ export class QuotaWarning {
     this.#parts = parts;
   }
 
-  /** Logs the warning if it is due. Call it about once a second; it never rejects. */
+  /** Logs the quota warning if it is due. Call it about once a second; it never rejects. */
   async check(): Promise<void> {
     const { clock, log, quotaBytes = Number.POSITIVE_INFINITY } = this.#parts;
     const usedBytes = this.#parts.usedBytes();
@@ -64,7 +64,7 @@ export class QuotaWarning {
     });
   }
 
-  /** Two levels, because one top directory often holds everything. Keys without directories give one row, for the empty prefix. */
+  /** Returns the largest key prefixes, two levels deep because one top directory often holds everything. Flat keys share the empty prefix. */
   async #largestPrefixes(): Promise<PrefixSize[]> {
     const { total, rows } = await this.#parts.scanner.scan({ prefix: new Uint8Array(0), depth: 2, limit: prefixesMax });
     return (rows.length > 0 ? rows : [total]).map((row) => ({

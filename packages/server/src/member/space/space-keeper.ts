@@ -1,4 +1,4 @@
-/** Looks after the store's disk space once a second: the quota warning, automatic defragmentation and disarming NOSPACE. */
+/** Checks the store's disk space once a second: the quota warning, automatic defragmentation and disarming NOSPACE. */
 import type { Alarms } from "../../alarm/index.ts";
 import type { Membership } from "../../membership/index.ts";
 import type { Backend, PeerNetwork, Timer } from "../../ports/index.ts";
@@ -14,9 +14,9 @@ import { type PrefixSize, QuotaWarning, type QuotaWarningParts } from "./quota-w
 import { type PeerSpace, requestSpaceReport, type SpaceReport } from "./space-report.ts";
 
 const checkMs = 1_000;
-/** A rejected write leaves the store just below the quota, so the alarm is cleared only below this share of it. */
+/** A rejected write leaves the store just below the quota, so the NOSPACE alarm is cleared only below this fraction of the quota. */
 const roomShare = 0.95;
-/** With less free disk space than this, a file that has outgrown the quota counts in full. */
+/** With less free disk space than this, the free pages of a large store file also count against the quota. */
 const lowDiskBytes = 128 * 1024 * 1024;
 
 /** The subset of `Member` that `SpaceKeeper` uses. */
@@ -95,7 +95,7 @@ export class SpaceKeeper {
     );
   }
 
-  /** The report that this member gives its peers. */
+  /** The disk space report that this member serves to its peers. */
   get report(): SpaceReport {
     const { usage, options } = this.#parts;
     return {
@@ -104,7 +104,7 @@ export class SpaceKeeper {
     };
   }
 
-  /** The current state, for the dashboard. */
+  /** The current disk space state, for the dashboard. */
   get state(): SpaceState {
     return {
       usedBytes: this.#parts.usage.bytes,
@@ -115,7 +115,7 @@ export class SpaceKeeper {
     };
   }
 
-  /** Starts the periodic checks. They end by themselves when the member fails. */
+  /** Starts the periodic checks. They stop automatically when the member fails. */
   start(): void {
     const { ports, options, lifetime } = this.#parts;
     this.#timer = ports.clock.setTimer(checkMs, () => {
@@ -148,7 +148,7 @@ export class SpaceKeeper {
     }
   }
 
-  /** Free pages cannot be reused while a snapshot reads them, so the file can outgrow the quota. It must not fill the disk. */
+  /** Counts free pages against the quota when disk space is low: an open snapshot blocks their reuse, so the file could fill the disk. */
   async #checkDisk(): Promise<void> {
     const { usage, options } = this.#parts;
     const isLarge = this.#member.sizes.sizeBytes > (options.quotaBackendBytes ?? Number.POSITIVE_INFINITY) / 2;
@@ -160,7 +160,7 @@ export class SpaceKeeper {
     return ports.disk.freeBytes(memberPaths(options).member);
   }
 
-  /** Resolves with no reports if the log offers no way to reach peers. Each member then decides alone. */
+  /** Requests the peers' space reports. Returns none if there is no peer network; each member then decides alone. */
   async #askPeers(): Promise<PeerSpace[]> {
     const { network, state } = this.#parts;
     const request = network.request?.bind(network);

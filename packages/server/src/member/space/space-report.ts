@@ -5,7 +5,7 @@ import type { PeerAnswer, PeerNetwork } from "../../ports/index.ts";
 /** The peer endpoint that serves a `SpaceReport`. */
 export const spaceReportPath = "/raft/space";
 
-/** The state of one member's store. */
+/** The defragmentation and quota state of one member's store. */
 export interface SpaceReport {
   /** Whether the member is defragmenting, or is asking its peers whether it may. */
   readonly isDefragmenting: boolean;
@@ -13,20 +13,20 @@ export interface SpaceReport {
   readonly hasRoom: boolean;
 }
 
-/** A peer's report, or why there is none. */
+/** A peer's space report, or the reason why there is none. */
 export interface PeerSpace {
   /** The member ID in hexadecimal. */
   readonly id: string;
   readonly report: SpaceReport | "unsupported" | "unreachable";
 }
 
-/** Encodes a report as the response to a peer. */
+/** Encodes a space report as the response to a peer. */
 export function answerSpaceReport(report: SpaceReport): PeerAnswer {
   const body = new TextEncoder().encode(JSON.stringify(report));
   return { status: 200, headers: { "Content-Type": "application/json" }, body };
 }
 
-/** Requests a peer's report. Never rejects. */
+/** Requests a peer's space report. Never rejects. */
 export async function requestSpaceReport(network: Pick<PeerNetwork, "request">, member: bigint): Promise<PeerSpace> {
   const id = formatId(member);
   try {
