@@ -53,7 +53,7 @@ async function measure(primary: Cluster, replica: Cluster): Promise<boolean> {
   const lagsMs = await sampleLags(clients[0]!, clients[1]!);
   const { operations, seconds: tookSeconds, errors } = meter.close();
   stop();
-  for (const client of [connection, ...clients]) client.close();
+  await Promise.all([connection, ...clients].map((client) => client.close()));
   const [medianMs, maxMs] = [lagsMs[lagsMs.length >> 1]!, lagsMs.at(-1)!];
   const load = `${Math.round(operations / tookSeconds)} puts/s, ${errors} errors`;
   const cpu = `${((cpuUs() - cpuBeforeUs) / operations).toFixed(1)} µs of replica CPU time per put`;
