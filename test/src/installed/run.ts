@@ -16,7 +16,7 @@ import { checkBundled, checkCompiled, checkTestFrameworks } from "./programs.ts"
 const managers: readonly Manager[] = ["npm", "pnpm", "yarn 1", "yarn 4"];
 const sources = ["tarball", "client tarball", "git"] as const;
 /** The cases that run without `--all`. */
-const sample = ["npm, tarball", "npm, client tarball", "npm, git", "pnpm, tarball", "yarn 4, client tarball"];
+const sample = ["npm, tarball", "npm, client tarball", "pnpm, tarball", "yarn 4, client tarball"];
 const clientBytesMax = 1_000_000;
 const commandTimeoutMs = 60_000;
 
