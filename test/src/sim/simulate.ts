@@ -209,8 +209,10 @@ class Simulation {
     await this.#pass(1000);
     this.#v2.dumpEverything(true);
     this.#auth.compare();
-    if (this.#clients.observed < this.#clients.latest) {
-      this.#complain(`the observer was told up to ${this.#clients.observed}, but ${this.#clients.latest} was seen`);
+    // A write may have committed just now, and journal servers that poll apply it at different times.
+    const { latest } = this.#clients;
+    if (this.#clients.observed < latest && !(await this.#holds(() => this.#clients.observed >= latest, 1000))) {
+      this.#complain(`the observer was told up to ${this.#clients.observed}, but ${latest} was seen`);
     }
   }
 
