@@ -7,6 +7,7 @@ export {
   nodeLeaseKey,
   numberOption,
   type Options,
+  PostgresProcess,
   type ProcessFigures,
   parseOptions,
   podKey,
@@ -15,5 +16,6 @@ export {
   type ServerExit,
   type ServerOptions,
   ServerProcess,
+  startJournalServer,
   textOption,
 } from "./harness/index.ts";

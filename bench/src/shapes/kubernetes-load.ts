@@ -7,16 +7,9 @@
  */
 import {
   CompactionRequest,
-  Compare,
-  CompareTarget,
-  DeleteRangeRequest,
-  PutRequest,
   RangeRequest,
   RangeResponse,
-  RequestOp,
   services,
-  TxnRequest,
-  TxnResponse,
   WatchCreateRequest,
   WatchRequest,
 } from "@etcd-ts/proto";
@@ -24,6 +17,7 @@ import { encodeNodeLease, encodePod, nodeLeaseKey, podKey, SeededRandom } from "
 import { LatencyHistogram } from "../latency-histogram.ts";
 import { callUnary, type LoadClient } from "../load-client.ts";
 import { scanWatchResponse } from "../watch-scan.ts";
+import { writeGuarded } from "./guarded-write.ts";
 import type { SecureCluster } from "./secure-cluster.ts";
 import type { LoadResult } from "./simple-load.ts";
 
@@ -96,21 +90,11 @@ export class KubernetesLoad {
 
   async #write(client: LoadClient, { object, deletes }: { object: StoredObject; deletes: boolean }): Promise<void> {
     const { key, modRevision, values } = object;
-    const change = deletes
-      ? { requestDeleteRange: DeleteRangeRequest.create({ key }) }
-      : { requestPut: PutRequest.create({ key, value: values[object.writes++ % values.length]! }) };
-    const txn = TxnRequest.create({
-      compare: [Compare.create({ key, target: CompareTarget.MOD, modRevision })],
-      success: [RequestOp.create(change)],
-      failure: modRevision === 0 ? [] : [RequestOp.create({ requestRange: RangeRequest.create({ key }) })],
-    });
-    const call = { path: services.KV.Txn.path, request: TxnRequest.encode(txn) };
+    const value = deletes ? undefined : values[object.writes++ % values.length]!;
     const sentMs = performance.now();
-    const { succeeded, header } = await callUnary(client, { ...call, read: (bytes) => TxnResponse.decode(bytes) });
+    this.#revision = await writeGuarded(client, { key, value, modRevision });
     this.#latencies.record(performance.now() - sentMs);
-    if (!succeeded || header === undefined) throw new Error(`a transaction on ${key} failed its comparison`);
-    this.#revision = header.revision;
-    object.modRevision = deletes ? 0 : header.revision;
+    object.modRevision = deletes ? 0 : this.#revision;
   }
 }
 
@@ -156,7 +140,8 @@ async function listPods(client: LoadClient): Promise<void> {
   }
 }
 
-function compact(client: LoadClient, revision: number): Promise<void> {
+/** Compacts the history before a revision. Rejects if the call fails. */
+export function compact(client: LoadClient, revision: number): Promise<void> {
   const request = CompactionRequest.encode(CompactionRequest.create({ revision }));
   return callUnary(client, { path: services.KV.Compact.path, request, read: () => {} });
 }
@@ -170,6 +155,6 @@ function objectsOf(
 }
 
 /** Returns the range of keys below a prefix that ends in a slash. */
-function prefixRange(prefix: string): { key: Uint8Array; rangeEnd: Uint8Array } {
+export function prefixRange(prefix: string): { key: Uint8Array; rangeEnd: Uint8Array } {
   return { key: Buffer.from(prefix), rangeEnd: Buffer.from(`${prefix.slice(0, -1)}0`) };
 }
