@@ -1,9 +1,8 @@
-/**
- * Sizes for people, as the tools of etcd write them: two digits that matter and a unit of thousands, `25 kB`, `2.1 MB`.
- */
+/** Formats sizes: in decimal units where the output must match etcd's, and in binary units for quotas, which are set in them. */
 const units = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
+const binaryUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
 
-/** Returns a number of bytes with its unit. */
+/** Returns a size as etcd's tools print it, in decimal units: `25 kB`, `2.1 MB`. */
 export function formatBytes(bytes: number): string {
   if (bytes < 10) return `${bytes} B`;
   const power = Math.floor(Math.log(bytes) / Math.log(1000));
@@ -11,4 +10,10 @@ export function formatBytes(bytes: number): string {
   // Go rounds a half to the even neighbour.
   const whole = value % 1 === 0.5 ? 2 * Math.round(value / 2) : Math.round(value);
   return `${value < 10 ? value.toFixed(1) : whole} ${units[power]}`;
+}
+
+/** Returns a size in binary units, with one decimal where it matters: `512 B`, `1.5 KiB`, `100 MiB`. */
+export function formatBinaryBytes(bytes: number): string {
+  const power = Math.min(binaryUnits.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${Number((bytes / 1024 ** power).toFixed(1))} ${binaryUnits[power]}`;
 }

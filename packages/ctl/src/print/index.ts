@@ -12,11 +12,11 @@ export {
   type OfEndpoint,
   statusView,
 } from "./cluster-views.ts";
-export { formatBytes } from "./format-bytes.ts";
+export { formatBinaryBytes, formatBytes } from "./format-bytes.ts";
 export { formatTable, type Rows } from "./format-table.ts";
 export { historyView } from "./history-view.ts";
 export { deleteView, eventName, putView, rangeView, txnView, watchView } from "./key-views.ts";
 export { grantView, keepAliveView, leasesView, revokeView, timeToLiveView } from "./lease-views.ts";
 export { messageJson } from "./message-json.ts";
-export { deletedView, formatSize, printable, quotaListView, rateLimitListView, usageView } from "./quota-views.ts";
+export { deletedView, printable, quotaListView, rateLimitListView, usageView } from "./quota-views.ts";
 export { type Format, formats, leaseName, type Shown, type Style, showView, type View } from "./view.ts";

@@ -1,17 +1,10 @@
 /** Usage reports, quotas and rate limits. Their JSON has every field, and shows prefixes as text. */
 import { quotapb } from "@etcd-ts/proto";
 import { goQuote, isUtf8, textOf } from "../text/index.ts";
+import { formatBinaryBytes } from "./format-bytes.ts";
 import { formatTable, type Rows } from "./format-table.ts";
 import { toBase64 } from "./message-json.ts";
 import type { View } from "./view.ts";
-
-const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
-
-/** Returns a size in binary units, with one decimal where it matters: `512 B`, `1.5 KiB`, `100 MiB`. */
-export function formatSize(bytes: number): string {
-  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${Number((bytes / 1024 ** power).toFixed(1))} ${units[power]}`;
-}
 
 /** Returns a name with control characters and invalid UTF-8 escaped. */
 export function printable(name: string): string {
@@ -23,8 +16,8 @@ export function usageView(response: quotapb.UsageResponse): View {
   const { header, total = quotapb.PrefixUsage.create(), rows, omitted } = response;
   const cells = ({ keys, liveBytes, historyBytes }: quotapb.PrefixUsage) => [
     String(keys),
-    formatSize(liveBytes),
-    formatSize(historyBytes),
+    formatBinaryBytes(liveBytes),
+    formatBinaryBytes(historyBytes),
   ];
   const table = (): Rows => ({
     titles: ["prefix", "keys", "live bytes", "history bytes"],
@@ -55,8 +48,8 @@ export function quotaListView(response: quotapb.QuotaListResponse): View {
     titles: ["prefix", "bytes", "max bytes", "keys", "max keys"],
     rows: quotas.map(({ prefix, usedBytes, maxBytes, usedKeys, maxKeys }) => [
       printable(textOf(prefix)),
-      formatSize(usedBytes),
-      limitText(maxBytes, formatSize),
+      formatBinaryBytes(usedBytes),
+      limitText(maxBytes, formatBinaryBytes),
       String(usedKeys),
       limitText(maxKeys),
     ]),
@@ -85,7 +78,7 @@ export function rateLimitListView(response: quotapb.RateLimitListResponse): View
       printable(name),
       limitText(writes),
       limitText(reads),
-      limitText(readBytes, formatSize),
+      limitText(readBytes, formatBinaryBytes),
       limitText(watches),
     ]),
   });

@@ -1,7 +1,7 @@
 /** The table of `etcdctl top` that shows the busiest users, certificates and addresses, summed over all members. */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import type { quotapb } from "@etcd-ts/proto";
-import { formatSize, formatTable, printable } from "../print/index.ts";
+import { formatBinaryBytes, formatTable, printable } from "../print/index.ts";
 import type { Session } from "./session.ts";
 
 /** A member that is down must not stall the screen. */
@@ -74,6 +74,6 @@ function loadOf({ writes, reads, rejected, watches, writeBytes, readBytes }: quo
 
 function cellsOf({ writes, reads, writeBytes, readBytes, rejected, watches }: quotapb.ClientActivity): string[] {
   const rate = (value: number) => (value === 0 || value >= 10 ? String(Math.round(value)) : value.toFixed(1));
-  const size = (bytes: number) => formatSize(Math.round(bytes));
+  const size = (bytes: number) => formatBinaryBytes(Math.round(bytes));
   return [rate(writes), rate(reads), size(writeBytes), size(readBytes), rate(rejected), String(watches)];
 }
