@@ -3,6 +3,7 @@
  * key, so a child costs as much as it is deep, however many keys are below it.
  */
 import { equalBytes, joined, successor } from "../../lib/bytes.ts";
+import { prefixRange } from "../../lib/prefix.ts";
 import type { MvccStore } from "../../mvcc/index.ts";
 
 /** Where to look for children, and which. */
@@ -30,10 +31,10 @@ type Index = Pick<MvccStore, "countKeys" | "keyAt">;
 
 /** Returns children in the order of their names, as of now; a key that is the prefix itself has an empty name. */
 export function childrenOf(store: Index, { prefix, separator, after, offset, limit }: ChildrenRequest): Child[] {
-  const end = endOfPrefix(prefix);
+  const { end } = prefixRange(prefix);
   const behind = (name: Uint8Array) => {
     const child = joined([prefix, name]);
-    return isFolder(name, separator) ? endOfPrefix(child) : successor(child);
+    return isFolder(name, separator) ? prefixRange(child).end : successor(child);
   };
   const children: Child[] = [];
   let from = after === undefined ? prefix : behind(after);
@@ -58,7 +59,7 @@ function childOf(
   const first = store.keyAt({ start: folder }, 0);
   return {
     name: folder.subarray(prefix.length),
-    count: store.countKeys({ start: folder, end: endOfPrefix(folder) }),
+    count: store.countKeys(prefixRange(folder)),
     isKey: first !== undefined && equalBytes(first, folder),
   };
 }
@@ -66,15 +67,6 @@ function childOf(
 function isFolder(name: Uint8Array, separator: Uint8Array): boolean {
   const isLonger = separator.length > 0 && name.length >= separator.length;
   return isLonger && equalBytes(name.subarray(-separator.length), separator);
-}
-
-/** Returns the first key behind all that begin with a prefix; undefined when there can be none. */
-export function endOfPrefix(prefix: Uint8Array): Uint8Array | undefined {
-  const last = prefix.findLastIndex((byte) => byte < 0xff);
-  if (last < 0) return undefined;
-  const end = prefix.slice(0, last + 1);
-  end[last]!++;
-  return end;
 }
 
 /** Returns where the separator stands first from an offset on; -1 for an empty one, and where there is none. */

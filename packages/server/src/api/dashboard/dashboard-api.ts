@@ -1,12 +1,13 @@
 /** The answers below `api/` that the page asks for, but for those of v3 and v2. With `member=ID`, some are forwarded to another member. */
 import { grpcCodes, KeyValue } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
+import { prefixRange } from "../../lib/prefix.ts";
 import { formatId, parseId } from "../../membership/index.ts";
 import type { Clock, HttpRequest, HttpResponse, PeerClient } from "../../ports/index.ts";
 import type { ChildAnswer, ClusterAnswer, LockAnswer, SlowRequest, WatchedAnswer } from "./answers.ts";
 import { bytesFromBase64, bytesToBase64 } from "./base64.ts";
 import type { ChangeStreams } from "./change-stream.ts";
-import { childrenOf, endOfPrefix } from "./children.ts";
+import { childrenOf } from "./children.ts";
 import { clusterAnswer } from "./cluster-answer.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import type { DashboardMember } from "./dashboard-member.ts";
@@ -210,7 +211,8 @@ export class DashboardApi {
 
 /** Names everything that begins with a prefix as requests of v3 do. */
 function allFrom(prefix: Uint8Array): KeyRange {
-  return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: endOfPrefix(prefix) ?? Uint8Array.of(0) };
+  const { start, end = Uint8Array.of(0) } = prefixRange(prefix);
+  return { key: start, rangeEnd: end };
 }
 
 function rangeOf({ key, rangeEnd }: Pick<SlowRequest, "key" | "rangeEnd">): KeyRange {

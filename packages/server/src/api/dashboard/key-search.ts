@@ -1,7 +1,7 @@
 /** Substring search in key names. It reads only the index, in steps short enough not to delay other requests. */
 import { successor } from "../../lib/bytes.ts";
+import { prefixRange } from "../../lib/prefix.ts";
 import type { MvccStore } from "../../mvcc/index.ts";
-import { endOfPrefix } from "./children.ts";
 
 const examinedMax = 5_000;
 const foundMax = 200;
@@ -24,7 +24,7 @@ export interface KeySearchResult {
 /** Returns the next keys that contain the text, ignoring ASCII case. */
 export function searchKeys(store: Pick<MvccStore, "keyAt">, { prefix, text, after }: KeySearch): KeySearchResult {
   const start = after === undefined ? prefix : successor(Uint8Array.from([...prefix, ...after]));
-  const range = { start, end: endOfPrefix(prefix) };
+  const range = { start, end: prefixRange(prefix).end };
   const wanted = text.map(lowerCase);
   const keys: Uint8Array[] = [];
   for (let rank = 0; ; rank++) {
