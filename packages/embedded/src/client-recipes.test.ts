@@ -136,6 +136,22 @@ test("a closed mirror keeps its contents, and a failed one throws", async () => 
   assert.throws(() => failed.get("a"), { name: "EtcdError", message: failed.signal.reason.message });
 });
 
+test("a mirror that is closed while it validates a value does not open, or does not change any more", async () => {
+  await using server = await EtcdServer.start();
+  const client = server.client();
+  let aborter = new AbortController();
+  const validate = (value: unknown) => {
+    aborter.abort();
+    return { value };
+  };
+  const values = client.json({ "~standard": { version: 1, vendor: "test", validate } });
+  const mirror = await values.mirror({ prefix: "" }, { signal: aborter.signal });
+  await Promise.all([once(mirror.signal, "abort"), client.put("a", "1")]);
+  aborter = new AbortController();
+  await assert.rejects(values.mirror({ prefix: "" }, { signal: aborter.signal }), { code: "canceled" });
+  assert.equal(mirror.size, 0);
+});
+
 test("a registration returns after an expiry, a revocation and a deletion, with its latest value", async () => {
   await using server = await EtcdServer.start();
   const [client, other] = [server.client(), server.client()];

@@ -211,7 +211,8 @@ export class Mirror<Item = Entry> implements Iterable<Item> {
   async #consume(watcher: Watcher, backoff: Backoff): Promise<void> {
     for (let events = await watcher.nextBatch(); events.length > 0; events = await watcher.nextBatch()) {
       backoff.reset();
-      this.#apply(await Promise.all(events.map((event) => this.#updateOf(event))), events.at(-1)!.revision);
+      const updates = await Promise.all(events.map((event) => this.#updateOf(event)));
+      if (!this.signal.aborted) this.#apply(updates, events.at(-1)!.revision);
     }
   }
 
@@ -230,6 +231,8 @@ export class Mirror<Item = Entry> implements Iterable<Item> {
         if (this.#slots.get(id)?.modRevision !== entry.modRevision) updates.push([id, await this.#slotOf(entry)]);
       }
     }
+    // The mirror may have been closed while a value was validated.
+    if (this.signal.aborted) throwAtCaller(errorOf("contextCanceled", this.signal.reason));
     for (const id of missing) updates.push([id, undefined]);
     this.#apply(updates, revision);
   }
@@ -260,7 +263,7 @@ export class Mirror<Item = Entry> implements Iterable<Item> {
     }
     this.#revision = revision;
     for (const wake of [...this.#waiters]) wake();
-    if (changes.length === 0 || this.signal.aborted) return;
+    if (changes.length === 0) return;
     for (const listener of [...this.#listeners]) notify(listener, changes);
   }
 }
