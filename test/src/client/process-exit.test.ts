@@ -1,6 +1,9 @@
 /** When a program that never closes its client exits, and that fake timers do not hang one. Runs the built packages. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -51,14 +54,19 @@ describe("a program with a client", { concurrency: 2 }, () => {
     assert.equal(printed, "lost\n");
   });
 
-  test("works under fake timers, over a socket and embedded", async () => {
+  test("works under fake timers, over a socket and embedded, in memory and on disk", async (t) => {
+    const dataDir = mkdtempSync(join(tmpdir(), "etcd-fake-timers-"));
+    t.after(() => rmSync(dataDir, { recursive: true }));
     const printed = await run(`
       (await import("node:test")).mock.timers.enable();
       await client.put("fake", "1");
-      const embedded = await EtcdServer.start();
-      await embedded.client().put("fake", (await client.get("fake")).value);
-      console.log((await embedded.client().get("fake")).value);
-      await embedded.stop();`);
-    assert.equal(printed, "1\n");
+      for (const options of [{}, { dataDir: ${JSON.stringify(dataDir)} }]) {
+        const embedded = await EtcdServer.start(options);
+        await embedded.client().put("fake", (await client.get("fake")).value);
+        await embedded.client().maintenance.defragment();
+        console.log((await embedded.client().get("fake")).value);
+        await embedded.stop();
+      }`);
+    assert.equal(printed, "1\n1\n");
   });
 });

@@ -69,12 +69,6 @@ export async function checkBundled(subject: Subject): Promise<void> {
   }
 }
 
-/** The options that docs/embedding.md gives for a data directory: the lmdb library commits from the global `setImmediate`. */
-const realImmediate = {
-  vi: '{ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "Date"] }',
-  jest: '{ doNotFake: ["setImmediate"] }',
-};
-
 const fakeTimerTests = ({ name, endpoint }: Subject, framework: "vi" | "jest") => `
 afterEach(() => void ${framework}.useRealTimers());
 
@@ -87,11 +81,12 @@ test("a client works under fake timers", async () => {
 }, 60_000);
 
 if (${name === "etcd-ts"}) test.each([{}, { dataDir: "${framework}.etcd" }])("so does a server with %o", async (options) => {
-  ${framework}.useFakeTimers(options.dataDir && ${realImmediate[framework]});
+  ${framework}.useFakeTimers();
   const server = await etcd.EtcdServer.start(options);
   const lock = await server.client().lock("lock");
   await server.advance(60_000);
   expect(lock.isHeld).toBe(false);
+  await server.client().maintenance.defragment();
   await server.stop();
 }, 60_000);
 `;

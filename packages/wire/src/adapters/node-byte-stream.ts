@@ -86,7 +86,7 @@ export class NodeByteStream implements ByteStream {
     else readDirectly(socket, onChunk);
     socket.on("drain", () => listener.onDrain());
     socket.on("end", () => listener.onEnd());
-    if (socket.closed) process.nextTick(() => listener.onClose(this.#error));
+    if (socket.closed) void Promise.resolve().then(() => listener.onClose(this.#error));
     else socket.on("close", () => listener.onClose(this.#error));
   }
 }

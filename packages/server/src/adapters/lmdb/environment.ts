@@ -10,6 +10,7 @@ import { join } from "node:path";
 import type { Database, RootDatabase, Transaction } from "lmdb";
 import { type Bucket, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
 import { freeBytesAt } from "../os/free-space.ts";
+import { withRealImmediate } from "../os/real-timers.ts";
 import { openLending } from "./lending-database.ts";
 import { databaseNames, decodeManifest, type Manifest, manifestDatabase, manifestKey } from "./manifest.ts";
 import { allBuckets } from "./record-format.ts";
@@ -90,7 +91,7 @@ export function lastKeyOf({ databases }: Environment, bucket: Bucket): Uint8Arra
 export function openEnvironment(directory: string): Environment {
   const file = dataFileOf(directory);
   assertOpenable(directory);
-  lmdb ??= createRequire(import.meta.url)("lmdb") as typeof import("lmdb");
+  lmdb ??= withRealImmediate(() => createRequire(import.meta.url)("lmdb") as typeof import("lmdb"));
   const options = {
     ...encodings,
     ...freeListLimits,

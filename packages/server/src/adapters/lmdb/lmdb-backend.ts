@@ -5,7 +5,6 @@
  * Damage is reported, never served: the file is verified before LMDB maps it, and every record when it is read.
  */
 import { open as openFile, rename } from "node:fs/promises";
-import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { BackendOverlay, CommitQueue, stageLast } from "../../backend/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { successor } from "../../lib/bytes.ts";
@@ -22,6 +21,7 @@ import {
   StoreCorruptionError,
   type VisitEntry,
 } from "../../ports/index.ts";
+import { nextTurn, sleep } from "../os/real-timers.ts";
 import type { CommitTimes } from "./commit.ts";
 import { compressionFromBytes } from "./compression.ts";
 import {
@@ -401,7 +401,7 @@ export class LmdbBackend implements Backend {
         if (damage !== undefined && !signal.aborted) this.reportCorruption(damage);
         break;
       } catch {
-        await sleep(checkRetryMs, undefined, { signal }).catch(() => {});
+        await sleep(checkRetryMs, signal);
       }
     }
     this.#check = undefined;

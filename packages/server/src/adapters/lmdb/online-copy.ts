@@ -3,10 +3,11 @@
  * commit, bucket by bucket, so no long read transaction keeps the old file from reusing pages. Keys that a commit changes behind the cursor
  * are noted and copied again. Bucket "key" comes last: the cursor itself follows what is appended there.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+
 import { BackendOverlay, type Layer } from "../../backend/index.ts";
 import { SortedBytesMap } from "../../lib/sorted-bytes-map.ts";
 import { type Bucket, buckets } from "../../ports/index.ts";
+import { sleep } from "../os/real-timers.ts";
 import { assertSpace, type Environment } from "./environment.ts";
 import { allBuckets } from "./record-format.ts";
 import type { RecordReader } from "./record-reader.ts";

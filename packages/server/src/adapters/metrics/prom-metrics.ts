@@ -6,7 +6,6 @@
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Registry } from "prom-client";
 import { assert } from "../../lib/assert.ts";
 import { DurationCounts } from "../../lib/duration-counts.ts";
@@ -21,6 +20,7 @@ import type {
   ReadableSeries,
 } from "../../ports/index.ts";
 import { usedDescriptors } from "../os/descriptor-watch.ts";
+import { nextTurn } from "../os/real-timers.ts";
 import { familyHead, type Labels, labelsText, numberText } from "./prom-text.ts";
 import { declareRuntimeMetrics } from "./runtime-metrics.ts";
 

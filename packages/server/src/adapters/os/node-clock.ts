@@ -5,13 +5,10 @@
  *     I/O ─▶ … ─▶ setImmediate: endOfTurn callbacks ─▶ their promises ─▶ setImmediate: afterTurn callbacks ─▶ I/O
  */
 import { performance } from "node:perf_hooks";
-import * as timers from "node:timers";
 import type { Clock, Timer } from "../../ports/index.ts";
 import { LoopLoad } from "./loop-load.ts";
+import { clearTimeout, setImmediate, setTimeout } from "./real-timers.ts";
 import { starvedMs } from "./starved-thread.ts";
-
-// An embedded member runs inside test frameworks, which replace the global timers with fake ones.
-const { clearTimeout, setImmediate, setTimeout } = timers;
 
 /** Node fires a longer timeout immediately, so longer delays are split into several timers. */
 const delayMsMax = 2 ** 31 - 1;
