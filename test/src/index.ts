@@ -4,6 +4,7 @@ export {
   encodePod,
   figuresAvailable,
   freePorts,
+  journalServerOptions,
   nodeLeaseKey,
   numberOption,
   type Options,
