@@ -1,0 +1,123 @@
+/** The servers that are compared: journal servers or kine on a new database, or a Raft cluster. */
+import { spawn } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
+import { freePorts, type PostgresProcess, processFigures, startJournalServer } from "@etcd-ts/test";
+import type { LoadClient } from "../load-client.ts";
+import { Cluster } from "../servers.ts";
+import { connectWire } from "../wire-client.ts";
+
+const startTimeoutMs = 120_000;
+/** The flag that leaves room for every load. */
+export const quota = `--quota-backend-bytes=${8 * 2 ** 30}`;
+
+/** One running server. */
+export interface Server {
+  readonly endpoint: string;
+  readonly pid: number;
+  stop(): Promise<unknown>;
+}
+
+/** Starts one more server on a database. */
+export type StartServer = (url: string) => Promise<Server>;
+
+/** Returns the way to start journal servers with these flags. */
+export function journalServers(binary: string, flags: readonly string[] = []): StartServer {
+  return (url) => startJournalServer({ binary, url, startTimeoutMs, flags: [quota, ...flags] });
+}
+
+/** Returns the way to start kine, with its default settings except that it keeps its connections to the database open. */
+export function kineServers(binary: string): StartServer {
+  return async (url) => {
+    const endpoint = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const flags = [`--endpoint=${url}?sslmode=disable`, `--listen-address=${endpoint}`, "--metrics-bind-address=0"];
+    const child = spawn(binary, [...flags, "--datastore-max-idle-connections=100"], {
+      stdio: ["ignore", "ignore", "pipe"],
+    });
+    let output = "";
+    let isRunning = true;
+    const keep = (text: unknown) => {
+      output = `${output}${text}`.slice(-4096);
+    };
+    child.on("error", keep).stderr.on("data", keep);
+    const kill = () => child.kill("SIGKILL");
+    process.once("exit", kill);
+    const exited = new Promise((resolve) => child.once("close", resolve)).then(() => {
+      isRunning = false;
+      process.off("exit", kill);
+    });
+    for (const deadlineMs = performance.now() + startTimeoutMs; !(await serves(endpoint)); await sleep(50)) {
+      if (!isRunning || performance.now() > deadlineMs) throw new Error(`${binary} did not start: ${output}`);
+    }
+    const stop = () => {
+      kill();
+      return exited;
+    };
+    return { endpoint, pid: child.pid!, stop };
+  };
+}
+
+async function serves(endpoint: string): Promise<boolean> {
+  const client = await connectWire(endpoint).catch(() => undefined);
+  client?.close();
+  return client !== undefined;
+}
+
+/** Running servers with one history, and one connection to each, as an API server has. */
+export class Deployment {
+  readonly servers: Server[] = [];
+  readonly clients: LoadClient[] = [];
+  /** The name of the database; empty under Raft. */
+  readonly database: string;
+  readonly #cleanUp: () => Promise<unknown>;
+
+  private constructor(database: string, cleanUp: () => Promise<unknown>) {
+    this.database = database;
+    this.#cleanUp = cleanUp;
+  }
+
+  /** Returns a deployment without servers on a new database, which `stop` drops. */
+  static async onDatabase(postgres: PostgresProcess): Promise<Deployment> {
+    const database = await postgres.createDatabase();
+    // No deployment pays for the dirty pages of the one before it.
+    await postgres.query("CHECKPOINT");
+    return new Deployment(database, () => postgres.query(`DROP DATABASE ${database} WITH (FORCE)`));
+  }
+
+  /** Bootstraps a Raft cluster. Its first server is the leader. */
+  static async onRaft(binary: string, members: number): Promise<Deployment> {
+    const cluster = await Cluster.start(binary, { members });
+    const deployment = new Deployment("", () => cluster.stop());
+    for (const member of cluster.members) await deployment.add(member);
+    return deployment;
+  }
+
+  /** CPU time of all servers so far, in microseconds. */
+  get cpuUs(): number {
+    return this.servers.reduce((sum, { pid }) => sum + processFigures(pid).cpuUs, 0);
+  }
+
+  /** Connects to a server, and stops it with the deployment. */
+  async add(server: Server): Promise<void> {
+    this.servers.push(server);
+    this.clients.push(await connectWire(server.endpoint));
+  }
+
+  /** Stops the oldest server. */
+  async removeFirst(): Promise<void> {
+    this.clients.shift()?.close();
+    await this.servers.shift()?.stop();
+  }
+
+  /** Returns the sum of a metric over all servers. */
+  async metric(name: string): Promise<number> {
+    const pages = this.servers.map(async ({ endpoint }) => (await fetch(`http://${endpoint}/metrics`)).text());
+    const line = new RegExp(`^${name} (.*)$`, "m");
+    return (await Promise.all(pages)).reduce((sum, page) => sum + Number(line.exec(page)?.[1]), 0);
+  }
+
+  async stop(): Promise<void> {
+    for (const client of this.clients) client.close();
+    await Promise.all(this.servers.map((server) => server.stop()));
+    await this.#cleanUp();
+  }
+}

@@ -1,0 +1,31 @@
+/** The options of `npm run bench:journal`, and the format of its tables. */
+
+/** The programs to run, and for how long. */
+export interface Settings {
+  /** The path of this project's server. */
+  readonly ours: string;
+  readonly kine: string | undefined;
+  /** The length of one measurement. */
+  readonly seconds: number;
+  readonly rounds: number;
+  /** The size of the large store. */
+  readonly megabytes: number;
+  /** Returns whether a row of a table, or a deployment, was selected. */
+  wants(row: string): boolean;
+}
+
+/** Prints the heading of a Markdown table. */
+export function printHeading(...columns: readonly string[]): void {
+  console.log();
+  printRow(...columns);
+  printRow(...columns.map(() => "---"));
+}
+
+/** Prints a row of a Markdown table, with numbers rounded to three digits or to integers. */
+export function printRow(...cells: readonly (string | number | undefined)[]): void {
+  const text = (cell: string | number | undefined) => {
+    if (typeof cell !== "number") return cell ?? "";
+    return cell >= 100 || Number.isInteger(cell) ? Math.round(cell).toLocaleString("en") : cell.toPrecision(3);
+  };
+  console.log(`| ${cells.map(text).join(" | ")} |`);
+}
