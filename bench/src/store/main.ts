@@ -9,7 +9,17 @@ import { operations, valuesOf } from "./operations.ts";
 
 /** Runs the benchmark, by default on `ourBinary`, and removes its data. */
 export async function main(args: readonly string[], ourBinary: string): Promise<void> {
-  const options = parseOptions(args, ["keys", "value-bytes", "pods", "members", "exec", "dir", "only"]);
+  const options = parseOptions(args, [
+    "keys",
+    "value-bytes",
+    "pods",
+    "batch",
+    "cold",
+    "members",
+    "exec",
+    "dir",
+    "only",
+  ]);
   const wanted = ["fill", ...textOption(options, "only", Object.keys(operations).join()).split(",")];
   const unknown = wanted.find((name) => !(name in operations));
   if (unknown !== undefined) throw new Error(`unknown operation ${unknown}; known: ${Object.keys(operations).join()}`);
@@ -22,7 +32,8 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
   process.on("exit", () => rmSync(root, { recursive: true, force: true, maxRetries: 5 }));
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
   const cluster = new LargeCluster({ binary, root, members });
-  const run = { binary, root, members, cluster, data: { keys, valueOf: valuesOf(kind) } };
+  const data = { keys, batch: numberOption(options, "batch", 1), valueOf: valuesOf(kind) };
+  const run = { binary, root, members, cluster, data, isCold: options["cold"] !== undefined };
   console.log(`${binary}: ${members} member(s), ${keys} keys of ${kind === "pods" ? kind : `${kind} random bytes`}`);
   try {
     await cluster.start();

@@ -1,18 +1,19 @@
 /** The operations of the large-store benchmark, in an order that never has more than one extra copy of the data on disk. */
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest } from "@etcd-ts/proto";
+import { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
 import { encodePod } from "@etcd-ts/test";
 import { LatencyHistogram } from "../latency-histogram.ts";
 import { type ClusterOptions, call, type LargeCluster, storeBytesIn } from "./large-cluster.ts";
 import { type Operation, observe } from "./observer.ts";
 
-const writers = 256;
+/** Requests in flight during the fill: single puts, or transactions. */
+const writers = { single: 256, batched: 16 } as const;
 const pages = { keys: 500, countMax: 200, msMax: 5000 } as const;
 const distinctPods = 2000;
 /** A prime, so that multiples of it visit all keys in scattered order. */
@@ -25,6 +26,8 @@ const settleMs = 5500;
 /** The keys and values that fill the store. */
 export interface Data {
   readonly keys: number;
+  /** Puts per request; more than one make a transaction. */
+  readonly batch: number;
   /** Returns the value of a key. */
   valueOf(n: number): Uint8Array;
 }
@@ -33,6 +36,8 @@ export interface Data {
 export interface Run extends ClusterOptions {
   readonly cluster: LargeCluster;
   readonly data: Data;
+  /** Evicts the data from the page cache before the restart and the restore. */
+  readonly isCold: boolean;
 }
 
 /** Returns a source of pods, or of random values of one size. */
@@ -59,8 +64,9 @@ export const operations: Readonly<Record<string, (run: Run) => Promise<void>>> =
       cluster,
       silent("hash", () => call(cluster.client, "Maintenance/HashKV")),
     ),
-  async restart({ cluster }) {
+  async restart({ cluster, root, isCold }) {
     await cluster.stop();
+    if (isCold) evictFromCache(root);
     await observe(cluster, { ...silent("restart", () => cluster.restart()), hasPuts: false });
   },
   async add({ cluster, members }) {
@@ -109,6 +115,7 @@ export const operations: Readonly<Record<string, (run: Run) => Promise<void>>> =
   async restore(run) {
     await run.cluster.stop();
     for (const { dataDir } of run.cluster.members.splice(0)) await rm(dataDir, { recursive: true });
+    if (run.isCold) evictFromCache(run.root);
     const dataDir = join(run.root, "restored");
     const args = ["snapshot", "restore", snapshotOf(run), "--data-dir", dataDir];
     await observe(run.cluster, {
@@ -134,6 +141,12 @@ function snapshotOf({ root }: Run): string {
   return join(root, "snapshot.db");
 }
 
+/** Node has no `posix_fadvise`, but GNU dd calls it. */
+function evictFromCache(directory: string): void {
+  const dd = ["dd", "if={}", "iflag=nocache", "count=0", "status=none"];
+  execFileSync("find", [directory, "-type", "f", "-exec", ...dd, ";"]);
+}
+
 function megabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(0)} MB`;
 }
@@ -147,14 +160,22 @@ async function putKeys({ cluster, data }: Run, count: number): Promise<string> {
   let next = 0;
   const write = async () => {
     while (next < count) {
-      const n = (next++ * stride) % data.keys;
+      const puts = Array.from({ length: Math.min(data.batch, count - next) }, () => {
+        const n = (next++ * stride) % data.keys;
+        return PutRequest.create({ key: keyOf(n), value: data.valueOf(n) });
+      });
       const startedMs = performance.now();
-      await cluster.request("KV/Put", PutRequest, { key: keyOf(n), value: data.valueOf(n) });
+      if (data.batch === 1) await cluster.request("KV/Put", PutRequest, puts[0]!);
+      else
+        await cluster.request("KV/Txn", TxnRequest, {
+          success: puts.map((requestPut) => RequestOp.create({ requestPut })),
+        });
       latencies.record(performance.now() - startedMs);
     }
   };
-  await Promise.all(Array.from({ length: writers }, write));
-  return `p99 ${latencies.percentileMs(0.99).toFixed(0)} ms with ${writers} clients`;
+  const clients = data.batch === 1 ? writers.single : writers.batched;
+  await Promise.all(Array.from({ length: clients }, write));
+  return `p99 ${latencies.percentileMs(0.99).toFixed(0)} ms with ${clients} clients`;
 }
 
 async function readPages({ cluster, data }: Run): Promise<string> {
