@@ -172,7 +172,7 @@ export class Peer {
     const { clock, receiver, remote } = this.#parts;
     this.#warnOfWithholding(kind);
     clock.endOfTurn(() => {
-      if (!this.#stopped) receiver.onUnsupported?.(remote, kind);
+      if (!this.#stopped) receiver.onUnsupported?.(remote);
     });
   }
 

@@ -45,8 +45,8 @@ export interface PeerReceiver {
    * that holds.
    */
   onGone(id: bigint): void;
-  /** Reports that entries for a peer were dropped, because it cannot apply extension requests of this kind. */
-  onUnsupported?(id: bigint, kind: string): void;
+  /** Reports that entries for a peer were dropped, because it cannot apply an extension request among them. */
+  onUnsupported?(id: bigint): void;
   /** Reports the outcome of a snapshot transfer. Must be called for every `sendSnapshot`. */
   onSnapshotSent(id: bigint, ok: boolean): void;
   /** Handles a one-off request from another member. */

@@ -30,12 +30,12 @@ import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import type { SpaceReport } from "../space/space-report.ts";
 import { ChangeProposals } from "./change-proposals.ts";
 import { Downgrades } from "./downgrades.ts";
+import { ExtensionFence, type ExtensionFenceParts } from "./extension-fence.ts";
 import { Isolation, type IsolationParts } from "./isolation.ts";
 import { LeaseCalls } from "./lease-calls.ts";
 import { MemberPeers } from "./member-peers.ts";
 import { MembershipChanges } from "./membership-changes.ts";
 import { proposeVersion } from "./publish.ts";
-import { QuotaFence } from "./quota-fence.ts";
 import { tellChanges } from "./tell-changes.ts";
 
 const versionPollMs = 5;
@@ -51,7 +51,6 @@ export interface ClusterMember {
   readonly lessor: Lessor;
   readonly store: Pick<MvccStore, "hashKv" | "currentRevision">;
   readonly v2: Pick<V2Store, "hasKeys">;
-  readonly quotas: { readonly isEmpty: boolean };
   readonly leaderId: bigint;
   readonly isLeader: boolean;
   readonly term: number;
@@ -64,6 +63,7 @@ export interface ClusterMember {
 /** Dependencies of `MemberCluster`: the member, the peer network, and Raft. */
 export interface MemberClusterParts {
   readonly member: ClusterMember;
+  readonly state: ExtensionFenceParts["state"];
   readonly ports: Pick<MemberPorts, "clock" | "random" | "log">;
   readonly network: PeerNetwork;
   readonly raftLog: IsolationParts["raftLog"];
@@ -169,7 +169,7 @@ export class MemberCluster {
       leases: this.leases,
       changes: this.changes,
       earlyElection: this.#earlyElection,
-      fence: new QuotaFence({ ...shared, member }),
+      fence: new ExtensionFence({ ...shared, member }),
       onRemoved: () => this.#removed("peers report that this member has been permanently removed from the cluster"),
     });
   }

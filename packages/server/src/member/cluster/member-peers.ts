@@ -9,8 +9,8 @@ import type { EarlyElection } from "../election/early-election.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { answerSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
+import type { ExtensionFence } from "./extension-fence.ts";
 import { answerPeer, type PeerAnswerParts } from "./peer-requests.ts";
-import type { QuotaFence } from "./quota-fence.ts";
 
 /** Dependencies of `MemberPeers`: the peer network, and the components that handle incoming traffic. */
 export interface MemberPeersParts extends PeerAnswerParts {
@@ -20,7 +20,7 @@ export interface MemberPeersParts extends PeerAnswerParts {
   readonly raft: Pick<RaftControl, "step" | "reportUnreachable" | "reportSnapshot">;
   readonly snapshots: Pick<SnapshotExchange, "receive" | "sent" | "send" | "isSendingTo">;
   readonly earlyElection: Pick<EarlyElection, "gone">;
-  readonly fence: Pick<QuotaFence, "filter" | "paused">;
+  readonly fence: Pick<ExtensionFence, "filter" | "paused">;
   /** Called when a peer reports that this member was removed. */
   onRemoved(): void;
 }
@@ -62,8 +62,8 @@ export class MemberPeers implements PeerReceiver {
     this.#parts.raft.reportUnreachable(id);
   }
 
-  onUnsupported(id: bigint, kind: string): void {
-    if (kind === "quota") this.#parts.fence.paused(id);
+  onUnsupported(id: bigint): void {
+    this.#parts.fence.paused(id);
   }
 
   onGone(id: bigint): void {

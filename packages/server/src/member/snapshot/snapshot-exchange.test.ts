@@ -13,6 +13,7 @@ function fixture() {
   const contents: AsyncIterable<Uint8Array>[] = [];
   const notSent: bigint[] = [];
   const auth = { isEnabled: false };
+  const replica = { refusal: undefined as Error | undefined };
   const view = () => {
     state.openViews++;
     const get = () => {
@@ -22,7 +23,7 @@ function fixture() {
     return { get, slice: () => [], scan: () => undefined, close: () => void state.openViews-- };
   };
   const exchange = new SnapshotExchange({
-    state: { backend: { view }, auth: { store: auth } },
+    state: { backend: { view }, auth: { store: auth }, replica },
     network: {
       releaseOf: (id: bigint) => ({ version: "3.7.1", isOurs: true, isFirstRelease: id === 3n || undefined }),
       takesPairs: async () => true,
@@ -39,7 +40,7 @@ function fixture() {
     exchange.send(newMessage(MessageType.snap, to));
     for (let hop = 0; hop < 20; hop++) await undefined;
   };
-  return { state, contents, notSent, exchange, send, auth };
+  return { state, contents, notSent, exchange, send, auth, replica };
 }
 
 test("with authentication enabled, the first release gets no snapshot: it would apply writes that the others deny", async () => {
@@ -49,6 +50,13 @@ test("with authentication enabled, the first release gets no snapshot: it would 
   assert.deepEqual([notSent, contents.length, state.openViews], [[3n], 0, 0]);
   await send(2n);
   assert.equal(contents.length, 1);
+});
+
+test("a replica sends no snapshot to a member that would accept writes", async () => {
+  const { contents, notSent, send, replica } = fixture();
+  replica.refusal = new Error("read-only");
+  await send(2n);
+  assert.deepEqual([notSent, contents.length], [[2n], 0]);
 });
 
 test("a snapshot that a peer cannot take, asked for again and again, holds no view of the store", async () => {

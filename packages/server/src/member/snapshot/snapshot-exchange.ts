@@ -168,6 +168,8 @@ export class SnapshotExchange {
       throw new Error(
         "there are quotas or rate limits, and the member is not known to support them: upgrade that member",
       );
+    if (peer?.extensions?.includes("replica") !== true && state.replica.refusal !== undefined)
+      throw new Error("the cluster is a replica, and the member is not known to support that: upgrade that member");
     if (takesPairs) {
       const content = this.#content(encodeContent(view), sending);
       return network.sendSnapshot({ ...message, snapshot: { data: noBytes, metadata } }, content);

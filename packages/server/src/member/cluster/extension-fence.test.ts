@@ -3,35 +3,38 @@ import { test } from "node:test";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import { type PeerRelease, silentLogger } from "../../ports/index.ts";
 import { FakeClock } from "../../testing/index.ts";
-import { QuotaFence } from "./quota-fence.ts";
+import { ExtensionFence } from "./extension-fence.ts";
 
 /** Member 2 runs this release, 3 an earlier one, 4 Go etcd, and 5 is not identified yet. */
 const releases = new Map<bigint, PeerRelease>([
-  [2n, { version: "3.7.1", isOurs: true, extensions: ["quota"] }],
+  [2n, { version: "3.7.1", isOurs: true, extensions: ["quota", "replica"] }],
   [3n, { version: "3.7.1", isOurs: true }],
   [4n, { version: "3.7.1", isOurs: false }],
 ]);
 
 function fixture() {
-  const member = { memberId: 1n, term: 7, isLeader: true, quotas: { isEmpty: false } };
+  const member = { memberId: 1n, term: 7, isLeader: true };
+  const state = { quotas: { isEmpty: false }, replica: { refusal: undefined as Error | undefined } };
   const [clock, sent] = [new FakeClock(), [] as Message[]];
   const snapshots = { isSendingTo: () => false, send: (message: Message) => void sent.push(message) };
   const network = { releaseOf: (id: bigint) => releases.get(id) };
-  return { member, clock, sent, fence: new QuotaFence({ member, network, snapshots, clock, log: silentLogger }) };
+  const fence = new ExtensionFence({ member, state, network, snapshots, clock, log: silentLogger });
+  return { member, state, clock, sent, fence };
 }
 
 test("while a rule exists, only members that are known to enforce it are heard", () => {
-  const { member, fence } = fixture();
+  const { state, fence } = fixture();
   const votes = [2n, 3n, 4n, 5n].map((from) => ({ ...newMessage(MessageType.vote, 1n), from }));
   assert.deepEqual(fence.filter(votes), [votes[0]]);
-  member.quotas.isEmpty = true;
+  state.quotas.isEmpty = true;
   assert.deepEqual(fence.filter(votes), votes);
 });
 
 test("a paused member is sent a snapshot only by the leader, after the last rule is gone, and not twice in a row", () => {
-  const { member, clock, sent, fence } = fixture();
+  const { member, state, clock, sent, fence } = fixture();
   fence.paused(4n);
-  Object.assign(member, { isLeader: false, quotas: { isEmpty: true } });
+  member.isLeader = false;
+  state.quotas.isEmpty = true;
   fence.paused(4n);
   assert.equal(sent.length, 0);
   member.isLeader = true;
@@ -41,4 +44,16 @@ test("a paused member is sent a snapshot only by the leader, after the last rule
   clock.advance(10_000);
   fence.paused(4n);
   assert.equal(sent.length, 2);
+});
+
+test("a replica ignores members that would accept writes, and sends them a snapshot once it is promoted", () => {
+  const { state, sent, fence } = fixture();
+  state.quotas.isEmpty = true;
+  state.replica.refusal = new Error("read-only");
+  const proposals = [2n, 3n, 4n].map((from) => ({ ...newMessage(MessageType.prop, 1n), from }));
+  fence.paused(4n);
+  assert.deepEqual([fence.filter(proposals), sent.length], [[proposals[0]], 0]);
+  state.replica.refusal = undefined;
+  fence.paused(4n);
+  assert.deepEqual([fence.filter(proposals), sent.length], [proposals, 1]);
 });

@@ -1,0 +1,86 @@
+/**
+ * Keeps members that lack an extension (Go etcd, earlier releases) from diverging: they would apply the writes that a quota or a
+ * read-only replica rejects. While such an extension is in use, their Raft messages are dropped, so they neither lead this member
+ * nor count toward its quorum. Afterwards they catch up by a snapshot, because they cannot replay the log of that time.
+ */
+import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
+import type { ExtensionKind } from "../../apply/index.ts";
+import { formatId } from "../../membership/index.ts";
+import type { Clock, Logger, PeerNetwork } from "../../ports/index.ts";
+
+/** Dependencies of `ExtensionFence`: this member's state, the peers' releases and the snapshot sender. */
+export interface ExtensionFenceParts {
+  readonly member: { readonly memberId: bigint; readonly term: number; readonly isLeader: boolean };
+  readonly state: {
+    readonly quotas: { readonly isEmpty: boolean };
+    readonly replica: { readonly refusal: Error | undefined };
+  };
+  readonly network: Pick<PeerNetwork, "releaseOf">;
+  readonly snapshots: { isSendingTo(id: bigint): boolean; send(message: Message): void };
+  readonly clock: Pick<Clock, "nowMs">;
+  readonly log: Logger;
+}
+
+const warningIntervalMs = 60_000;
+const snapshotIntervalMs = 10_000;
+const warnings: Readonly<Record<ExtensionKind, { readonly lack: string; readonly remedy: string }>> = {
+  quota: { lack: "enforce quotas and rate limits", remedy: "delete all quotas and rate limits" },
+  replica: { lack: "be part of a replica cluster", remedy: "promote the replica" },
+};
+
+/** Drops Raft messages from members that lack an extension, while it is in use. */
+export class ExtensionFence {
+  readonly #parts: ExtensionFenceParts;
+  #warnedMs = Number.NEGATIVE_INFINITY;
+  /** The last time that a snapshot transfer was started or seen in progress, by peer ID. */
+  readonly #sendingMs = new Map<bigint, number>();
+
+  constructor(parts: ExtensionFenceParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns the messages that may reach the Raft core. */
+  filter(messages: readonly Message[]): readonly Message[] {
+    const fenced = messages.find(this.#isFenced);
+    if (fenced === undefined) return messages;
+    // A peer whose release is not known yet is identified as soon as it has a stream.
+    if (this.#parts.network.releaseOf(fenced.from) !== undefined) this.#warn(fenced.from);
+    return messages.filter((message) => !this.#isFenced(message));
+  }
+
+  /** Sends a snapshot to a peer whose replication has paused before an extension entry, unless it lacks one that is still in use. */
+  paused(to: bigint): void {
+    const { member, snapshots, clock } = this.#parts;
+    if (!member.isLeader || this.#missingAt(to) !== undefined) return;
+    const isSending = snapshots.isSendingTo(to);
+    // The peer needs time to install the last one.
+    if (!isSending && clock.nowMs() - (this.#sendingMs.get(to) ?? Number.NEGATIVE_INFINITY) < snapshotIntervalMs)
+      return;
+    this.#sendingMs.set(to, clock.nowMs());
+    if (!isSending) snapshots.send({ ...newMessage(MessageType.snap, to), from: member.memberId, term: member.term });
+  }
+
+  readonly #isFenced = ({ from }: Message): boolean => this.#missingAt(from) !== undefined;
+
+  /** Returns an extension that is in use, and that the peer is not known to have. */
+  #missingAt(id: bigint): ExtensionKind | undefined {
+    const { quotas, replica } = this.#parts.state;
+    if (replica.refusal !== undefined && this.#lacks(id, "replica")) return "replica";
+    return !quotas.isEmpty && this.#lacks(id, "quota") ? "quota" : undefined;
+  }
+
+  #lacks(id: bigint, kind: ExtensionKind): boolean {
+    return this.#parts.network.releaseOf(id)?.extensions?.includes(kind) !== true;
+  }
+
+  #warn(id: bigint): void {
+    const { clock, log } = this.#parts;
+    if (clock.nowMs() - this.#warnedMs < warningIntervalMs) return;
+    this.#warnedMs = clock.nowMs();
+    const { lack, remedy } = warnings[this.#missingAt(id)!];
+    log.warn(`ignoring a member whose release cannot ${lack}`, {
+      "remote-peer-id": formatId(id),
+      advice: `run this release on that member, or ${remedy}`,
+    });
+  }
+}
