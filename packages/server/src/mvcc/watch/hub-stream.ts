@@ -118,8 +118,9 @@ export class HubStream implements WatchStream, WatcherStream {
       fragment: request.fragment,
       progressNotify,
     });
-    this.#watchers.set(watcher.id, watcher);
     this.#control({ header: this.#header(), watchId: watcher.id, created: true });
+    if (this.#closed) return;
+    this.#watchers.set(watcher.id, watcher);
     this.#parts.admit(watcher);
     if (progressNotify) this.#startProgressTimer();
   }

@@ -8,7 +8,7 @@ import { messagesOf, type ResponseParts, type ResponseWriter, sizeOfResponse } f
 /**
  * Takes the responses of a stream. `false`: taken, but pause until `writable()` of the stream is called, which must not happen inside the
  * call. After it come only responses that were encoded already, and those to further requests. Bytes handed over
- * are the sink's and never change.
+ * are the sink's and never change. A sink may close any stream inside the call, to free memory.
  */
 export interface WatchSink {
   /** Takes one encoded WatchResponse, without a frame. */

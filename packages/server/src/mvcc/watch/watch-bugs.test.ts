@@ -121,3 +121,24 @@ test("a watch from revision 0 tells all behind the revision it was answered with
   assert.deepEqual(created, [2, 2]);
   assert.deepEqual([told(0), told(1)], [[3], [2, 3]]);
 });
+
+test("a sink may close its own stream or another while it takes a response, as the memory limit does", () => {
+  const store = new WatchFixture();
+  const closesOnSend = (client: WatchClient, closed: WatchClient) => {
+    client.send = () => {
+      closed.stream.close();
+      return false;
+    };
+  };
+  const [early, first, second] = [store.client(), store.client(), store.client()];
+  closesOnSend(early, early);
+  early.create("a");
+  assert.deepEqual([...store.hub.watched()], []);
+
+  for (const client of [first, second]) client.create("a");
+  closesOnSend(first, second);
+  for (const value of [1, 2]) store.history.write([{ type: 0, key: "a", value: String(value) }]);
+  store.history.compact(3);
+  store.hub.restored();
+  assert.deepEqual([...store.hub.watched()], []);
+});

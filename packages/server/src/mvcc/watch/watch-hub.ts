@@ -158,6 +158,8 @@ export class WatchHub {
     assert(this.#history.currentRevision >= before, "a snapshot takes the store back");
     this.#revision = this.#history.currentRevision;
     for (const watcher of [...this.#synced.all()]) {
+      // The response to an earlier watcher may have closed this one's stream.
+      if (watcher.state === watcherStates.ended) continue;
       const oldest = watcher.stream.dropPending(watcher);
       this.#synced.remove(watcher);
       this.#touched.add(watcher.stream);
