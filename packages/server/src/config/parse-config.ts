@@ -2,6 +2,7 @@
  * From the command line, the environment and the config file to a `ServerConfig`. Pure: files are read through the
  * function passed in, nothing is printed, nothing stops the process; the caller does what the answer says.
  */
+import { redactQuotedDatabaseUrls } from "../lib/redact-url.ts";
 import { quote } from "../membership/index.ts";
 import { buildConfig } from "./build-config.ts";
 import { checkSettings } from "./checks.ts";
@@ -136,6 +137,7 @@ const mistyped =
   /^(invalid (boolean )?value .* for (flag )?-|flag provided but not defined|flag needs an argument|bad flag syntax)/;
 
 /** Returns the refusal; what Go's flag package refuses itself comes with the usage and exit code 2. */
-function refused(error: string): ConfigResult {
+function refused(reason: string): ConfigResult {
+  const error = redactQuotedDatabaseUrls(reason);
   return mistyped.test(error) ? { ok: false, error, exitCode: 2, usage: usageText } : { ok: false, error, exitCode: 1 };
 }

@@ -4,3 +4,8 @@
 export function redactDatabaseUrl(argument: string): string {
   return argument.replace(/(postgres(?:ql)?:\/\/).*/s, "$1[redacted]");
 }
+
+/** Returns a message without the rest of each PostgreSQL URL in it, up to the quote that ends the value. */
+export function redactQuotedDatabaseUrls(message: string): string {
+  return message.replace(/(postgres(?:ql)?:\/\/)(?:\\.|[^"\\])*/gs, "$1[redacted]");
+}
