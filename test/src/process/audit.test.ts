@@ -6,7 +6,7 @@ import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
-import { WatchCreateRequest } from "@etcd-ts/proto";
+import { RangeRequest, WatchCreateRequest } from "@etcd-ts/proto";
 import { type ClusterMember, eventually, ProcessCluster, ServerProcess } from "../harness/index.ts";
 import { freshDirectory } from "./etcd-process.ts";
 import { runPage } from "./run-page.ts";
@@ -99,10 +99,27 @@ test("every API writes its lines, with the user and without secrets", async (t) 
   assert.match(await ctl(endpoint, "--user root:SECRET history k --who"), /"SECRET"\t\S+Z\troot\t-\t127\.0\.0\.1\n$/);
 });
 
+test("a transaction that also reads a long range is found as the author of its changes", async (t) => {
+  const { endpoint } = await start(t, ["--audit-log", join(freshDirectory(t), "audit.log")]);
+  using client = new EtcdClient({ endpoints: endpoint });
+  for (const key of ["big/1", "big/2", "gone"]) await client.put(key, "v".repeat(200_000));
+  const post = (success: object[]) =>
+    fetch(`http://${endpoint}/v3/kv/txn?encoding=utf8`, { method: "POST", body: JSON.stringify({ success }) });
+  const range = { request_range: { key: "big/", range_end: "big0" } };
+  await (await post([range, { request_put: { key: "new", value: "v" } }])).text();
+  await (await post([{ request_txn: { success: [range, { request_delete_range: { key: "gone" } }] } }])).text();
+  for (const key of ["new", "gone"])
+    assert.match(await ctl(endpoint, `history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/, key);
+});
+
 test("standard output takes the lines, and reads have them on request", async (t) => {
   const server = await start(t, ["--audit-log", "stdout", "--audit-log-reads"]);
   await ctl(server.endpoint, "get k");
   await eventually("the line is printed", async () => server.output.includes('[{"op":"get","key":"k"}]') || undefined);
+  using client = new EtcdClient({ endpoints: server.endpoint });
+  const stream = client.stream(services.KV.RangeStream);
+  await stream.send(RangeRequest.create({ key: Buffer.from("streamed") }));
+  await eventually("a stream has its key", async () => server.output.includes('"key":"streamed"') || undefined);
   assert.match(await ctl(server.endpoint, "history k --who"), /--who needs an audit log/);
 });
 

@@ -90,8 +90,9 @@ function addDetails(event: AuditEvent, call: EncodedCall): void {
     const outcome = response && TxnResponse.decode(response, unlimited);
     if (outcome !== undefined) Object.assign(event, { revision: outcome.header?.revision, changed: false });
     addTxn(event, TxnRequest.decode(message), outcome);
-  } else if (method === KV.Range.path) event.keys = [auditKeyOf("get", RangeRequest.decode(message))];
-  else addArguments(event, call);
+  } else if (method === KV.Range.path || method === KV.RangeStream.path) {
+    event.keys = [auditKeyOf("get", RangeRequest.decode(message))];
+  } else addArguments(event, call);
 }
 
 /** Adds the keys of the branch that ran, or of both branches if the outcome is unknown. */

@@ -42,7 +42,7 @@ abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, Clie
     this.#parts = parts;
   }
 
-  abstract get message(): Uint8Array | undefined;
+  abstract readonly message: Uint8Array | undefined;
 
   abstract onCancel(run: () => void): void;
 
@@ -160,11 +160,8 @@ export class AdmittedUnary extends AdmittedCall<UnaryCall> implements UnaryCall 
 
 /** A streaming call whose end is reported to the observers. */
 export class AdmittedStream extends AdmittedCall<StreamCall> implements StreamCall {
+  message: Uint8Array | undefined = undefined;
   #sentBytes = 0;
-
-  get message(): undefined {
-    return undefined;
-  }
 
   onCancel(run: () => void): void {
     this.call.onCancel(() => {
@@ -198,7 +195,11 @@ export class AdmittedStream extends AdmittedCall<StreamCall> implements StreamCa
   }
 
   onMessage(run: (message: Uint8Array) => void): void {
-    this.call.onMessage(run);
+    if (this.kind !== "read") return this.call.onMessage(run);
+    this.call.onMessage((message) => {
+      this.message ??= message;
+      run(message);
+    });
   }
 
   onHalfClose(run: () => void): void {

@@ -2,9 +2,9 @@
  * Responds to a transaction that went through the log. Its writes have taken effect, so its deferred ranges are never rejected for
  * lack of memory or of room in a queue: the client would take that for a failed write.
  */
-import { raw } from "@etcd-ts/proto";
+import { type ResponseHeader, raw } from "@etcd-ts/proto";
 import type { GrpcStatus } from "@etcd-ts/wire";
-import type { AppliedTxn } from "../../mvcc/index.ts";
+import type { AppliedTxn, TxnParts } from "../../mvcc/index.ts";
 import { AdmittedUnary } from "./admitted-call.ts";
 import { failCall } from "./fail-call.ts";
 import type { LongRead } from "./long-reads.ts";
@@ -15,15 +15,18 @@ import { TxnStream } from "./txn-stream.ts";
 export function respondToWriteTxn({ router, member, reads, call }: ReadTxnParts, response: AppliedTxn): void {
   const header = member.header(response.header?.revision ?? 0);
   response.header = header;
-  if (response.deferred === undefined || call.cancelled) return call.reply(raw.TxnResponseRaw.encode(response));
-  const stream = new TxnStream(member.store, response.deferred, header);
+  const { deferred } = response;
+  if (deferred === undefined) return call.reply(raw.TxnResponseRaw.encode(response));
+  const summary = () => withoutRanges(deferred, header);
+  if (call.cancelled) return call.reply(summary());
+  const stream = new TxnStream(member.store, deferred, header);
   function* send(): LongRead {
     try {
       if (stream.measure()) return call.reply(stream.encode());
       let refusal: GrpcStatus | undefined;
       if (call instanceof AdmittedUnary) {
         const onWritable = (resume: () => void) =>
-          call.reportWrite(raw.TxnResponseRaw.encode(response), (status) => {
+          call.reportWrite(summary(), (status) => {
             refusal = status;
             resume();
           });
@@ -37,4 +40,14 @@ export function respondToWriteTxn({ router, member, reads, call }: ReadTxnParts,
     }
   }
   call.onCancel(reads.run(send(), (error) => failCall(router, call, error), call));
+}
+
+/** Encodes the response with an empty operation in place of each deferred range. The audit log reads from it what has changed. */
+function withoutRanges({ succeeded, parts }: TxnParts, header?: ResponseHeader): Uint8Array {
+  const responses = parts.map((part) => {
+    if (part instanceof Uint8Array) return part;
+    const responseTxn = "parts" in part ? withoutRanges(part) : undefined;
+    return raw.ResponseOpRaw.encode(raw.ResponseOpRaw.create({ responseTxn }));
+  });
+  return raw.TxnResponseRaw.encode({ header, succeeded, responses });
 }

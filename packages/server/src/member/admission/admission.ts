@@ -34,7 +34,7 @@ export interface ClientRequest {
   readonly isNested: boolean;
   /** If `isNested`, the method path of the enclosing Lock or Election call. */
   readonly outerMethod?: string | undefined;
-  /** The encoded request of a unary v3 call. */
+  /** The encoded request of a unary v3 call, or of a streamed read once it has arrived. */
   readonly message: Uint8Array | undefined;
   /** The HTTP request, if `api` is `http`. */
   readonly http: HttpRequest | undefined;
