@@ -4,7 +4,7 @@ import { joined } from "../../lib/bytes.ts";
 import { prefixRange } from "../../lib/prefix.ts";
 import { formatId, parseId } from "../../membership/index.ts";
 import type { Clock, HttpRequest, HttpResponse, PeerClient } from "../../ports/index.ts";
-import type { ChildAnswer, ClusterAnswer, LockAnswer, SlowRequest, WatchedAnswer } from "./answers.ts";
+import type { ChildAnswer, ClusterAnswer, LockAnswer, SlowRequest } from "./answers.ts";
 import { bytesFromBase64, bytesToBase64 } from "./base64.ts";
 import type { ChangeStreams } from "./change-stream.ts";
 import { childrenOf } from "./children.ts";
@@ -122,7 +122,7 @@ export class DashboardApi {
   async #activity<Topic extends ActivityTopic>(
     topic: Topic,
     query: URLSearchParams,
-    filter: (report: Activity<Topic>) => Promise<object>,
+    filter: (report: Activity<Topic>) => object,
   ): Promise<HttpResponse> {
     const answer = await this.#askPeer(query, activityPath(topic));
     if (answer !== undefined && answer.status !== 200) return answer;
@@ -130,17 +130,18 @@ export class DashboardApi {
       answer === undefined
         ? activityReports[topic](this.#parts)
         : JSON.parse(new TextDecoder().decode(answer.body as Uint8Array));
-    return jsonAnswer(await filter(report as Activity<Topic>));
+    return jsonAnswer(filter(report as Activity<Topic>));
   }
 
   async #forRoot(topic: ActivityTopic, request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
-    return (await this.#parts.guard.refusalUnlessRoot(request)) ?? this.#activity(topic, query, async (all) => all);
+    return (await this.#parts.guard.refusalUnlessRoot(request)) ?? this.#activity(topic, query, (all) => all);
   }
 
   #slow(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
-    const redacted = async (one: SlowRequest): Promise<SlowRequest> =>
-      one.key !== null && (await this.#mayRead(request, rangeOf(one))) ? one : { ...one, key: null, rangeEnd: null };
-    return this.#activity("slow", query, (all) => Promise.all(all.map(redacted)));
+    const { guard } = this.#parts;
+    const redacted = (one: SlowRequest): SlowRequest =>
+      one.key !== null && guard.mayRead(request, rangeOf(one)) ? one : { ...one, key: null, rangeEnd: null };
+    return this.#activity("slow", query, (all) => all.map(redacted));
   }
 
   async #search(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
@@ -181,19 +182,17 @@ export class DashboardApi {
   }
 
   #watchers(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
-    return this.#activity("watchers", query, async (all) => {
-      const readable: WatchedAnswer[] = [];
-      for (const one of all) if (await this.#mayRead(request, rangeOf(one))) readable.push(one);
-      return readable;
-    });
+    const { guard } = this.#parts;
+    return this.#activity("watchers", query, (all) => all.filter((one) => guard.mayRead(request, rangeOf(one))));
   }
 
   async #locks(request: HttpRequest): Promise<HttpResponse> {
+    const { guard } = this.#parts;
     const answers: LockAnswer[] = [];
     for (const lock of locksOf(this.#parts.member).slice(0, locksMax)) {
       // The values belong to the keys below the name, so permission for the name alone does not reveal them.
-      const hasValues = await this.#mayRead(request, allFrom(joined([lock.name, slash])));
-      if (hasValues || (await this.#mayRead(request, { key: lock.name, rangeEnd: noBytes })))
+      const hasValues = guard.mayRead(request, allFrom(joined([lock.name, slash])));
+      if (hasValues || guard.mayRead(request, { key: lock.name, rangeEnd: noBytes }))
         answers.push(lockAnswer(lock, (key) => (hasValues ? this.#valueExcerpt(key) : null)));
     }
     return jsonAnswer(answers);
@@ -202,10 +201,6 @@ export class DashboardApi {
   #valueExcerpt(key: Uint8Array): string | null {
     const record = this.#parts.member.store.get(key);
     return record === undefined ? null : bytesToBase64(KeyValue.decode(record).value.subarray(0, lockValueBytesMax));
-  }
-
-  async #mayRead(request: HttpRequest, keys: KeyRange): Promise<boolean> {
-    return (await this.#parts.guard.refusalToRead(request, keys)) === undefined;
   }
 }
 

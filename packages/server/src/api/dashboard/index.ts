@@ -24,5 +24,5 @@ export { errorAnswer } from "./json-answers.ts";
 export { LeaseOwners } from "./lease-owners.ts";
 export { answerPeer } from "./peer-pages.ts";
 export { ReportCollector } from "./report-collector.ts";
-export { RequestGuard } from "./request-guard.ts";
+export { RequestGuard, type RequestGuardParts } from "./request-guard.ts";
 export { SlowRequests } from "./slow-requests.ts";

@@ -1,9 +1,11 @@
 /**
- * Judges who may ask what below `api/`: once there are users, a caller needs a token of one, and sees the keys that this user may read. It is judged
- * by the very calls of v3 that would give the same away.
+ * Authorizes the requests below `api/`. With authentication enabled, a caller needs a token, and sees the keys that its user may read.
+ * Each request is checked by the v3 call that would reveal the same data, so rate limits and the audit log apply to it too.
  */
+import { grpcCodes } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";
 import { bytesToBase64 } from "./base64.ts";
+import { errorAnswer } from "./json-answers.ts";
 
 /** Keys as requests of v3 name them. */
 export interface KeyRange {
@@ -12,15 +14,17 @@ export interface KeyRange {
   readonly rangeEnd: Uint8Array;
 }
 
-/** The JSON gateway, and whether users are judged at all. */
+/** The JSON gateway and the authentication state. */
 export interface RequestGuardParts {
   readonly gateway: HttpRoute;
   isAuthEnabled(): boolean;
+  /** Returns whether the sender of a request may read these keys, without making a call. */
+  mayRead(request: HttpRequest, keys: KeyRange): boolean;
 }
 
 const encoder = new TextEncoder();
 
-/** Judges requests in the name of whoever sent them. */
+/** Authorizes requests with the credentials of their sender. */
 export class RequestGuard {
   readonly #parts: RequestGuardParts;
 
@@ -37,13 +41,20 @@ export class RequestGuard {
     return answer.status === 400 ? { ...answer, status: 401 } : answer;
   }
 
-  /** Returns the refusal for a caller who may not read these keys. */
+  /** Returns whether a row about these keys may be shown. The caller has not asked for them, so this is neither audited nor rate-limited. */
+  mayRead(request: HttpRequest, keys: KeyRange): boolean {
+    return this.#parts.mayRead(request, keys);
+  }
+
+  /** Returns the refusal for a caller who asks for these keys, and may not read them or has exceeded a rate limit. */
   async refusalToRead(request: HttpRequest, { key, rangeEnd }: KeyRange): Promise<HttpResponse | undefined> {
-    if (!this.#parts.isAuthEnabled()) return undefined;
     const [from, to] = [key, rangeEnd].map(bytesToBase64);
     const range = { key: from, range_end: to, count_only: true, serializable: true };
     const answer = await this.#ask(request, "/v3/kv/range", range);
-    return answer.status === 200 ? undefined : answer;
+    if (answer.status !== 200) return answer;
+    // Authentication may have been enabled while the call was queued.
+    const isAllowed = this.mayRead(request, { key, rangeEnd });
+    return isAllowed ? undefined : errorAnswer(403, "etcdserver: permission denied", grpcCodes.permissionDenied);
   }
 
   /** Returns the refusal for a caller without the role `root`. */
@@ -55,8 +66,8 @@ export class RequestGuard {
   }
 
   async #ask(request: HttpRequest, path: string, body: object): Promise<HttpResponse> {
-    const { headers, remoteAddress, signal, connectionSignal } = request;
-    const call = { method: "POST", path, query: "", headers, tls: undefined, remoteAddress, signal, connectionSignal };
+    const { headers, tls, remoteAddress, signal, connectionSignal } = request;
+    const call = { method: "POST", path, query: "", headers, tls, remoteAddress, signal, connectionSignal };
     return (await this.#parts.gateway({ ...call, body: encoder.encode(JSON.stringify(body)) }))!;
   }
 }

@@ -55,7 +55,7 @@ export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: G
     if (request.method !== "POST") return { status: 405, headers: textHeaders, body: "Method Not Allowed\n" };
     // A client that half-closes still gets the result of a call that ends by itself.
     const signal = waitingMethods.has(method) ? request.signal : (request.connectionSignal ?? request.signal);
-    const caller = { ...callerOf(request), signal, observed };
+    const caller = { ...gatewayCallerOf(request), signal, observed };
     return answer(method, { calls, dialect, request, caller }).catch((error: unknown) => {
       const status = statusOf(error);
       if (status === unforeseen) log.error("request failed unexpectedly", { path: request.path, error: String(error) });
@@ -126,8 +126,8 @@ async function* lines(
   }
 }
 
-/** Headers that become the call's metadata: the token, and whatever stands behind `Grpc-Metadata-`. */
-function callerOf({ headers, remoteAddress, tls }: HttpRequest): Pick<Caller, "metadata" | "peer"> {
+/** Returns the caller of a request. Its metadata is the token, and the headers that start with `Grpc-Metadata-`. */
+export function gatewayCallerOf({ headers, remoteAddress, tls }: HttpRequest): Pick<Caller, "metadata" | "peer"> {
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(headers)) {
     if (value === undefined || !/^[\x20-\x7e]*$/.test(value)) continue;

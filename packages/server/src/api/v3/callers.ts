@@ -5,7 +5,7 @@
  *
  * While authentication is disabled, every call is allowed and tokens are ignored.
  */
-import { etcdError, type TxnRequest } from "@etcd-ts/proto";
+import { etcdError, services, type TxnRequest } from "@etcd-ts/proto";
 import type { Metadata, ServerCall } from "@etcd-ts/wire";
 import { type Auth, type AuthRefusal, type NamedKeys, nobody, type Requester } from "../../auth/index.ts";
 import { type Client, clientAddressOf } from "../../member/index.ts";
@@ -25,17 +25,17 @@ export interface CallersOptions {
 
 /** Identifies and authorizes callers. The `must…` methods throw an `EtcdError` if the caller is not authorized. */
 export class Callers {
+  readonly tokens: CallerTokens;
+  readonly local: LocalLogins | undefined;
   readonly #auth: Auth;
-  readonly #tokens: CallerTokens;
   readonly #trustsCertificates: boolean;
-  readonly #local: LocalLogins | undefined;
   /** The client that each connection was last used by. */
   readonly #clients = new WeakMap<CallPeer, Client>();
 
   constructor(auth: Auth, options: CallersOptions) {
-    this.#local = options.local;
+    this.local = options.local;
     this.#auth = auth;
-    this.#tokens = options.tokens;
+    this.tokens = options.tokens;
     this.#trustsCertificates = options.trustsCertificates;
   }
 
@@ -47,7 +47,7 @@ export class Callers {
   /** Resolves when the caller's token can be validated. Returns undefined if it can be already. */
   learn({ metadata }: Calling): Promise<void> | undefined {
     const token = tokenIn(metadata);
-    return token === undefined ? undefined : this.#tokens.learn(token);
+    return token === undefined ? undefined : this.tokens.learn(token);
   }
 
   /** Returns the caller's identity, or `nobody` without a token or certificate. Throws if the token is invalid. */
@@ -55,7 +55,7 @@ export class Callers {
     if (!this.#auth.store.isEnabled) return nobody;
     const token = tokenIn(call.metadata);
     if (token === undefined) return this.#certified(call);
-    const requester = this.#tokens.requesterOf(token) ?? this.#local?.requesterOf(token, call.path);
+    const requester = this.tokens.requesterOf(token) ?? this.local?.requesterOf(token, call.path);
     if (requester === undefined) throw etcdError("invalidAuthToken");
     return requester;
   }
@@ -77,7 +77,7 @@ export class Callers {
     if (!this.#auth.store.isEnabled) return "";
     const token = tokenIn(call.metadata);
     if (token === undefined) return this.#certified(call).username;
-    return this.#tokens.requesterOf(token)?.username ?? this.#local?.userOf(token) ?? "";
+    return this.tokens.requesterOf(token)?.username ?? this.local?.userOf(token) ?? "";
   }
 
   /** Requires the caller to be an authenticated user. */
@@ -93,6 +93,11 @@ export class Callers {
   /** Requires read permission on a key or range. */
   mustRead(call: Calling, keys: NamedKeys): void {
     if (this.isEnabled) this.#authorizeRead(call, (by) => this.#auth.authoriser.refusalOfRead(by, keys));
+  }
+
+  /** Returns whether a Range call for these keys would be authorized. The caller's token must be known already. */
+  mayRead({ metadata, peer }: Calling, keys: NamedKeys): boolean {
+    return refusalIn(() => this.mustRead({ metadata, peer, path: services.KV.Range.path }, keys)) === undefined;
   }
 
   /** Authorizes a read-only transaction, which bypasses the Raft log. */

@@ -42,8 +42,8 @@ export interface V3Parts {
   readonly log: Logger;
   /** Authentication support. If absent, the Auth service is not registered. */
   readonly login?: LoginParts;
-  /** The token provider shared with the HTTP APIs. Default: a new one from `tokensOf`. */
-  readonly tokens?: CallerTokens;
+  /** Identifies callers, also for the HTTP APIs. Default: a new one from `createCallers`. */
+  readonly callers?: Callers;
   /** Creates the SHA-256 digest of a snapshot. If absent, Snapshot is not registered. */
   readonly openSha256?: OpenDigest;
   /** Searches the audit log; absent if there is none. */
@@ -59,9 +59,8 @@ export interface V3Parts {
 export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   const { member, log, login, openSha256 } = parts;
   const reads = new LongReads(member.overload);
-  const tokens = parts.tokens ?? tokensOf(member, login);
-  const local = login && new LocalLogins(member, login);
-  const callers = new Callers(member.auth, { tokens, local, trustsCertificates: login?.trustsCertificates ?? false });
+  const callers = parts.callers ?? createCallers(member, login);
+  const { tokens, local } = callers;
   const gate = new CallGate(isOf34(member) ? methodsOf34(server) : server, { member, callers, log });
   const calls = new LocalCalls(gate.handlers);
   parts.onParting?.(() => gate.endStreams());
@@ -84,8 +83,14 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   return calls;
 }
 
+/** Returns the component that identifies and authorizes the member's callers. */
+export function createCallers(member: V3Member, login: LoginParts | undefined): Callers {
+  const [tokens, local] = [tokensOf(member, login), login && new LocalLogins(member, login)];
+  return new Callers(member.auth, { tokens, local, trustsCertificates: login?.trustsCertificates ?? false });
+}
+
 /** Returns the member's token provider: JWTs if there is a signer, otherwise simple tokens. */
-export function tokensOf(member: V3Member, login: LoginParts | undefined): CallerTokens {
+function tokensOf(member: V3Member, login: LoginParts | undefined): CallerTokens {
   if (login?.signer !== undefined)
     return new SignedTokens(login.signer, { auth: member.auth.store, clock: login.clock });
   return new KeptTokens(member, (bound) => login?.random.below(bound) ?? 0);

@@ -5,7 +5,13 @@
 import { type ByteStream, GrpcServer } from "@etcd-ts/wire";
 import { gzipCodec } from "@etcd-ts/wire/node";
 import { type ClientListener, ConnectionLimit, descriptorLimit, openSha256, PageServer } from "../../adapters/index.ts";
-import { createGateway, type GatewayDialect, gatewayOf34, gatewayOf37 } from "../../api/gateway/index.ts";
+import {
+  createGateway,
+  type GatewayDialect,
+  gatewayCallerOf,
+  gatewayOf34,
+  gatewayOf37,
+} from "../../api/gateway/index.ts";
 import {
   clientRouteRules,
   firstRoute,
@@ -15,7 +21,7 @@ import {
 } from "../../api/http/index.ts";
 import { createMetricsRoutes, type OpsOptions } from "../../api/ops/index.ts";
 import { createV2Routes, RequestMeter, type V2Auth, type V2Member } from "../../api/v2/index.ts";
-import { type AuditSearch, type LoginParts, registerV3, tokensOf } from "../../api/v3/index.ts";
+import { type AuditSearch, createCallers, type LoginParts, registerV3 } from "../../api/v3/index.ts";
 import type { Dialect, ServerConfig } from "../../config/index.ts";
 import type { Member } from "../../member/index.ts";
 import type { Clock, HttpHandler, HttpRoute, Logger, Metrics, MetricsReader, PeerClient } from "../../ports/index.ts";
@@ -62,8 +68,8 @@ export class ClientServer {
     const { config, ports, member, login, v2, opsFor } = parts;
     const { clock, log } = ports;
     this.#parts = parts;
-    const tokens = tokensOf(member, login);
-    const access = new HttpAccess({ config, member, v2Auth: v2.auth, login, tokens, clock, log });
+    const callers = createCallers(member, login);
+    const access = new HttpAccess({ config, member, v2Auth: v2.auth, login, tokens: callers.tokens, clock, log });
     this.access = access;
     const urls = this.#isSplit ? config.listenClientHttpUrls : config.listenClientUrls;
     if (config.enableDashboard && urls.length > 0) this.dashboard = this.#createDashboard();
@@ -86,7 +92,7 @@ export class ClientServer {
       member,
       log,
       login,
-      tokens,
+      callers,
       openSha256,
       searchAudit: parts.searchAudit,
       onParting: (endStreams) => {
@@ -107,7 +113,11 @@ export class ClientServer {
       v3: gatewayAs(gatewayOf37),
       v2: config.enableV2 ? protectedV2(createV2Routes({ ...v2, dialect: "3.4", meter }), access) : undefined,
     };
-    const dashboard = this.dashboard?.pages({ gateway: createGateway({ calls, log }), offered });
+    const dashboard = this.dashboard?.pages({
+      gateway: createGateway({ calls, log }),
+      offered,
+      mayRead: (request, keys) => callers.mayRead(gatewayCallerOf(request), keys),
+    });
     const shared = { config, ...v2, gateway, refusesCommonNames, clock, log, meter, dashboard, access };
     const limits = http1LimitsOf(config);
     for (const dialect of new Set(urls.map((url) => url.dialect))) {

@@ -135,6 +135,13 @@ test("without the dashboard there is nothing at its address", async (t) => {
     assert.equal((await ask(path)).status, 404, path);
 });
 
+test("browsing keys counts toward rate limits, also without users", async (t) => {
+  const { ask } = await serve(t);
+  await ask("/dashboard/api/v3/rate-limit/set", { name: "default", reads: 1 });
+  const statuses = await Promise.all(["children", "search", "search"].map((path) => ask(`/dashboard/api/${path}`)));
+  assert.ok(statuses.some(({ status }) => status === 429));
+});
+
 test("with users, everybody logs in, and sees the keys that they may read", async (t) => {
   const { ask } = await serve(t, { "bcrypt-cost": "4" });
   const v3 = (path: string, body: object, headers = pageHeaders) => ask(`/dashboard/api/v3/${path}`, body, headers);
@@ -168,4 +175,16 @@ test("with users, everybody logs in, and sees the keys that they may read", asyn
   assert.equal(await seen(`search?prefix=${btoa("mine/")}`), 200);
   assert.deepEqual((await ask("/dashboard/api/quorum")).json, { hasLeader: true });
   assert.equal((await ask("/dashboard/api/cluster", undefined, { ...pageHeaders, Authorization: "x" })).status, 401);
+
+  // Choosing the rows that a user may see is no request of that user: it is neither rate-limited nor audited as denied.
+  const root = (await v3("auth/authenticate", { name: "root", password: "secret" })).json;
+  const asRoot = { ...pageHeaders, Authorization: root.token };
+  await v3("lease/grant", { ID: 7, TTL: 60 }, asRoot);
+  for (const name of ["mine/a", "mine/b", "theirs/c"]) await v3("kv/put", { key: btoa(`${name}/7`), lease: 7 }, asRoot);
+  await v3("rate-limit/set", { name: "plain", reads: 1 }, asRoot);
+  const locks: { name: string }[] = (await ask("/dashboard/api/locks", undefined, asPlain)).json;
+  assert.deepEqual(
+    locks.map(({ name }) => atob(name)),
+    ["mine/a", "mine/b"],
+  );
 });

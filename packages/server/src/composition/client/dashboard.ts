@@ -13,6 +13,7 @@ import {
   LeaseOwners,
   ReportCollector,
   RequestGuard,
+  type RequestGuardParts,
   SlowRequests,
 } from "../../api/dashboard/index.ts";
 import type { Member } from "../../member/index.ts";
@@ -32,9 +33,7 @@ export interface DashboardParts {
 }
 
 /** The APIs that the dashboard uses in addition to its own. */
-export interface DashboardApis {
-  /** The JSON gateway, used to authorize dashboard requests. */
-  readonly gateway: HttpRoute;
+export interface DashboardApis extends Pick<RequestGuardParts, "gateway" | "mayRead"> {
   /** The APIs exposed to the dashboard page, by name: `v3`, `v2`. */
   readonly offered: Readonly<Record<string, HttpRoute | undefined>>;
 }
@@ -78,9 +77,9 @@ export class Dashboard {
   }
 
   /** Returns the handler for all paths under the dashboard's mount point. */
-  pages({ gateway, offered }: DashboardApis): DashboardPages {
+  pages({ gateway, mayRead, offered }: DashboardApis): DashboardPages {
     const { member } = this.#parts;
-    const guard = new RequestGuard({ gateway, isAuthEnabled: () => member.auth.store.isEnabled });
+    const guard = new RequestGuard({ gateway, mayRead, isAuthEnabled: () => member.auth.store.isEnabled });
     const noted = {
       history: this.#history,
       watch: this.#watch,
