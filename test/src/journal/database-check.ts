@@ -2,9 +2,11 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, chownSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
+import { TLSSocket } from "node:tls";
 import { silentLogger } from "@etcd-ts/server";
 import { journalDatabaseContract, openSha256, PostgresJournal } from "@etcd-ts/server/testing";
 import pg from "pg";
@@ -25,7 +27,13 @@ await Promise.all([makeCa(files, "ca"), makeCa(files, "other")]);
 await makeCert(files, "server", "ca", { names: "IP:127.0.0.1" });
 chmodSync(file("server-key.pem"), 0o600);
 if (postgresUser.uid !== undefined) chownSync(file("server-key.pem"), postgresUser.uid, postgresUser.uid);
-const tls = { ssl: "on", ssl_cert_file: file("server.pem"), ssl_key_file: file("server-key.pem") };
+await makeCert(files, "client", "ca", { subject: "/CN=holder" });
+const tls = {
+  ssl: "on",
+  ssl_ca_file: file("ca.pem"),
+  ssl_cert_file: file("server.pem"),
+  ssl_key_file: file("server-key.pem"),
+};
 const postgres = await PostgresProcess.start({ fsync: "off", ...tls });
 const [poolerPort] = await freePorts(1);
 writeFileSync(file("users.txt"), '"postgres" ""\n');
@@ -163,6 +171,64 @@ test("sslmode has libpq's meanings", async (t) => {
   await assert.rejects(isEncrypted(`sslmode=verify-full&${ca}&host=a.test&hostaddr=127.0.0.1`), /does not match/);
   await assert.rejects(isEncrypted(`sslmode=require&sslrootcert=${file("other.pem")}`), /certificate/);
   await assert.rejects(isEncrypted("sslmode=verify-ca"), /cannot read the sslrootcert/);
+});
+
+test("a client certificate logs in, and a missing one is named", async (t) => {
+  const rules = join(postgres.dataDir, "pg_hba.conf");
+  writeFileSync(rules, `hostssl all holder 127.0.0.1/32 cert\n${readFileSync(rules, "utf8")}`);
+  await postgres.query("CREATE USER holder; SELECT pg_reload_conf()");
+  const url = `postgres://holder@${address}/postgres?sslmode=verify-full&sslrootcert=${file("ca.pem")}`;
+  const variables = { PGSSLCERT: file("client.pem"), PGSSLKEY: file("client-key.pem") };
+  await eventually("the rule is loaded", () =>
+    connect(t, url, variables)
+      .open()
+      .then(() => true),
+  );
+  await connect(t, `${url}&sslcert=${file("client.pem")}&sslkey=${file("client-key.pem")}`).open();
+  await assert.rejects(connect(t, url).open(), /requires a valid client certificate/);
+  await assert.rejects(
+    connect(t, url, { ...variables, PGSSLKEY: file("server-key.pem") }).open(),
+    /sslcert and sslkey/,
+  );
+});
+
+/** Starts a TCP server that is no database, and returns its port. */
+async function listen(t: TestContext, onConnection: Parameters<typeof createServer>[1]): Promise<number> {
+  const listener = createServer(onConnection).listen(0, "127.0.0.1");
+  t.after(() => listener.close());
+  await once(listener, "listening");
+  return (listener.address() as AddressInfo).port;
+}
+
+test("a proxy that has no database behind it yet is worth a retry", async (t) => {
+  const port = await listen(t, (socket) => socket.resume().end());
+  await assert.rejects(connect(t, `postgres://127.0.0.1:${port}/etcd`).open(), { name: "JournalUnavailableError" });
+});
+
+test("the host is sent as the TLS server name when hostaddr gives the address", async (t) => {
+  const names: string[] = [];
+  const SNICallback = (name: string, done: (error: Error) => void) => done(new Error(`${names.push(name)}`));
+  const port = await listen(t, (socket) => {
+    socket.once("data", () =>
+      socket.write("S", () =>
+        new TLSSocket(socket, { isServer: true, SNICallback }).on("error", () => socket.destroy()),
+      ),
+    );
+  });
+  await assert.rejects(connect(t, `postgres://a.test:${port}/etcd?hostaddr=127.0.0.1&sslmode=require`).open());
+  assert.deepEqual(names, ["a.test"]);
+});
+
+test("the database is told to drop a session whose server has stopped responding", async (t) => {
+  const database = await postgres.createDatabase();
+  await connect(t, postgres.url(database)).create(initial);
+  const settings = "current_setting('tcp_user_timeout') || ' ' || current_setting('tcp_keepalives_idle')";
+  await postgres.query(`ALTER TABLE etcd_servers ADD settings text DEFAULT ${settings}`, database);
+  const urls = [postgres.url(database), `${postgres.url(database)}?options=-ctcp_keepalives_idle%3D7`];
+  for (const [at, url] of urls.entries())
+    await connect(t, url).heartbeat({ id: BigInt(at), session: 1n, info: "", ttlMs: 1, takesOver: true });
+  const rows = await postgres.query("SELECT settings FROM etcd_servers ORDER BY id", database);
+  assert.deepEqual(rows, [{ settings: "30000 10" }, { settings: "30000 7" }]);
 });
 
 test("a missing database or privilege is named", async (t) => {

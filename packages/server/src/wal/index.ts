@@ -7,3 +7,4 @@ export { type SyncMode, syncModes } from "./sync-policy.ts";
 export type { OpenedWal, WalDeps, WalTuning } from "./wal.ts";
 export { Wal } from "./wal.ts";
 export { WalCorruptionError, WalFailedError } from "./wal-errors.ts";
+export { declareWalMetrics } from "./wal-metrics.ts";

@@ -9,6 +9,14 @@ import { passwordFor, tlsOptionsFor } from "./credentials.ts";
 /** The `application_name` of this server's connections, unless the settings give another. */
 export const defaultApplicationName = "etcd-journal";
 
+/**
+ * Makes PostgreSQL end the session of a server that is cut off or does not read, after 30 s in place of hours. Such a session takes a
+ * connection slot, keeps vacuum from removing old rows, and lets the queue of notifications fill up, which in the end fails appends.
+ */
+const dropDeadPeers = `SELECT set_config(name, value, false)
+  FROM (VALUES ('tcp_user_timeout', '30000'), ('tcp_keepalives_idle', '10'), ('tcp_keepalives_interval', '5')) wanted (name, value)
+  JOIN pg_settings USING (name) WHERE source = 'default'`;
+
 /** A connection to a server that accepts writes. */
 export interface OpenConnection {
   readonly client: Client;
@@ -79,6 +87,8 @@ function isTransient(error: unknown): boolean {
   if (error instanceof StandbyError || error instanceof AggregateError) return true;
   // Too many connections; starting up or shutting down.
   if (/^(53|57)/.test(sqlStateOf(error) ?? "")) return true;
+  // A proxy or port forwarder accepts a connection, and closes it if the database is down.
+  if (messageOf(error) === "Connection terminated unexpectedly") return true;
   return (error as NodeJS.ErrnoException).syscall !== undefined;
 }
 
@@ -127,6 +137,8 @@ async function connectOnce(
       throw new StandbyError("the server is read-only (a standby), but the journal needs the primary");
     // A pooler makes up the process ID that it announces.
     const hasSession = Number(rows[0]!.pid) === (client as Client & { processID?: number }).processID;
+    // Another engine may not have these settings.
+    if (hasSession) await client.query(dropDeadPeers).catch((error) => sqlStateOf(error) ?? Promise.reject(error));
     return { client, socket, host, hasSession };
   } finally {
     clearTimeout(timer);

@@ -34,6 +34,8 @@ test("an invalid URL gets an error that names the fault and not the password", (
     "postgres://u:secret@h:99999/d": /port/,
     "postgres://u:secret@h/d?sslmod=require": /unknown parameter "sslmod"/,
     "postgres://u:secret@h/d?sslmode=yes": /sslmode "yes"/,
+    "postgres://u:secret@h/d?gssencmode=require": /GSSAPI/,
+    "postgres://u:secret@h/d?channel_binding=required": /channel_binding "required"/,
     "postgres://u:secret@h/d?target_session_attrs=standby": /needs the primary/,
   };
   for (const [url, fault] of Object.entries(faults)) {

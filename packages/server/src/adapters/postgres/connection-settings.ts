@@ -26,6 +26,7 @@ const variables = {
   application_name: "PGAPPNAME",
   connect_timeout: "PGCONNECT_TIMEOUT",
   channel_binding: "PGCHANNELBINDING",
+  gssencmode: "PGGSSENCMODE",
   sslmode: "PGSSLMODE",
   sslcert: "PGSSLCERT",
   sslkey: "PGSSLKEY",
@@ -38,7 +39,7 @@ const variables = {
 type Keyword = keyof typeof variables;
 /** Accepted without effect: they tune what this server decides for itself. */
 const ignored =
-  /^(keepalives.*|tcp_user_timeout|client_encoding|fallback_application_name|sslcompression|sslsni|gssencmode|load_balance_hosts)$/;
+  /^(keepalives.*|tcp_user_timeout|client_encoding|fallback_application_name|sslcompression|sslsni|load_balance_hosts)$/;
 
 /** One server to try. A `host` that starts with `/` is the directory of a Unix socket. */
 export interface PostgresHost {
@@ -88,6 +89,9 @@ export function readConnectionSettings(url: string, env: Environment): Connectio
     (mode) => mode === (given.sslmode ?? (given.sslrootcert === "system" ? "verify-full" : "prefer")),
   );
   if (sslMode === undefined) throw invalid(`sslmode "${given.sslmode}" is not one of ${sslModes.join(", ")}`);
+  if (!["disable", "prefer", "require"].includes(given.channel_binding ?? "prefer"))
+    throw invalid(`channel_binding "${given.channel_binding}" is not one of disable, prefer, require`);
+  if (given.gssencmode === "require") throw invalid("gssencmode is require, but GSSAPI is not supported: use sslmode");
   if (!["any", "read-write", "primary"].includes(given.target_session_attrs ?? "any"))
     throw invalid(`target_session_attrs is "${given.target_session_attrs}", but the journal needs the primary`);
   const timeoutSeconds = Number(given.connect_timeout ?? 0);

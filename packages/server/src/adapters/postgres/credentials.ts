@@ -1,6 +1,14 @@
 /** Reads the password file and the TLS files as libpq does. They are read for each connection, so they can be rotated. */
 import { existsSync, readFileSync, statSync } from "node:fs";
-import { type ConnectionOptions, checkServerIdentity, type SecureVersion } from "node:tls";
+import { isIP } from "node:net";
+import {
+  type ConnectionOptions,
+  checkServerIdentity,
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+  type SecureVersion,
+} from "node:tls";
 import { JournalError } from "../../journal/index.ts";
 import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts";
 
@@ -36,16 +44,30 @@ export function tlsOptionsFor({ host }: PostgresHost, { given, home, sslMode }: 
   const ca = trustsSystem ? undefined : fileOf("sslrootcert", "root.crt", sslMode.startsWith("verify-"));
   const cert = fileOf("sslcert", "postgresql.crt", given.sslcert !== undefined);
   return {
-    ca,
-    crl: fileOf("sslcrl", "root.crl"),
-    cert,
-    key: cert === undefined ? undefined : fileOf("sslkey", "postgresql.key", true),
-    passphrase: given.sslpassword,
-    minVersion: (given.ssl_min_protocol_version ?? "TLSv1.2") as SecureVersion,
+    secureContext: contextOf({
+      ca,
+      crl: fileOf("sslcrl", "root.crl"),
+      cert,
+      key: cert === undefined ? undefined : fileOf("sslkey", "postgresql.key", true),
+      passphrase: given.sslpassword,
+      minVersion: (given.ssl_min_protocol_version ?? "TLSv1.2") as SecureVersion,
+    }),
+    servername: isIP(host) === 0 ? host : undefined,
     rejectUnauthorized: trustsSystem || ca !== undefined,
     checkServerIdentity: (_name, certificate) =>
       sslMode === "verify-full" || trustsSystem ? checkServerIdentity(host, certificate) : undefined,
   };
+}
+
+function contextOf(options: SecureContextOptions): SecureContext {
+  try {
+    return createSecureContext(options);
+  } catch (error) {
+    throw new JournalError(
+      `invalid TLS settings (${(error as Error).message}): check that sslcert and sslkey are PEM files that belong together, ` +
+        "and check sslpassword, sslcrl and ssl_min_protocol_version",
+    );
+  }
 }
 
 function readFile(path: string, role: string): string {

@@ -255,9 +255,13 @@ export class JournalLog implements ReplicatedLog {
     const last = batches.at(-1)!;
     const before = position.read();
     position.write(last);
-    this.#consumer.apply(entries);
-    // An entry could not be applied. The next start must read its batch again.
-    if (this.#consumer.appliedIndex() !== last.index) return position.write(before);
+    try {
+      this.#consumer.apply(entries);
+    } finally {
+      // An entry could not be applied. The next start must read its batch again.
+      if (this.#consumer.appliedIndex() !== last.index) position.write(before);
+    }
+    if (this.#isStopped) return;
     this.#changedMs = clock.nowMs();
     this.leader.observe(last);
     for (const message of messages) onMessage(message);

@@ -1,12 +1,15 @@
 /** Declares the `etcd_journal_*` metrics of a journal server. */
 import type { JournalHead } from "../../journal/index.ts";
 import type { Metrics } from "../../ports/index.ts";
+import { declareWalMetrics } from "../../wal/index.ts";
 
 /** The counters and histograms that the journal's components update. */
 export type JournalMetrics = ReturnType<typeof declareJournalMetrics>;
 
 /** Declares the counters and histograms of a journal server. */
 export function declareJournalMetrics(metrics: Metrics) {
+  // There is no WAL, but monitoring that was written for etcd expects its series. They stay at zero.
+  declareWalMetrics(metrics);
   const counter = (name: string, help: string) => metrics.counter({ name: `etcd_journal_${name}`, help });
   return {
     appendSeconds: metrics.histogram({

@@ -1,7 +1,7 @@
 /**
  * Keeps this server's row in the database alive, and tracks the other live servers. A row expires on the database's clock, so
- * servers never compare their own clocks. When the leader's row has expired, every server that has caught up claims the next term,
- * and the first claim to commit wins.
+ * servers never compare their own clocks. When the leader's row has expired, or says that the leader has lost contact with the
+ * journal, every server that has caught up claims the next term, and the first claim to commit wins.
  *
  * A server also announces in the journal that it has become ready or is leaving, so that a linearizable member list is current.
  */
@@ -19,6 +19,8 @@ export interface ServerInfo {
   readonly name: string;
   /** The client URLs; undefined until the server has caught up. Until then it is not listed as a member. */
   readonly clientUrls?: readonly string[] | undefined;
+  /** Set while the server cannot lead: it is catching up, or its heartbeats work but its reads or its store do not. */
+  readonly isBehind?: boolean;
   readonly version: string;
   /** The kinds of extension entries that the server can apply. */
   readonly extensions: readonly string[];
@@ -38,7 +40,7 @@ export interface LiveServersParts {
   readonly memberId: bigint;
   readonly session: bigint;
   readonly ttlMs: number;
-  describeSelf(): Omit<ServerInfo, "clientUrls">;
+  describeSelf(): Omit<ServerInfo, "clientUrls" | "isBehind">;
   announce(body: Uint8Array): void;
   onFatal(error: Error): void;
 }
@@ -134,17 +136,19 @@ export class LiveServers {
       );
     }
     this.#isRegistered = true;
+    const others = new Map(rows.map((row) => [row.id, JSON.parse(row.info) as ServerInfo]));
     // The rows may be older than an announcement that arrived meanwhile.
     if (announcementCount === this.#announcementCount) {
-      this.#others = new Map(rows.map((row) => [row.id, JSON.parse(row.info) as ServerInfo]));
+      this.#others = others;
       this.#updateMembership();
     }
-    const hasLeader = leaderId === id || rows.some((row) => row.id === leaderId);
+    const hasLeader = leaderId === id || (others.has(leaderId) && others.get(leaderId)!.isBehind !== true);
     if (isCurrent && !hasLeader) journal.claim(term, id);
   }
 
   #self(): ServerInfo {
-    return { ...this.#parts.describeSelf(), clientUrls: this.#clientUrls };
+    const { describeSelf, journal } = this.#parts;
+    return { ...describeSelf(), clientUrls: this.#clientUrls, isBehind: !journal.leader.isCurrent };
   }
 
   #updateMembership(): void {

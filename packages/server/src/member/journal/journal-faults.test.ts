@@ -1,0 +1,31 @@
+/** Faults of single journal servers, inside whole members on fakes. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemoryBackend } from "../../testing/index.ts";
+import { EntryApplier } from "../requests/entry-applier.ts";
+import { FakeJournalCluster } from "../testing/fake-journal-cluster.ts";
+import { readPosition } from "./position-record.ts";
+
+test("a leader that sends heartbeats but cannot read the journal is replaced", async (t) => {
+  const cluster = new FakeJournalCluster();
+  const connect = t.mock.method(cluster.journal, "connect");
+  const [leader, other] = [cluster.add("a"), cluster.add("b")];
+  await cluster.run(leader);
+  await cluster.until(() => leader.member!.isLeader);
+  await cluster.run(other);
+  await cluster.until(() => other.member!.leaderId === leader.member!.memberId);
+  connect.mock.calls[0]!.result!.read = () => new Promise(() => {});
+  await cluster.until(() => other.member!.isLeader);
+});
+
+test("a batch that fails halfway does not advance the stored position", async (t) => {
+  const cluster = new FakeJournalCluster();
+  const put = t.mock.method(MemoryBackend.prototype, "put");
+  const host = cluster.add("a");
+  const member = await cluster.run(host);
+  await cluster.finish(member.published());
+  t.mock.method(EntryApplier.prototype, "apply", () => assert.fail("a defect"));
+  member.proposeWhileLeading("leaseCheckpoint", new Uint8Array(0), () => {});
+  await cluster.until(() => host.ends.length > 0);
+  assert.equal(readPosition(put.mock.calls[0]!.this as MemoryBackend)?.index, member.appliedIndex);
+});
