@@ -27,13 +27,14 @@ const skippedNames = {
 /** Answers of etcd 3.7.1 to the same steps, where 3.4 let in whom later releases do not: by scenario and step. */
 const answersOf37 = join(root, "scripts/testdata/answers-of-3.7.json");
 
-/** The job that replays all transcripts, or what the replayer's own options in `passed` choose, except those in `without`. */
-export function grpcJobs({ exec = ownServer, passed = [], flags = [], without = [] } = {}) {
+/** The job that replays all transcripts, or what the replayer's own options in `passed` choose. `keeps` selects scenarios by name. */
+export function grpcJobs({ exec = ownServer, passed = [], flags = [], keeps = () => true } = {}) {
   const kit = resolve(process.env.ETCD_TS_CONFORMANCE ?? join(dirname(root), "shared/conformance/grpc"));
   if (!existsSync(join(kit, "replay.mjs"))) throw new Error(`no conformance kit in ${kit}; set ETCD_TS_CONFORMANCE`);
-  const files = filesOf(join(kit, "golden")).filter(
-    (name) => ![...Object.keys(skippedNames), ...without].includes(name.replace(/\.json$/, "")),
-  );
+  const files = filesOf(join(kit, "golden")).filter((file) => {
+    const name = file.replace(/\.json$/, "");
+    return !Object.hasOwn(skippedNames, name) && keeps(name);
+  });
   return [{ title: "gRPC", run: (say) => replay(say, { kit, files, exec, passed, flags }) }];
 }
 

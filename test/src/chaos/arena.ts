@@ -12,7 +12,7 @@ import { freePorts } from "../harness/index.ts";
 
 /** Members' places, and the network between them. */
 export interface Arena {
-  readonly kind: "namespaces" | "simulated";
+  readonly kind: "namespaces" | "simulated" | "proxies";
   /** Makes a place for a member. */
   place(name: string): Promise<Place>;
   /** Nothing gets from one member to another any more. */

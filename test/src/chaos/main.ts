@@ -12,11 +12,8 @@ import { numberOption, parseOptions, textOption } from "../harness/index.ts";
 import { type Arena, NamespaceArena, SimulatedArena } from "./arena.ts";
 import { castOf } from "./cast.ts";
 import { type Measured, summaryOf } from "./outages.ts";
-import { runRound } from "./round.ts";
+import { printResult, runRound } from "./round.ts";
 import type { OtherServer } from "./stage.ts";
-
-const complaintsShown = 20;
-const complaintLengthMax = 600;
 
 /** Runs what the arguments ask for; answers the exit code. */
 export async function main(args: readonly string[], print: (line: string) => void): Promise<number> {
@@ -36,11 +33,9 @@ export async function main(args: readonly string[], print: (line: string) => voi
     print(`round with seed ${round}, network ${arena.kind}`);
     const result = await runRound({ arena, seed: round, only, cast, print });
     measured.push(...result.measured);
-    print(`${result.calls} calls, ${result.answered} answered, ${result.revisions} revisions`);
+    printResult(result, print);
     const { complaints } = result;
-    if (complaints.length === 0) continue;
-    for (const text of complaints.slice(0, complaintsShown)) print(`- ${text.slice(0, complaintLengthMax)}`);
-    if (exec !== undefined) continue;
+    if (complaints.length === 0 || exec !== undefined) continue;
     const again = besides === "" ? "" : ` --beside "${besides}"`;
     print(`${complaints.length} complaints; the same faults again with: npm run chaos -- --seed ${round}${again}`);
     return 1;

@@ -19,6 +19,8 @@ import { Watcher } from "./watcher.ts";
 const expiryMs = shortTtlSeconds * 1_000 + 6_000;
 const watcherCount = 3;
 const quietMs = 400;
+const complaintsShown = 20;
+const complaintLengthMax = 600;
 
 /** Complaints and measured outages of a round. */
 export interface RoundResult {
@@ -60,6 +62,12 @@ export async function runRound({ arena, seed, only, cast, print }: RoundParts): 
   } finally {
     await stage.stop();
   }
+}
+
+/** Prints the size of a round's history, and its first complaints. */
+export function printResult({ calls, answered, revisions, complaints }: RoundResult, print: RoundParts["print"]): void {
+  print(`${calls} calls, ${answered} answered, ${revisions} revisions`);
+  for (const text of complaints.slice(0, complaintsShown)) print(`- ${text.slice(0, complaintLengthMax)}`);
 }
 
 function judge(stage: Stage, { cast, print }: Pick<RoundParts, "cast" | "print">): RoundResult {

@@ -152,6 +152,11 @@ export class PostgresProcess {
     }
   }
 
+  /** Promotes a standby, and waits until it accepts writes. */
+  async promote(): Promise<void> {
+    await this.query("SELECT pg_promote()");
+  }
+
   /** Ends all of the server's processes without a checkpoint, as a crash does. `restart` recovers it. */
   async crash(): Promise<void> {
     this.#child?.kill("SIGQUIT");

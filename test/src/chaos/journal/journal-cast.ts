@@ -1,0 +1,121 @@
+/** The faults of a journal cluster: those of a Raft cluster that apply, and those of disks, connections and the database. */
+import { rmSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type ClusterMember, eventually } from "../../harness/index.ts";
+import type { Cast } from "../cast.ts";
+import { type Episode, episodes } from "../episodes.ts";
+import { limits } from "../outages.ts";
+import type { Stage } from "../stage.ts";
+import { type DatabaseArena, database } from "./database-arena.ts";
+
+const sharedWithRaft = [
+  "kill the leader",
+  "kill a follower",
+  "stop a follower",
+  "fill the leader's disk",
+  "restart all in turn",
+];
+/** The manual's limit for a server that stops in the middle of an append. */
+const blockedMs = 4_000;
+/** From the moment at which the database accepts commits again. */
+const reconnectMs = 3_000;
+
+/** Kills servers and starts them with empty data directories. `meanwhile` runs while they are down. */
+export async function wipe(
+  stage: Stage,
+  victims: readonly ClusterMember[],
+  meanwhile: () => Promise<void>,
+): Promise<void> {
+  await Promise.all(victims.map((victim) => victim.process!.kill()));
+  for (const victim of victims) rmSync(stage.cluster.dataDirOf(victim), { recursive: true });
+  await meanwhile();
+  await Promise.all(victims.map((victim) => stage.run(victim)));
+}
+
+/** Checks that the others continue to write without the leader, and that one of them takes over. */
+async function withoutLeader(stage: Stage, fault: string, followers: readonly ClusterMember[]): Promise<void> {
+  await stage.measure(fault, followers, blockedMs);
+  await eventually(`${fault}: another server takes over`, async () => {
+    const statuses = await Promise.all(followers.map(({ client }) => client.call("Maintenance.Status", {}, 1_000)));
+    return statuses.some(({ header, leader }) => header.memberId === leader) || undefined;
+  });
+  await sleep(stage.random.below(1_500));
+}
+
+async function freezeLeader(stage: Stage): Promise<void> {
+  const { leader, followers } = await stage.roles();
+  process.kill(leader.process!.pid, "SIGSTOP");
+  await withoutLeader(stage, "leader frozen", followers).finally(() => process.kill(leader.process!.pid, "SIGCONT"));
+}
+
+/** The leader's requests arrive after the cut, and its responses are late or lost. */
+async function cutOffLeader(stage: Stage): Promise<void> {
+  const { leader, followers } = await stage.roles();
+  stage.arena.cut(leader.name, database);
+  stage.arena.cut(database, leader.name);
+  await withoutLeader(stage, "leader cut off", followers);
+  stage.arena.heal();
+}
+
+async function wipeLeader(stage: Stage): Promise<void> {
+  const { leader, followers } = await stage.roles();
+  await wipe(stage, [leader], () => stage.measure("leader wiped", followers, limits.followerMs));
+}
+
+async function wipeAll(stage: Stage): Promise<void> {
+  await wipe(stage, stage.cluster.members, async () => {});
+  await stage.measure("all wiped", stage.cluster.members, reconnectMs);
+}
+
+/** Commits succeed, but their servers never learn it. */
+async function loseResponses(stage: Stage, arena: DatabaseArena): Promise<void> {
+  for (let count = 0; count < 10; count++) {
+    for (const { name } of stage.cluster.members) arena.cut(database, name);
+    await sleep(20 + stage.random.below(80));
+    arena.resetConnections();
+    arena.heal();
+    await sleep(100 + stage.random.below(100));
+  }
+  await stage.measure("responses lost", stage.cluster.members, reconnectMs);
+}
+
+async function crashPrimary(stage: Stage, { primary }: DatabaseArena): Promise<void> {
+  await primary.crash();
+  await sleep(stage.random.below(3_000));
+  await primary.restart();
+  await stage.measure("primary restarted", stage.cluster.members, reconnectMs);
+}
+
+/** The primary dies with a commit that the standby lacks. */
+async function promoteStandby(stage: Stage, arena: DatabaseArena): Promise<void> {
+  await arena.stallReplication();
+  await sleep(300 + stage.random.below(700));
+  await arena.failOver();
+  await stage.measure("standby promoted", stage.cluster.members, reconnectMs);
+}
+
+/** Returns a cast of this project's servers that goes through `faults` in random order, each `times` times. */
+export function castWith(faults: ReadonlyMap<string, Episode>, times = 1): Cast {
+  const names = Array.from({ length: times }, () => [...faults.keys()]).flat();
+  return {
+    programOf: () => undefined,
+    hasEtcd: false,
+    hasV2: true,
+    episodes: faults,
+    order: (random) => random.shuffled(names),
+  };
+}
+
+/** Returns the faults that a journal on a synchronous standby survives, by name. */
+export function journalEpisodes(arena: DatabaseArena): ReadonlyMap<string, Episode> {
+  return new Map<string, Episode>([
+    ...sharedWithRaft.map((name) => [name, episodes.get(name)!] as const),
+    ["freeze the leader", freezeLeader],
+    ["cut off the leader", cutOffLeader],
+    ["wipe the leader's disk", wipeLeader],
+    ["wipe all disks", wipeAll],
+    ["lose responses", (stage) => loseResponses(stage, arena)],
+    ["crash the primary", (stage) => crashPrimary(stage, arena)],
+    ["promote the standby", (stage) => promoteStandby(stage, arena)],
+  ]);
+}
