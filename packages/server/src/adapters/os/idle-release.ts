@@ -3,52 +3,40 @@
  * keeps what was freed, so an idle process would otherwise stay at its peak.
  */
 import { performance } from "node:perf_hooks";
-import { getHeapStatistics } from "node:v8";
-import type { Clock, ProcessMemory } from "../../ports/index.ts";
+import type { Clock } from "../../ports/index.ts";
+import type { NodeMemory } from "./node-memory.ts";
 
-const mebibyte = 1024 * 1024;
 const intervalMs = 500;
 /** Share of an interval that the event loop may be active in an idle process. */
 const idleShareMax = 0.05;
 /** Less growth since the last release is not worth a collection. */
-const growthBytesMin = 32 * mebibyte;
-/** The collection blocks the event loop for about a millisecond per megabyte of heap. */
-const heapBytesMax = 96 * mebibyte;
+const growthBytesMin = 32 * 1024 * 1024;
 
-/** The figures of this process that decide whether a collection is harmless now. */
-export interface ProcessLoad {
-  /** Returns the time that the event loop has been active so far. */
-  activeMs(): number;
-  heapBytes(): number;
-}
-
-/** Dependencies of `releaseMemoryWhenIdle`; `load` defaults to that of this process. */
+/** Dependencies of `releaseMemoryWhenIdle`. */
 export interface IdleReleaseParts {
   readonly clock: Pick<Clock, "setTimer">;
-  readonly memory: Pick<ProcessMemory, "measure" | "collect">;
-  readonly load?: ProcessLoad;
+  readonly memory: Pick<NodeMemory, "measure" | "collectIncrementally">;
+  /** Returns the time that the event loop has been active so far. Default: that of this process. */
+  readonly activeMs?: () => number;
 }
 
-const ownLoad: ProcessLoad = {
-  activeMs: () => performance.eventLoopUtilization().active,
-  heapBytes: () => getHeapStatistics().used_heap_size,
-};
+const ownActiveMs = (): number => performance.eventLoopUtilization().active;
 
 /** Collects garbage and trims the C heap whenever the process has grown and is idle, until the process exits. */
-export function releaseMemoryWhenIdle({ clock, memory, load = ownLoad }: IdleReleaseParts): void {
+export function releaseMemoryWhenIdle({ clock, memory, activeMs = ownActiveMs }: IdleReleaseParts): void {
   let lowBytes = memory.measure().anonymousBytes;
-  let lastActiveMs = load.activeMs();
-  const check = (): void => {
-    if (load.activeMs() - lastActiveMs <= idleShareMax * intervalMs) {
+  const checkLater = (): void => {
+    const activeBeforeMs = activeMs();
+    clock.setTimer(intervalMs, () => {
+      if (activeMs() - activeBeforeMs > idleShareMax * intervalMs) return checkLater();
       const { anonymousBytes } = memory.measure();
       lowBytes = Math.min(lowBytes, anonymousBytes);
-      if (anonymousBytes - lowBytes >= growthBytesMin && load.heapBytes() <= heapBytesMax) {
-        memory.collect();
+      if (anonymousBytes - lowBytes < growthBytesMin) return checkLater();
+      void memory.collectIncrementally().then(() => {
         lowBytes = memory.measure().anonymousBytes;
-      }
-    }
-    lastActiveMs = load.activeMs();
-    clock.setTimer(intervalMs, check);
+        checkLater();
+      });
+    });
   };
-  clock.setTimer(intervalMs, check);
+  checkLater();
 }

@@ -8,8 +8,9 @@
 import { openSync, readSync } from "node:fs";
 import { createRequire } from "node:module";
 import { totalmem } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+import { measureMemory, runInNewContext } from "node:vm";
 import type { Logger, MemoryUse, ProcessMemory } from "../../ports/index.ts";
 import { containerMemoryBytes, readOrEmpty } from "./container-memory.ts";
 
@@ -19,6 +20,8 @@ const youngBytesMax = 96 * mebibyte;
 /** The young generation doubles only while it is smaller than this share of the limit. */
 const youngShare = 1 / 16;
 const madviseDontNeed = 4;
+/** Time for V8's background thread to free the buffers that a collection found dead. */
+const sweepMs = 100;
 
 type NativeFunction = (...values: (number | bigint)[]) => number;
 
@@ -26,7 +29,7 @@ type NativeFunction = (...values: (number | bigint)[]) => number;
  * Returns the memory of this process under a limit: `configured` bytes, the container's or the machine's memory for "auto",
  * or undefined for "off". A configured limit above what is available is lowered, with a warning.
  */
-export function openProcessMemory(configured: number | "auto" | "off", log: Logger): ProcessMemory | undefined {
+export function openProcessMemory(configured: number | "auto" | "off", log: Logger): NodeMemory | undefined {
   if (configured === "off") return undefined;
   const availableBytes = Math.min(containerMemoryBytes(), totalmem());
   if (configured === "auto") return new NodeMemory(availableBytes);
@@ -39,7 +42,8 @@ export function openProcessMemory(configured: number | "auto" | "off", log: Logg
   return new NodeMemory(Math.min(configured, availableBytes));
 }
 
-class NodeMemory implements ProcessMemory {
+/** The memory of this process, measured and released with the means of Node and glibc. */
+export class NodeMemory implements ProcessMemory {
   readonly limitBytes: number;
   /** Kept open, so that measuring works when file descriptors run out. Undefined outside Linux. */
   readonly #status = openStatus();
@@ -77,7 +81,18 @@ class NodeMemory implements ProcessMemory {
     this.#gc();
     // Buffers are freed on another thread, which the next collection waits for.
     this.#gc(true);
-    this.#native("int malloc_trim(size_t pad)")?.(0);
+    this.#trim();
+  }
+
+  /**
+   * Does the work of `collect` in the background. Unlike that, it keeps the optimized code of the request path: a blocking collection
+   * discards all code that depends on a class without live instances, and throughput is then a third lower until V8 has compiled it again.
+   */
+  async collectIncrementally(): Promise<void> {
+    // Node's only way to start incremental marking. It warns that it is experimental, which is of no use to an operator.
+    await withoutWarnings(() => measureMemory({ execution: "eager" })).catch(() => {});
+    await sleep(sweepMs, undefined, { ref: false });
+    this.#trim();
   }
 
   releaseMappedPages(): void {
@@ -86,6 +101,10 @@ class NodeMemory implements ProcessMemory {
     const mappings = readOrEmpty("/proc/self/maps").matchAll(/^([0-9a-f]+)-([0-9a-f]+) r--s .*\/data\.mdb\b/gm);
     for (const [, start, end] of mappings)
       madvise?.(BigInt(`0x${start}`), BigInt(`0x${end}`) - BigInt(`0x${start}`), madviseDontNeed);
+  }
+
+  #trim(): void {
+    this.#native("int malloc_trim(size_t pad)")?.(0);
   }
 
   #limitYoungGeneration(youngBytes: number): void {
@@ -115,6 +134,16 @@ class NodeMemory implements ProcessMemory {
       }
     }
     return this.#functions.get(declaration);
+  }
+}
+
+function withoutWarnings<T>(run: () => T): T {
+  const emitWarning = process.emitWarning.bind(process);
+  process.emitWarning = () => {};
+  try {
+    return run();
+  } finally {
+    process.emitWarning = emitWarning;
   }
 }
 
