@@ -90,6 +90,23 @@ test("random transactions are rejected exactly when their net effect exceeds a n
   assert.deepEqual(new QuotaStore({ backend, store }).prefixes.list(), tracked);
 });
 
+test("the bytes of any interval are counted across the levels of the key index", () => {
+  const { store, write } = fixture();
+  const keyOf = (number: number) => String(number).padStart(5, "0");
+  const sizes = Array.from({ length: 20_000 }, (_, at) => 5 + (at % 7));
+  write(...sizes.map((size, at) => put(keyOf(at), size - 5)));
+  write(del(keyOf(9_000), keyOf(9_300)));
+  sizes.fill(0, 9_000, 9_300);
+  const bounds = [0, 1, 127, 128, 129, 9_100, 16_256, 16_384, 19_999, 20_000];
+  for (const from of bounds) {
+    for (const to of [...bounds, undefined]) {
+      const interval = { start: keyBytes(keyOf(from)), end: to === undefined ? to : keyBytes(keyOf(to)) };
+      const expected = sizes.slice(from, to).reduce((sum, size) => sum + size, 0);
+      assert.equal(store.countBytes(interval), expected, `${from} to ${to}`);
+    }
+  }
+});
+
 test("a put that keeps its value fits into a full quota", () => {
   const { quotas, set, write } = fixture();
   set("k", { maxBytes: 11, maxKeys: 1 });

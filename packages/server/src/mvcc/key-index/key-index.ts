@@ -273,6 +273,11 @@ export class KeyIndex {
     return { leaf, first, end: leaf.lowerBound(end), next: undefined };
   }
 
+  /** The root of the tree. For this folder. */
+  get root(): Node {
+    return this.#root;
+  }
+
   /** Returns the total size of a key's older changes. For this folder. */
   historyBytes(leaf: Leaf, slot: number): number {
     return this.#histories.bytes(leaf.history(slot));

@@ -1,7 +1,9 @@
 /** Reads the sizes that the key index holds, without touching any record. The size of a version is the length of its key and value. */
 import type { KeyInterval } from "../key-interval.ts";
+import { Branch, type Node } from "./branch.ts";
 import type { KeyIndex } from "./key-index.ts";
 import type { Leaf } from "./leaf.ts";
+import { SharedPrefix } from "./shared-prefix.ts";
 
 /**
  * Called for each key, whose bytes are valid only during the call. `liveBytes` is 0 for a deleted key. `historyBytes` covers its
@@ -30,14 +32,20 @@ export function scanSizes(
   return from;
 }
 
-/** Returns the total size of the live keys of an interval. */
-export function liveBytesIn(index: KeyIndex, interval: KeyInterval): number {
+/** Returns the total size of the live keys of an interval. It compares keys only at the two ends, so a million keys take a few milliseconds. */
+export function liveBytesIn(index: KeyIndex, { start, end }: KeyInterval): number {
+  return liveBytesBelow(index.root, start, end);
+}
+
+/** An undefined bound lies outside the node. */
+function liveBytesBelow(node: Node, start: Uint8Array | undefined, end: Uint8Array | undefined): number {
+  if (!(node instanceof Branch))
+    return liveBytesOf(node, start ? node.lowerBound(start) : 0, end ? node.lowerBound(end) : node.count);
+  const first = start ? node.childOf(start, new SharedPrefix()) : 0;
+  const last = end ? node.childOf(end, new SharedPrefix()) : node.children.length - 1;
   let bytes = 0;
-  for (let from: Uint8Array | undefined = interval.start; from !== undefined; ) {
-    const { leaf, first, end, next } = index.runAt({ start: from, end: interval.end });
-    bytes += liveBytesOf(leaf, first, end);
-    from = next;
-  }
+  for (let at = first; at <= last; at++)
+    bytes += liveBytesBelow(node.children[at]!, at === first ? start : undefined, at === last ? end : undefined);
   return bytes;
 }
 
