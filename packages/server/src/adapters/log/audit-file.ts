@@ -1,11 +1,14 @@
 /**
  * The audit log's destination. A regular file is rotated by size, and is opened again within a second if another program moves or
- * deletes it. Anything else (standard output, a pipe, a device) is only written to.
+ * deletes it. It is fsynced in the background a second after a write, and when it is rotated or closed. Anything else (standard
+ * output, a pipe, a device) is only written to.
  */
 import {
   closeSync,
   createReadStream,
   fstatSync,
+  fsync,
+  fsyncSync,
   ftruncateSync,
   openSync,
   readSync,
@@ -14,15 +17,17 @@ import {
 } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
+import { promisify } from "node:util";
 import type { AuditSink, LogRotation } from "../../ports/index.ts";
 import { RotatingFile, type RotatingFileOptions } from "./rotating-file.ts";
 
 const standardOutput = 1;
 const newline = 0x0a;
 const pathCheckIntervalMs = 1_000;
+const syncDelayMs = 1_000;
 const readBytes = 256 * 1024;
 
-/** The path (or `stdout`), the rotation limits, and a callback for failures of rotation. */
+/** The path (or `stdout`), the rotation limits, and a callback for failures of rotation and fsync. */
 export interface AuditFileOptions extends Pick<RotatingFileOptions, "onFailure"> {
   readonly path: string;
   readonly rotation: LogRotation;
@@ -34,7 +39,12 @@ export class AuditFile implements AuditSink {
   readonly #path: string;
   /** Undefined unless the destination is a regular file that was given by path. */
   readonly #rotating: RotatingFile | undefined;
+  readonly #onFailure: (error: unknown) => void;
   #descriptor: number | undefined;
+  /** Set from a write until its fsync starts. */
+  #syncTimer: NodeJS.Timeout | undefined;
+  /** Serializes the fsyncs and the closing of descriptors, so that none is closed while it is in use. */
+  #syncing: Promise<void> = Promise.resolve();
   #queue: Buffer[] = [];
   #queuedBytes = 0;
   #pathCheckedMs = 0;
@@ -42,6 +52,7 @@ export class AuditFile implements AuditSink {
   /** Opens or creates the file, readable only by its owner. Throws if that fails. */
   constructor(options: AuditFileOptions) {
     this.#path = options.path;
+    this.#onFailure = options.onFailure ?? (() => {});
     this.#descriptor = options.path === "stdout" ? standardOutput : openForLines(options.path);
     if (options.path === "stdout" || options.path.startsWith("/dev/std") || !fstatSync(this.#descriptor).isFile())
       return;
@@ -77,8 +88,29 @@ export class AuditFile implements AuditSink {
 
   close(): void {
     this.retry();
-    if (this.#descriptor !== undefined && this.#descriptor !== standardOutput) closeSync(this.#descriptor);
+    const descriptor = this.#descriptor;
     this.#descriptor = undefined;
+    clearTimeout(this.#syncTimer);
+    if (descriptor === undefined || descriptor === standardOutput) return;
+    try {
+      // The process may exit before a background fsync has run.
+      if (this.#rotating !== undefined) fsyncSync(descriptor);
+    } catch (error) {
+      this.#onFailure(error);
+    }
+    this.#inBackground(() => closeSync(descriptor));
+  }
+
+  #inBackground(work: () => void | Promise<void>): void {
+    this.#syncing = this.#syncing.then(work).catch(this.#onFailure);
+  }
+
+  #scheduleSync(): void {
+    const sync = () => {
+      this.#syncTimer = undefined;
+      return this.#descriptor === undefined ? undefined : promisify(fsync)(this.#descriptor);
+    };
+    this.#syncTimer ??= setTimeout(() => this.#inBackground(sync), syncDelayMs).unref();
   }
 
   #enqueue(lines: string): void {
@@ -90,6 +122,7 @@ export class AuditFile implements AuditSink {
   #writeFirst(descriptor: number): void {
     const bytes = this.#queue[0]!;
     const count = writeSync(descriptor, bytes);
+    if (this.#rotating !== undefined) this.#scheduleSync();
     // A disk that fills up takes part of a line. Remove that part, because the rest may go to another file.
     const isCut = count < bytes.length && this.#rotating !== undefined;
     const kept = isCut ? bytes.subarray(0, count).lastIndexOf(newline) + 1 : count;
@@ -114,10 +147,10 @@ export class AuditFile implements AuditSink {
   }
 
   #reopen(): void {
-    if (this.#descriptor === undefined) return;
-    const descriptor = openForLines(this.#path);
-    closeSync(this.#descriptor);
-    this.#descriptor = descriptor;
+    const old = this.#descriptor;
+    if (old === undefined) return;
+    this.#descriptor = openForLines(this.#path);
+    this.#inBackground(() => promisify(fsync)(old).finally(() => closeSync(old)));
   }
 }
 

@@ -26,7 +26,8 @@ export function openAudit(
   const { path, rotation, onFailure, logsReads } = audit;
   let sink: AuditFile;
   try {
-    const warn = (error: unknown) => log.warn("failed to rotate the audit log", { path, error: String(error) });
+    const warn = (error: unknown) =>
+      log.warn("failed to rotate or fsync the audit log", { path, error: String(error) });
     sink = new AuditFile({ path, rotation, onFailure: warn });
   } catch (error) {
     const advice = "its directory must exist and be writable";
