@@ -12,6 +12,7 @@ import { KvProxy } from "./kv-proxy.ts";
 import { LeaseProxy } from "./lease-proxy.ts";
 import { serveLocks } from "./lock-proxy.ts";
 import { Namespace } from "./namespace.ts";
+import { serveQuotas } from "./quota-proxy.ts";
 import { RangeCache } from "./range-cache.ts";
 import { WatchProxy } from "./watch-proxy.ts";
 
@@ -42,6 +43,7 @@ export function createProxy({ server, client, clock, namespace, registration }: 
   new WatchProxy(parts);
   new LeaseProxy(parts);
   serveLocks(parts);
+  serveQuotas(parts);
   serveCluster({ ...parts, client }, registration);
   const { Maintenance, Auth, Health } = services;
   for (const service of [Maintenance, Auth, Health]) {

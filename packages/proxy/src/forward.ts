@@ -4,7 +4,15 @@
  */
 import { EtcdError } from "@etcd-ts/client";
 import { grpcCodes, type MessageType, type MethodInfo } from "@etcd-ts/proto";
-import type { GrpcServer, ServerCall, StreamCall, UnaryCall, WireClock } from "@etcd-ts/wire";
+import {
+  type GrpcServer,
+  type GrpcStatus,
+  Metadata,
+  type ServerCall,
+  type StreamCall,
+  type UnaryCall,
+  type WireClock,
+} from "@etcd-ts/wire";
 import type { Identities } from "./identities.ts";
 
 /** A codec that leaves messages as they are. */
@@ -42,9 +50,12 @@ export function optionsOf(
 }
 
 /** Returns what to end a call with, so that its maker sees the member's own error. */
-export function statusOf(error: unknown): { code: number; message: string } {
-  if (error instanceof EtcdError) return { code: error.grpc, message: error.message };
-  return { code: grpcCodes.internal, message: error instanceof Error ? error.message : String(error) };
+export function statusOf(error: unknown): GrpcStatus {
+  if (!(error instanceof EtcdError))
+    return { code: grpcCodes.internal, message: error instanceof Error ? error.message : String(error) };
+  const { grpc: code, message, retryAfterMs } = error;
+  if (retryAfterMs === undefined) return { code, message };
+  return { code, message, metadata: Metadata.of([["grpc-retry-pushback-ms", String(retryAfterMs)]]) };
 }
 
 /** Where calls are passed on to. */

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { EtcdClient, services } from "@etcd-ts/client";
+import { EtcdClient, type EtcdError, services } from "@etcd-ts/client";
 import { Compare, CompareTarget, RequestOp, TxnRequest, WatchCreateRequest } from "@etcd-ts/proto";
 import { ServerProcess } from "../harness/index.ts";
 import { type ProxyProcess, startProxy } from "./proxy-process.ts";
 
-const { KV, Lease, Lock, Election, Watch, Auth } = services;
+const { KV, Lease, Lock, Election, Watch, Auth, Quota } = services;
 const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
 const options = { timeout: 60_000 };
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
@@ -137,6 +137,28 @@ test("a keep-alive is answered after its sender has half-closed", options, async
   const ttls: number[] = [];
   for await (const { ttl } of stream) ttls.push(ttl);
   assert.deepEqual(ttls, [600, 600, 0]);
+});
+
+test("usage and quotas stay inside the namespace", options, async () => {
+  await tenant.put("q/dir/one", "1");
+  const { total, rows } = await tenant.call(Quota.Usage, { prefix: bytes("q"), depth: 1 });
+  assert.deepEqual([text(total?.prefix), total?.keys, rows.map(({ prefix }) => text(prefix))], ["q", 1, ["q/dir/"]]);
+  await direct.call(Quota.QuotaSet, { prefix: bytes("t2/"), maxKeys: 1 });
+  await tenant.call(Quota.QuotaSet, { prefix: bytes("q/"), maxKeys: 1 });
+  await assert.rejects(tenant.put("q/two", "2"), /quota exceeded/);
+  const prefixesOf = async (client: EtcdClient) =>
+    (await client.call(Quota.QuotaList, {})).quotas.map(({ prefix }) => text(prefix));
+  assert.deepEqual([await prefixesOf(tenant), await prefixesOf(direct)], [["q/"], ["t1/q/", "t2/"]]);
+  await tenant.call(Quota.QuotaDelete, { prefix: bytes("q/") });
+  assert.deepEqual(await prefixesOf(direct), ["t2/"]);
+});
+
+test("a rate limit is set through the proxy, and its retry delay reaches the client", options, async () => {
+  await tenant.call(Quota.RateLimitSet, { name: "default", readBytes: 1 });
+  const read = () => tenant.call(KV.Range, everything, { timeoutMs: 10_000 });
+  await read();
+  await assert.rejects(read(), ({ retryAfterMs = 0 }: EtcdError) => retryAfterMs > 10_000);
+  await tenant.call(Quota.RateLimitDelete, { name: "default" });
 });
 
 // It enables authentication, and so comes last.

@@ -172,7 +172,7 @@ async function call<Request, Response>(
   const client = await session.client();
   return client.call(method, request, { timeoutMs: session.timeoutMs }).catch((error: unknown) => {
     if (!(error instanceof EtcdError) || error.code !== "unimplemented") throw session.failure(error);
-    const reason = "it is Go etcd, an earlier release of etcd-ts, or a gRPC proxy";
+    const reason = "it runs Go etcd or an earlier release of etcd-ts";
     throw new ExitError(exitCodes.error, `${error.endpoint ?? "the member"} does not support this command: ${reason}`);
   });
 }
