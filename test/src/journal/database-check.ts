@@ -1,6 +1,6 @@
 /** The PostgreSQL adapter on a real server: the port's contract, PgBouncer, TLS, passwords, privileges and standbys. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, chownSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
@@ -102,6 +102,19 @@ test("a direct connection delivers hints", async (t) => {
 
 const content = { entryCount: 1, data: Uint8Array.of(1), digest: new Uint8Array(32) };
 const request = { clusterId: 1n, writer: 7n, sequence: 1, ...content, afterIndex: 0, claim: undefined, notifies: true };
+
+test("an append commits while its server is busy applying the previous batch", async (t) => {
+  const url = postgres.url(await postgres.createDatabase());
+  const journal = connect(t, url);
+  await journal.create(initial);
+  await journal.open();
+  await journal.append(request);
+  const appended = journal.append({ ...request, sequence: 2 });
+  // No callback of this process runs until psql exits.
+  const wait = "DO 'BEGIN WHILE (SELECT last_index FROM etcd_head) < 2 LOOP PERFORM pg_sleep(0.01); END LOOP; END'";
+  execFileSync(postgresProgram("psql"), [url, "-c", "SET statement_timeout = '20s'", "-c", wait]);
+  await appended;
+});
 
 test("a server that freezes inside a statement loses the head's lock", async (t) => {
   const database = await postgres.createDatabase();

@@ -51,6 +51,7 @@ export class Connection {
   #open: OpenConnection | undefined;
   #socket: Socket | undefined;
   #last: Promise<unknown> = Promise.resolve();
+  #unfinishedSteps = 0;
   #isRunning = false;
   #isClosed = false;
 
@@ -59,22 +60,30 @@ export class Connection {
     this.#options = options;
   }
 
-  /** Runs a statement after the earlier ones. Rejects with a `StatementError`, or with the error of `connectToPrimary`. */
+  /**
+   * Runs a statement after the earlier ones. An idle connection sends it before returning, so that the database works on it while the
+   * caller goes on. Rejects with a `StatementError`, or with the error of `connectToPrimary`.
+   */
   query<Row>(statement: Statement, values: readonly unknown[] = []): Promise<Row[]> {
-    const result = this.#last.then(() => this.#query<Row>(statement, values));
-    this.#last = result.catch(() => {});
-    return result;
+    return this.#inOrder(() => this.#query<Row>(statement, values));
   }
 
   /** Closes the connection after the earlier statements. The next statement opens it again. */
   release(): void {
-    this.#last = this.#last.then(() => this.#end());
+    void this.#inOrder(async () => this.#end());
   }
 
   /** Closes the connection permanently. A statement in progress rejects. */
   close(): void {
     this.#isClosed = true;
     this.#end();
+  }
+
+  #inOrder<T>(step: () => Promise<T>): Promise<T> {
+    const result = this.#unfinishedSteps++ === 0 ? step() : this.#last.then(step);
+    const finish = () => this.#unfinishedSteps--;
+    this.#last = result.then(finish, finish);
+    return result;
   }
 
   #end(): void {
