@@ -36,8 +36,8 @@ export interface AppenderParts {
   readonly giveUpMs: number;
   /** Returns the last index that this server has read. */
   readIndex(): number;
-  /** Returns whether other servers are waiting for hints. */
-  hasReaders(): boolean;
+  /** Returns whether the next batch must send a hint to the other servers. */
+  sendsHint(): boolean;
   /** Called when an append has ended: with the batch if this attempt stored it, otherwise only the journal knows the outcome. */
   onAppended(batch: (StoredBatch & { readonly digest: Uint8Array }) | undefined, tookMs: number): void;
   onUnavailable(error: JournalUnavailableError): void;
@@ -121,7 +121,7 @@ export class Appender {
   }
 
   #closeBatch(): AppendRequest | undefined {
-    const { clusterId, writer, openDigest, readIndex, hasReaders } = this.#parts;
+    const { clusterId, writer, openDigest, readIndex, sendsHint } = this.#parts;
     const claim = this.#claim;
     this.#claim = undefined;
     const records = claim === undefined ? this.#collect() : [emptyEntry];
@@ -129,7 +129,7 @@ export class Appender {
     const sequence = ++this.#sequence;
     const data = encodeBatch(records, { writer, sequence });
     const content = { entryCount: records.length, data, digest: sha256(openDigest, data) };
-    return { clusterId, writer, sequence, ...content, afterIndex: readIndex(), claim, notifies: hasReaders() };
+    return { clusterId, writer, sequence, ...content, afterIndex: readIndex(), claim, notifies: sendsHint() };
   }
 
   #collect(): JournalRecord[] {

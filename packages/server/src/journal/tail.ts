@@ -6,7 +6,7 @@
  * contains that history, the tail sets the journal's stop reason, so that servers that never saw the lost entries stop too.
  */
 import { equalBytes } from "../lib/bytes.ts";
-import type { OpenDigest } from "../ports/index.ts";
+import type { Counter, OpenDigest } from "../ports/index.ts";
 import { decodeBatch, type JournalRecord, sha256 } from "./batch.ts";
 import {
   type JournalDatabase,
@@ -31,6 +31,8 @@ export interface TailParts {
   readonly clusterId: bigint;
   /** Names this server in the stop reason. */
   readonly serverName: string;
+  /** Counts the size of the batches that were read. */
+  readonly readBytes: Counter;
   /** Returns whether reading must wait, because the local store has not kept up. */
   isPaused(): boolean;
   deliver(batches: readonly VerifiedBatch[]): void;
@@ -116,13 +118,14 @@ export class Tail {
   }
 
   async #readOnce(): Promise<void> {
-    const { database, clusterId, onHead } = this.#parts;
+    const { database, clusterId, readBytes, onHead } = this.#parts;
     this.#isWanted = false;
     const waiting = this.#waiting.splice(0);
     const from = this.#position;
     const reading = await database.read(from.index);
     if (this.#isStopped) return;
     const { head } = reading;
+    for (const { data } of reading.batches) readBytes.inc(data.length);
     checkHead(head, { clusterId, location: database.location });
     this.#knownIndex = head.index;
     if (head.trimmedIndex <= from.index) {

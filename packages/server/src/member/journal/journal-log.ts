@@ -2,7 +2,7 @@
  * Implements the replicated log with a journal in a database. Proposals go through the `Appender`, and committed entries and read
  * indexes come from the `Tail`. Messages, and leader-only entries committed after their term, are delivered as empty entries.
  *
- * The journal is polled on every tick. Hints make that faster; without them it is polled every `activePollMs` while it changes.
+ * The journal is polled on every tick. `PollSchedule` decides what makes that faster: hints or further polls.
  */
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
 import {
@@ -17,15 +17,13 @@ import {
   type VerifiedBatch,
 } from "../../journal/index.ts";
 import { assert } from "../../lib/assert.ts";
-import type { Clock, Logger, OpenDigest, Timer } from "../../ports/index.ts";
+import type { Clock, Logger, OpenDigest } from "../../ports/index.ts";
 import type { WantedEntries } from "../../wal/index.ts";
 import type { LogConsumer, ReplicatedLog } from "../replicated-log.ts";
 import type { JournalLeader } from "./journal-leader.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
+import { PollSchedule } from "./poll-schedule.ts";
 
-const activePollMs = 5;
-/** How long after the last batch the journal counts as changing. */
-const activeMs = 1_000;
 const warningPauseMs = 5_000;
 
 /** Reads and writes the journal position of the local state, which is stored together with that state. */
@@ -53,7 +51,8 @@ export interface JournalLogParts {
   readonly requestTimeoutMs: number;
   /** Returns whether the local store is too far behind to take more entries. */
   isPaused(): boolean;
-  hasOtherServers(): boolean;
+  /** Returns the number of live servers, including this one. */
+  serverCount(): number;
   /** Receives a message from a server, after the entries before it have been applied. */
   onMessage(data: Uint8Array): void;
   /** Called when proposals that were dropped because the queue was full can be retried. */
@@ -67,14 +66,13 @@ export class JournalLog implements ReplicatedLog {
   readonly #parts: JournalLogParts;
   readonly #appender: Appender;
   readonly #tail: Tail;
+  readonly #polls: PollSchedule;
   #attached: LogConsumer | undefined;
   #head: JournalHead;
   /** The server has caught up once it has applied this index: the head of its first read after it lost contact. */
   #catchUpIndex: number | undefined;
   #contactMs = 0;
-  #changedMs = Number.NEGATIVE_INFINITY;
   #warnedMs: number | undefined;
-  #pollTimer: Timer | undefined;
   #isStopped = false;
 
   constructor(parts: JournalLogParts) {
@@ -87,12 +85,14 @@ export class JournalLog implements ReplicatedLog {
       clusterId: parts.head.clusterId,
       onUnavailable: (error: JournalUnavailableError) => this.reportUnavailable(error),
     };
+    this.#polls = new PollSchedule({ ...parts, hasHints: () => database.hasHints, poll: () => this.#tail.poll() });
     this.#tail = new Tail(
       {
         ...shared,
         deliver: (batches) => this.#deliver(batches),
         loadCheckpoint: (head) => this.#loadCheckpoint(head),
         onHead: (head) => this.#onHead(head),
+        readBytes: metrics.readBytes,
       },
       parts.position.read(),
     );
@@ -100,7 +100,7 @@ export class JournalLog implements ReplicatedLog {
       ...shared,
       giveUpMs: parts.requestTimeoutMs,
       readIndex: () => this.#tail.knownIndex,
-      hasReaders: parts.hasOtherServers,
+      sendsHint: () => this.#polls.sendsHint,
       onAppended: (batch, tookMs) => {
         parts.onReady();
         if (batch === undefined) return this.#tail.poll();
@@ -182,7 +182,7 @@ export class JournalLog implements ReplicatedLog {
 
   stop(): void {
     this.#isStopped = true;
-    this.#pollTimer?.cancel();
+    this.#polls.stop();
     this.#appender.stop();
     this.#tail.stop();
   }
@@ -233,21 +233,11 @@ export class JournalLog implements ReplicatedLog {
     if (index >= head.index) this.leader.observe(head);
     this.#catchUpIndex ??= head.index;
     if (index >= this.#catchUpIndex) this.leader.caughtUp();
-    this.#pollSoon();
-  }
-
-  #pollSoon(): void {
-    const { clock, database, hasOtherServers } = this.#parts;
-    if (this.#pollTimer !== undefined || this.#isStopped || database.hasHints || !hasOtherServers()) return;
-    if (clock.nowMs() - this.#changedMs > activeMs) return;
-    this.#pollTimer = clock.setTimer(activePollMs, () => {
-      this.#pollTimer = undefined;
-      this.#tail.poll();
-    });
+    this.#polls.onRead();
   }
 
   #deliver(batches: readonly VerifiedBatch[]): void {
-    const { clock, position, head: headAtStart, onMessage } = this.#parts;
+    const { position, head: headAtStart, onMessage } = this.#parts;
     const messages: Uint8Array[] = [];
     const entries = entriesOf(batches, (index, message) => {
       if (index > headAtStart.index) messages.push(message);
@@ -262,10 +252,9 @@ export class JournalLog implements ReplicatedLog {
       if (this.#consumer.appliedIndex() !== last.index) position.write(before);
     }
     if (this.#isStopped) return;
-    this.#changedMs = clock.nowMs();
     this.leader.observe(last);
     for (const message of messages) onMessage(message);
-    this.#pollSoon();
+    this.#polls.onChanged();
   }
 
   async #loadCheckpoint(head: JournalHead): Promise<JournalPosition> {

@@ -19,6 +19,7 @@ export function declareJournalMetrics(metrics: Metrics) {
     }),
     appendedBytes: counter("appended_bytes_total", "The size of the batches that this server has appended."),
     reads: counter("reads_total", "The number of times that this server has read the head of the journal."),
+    readBytes: counter("read_bytes_total", "The size of the batches that this server has read from the journal."),
     failures: counter("failures_total", "The number of database operations that failed or timed out."),
     checkpointsWritten: counter("checkpoints_written_total", "The number of checkpoints that this server has written."),
     checkpointsLoaded: counter("checkpoints_loaded_total", "The number of checkpoints that this server has loaded."),

@@ -98,7 +98,7 @@ function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
     contactTimeoutMs: livenessMs(options),
     requestTimeoutMs: requestTimeoutMs(options),
     isPaused: () => inputs.commitScheduler.overloaded,
-    hasOtherServers: () => peers().servers.others.size > 0,
+    serverCount: () => peers().servers.others.size + 1,
     onMessage: (data) => peers().mailbox.receive(data),
     onReady: () => peers().onReady(),
     onFatal: events.failed.emit,
