@@ -9,15 +9,14 @@
  * while the store is read. Snapshots from Go etcd have their own: see `etcd-snapshot.ts`.
  */
 import { joined } from "../../lib/bytes.ts";
-import { FrameBuffer } from "../../lib/frame-buffer.ts";
 import {
+  type BackendEntry,
   type BackendPair,
   type BackendView,
   type Bucket,
   buckets,
   type PairSlice,
   SlicedPairs,
-  sliced,
 } from "../../ports/index.ts";
 import { updateCrc32c } from "../../wal/index.ts";
 
@@ -120,97 +119,86 @@ export function decodeContent(content: AsyncIterable<Uint8Array>): SlicedPairs {
 
 async function* decodeSlices(content: AsyncIterable<Uint8Array>): AsyncGenerator<PairSlice> {
   const reader = new ContentReader();
-  for await (const chunk of content) yield* sliced(reader.push(chunk));
+  for await (const chunk of content) yield* reader.push(chunk);
   reader.finish();
 }
 
-/** The fields received so far of the record being decoded. */
-interface PartialRecord {
-  readonly nameLength: number;
-  bucket: Bucket | undefined;
-  key: Uint8Array | undefined;
-  fieldLength: number | undefined;
-}
-
+/** Decodes whole records in place. The start of an incomplete record is buffered until enough bytes have arrived. */
 class ContentReader {
-  readonly #buffer = new FrameBuffer();
-  #partial: PartialRecord | undefined;
+  #buffered: Uint8Array[] = [];
+  #bufferedBytes = 0;
+  /** The least number of bytes that the next record, or the trailer, is known to take. */
+  #neededBytes = endBytes;
+  #bucket: Bucket = buckets.key;
   #crc = 0;
   #ended = false;
 
-  *push(chunk: Uint8Array): Generator<BackendPair> {
-    if (this.#ended && chunk.length > 0) throw new StoreContentError("unexpected data after the end of the content");
-    this.#buffer.push(chunk);
-    for (;;) {
-      const pair = this.#next();
-      if (pair === undefined) return;
-      yield pair;
-    }
+  push(chunk: Uint8Array): PairSlice[] {
+    if (chunk.length === 0) return [];
+    if (this.#ended) throw new StoreContentError("unexpected data after the end of the content");
+    this.#buffered.push(chunk);
+    this.#bufferedBytes += chunk.length;
+    if (this.#bufferedBytes < this.#neededBytes) return [];
+    const bytes = this.#buffered.length === 1 ? chunk : joined(this.#buffered);
+    const { slices, end } = this.#decode(bytes);
+    this.#crc = updateCrc32c(this.#crc, bytes, 0, end);
+    this.#buffered = end === bytes.length ? [] : [bytes.subarray(end)];
+    this.#bufferedBytes = bytes.length - end;
+    if (this.#bufferedBytes >= endBytes && bytes[end] === 0) this.#end(bytes.subarray(end));
+    return slices;
   }
 
   finish(): void {
     if (!this.#ended) throw new StoreContentError("the content is truncated");
   }
 
-  #next(): BackendPair | undefined {
-    if (this.#ended) return undefined;
-    if (this.#partial === undefined) {
-      if (this.#buffer.length < endBytes) return undefined;
-      const nameLength = this.#buffer.byte();
-      if (nameLength === 0) return this.#end();
-      this.#count(Uint8Array.of(nameLength));
-      this.#partial = { nameLength, bucket: undefined, key: undefined, fieldLength: undefined };
+  /** Returns the complete records at the start of `bytes`, and where they end. */
+  #decode(bytes: Uint8Array): { slices: PairSlice[]; end: number } {
+    const { buffer, byteOffset, length } = bytes;
+    const view = new DataView(buffer, byteOffset, length);
+    const slices: { bucket: Bucket; entries: BackendEntry[] }[] = [];
+    /** Returns the end of the field whose length is at `at`, or of that length if it is incomplete. */
+    const endOfField = (at: number) => at + 4 + (at + 4 > length ? 0 : checkedLength(view.getUint32(at)));
+    let at = 0;
+    while (at + endBytes <= length && bytes[at] !== 0) {
+      const nameEnd = at + 1 + bytes[at]!;
+      const keyEnd = endOfField(nameEnd);
+      const end = endOfField(keyEnd);
+      if (end > length) {
+        this.#neededBytes = end - at;
+        return { slices, end: at };
+      }
+      if (!namesBucket(bytes, at, this.#bucket)) this.#bucket = bucketOf(bytes.subarray(at + 1, nameEnd));
+      if (slices[slices.length - 1]?.bucket !== this.#bucket) slices.push({ bucket: this.#bucket, entries: [] });
+      // The key is copied, so that keeping it does not keep the chunk.
+      const key = new Uint8Array(keyEnd - nameEnd - 4);
+      for (let i = 0; i < key.length; i++) key[i] = bytes[nameEnd + 4 + i]!;
+      const value = new Uint8Array(buffer, byteOffset + keyEnd + 4, end - keyEnd - 4);
+      slices[slices.length - 1]!.entries.push({ key, value });
+      at = end;
     }
-    return this.#continue(this.#partial);
+    this.#neededBytes = endBytes;
+    return { slices, end: at };
   }
 
-  #continue(partial: PartialRecord): BackendPair | undefined {
-    if (partial.bucket === undefined) {
-      const name = this.#take(partial.nameLength);
-      if (name === undefined) return undefined;
-      partial.bucket = bucketOf(name);
-    }
-    partial.key ??= this.#field(partial);
-    if (partial.key === undefined) return undefined;
-    const value = this.#field(partial);
-    if (value === undefined) return undefined;
-    this.#partial = undefined;
-    return {
-      bucket: partial.bucket,
-      key: new Uint8Array(partial.key),
-      value: new Uint8Array(value.buffer, value.byteOffset, value.length),
-    };
-  }
-
-  #field(partial: PartialRecord): Uint8Array | undefined {
-    if (partial.fieldLength === undefined) {
-      const length = this.#take(4);
-      if (length === undefined) return undefined;
-      partial.fieldLength = new DataView(length.buffer, length.byteOffset, 4).getUint32(0);
-      if (partial.fieldLength > fieldBytesMax) throw new StoreContentError(`a field of ${partial.fieldLength} bytes`);
-    }
-    const field = this.#take(partial.fieldLength);
-    if (field !== undefined) partial.fieldLength = undefined;
-    return field;
-  }
-
-  #take(size: number): Uint8Array | undefined {
-    const bytes = this.#buffer.take(size);
-    if (bytes !== undefined) this.#count(bytes);
-    return bytes;
-  }
-
-  #count(bytes: Uint8Array): void {
-    this.#crc = updateCrc32c(this.#crc, bytes, 0, bytes.length);
-  }
-
-  #end(): undefined {
-    const stored = this.#buffer.take(4)!;
-    const expected = new DataView(stored.buffer, stored.byteOffset, 4).getUint32(0);
+  #end(trailer: Uint8Array): void {
+    const expected = new DataView(trailer.buffer, trailer.byteOffset).getUint32(1);
     if (expected !== this.#crc) throw new StoreContentError(`checksum ${expected}, computed ${this.#crc}`);
-    if (this.#buffer.length > 0) throw new StoreContentError("unexpected data after the end of the content");
+    if (trailer.length > endBytes) throw new StoreContentError("unexpected data after the end of the content");
     this.#ended = true;
   }
+}
+
+function checkedLength(length: number): number {
+  if (length > fieldBytesMax) throw new StoreContentError(`a field of ${length} bytes`);
+  return length;
+}
+
+/** Returns whether the record at `at` belongs to `bucket`. */
+function namesBucket(bytes: Uint8Array, at: number, bucket: Bucket): boolean {
+  if (bytes[at] !== bucket.length) return false;
+  for (let i = 0; i < bucket.length; i++) if (bytes[at + 1 + i] !== bucket.charCodeAt(i)) return false;
+  return true;
 }
 
 const names = new Map<string, Bucket>(Object.values(buckets).map((bucket) => [bucket, bucket]));
