@@ -18,5 +18,14 @@ export { type ArchiveTarget, locateTarget, type RestorePlan } from "./locate-tar
 export { type ArchivePoint, type CheckpointInfo, checkpointName, type SegmentInfo } from "./object-names.ts";
 export { pruneTimeline } from "./prune-timeline.ts";
 export { type RestorableRange, restorableRanges } from "./restorable-ranges.ts";
-export { fingerprintOf, type Segment, type SegmentLink, type Stamp } from "./segment.ts";
+export {
+  type EntryBuffer,
+  entryHeaderBytes,
+  fingerprintOf,
+  readEntries,
+  type Segment,
+  type SegmentLink,
+  type Stamp,
+  writeEntry,
+} from "./segment.ts";
 export { type EntryRun, type ReadPosition, Timeline } from "./timeline.ts";

@@ -42,7 +42,8 @@ interface SegmentHeader {
 }
 
 const lengthBytes = 4;
-const entryHeaderBytes = 13;
+/** The bytes that precede the data of an encoded entry. */
+export const entryHeaderBytes = 13;
 
 /**
  * Identifies an entry by its term and request ID, to tell diverged histories apart. A hash of the data would not do: members of
@@ -70,15 +71,43 @@ export function encodeSegment({ previous, entries, stamps }: Segment): Uint8Arra
   const view = new DataView(bytes.buffer);
   view.setUint32(0, header.length);
   bytes.set(header, lengthBytes);
-  for (const { type, term, data } of entries) {
-    bytes[at] = type;
-    view.setUint32(at + 1, Math.floor(term / 2 ** 32));
-    view.setUint32(at + 5, term % 2 ** 32);
-    view.setUint32(at + 9, data.length);
-    bytes.set(data, at + entryHeaderBytes);
-    at += entryHeaderBytes + data.length;
-  }
+  const buffer = { bytes, view };
+  for (const entry of entries) at = writeEntry(buffer, at, entry);
   return bytes;
+}
+
+/** An array, and a view of the same bytes. */
+export interface EntryBuffer {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+}
+
+/** Encodes an entry, without its index, at an offset of a buffer that has room for it. Returns the offset after it. */
+export function writeEntry({ bytes, view }: EntryBuffer, at: number, { type, term, data }: Entry): number {
+  bytes[at] = type;
+  view.setUint32(at + 1, Math.floor(term / 2 ** 32));
+  view.setUint32(at + 5, term >>> 0);
+  view.setUint32(at + 9, data.length);
+  bytes.set(data, at + entryHeaderBytes);
+  return at + entryHeaderBytes + data.length;
+}
+
+/** Decodes consecutive entries, which are views of `bytes`. Returns undefined if the last one is incomplete. */
+export function readEntries(bytes: Uint8Array, firstIndex: number): Entry[] | undefined {
+  const { buffer, byteOffset } = bytes;
+  const view = new DataView(buffer, byteOffset, bytes.length);
+  const entries: Entry[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const start = at + entryHeaderBytes;
+    if (start > bytes.length) return undefined;
+    const term = view.getUint32(at + 1) * 2 ** 32 + view.getUint32(at + 5);
+    const length = view.getUint32(at + 9);
+    if (start + length > bytes.length) return undefined;
+    const data = new Uint8Array(buffer, byteOffset + start, length);
+    entries.push({ term, index: firstIndex + entries.length, type: bytes[at] as Entry["type"], data });
+    at = start + length;
+  }
+  return entries;
 }
 
 /** Decodes a segment. The entries are views of `bytes`. Throws `ArchiveError` unless it holds exactly what its name says. */
@@ -86,20 +115,10 @@ export function decodeSegment({ name, firstIndex, index }: SegmentInfo, bytes: U
   const damaged = () =>
     new ArchiveError(`object ${name} is damaged: it does not hold entries ${firstIndex} to ${index}`);
   if (bytes.length < lengthBytes) throw damaged();
-  const { buffer, byteOffset } = bytes;
-  const view = new DataView(buffer, byteOffset, bytes.length);
-  let at = lengthBytes + view.getUint32(0);
-  const header = decodeHeader(name, bytes.subarray(lengthBytes, at)) as SegmentHeader;
-  const entries: Entry[] = [];
-  while (at + entryHeaderBytes <= bytes.length) {
-    const term = view.getUint32(at + 1) * 2 ** 32 + view.getUint32(at + 5);
-    const [start, length] = [at + entryHeaderBytes, view.getUint32(at + 9)];
-    if (start + length > bytes.length) throw damaged();
-    const data = new Uint8Array(buffer, byteOffset + start, length);
-    entries.push({ term, index: firstIndex + entries.length, type: bytes[at] as Entry["type"], data });
-    at = start + length;
-  }
-  if (at !== bytes.length || header.firstIndex !== firstIndex || entries.at(-1)?.index !== index) throw damaged();
+  const headerEnd = lengthBytes + new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
+  const header = decodeHeader(name, bytes.subarray(lengthBytes, headerEnd)) as SegmentHeader;
+  const entries = readEntries(bytes.subarray(headerEnd), firstIndex);
+  if (header.firstIndex !== firstIndex || entries?.at(-1)?.index !== index) throw damaged();
   const stamps = header.stamps.map(([last, timeMs, revision, late]) => ({
     index: last,
     timeMs,

@@ -65,6 +65,7 @@ export class Backup {
   #fullyListedAtMs = Number.NEGATIVE_INFINITY;
   #phase: "catchingUp" | "running" | "stopping" = "catchingUp";
   #round: Promise<void> | undefined;
+  /** The timer of the next round; undefined while a round is in progress. */
   #timer: Timer | undefined;
 
   constructor(parts: BackupParts) {
@@ -92,7 +93,7 @@ export class Backup {
     if (parts.isForced) this.#leave(readTimelineRecord(state.v2).timeline);
   }
 
-  /** Buffers a batch of entries for upload. Call it right after they are applied; it keeps the entry objects. */
+  /** Buffers a batch of entries for upload. Call it right after they are applied. */
   applied(entries: readonly Entry[]): void {
     const { ports, state } = this.#parts;
     const index = entries.at(-1)?.index;
@@ -100,7 +101,10 @@ export class Backup {
     const revision = index === state.store.appliedIndex ? state.store.currentRevision : 0;
     const timeMs = Math.floor(ports.clock.wallMs());
     this.#recent.add(entries, { index, timeMs, revision, isLate: this.#phase === "catchingUp" });
-    this.#behindSinceMs ??= timeMs;
+    if (!this.#parts.isSuspended()) this.#behindSinceMs ??= timeMs;
+    // Entries that the buffer drops have to be read from the log, which costs far more than an early upload.
+    const isUploading = this.#uploadsUnder !== undefined && this.#failures.error === undefined;
+    if (this.#recent.isHalfFull && isUploading && this.#timer !== undefined) this.#startRoundEarly();
   }
 
   /** Starts the backup once the member has caught up. Waits briefly for the first round, so that the first snapshot precedes client writes. */
@@ -117,6 +121,7 @@ export class Backup {
     const wasRunning = this.#phase === "running";
     this.#phase = "stopping";
     this.#timer?.cancel();
+    this.#timer = undefined;
     const lastRound = async () => {
       const finishing = this.#upkeep.finish();
       await this.#round;
@@ -144,9 +149,18 @@ export class Backup {
     };
   }
 
+  #startRoundEarly(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#parts.ports.clock.afterTurn(() => {
+      if (this.#phase === "running") this.#runRound();
+    });
+  }
+
   #runRound(): void {
     const { ports, options } = this.#parts;
     const { clock } = ports;
+    this.#timer = undefined;
     const dueMs = clock.nowMs() + options.intervalMs;
     const succeeded = () => {
       if (this.#failures.error !== undefined) this.#upkeep.reset();
