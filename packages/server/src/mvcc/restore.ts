@@ -39,7 +39,8 @@ export async function restoreIndexInSlices(view: BackendView, clock: Clock): Pro
   }
 }
 
-class IndexBuilder {
+/** Builds an index from the records of bucket "key", which are added in order. */
+export class IndexBuilder {
   readonly #index = new KeyIndex();
   readonly #batch = new RestoreBatch();
   #revision = 0;

@@ -37,6 +37,9 @@ import { type LeaseAttachments, type ResizeListener, WriteTxn } from "./write-tx
 /** Each running hash holds one of the backend's read transactions, of which LMDB has 126; without a free one every read fails. */
 const hashLimits = { runningMax: 4, waitingMax: 256, tooMany: () => etcdError("requestTooManyRequests") };
 
+/** Maximum revision after a bump. Revisions are exact up to 2^53 - 1, so 7 * 10^12 remain: 22 years at 10,000 writes a second. */
+export const bumpedRevisionMax = 9e15;
+
 /** Collaborators of the store; the backend belongs to the caller. */
 export interface StoreParts {
   readonly backend: Backend;
@@ -53,6 +56,10 @@ export interface StoreOptions {
   readonly compactionPauseMs?: number;
   /** Changes a compaction looks at between two pauses. Default 1000. */
   readonly compactionBatchMax?: number;
+  /** Whether compactions are only recorded, until `runDeferredCompaction` or the next start. For stores that serve no requests. */
+  readonly defersCompaction?: boolean;
+  /** The index of the backend's records, if the caller has built it. Default: the records are scanned. */
+  readonly restored?: RestoredIndex;
 }
 
 /** The key-values of a range, encoded as they are stored. */
@@ -96,7 +103,9 @@ export class MvccStore {
   private constructor(parts: StoreParts, options: StoreOptions) {
     const { backend } = parts;
     this.#parts = parts;
-    this.#options = options;
+    const { restored, ...settings } = options;
+    this.#options = settings;
+    this.#prepared = restored;
     this.#rangeTimer = new SampledTimer(() => parts.clock.nowMs());
     this.#hashes = new CompactionHashes(parts.log);
     this.#metrics = declareStoreMetrics(parts.metrics, {
@@ -135,7 +144,7 @@ export class MvccStore {
     const [index, records, meta] = [this.#index, this.#records, this.#meta];
     this.#compactor = new Compactor(
       { ...this.#parts, index, records, meta, pins: this.#pins, metrics: this.#metrics, hashes: this.#hashes },
-      { pauseMs: compactionPauseMs, batchMax: compactionBatchMax },
+      { pauseMs: compactionPauseMs, batchMax: compactionBatchMax, isDeferred: this.#options.defersCompaction },
     );
     this.#revision = Math.max(1, restored.revision, this.compactRevision);
     this.#compactor.resume();
@@ -313,6 +322,17 @@ export class MvccStore {
    */
   compact(revision: number): { readonly done: Promise<void> } | Failure {
     return this.checkCompact(revision) ?? { done: this.#compactor.compact(revision) };
+  }
+
+  /** Advances the revision without a change, and compacts up to it. Watchers must be resynchronized afterwards. */
+  bumpRevision(by: number): void {
+    this.#revision += by;
+    void this.#compactor.compact(this.#revision);
+  }
+
+  /** Carries out the newest of the compactions that `defersCompaction` has held back. Resolves when that is durable. */
+  runDeferredCompaction(): Promise<void> {
+    return this.#compactor.runScheduled();
   }
 
   /** Returns the hashes that the last compactions have taken, newest first: see `CompactionHashes`. */

@@ -1,9 +1,9 @@
 /** Continuous backup of a single member on fakes. Clusters and crashes are covered by `test/src/sim/backup-simulation.ts`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AuthUserAddRequest, etcdserverpb, Request, wrapInternalRequest } from "@etcd-ts/proto";
+import { AuthUserAddRequest, CompactionRequest, etcdserverpb, Request, wrapInternalRequest } from "@etcd-ts/proto";
 import { EntryType } from "@etcd-ts/raft";
-import { ObjectStoreError } from "../../ports/index.ts";
+import { buckets, ObjectStoreError } from "../../ports/index.ts";
 import { MemoryArchive, type ObjectOperation } from "../../testing/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { FakeHost, put, text } from "../testing/index.ts";
@@ -206,6 +206,38 @@ test("a missing segment is named, together with the newest point before it", asy
     message.includes(`object ${lost} is missing`) && /restorable point .*revision 2 /.test(message);
   await assert.rejects(archive.restore(), namesIt);
   await assert.rejects(archive.verify(), namesIt);
+});
+
+test("a time after the last segment is an error if a later snapshot shows that segments are missing", async () => {
+  const { host, archive, start } = await fixture({ snapshotIntervalMs: 1_000 });
+  const { write, settle } = await start();
+  await write(1).then(settle);
+  const kept = archive.names(".segment");
+  await write(1).then(settle);
+  const toTimeMs = host.clock.wallMs();
+  await host.until(() => archive.names(".checkpoint").length === 2);
+  for (const name of archive.names(".segment")) if (!kept.includes(name)) archive.objects.delete(name);
+  await assert.rejects(archive.restore({ toTimeMs }), /no object in .*segments\/ holds entries .*--to-revision 2$/);
+});
+
+test("a replay keeps up with the archived compactions", async () => {
+  const { host, archive, start } = await fixture();
+  const { member, settle } = await start();
+  for (let round = 0; round < 5; round++) {
+    for (let i = 0; i < 20; i++) await put(host, member, "key");
+    const request = CompactionRequest.encode({ revision: member.store.currentRevision, physical: false });
+    await host.done((done) => member.propose("compaction", request, (error) => done(error)));
+    await settle();
+  }
+  const { backend } = (await archive.restore()).state;
+  assert.ok(backend.slice(buckets.key, { start: new Uint8Array(0), limit: 100 }).length <= 21);
+});
+
+test("a burst is uploaded before the interval ends, instead of overflowing the buffer", async () => {
+  const { start } = await fixture({ intervalMs: hourMs, recentLimits: { bytesMax: 2_000, stampsMax: 1_000 } });
+  const { member, write } = await start();
+  await write(100);
+  assert.ok(member.backupStatus()!.newestRestorable!.revision > 50);
 });
 
 test("a restore goes past a damaged snapshot with a warning, and verify fails", async () => {

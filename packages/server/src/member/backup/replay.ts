@@ -9,7 +9,8 @@ import {
   type Timeline,
 } from "../../archive/index.ts";
 import { endOfTurn } from "../../lib/wait.ts";
-import type { Backend } from "../../ports/index.ts";
+import { IndexBuilder } from "../../mvcc/index.ts";
+import { type Backend, buckets, type Clock, type PairSlice, SlicedPairs } from "../../ports/index.ts";
 import { decodeContent, StoreContentError } from "../snapshot/store-content.ts";
 import { type MemberState, openState, type StatePorts } from "../start/member-state.ts";
 
@@ -36,7 +37,9 @@ export interface ReplayLimits {
   readonly toTimeMs?: number | undefined;
 }
 
-const commitBytes = 16 * 1024 * 1024;
+/** Small commits, and no record cache, let most objects die in the young generation. */
+const commitBytes = 8 * 1024 * 1024;
+const storeOptions = { cacheBytesMax: 0, defersCompaction: true };
 /** Member options for an offline replay. They do not affect the stored state. */
 const offlineOptions = {
   compactionSleepMs: 0,
@@ -52,6 +55,8 @@ export class Replay {
   readonly #parts: ReplayParts;
   #point: ArchivePoint;
   #committing: Promise<void> = Promise.resolve();
+  /** The last compaction that was carried out, and the size of the store after it. */
+  #compacted: { readonly revision: number; readonly bytesInUse: number };
 
   /** Replaces the store's content with a checkpoint. The store is unchanged if it rejects. Call `close` afterwards. */
   static async load(parts: ReplayParts, checkpoint: CheckpointInfo): Promise<Replay> {
@@ -65,19 +70,26 @@ export class Replay {
         onProgress({ phase: "snapshot", done, total });
       }
     }
-    await backend.replace(decodeContent(content())).catch((error: unknown) => {
+    const index = new IndexBuilder();
+    await backend.replace(new SlicedPairs(indexed(decodeContent(content()).slices, index))).catch((error: unknown) => {
       throw error instanceof StoreContentError
         ? new ArchiveError(`object ${checkpoint.name} is damaged: ${error.message}`)
         : error;
     });
     const source = { backend, identity: { memberId: 0n, clusterId: 0n }, term: () => 0 };
-    return new Replay(parts, { checkpoint, state: openState(ports, { ...offlineOptions, ...settings }, source) });
+    const state = openState(
+      { ...ports, clock: withoutPauses(ports.clock) },
+      { ...offlineOptions, ...settings },
+      { ...source, storeOptions: { ...storeOptions, restored: index.flush() } },
+    );
+    return new Replay(parts, { checkpoint, state });
   }
 
   private constructor(parts: ReplayParts, { checkpoint, state }: { checkpoint: CheckpointInfo; state: MemberState }) {
     this.#parts = parts;
     this.#point = checkpoint;
     this.state = state;
+    this.#compacted = { revision: state.store.compactRevision, bytesInUse: parts.backend.sizeInUseBytes };
   }
 
   /** The last entry that the state includes. */
@@ -86,22 +98,24 @@ export class Replay {
   }
 
   /**
-   * Applies whole entries up to a limit or the end of the timeline; `endIndex` is the expected end, for the progress. If it rejects
-   * because the archive is corrupt, `point` is the last entry before the corruption.
+   * Applies whole entries up to a limit or the last segment, and returns whether it reached a limit. `endIndex` is the expected end,
+   * for the progress. If it rejects because the archive is corrupt, `point` is the last entry before the corruption.
    */
-  async advance(limits: ReplayLimits, endIndex: number): Promise<void> {
+  async advance(limits: ReplayLimits, endIndex: number): Promise<boolean> {
     const { ports, backend, timeline, onProgress } = this.#parts;
     const startIndex = this.#point.index;
-    if (this.#hasReached(limits)) return;
+    if (this.#hasReached(limits)) return true;
     for await (const run of timeline.entriesAfter({ index: startIndex })) {
       const isDone = this.#applyRun(run, limits);
       this.state.machine.stage();
       onProgress({ phase: "changes", done: this.#point.index - startIndex, total: endIndex - startIndex });
-      if (isDone) return;
+      if (isDone) return true;
       if (backend.stagedBytes >= commitBytes) await this.#startCommit();
-      // Lets compaction and the commit in progress proceed.
+      await this.#compactIfGrown();
+      // Lets the commit in progress proceed.
       await endOfTurn(ports.clock);
     }
+    return false;
   }
 
   /** Makes the state durable in the store. */
@@ -114,6 +128,18 @@ export class Replay {
   close(): void {
     this.state.watchHub.close();
     this.state.store.close();
+  }
+
+  /**
+   * Carries out the archived compactions once the store has grown by a tenth, so that the store and its index stay about as large
+   * as they were in the cluster. Each compaction visits all keys, so carrying out every one would take longer than the replay.
+   */
+  async #compactIfGrown(): Promise<void> {
+    const { backend, store } = this.state;
+    const { revision, bytesInUse } = this.#compacted;
+    if (store.compactRevision === revision || backend.sizeInUseBytes + backend.stagedBytes < 1.1 * bytesInUse) return;
+    await store.runDeferredCompaction();
+    this.#compacted = { revision: store.compactRevision, bytesInUse: backend.sizeInUseBytes };
   }
 
   async #startCommit(): Promise<void> {
@@ -179,4 +205,33 @@ export class Replay {
       `the next changes were recorded at ${time}, after a restart or an outage, and may be older than the target`,
     );
   }
+}
+
+/** Passes the slices of a checkpoint through, and adds its keys to `index`, which saves reading the store again. */
+async function* indexed(slices: AsyncIterable<PairSlice>, index: IndexBuilder): AsyncGenerator<PairSlice> {
+  for await (const slice of slices) {
+    if (slice.bucket === buckets.key) for (const { key, value } of slice.entries) index.add(key, value);
+    yield slice;
+  }
+}
+
+/** Returns a clock whose timers without a delay run in the next turn. A real one takes a millisecond for each slice of a compaction. */
+function withoutPauses(clock: Clock): Clock {
+  return {
+    nowMs: () => clock.nowMs(),
+    wallMs: () => clock.wallMs(),
+    isBusy: () => false,
+    endOfTurn: (run) => clock.endOfTurn(run),
+    afterTurn: (run) => clock.afterTurn(run),
+    setTimer(delayMs, run) {
+      if (delayMs > 0) return clock.setTimer(delayMs, run);
+      let isDue = true;
+      clock.endOfTurn(() => isDue && run());
+      return {
+        cancel() {
+          isDue = false;
+        },
+      };
+    },
+  };
 }

@@ -23,12 +23,14 @@ export type RestoreParts = Omit<ReplayParts, "timeline">;
 export async function restorePoint(parts: RestoreParts, plan: RestorePlan, target: ArchiveTarget): Promise<Replay> {
   const { replay, damage } = await loadIntact({ ...parts, timeline: plan.timeline }, plan);
   try {
-    await replay.advance(target, plan.end.index);
-    // The segments may end before a damaged checkpoint.
-    if (damage !== undefined && replay.point.index < plan.checkpoints[0]!.index && target.toRevision === undefined)
-      throw damage;
+    const isReached = await replay.advance(target, plan.end.index);
     if (replay.point.revision < (target.toRevision ?? 0)) {
       throw damage ?? new ArchiveError(`timeline ${plan.timeline.path} does not reach revision ${target.toRevision}`);
+    }
+    // The segments may end before the newest checkpoint.
+    if (!isReached && replay.point.index < plan.end.index) {
+      const absent = `entries ${replay.point.index + 1} to ${plan.end.index}`;
+      throw damage ?? new ArchiveError(`no object in ${plan.timeline.path}/segments/ holds ${absent}`);
     }
     if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
     await replay.commit();

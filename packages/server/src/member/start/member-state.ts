@@ -9,7 +9,7 @@ import { StateMachine } from "../../apply/index.ts";
 import { type Auth, openAuth, reloadAuth } from "../../auth/index.ts";
 import { Lessor, minLeaseTtl } from "../../lease/index.ts";
 import { Membership } from "../../membership/index.ts";
-import { MvccStore } from "../../mvcc/index.ts";
+import { MvccStore, type StoreOptions } from "../../mvcc/index.ts";
 import { WatchHub } from "../../mvcc/watch/index.ts";
 import type { Backend } from "../../ports/index.ts";
 import { declareQuotaMetrics, QuotaStore } from "../../quota/index.ts";
@@ -44,6 +44,8 @@ export interface StateSource {
   readonly identity: Identity;
   /** The membership, loaded from the same backend. Default: the stored members. */
   readonly membership?: Membership;
+  /** Settings of the multi-version store, in addition to those of the member. */
+  readonly storeOptions?: StoreOptions;
   /** Returns the current Raft term, for watch response headers. */
   term(): number;
   /** Returns the current leader for watch response headers, or 0n if there is none. */
@@ -73,7 +75,11 @@ export function openState(ports: StatePorts, options: StateOptions, source: Stat
   const { clock, log, metrics } = ports;
   const store = MvccStore.open(
     { backend, clock, log, metrics },
-    { compactionPauseMs: options.compactionSleepMs, compactionBatchMax: options.compactionBatchLimit },
+    {
+      compactionPauseMs: options.compactionSleepMs,
+      compactionBatchMax: options.compactionBatchLimit,
+      ...source.storeOptions,
+    },
   );
   const minTtl = minLeaseTtl({ electionTicks: electionTicks(options), tickMs: options.heartbeatMs });
   const lessor = Lessor.open({ backend, clock, log, metrics, options: { minTtl } });

@@ -24,7 +24,13 @@ import {
   parseInitialCluster,
   type ReadonlyMember,
 } from "../../membership/index.ts";
-import { decodeRevisionKey, encodeRevisionKey, writeApplied, writeScheduledCompaction } from "../../mvcc/index.ts";
+import {
+  bumpedRevisionMax,
+  decodeRevisionKey,
+  encodeRevisionKey,
+  writeApplied,
+  writeScheduledCompaction,
+} from "../../mvcc/index.ts";
 import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
 import { V2Store } from "../../v2/index.ts";
 import { SnapshotFiles, Wal } from "../../wal/index.ts";
@@ -52,9 +58,6 @@ export interface RestoreOptions
   /** Checks the snapshot. Runs while the store is written, after the directory is marked as incomplete. */
   readonly verify?: (() => Promise<void>) | undefined;
 }
-
-/** Maximum revision after a bump. Revisions are exact up to 2^53 - 1, so 7 * 10^12 remain: 22 years at 10,000 writes a second. */
-const bumpedRevisionMax = 9e15;
 
 /** Fills an empty store, leaving it without members, and resolves with its latest revision. */
 export type FillStore = (backend: Backend) => Promise<number>;

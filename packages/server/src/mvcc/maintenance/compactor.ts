@@ -41,6 +41,8 @@ export interface CompactionThrottle {
   readonly pauseMs: number;
   /** Number of records that one batch deletes. */
   readonly batchMax: number;
+  /** Whether compactions are only scheduled, and wait for `runScheduled`. */
+  readonly isDeferred?: boolean | undefined;
 }
 
 /** Keys looked at and changes dropped per slice: well below two milliseconds. */
@@ -97,10 +99,16 @@ export class Compactor {
   /** Goes on with a compaction that a restart cut short. */
   resume(): void {
     const { meta, log } = this.#parts;
-    if (meta.scheduledCompaction <= meta.finishedCompaction) return;
+    if (meta.scheduledCompaction <= meta.finishedCompaction || this.#throttle.isDeferred === true) return;
     log.info("resume scheduled compaction", { "scheduled-compact-revision": meta.scheduledCompaction });
     log.info("previous compaction was interrupted, skip storing compaction hash value");
-    void this.#enqueue(meta.scheduledCompaction, undefined);
+    void this.runScheduled();
+  }
+
+  /** Carries out the scheduled compaction, if it is unfinished, without taking a hash. No other may be running. */
+  runScheduled(): Promise<void> {
+    const { scheduledCompaction, finishedCompaction } = this.#parts.meta;
+    return scheduledCompaction > finishedCompaction ? this.#enqueue(scheduledCompaction, undefined) : Promise.resolve();
   }
 
   /** Begins a compaction; resolves when everything dropped is durably gone, rejects when it is stopped before. */
@@ -109,7 +117,7 @@ export class Compactor {
     const previous = this.#compactRevision;
     this.#compactRevision = revision;
     this.#parts.meta.scheduledCompaction = revision;
-    return this.#enqueue(revision, previous);
+    return this.#throttle.isDeferred === true ? Promise.resolve() : this.#enqueue(revision, previous);
   }
 
   /** Stops where it is; the next start of the store goes on. Rejects every compaction that is not done. */
