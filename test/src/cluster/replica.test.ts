@@ -48,10 +48,17 @@ test("the runbooks print what the page shows, and the promoted cluster backs its
   assert.match(await ctl(primary.endpoint, "replica promote"), /not a replica/);
   await primary.stop();
   await printed(replica.endpoint, "replica status", /revision: 7/);
+  // A client that has seen unarchived revisions of the primary must not get the promoted cluster's events instead.
+  const body = JSON.stringify({ create_request: { key: btoa("/app/color"), start_revision: 9 } });
+  const events = (await fetch(`http://${replica.endpoint}/v3/watch`, { method: "POST", body })).body!.getReader();
+  const nextEvent = async () => Buffer.from((await events.read()).value!).toString();
+  assert.match(await nextEvent(), /"created":true/);
   await runPage("replica.md", { heading: "Fail over", ...at(replica) });
+  assert.match(await nextEvent(), /"compact_revision":"1000000007"/);
+  await events.cancel();
 
   // A replica of the promoted cluster finds the new timeline, and a rollback reaches back into its parent.
-  await printed(replica.endpoint, `rollback /app/ --to-revision 8 --from ${url}`, /Nothing to roll back/);
+  await printed(replica.endpoint, `rollback /app/ --to-revision 1000000008 --from ${url}`, /Nothing to roll back/);
   const next = await start(t, ["--replica-of", url]);
   await printed(next.endpoint, "get /app/color", /green/);
   assert.match(await ctl(next.endpoint, "put k v"), readOnly);

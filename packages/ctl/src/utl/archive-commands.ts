@@ -2,6 +2,7 @@
 import type { Command } from "../cli/index.ts";
 import { type ArchivePoint, ExitError, exitCodes, type ListedTimeline, type Restoring } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
+import { defaultRevisionBump } from "../v3/index.ts";
 import {
   archiveFlags,
   describePoint,
@@ -12,9 +13,6 @@ import {
   timeOf,
 } from "./archive-source.ts";
 import type { UtlSession } from "./utl-session.ts";
-
-/** More revisions than a cluster makes in a week at 1,500 writes a second. */
-const defaultRevisionBump = 1_000_000_000;
 
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 const pointJson = (point: ArchivePoint) => ({ revision: point.revision, time: timeOf(point) });

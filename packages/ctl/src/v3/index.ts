@@ -1,2 +1,3 @@
 export { runEtcdctl } from "./etcdctl.ts";
 export { ProgressLine } from "./progress-line.ts";
+export { defaultRevisionBump } from "./replica.ts";

@@ -4,12 +4,15 @@ import type { replicapb } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { View } from "../print/index.ts";
-import { switchFlag } from "./flag.ts";
+import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
 /** The server waits up to 30 seconds for the rest of the archive. */
 const promoteTimeoutMs = 45_000;
+
+/** The default of `--bump-revision`: more revisions than a cluster makes in a week at 1,500 writes a second. */
+export const defaultRevisionBump = 1_000_000_000;
 
 const statusCommand: Command<Session> = {
   use: "status",
@@ -30,8 +33,17 @@ const promoteCommand: Command<Session> = {
   use: "promote",
   short: "Makes the replica writable, on a new timeline",
   long: `Reads the rest of the archive, then stops following it and accepts writes. This cannot be undone.
-Stop the primary first: nothing prevents both clusters from accepting writes.`,
-  flags: [switchFlag("force", "Promote at once, without reading the rest of the archive")],
+Stop the primary first: nothing prevents both clusters from accepting writes.
+
+The primary may have used revisions that it never archived. So the revision is bumped and marked compacted,
+as in a restore, and watchers and Kubernetes' caches resync.`,
+  flags: [
+    switchFlag("force", "Promote at once, without reading the rest of the archive"),
+    {
+      ...numberFlag("bump-revision", "How much to increase the revision; 0 keeps the revision and the history"),
+      preset: String(defaultRevisionBump),
+    },
+  ],
   async run(session) {
     refuseArguments(session, "promote");
     const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : promoteTimeoutMs;
@@ -39,8 +51,14 @@ Stop the primary first: nothing prevents both clusters from accepting writes.`,
     const { state, problem } = await session.call(services.Replica.Status, {});
     if (state === "loading")
       throw new ExitError(exitCodes.error, `the replica has no data yet: ${problem || "it is still loading"}`);
-    const status = await session.call(services.Replica.Promote, { force: session.flags.isOn("force") }, { timeoutMs });
-    const simple = () => [`Promoted at revision ${status.revision}. The cluster accepts writes.\n`];
+    const request = { force: session.flags.isOn("force"), bumpRevision: session.flags.number("bump-revision") };
+    const status = await session.call(services.Replica.Promote, request, { timeoutMs });
+    const simple = () => [
+      `Promoted at revision ${status.revision}. The cluster accepts writes.\n`,
+      ...(state === "promoted" || request.bumpRevision === 0
+        ? []
+        : [`It continues from revision ${status.revision + request.bumpRevision}, which is marked compacted.\n`]),
+    ];
     session.show({ ...statusView(status), simple });
   },
 };

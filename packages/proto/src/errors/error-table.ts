@@ -107,6 +107,7 @@ export const wireErrors = {
   replicaLoading: row(grpcCodes.unavailable, "etcdserver: the replica has no data yet; see `etcdctl replica status`"),
   replicaBehind: row(grpcCodes.failedPrecondition, "etcdserver: the replica may not have everything in the archive"),
   notReplica: row(grpcCodes.failedPrecondition, "etcdserver: the cluster is not a replica"),
+  invalidRevisionBump: row(grpcCodes.invalidArgument, "etcdserver: the revision bump is negative or too large"),
   badLeaderTransferee: row(grpcCodes.failedPrecondition, "etcdserver: bad leader transferee"),
 
   wrongDowngradeVersionFormat: row(grpcCodes.invalidArgument, "etcdserver: wrong downgrade target version format"),

@@ -55,41 +55,48 @@ export const ReplicaStatusRequest: Codec<ReplicaStatusRequest> = defineMessage<R
 /** Message replicapb.ReplicaPromoteRequest. */
 export interface ReplicaPromoteRequest {
   force: boolean;
+  bumpRevision: number;
 }
 
 export function createReplicaPromoteRequest(init: Partial<ReplicaPromoteRequest> = {}): ReplicaPromoteRequest {
   return {
     force: init.force ?? false,
+    bumpRevision: init.bumpRevision ?? 0,
   };
 }
 
 export function sizeReplicaPromoteRequest(message: ReplicaPromoteRequest): number {
   let size = 0;
   { const v = message.force; if (v) { size += 1 + 1; } }
+  { const v = message.bumpRevision; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   return size;
 }
 
 export function writeReplicaPromoteRequest(message: ReplicaPromoteRequest, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.bumpRevision; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 16; } }
   { const v = message.force; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 8; } }
   return p;
 }
 
 export function readReplicaPromoteRequest(r: Reader, end: number): ReplicaPromoteRequest {
   let force: boolean = false;
+  let bumpRevision: number = 0;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
       case 8: force = readBool(r, end); break;
+      case 16: bumpRevision = readInt64(r, end); break;
       default: skipField(r, tag, { end, type: ReplicaPromoteRequest });
     }
   }
-  return { force, };
+  return { force, bumpRevision, };
 }
 
 /** Codec of replicapb.ReplicaPromoteRequest. */
 export const ReplicaPromoteRequest: Codec<ReplicaPromoteRequest> = defineMessage<ReplicaPromoteRequest>("replicapb.ReplicaPromoteRequest", [
   { number: 1, protoName: "force", localName: "force", goName: "Force", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 2, protoName: "bump_revision", localName: "bumpRevision", goName: "BumpRevision", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
 ], { create: createReplicaPromoteRequest, size: sizeReplicaPromoteRequest, write: writeReplicaPromoteRequest, read: readReplicaPromoteRequest });
 
 /** Message replicapb.ReplicaStatusResponse. */
@@ -175,6 +182,7 @@ export interface ReplicaCommand {
   run: ReplicaRun | undefined;
   check: ReplicaCheck | undefined;
   promote: boolean;
+  bumpRevision: number;
 }
 
 export function createReplicaCommand(init: Partial<ReplicaCommand> = {}): ReplicaCommand {
@@ -185,6 +193,7 @@ export function createReplicaCommand(init: Partial<ReplicaCommand> = {}): Replic
     run: init.run,
     check: init.check,
     promote: init.promote ?? false,
+    bumpRevision: init.bumpRevision ?? 0,
   };
 }
 
@@ -196,11 +205,13 @@ export function sizeReplicaCommand(message: ReplicaCommand): number {
   { const v = message.run; if (v !== undefined) { const n = sizeReplicaRun(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.check; if (v !== undefined) { const n = sizeReplicaCheck(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.promote; if (v) { size += 1 + 1; } }
+  { const v = message.bumpRevision; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   return size;
 }
 
 export function writeReplicaCommand(message: ReplicaCommand, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.bumpRevision; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 56; } }
   { const v = message.promote; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 48; } }
   { const v = message.check; if (v !== undefined) { const q = p; p = writeReplicaCheck(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 42; } }
   { const v = message.run; if (v !== undefined) { const q = p; p = writeReplicaRun(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 34; } }
@@ -217,6 +228,7 @@ export function readReplicaCommand(r: Reader, end: number): ReplicaCommand {
   let run: ReplicaRun | undefined = undefined;
   let check: ReplicaCheck | undefined = undefined;
   let promote: boolean = false;
+  let bumpRevision: number = 0;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -226,10 +238,11 @@ export function readReplicaCommand(r: Reader, end: number): ReplicaCommand {
       case 34: run = readReplicaRun(r, enter(r, end), run); leave(r); break;
       case 42: check = readReplicaCheck(r, enter(r, end), check); leave(r); break;
       case 48: promote = readBool(r, end); break;
+      case 56: bumpRevision = readInt64(r, end); break;
       default: skipField(r, tag, { end, type: ReplicaCommand });
     }
   }
-  return { load, part, install, run, check, promote, };
+  return { load, part, install, run, check, promote, bumpRevision, };
 }
 
 /** Codec of replicapb.ReplicaCommand. */
@@ -240,6 +253,7 @@ export const ReplicaCommand: Codec<ReplicaCommand> = defineMessage<ReplicaComman
   { number: 4, protoName: "run", localName: "run", goName: "Run", type: "message", repeated: false, packed: false, presence: "implicit", message: () => ReplicaRun },
   { number: 5, protoName: "check", localName: "check", goName: "Check", type: "message", repeated: false, packed: false, presence: "implicit", message: () => ReplicaCheck },
   { number: 6, protoName: "promote", localName: "promote", goName: "Promote", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 7, protoName: "bump_revision", localName: "bumpRevision", goName: "BumpRevision", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
 ], { create: createReplicaCommand, size: sizeReplicaCommand, write: writeReplicaCommand, read: readReplicaCommand });
 
 /** Message replicapb.ReplicaPosition. */

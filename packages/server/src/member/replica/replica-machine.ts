@@ -13,6 +13,8 @@ import { Alarms } from "../../alarm/index.ts";
 import { decodeCommittedChange, StateMachine, type StateMachineParts } from "../../apply/index.ts";
 import type { Requester } from "../../auth/index.ts";
 import { Membership } from "../../membership/index.ts";
+import { bumpedRevisionMax } from "../../mvcc/index.ts";
+import type { WatchHub } from "../../mvcc/watch/index.ts";
 import { type Backend, buckets, type Metrics } from "../../ports/index.ts";
 import {
   indexMarkerPath,
@@ -27,7 +29,7 @@ import { deletePrimaryBuckets, partKey, primaryBuckets, stateKey } from "./repli
 
 /** The member's state, and the backend that holds it. */
 export interface ReplicaMachineParts {
-  readonly state: StateMachineParts;
+  readonly state: StateMachineParts & { readonly watchHub: Pick<WatchHub, "flush" | "restored"> };
   readonly backend: Backend;
   readonly metrics: Metrics;
 }
@@ -75,11 +77,11 @@ export class ReplicaMachine {
 
   /** Applies a `ReplicaCommand`. Throws an `EtcdError`, on every member, if it is invalid in the current state. */
   apply(payload: Uint8Array, by: Requester): void {
-    const { load, part, install, run, check, promote } = replicapb.ReplicaCommand.decode(payload);
+    const { load, part, install, run, check, promote, bumpRevision } = replicapb.ReplicaCommand.decode(payload);
     if (this.#record?.isPromoted === true) throw etcdError("notReplica");
     if (this.#record === undefined && (promote || !this.isEmpty)) throw etcdError("notReplica");
     const record = this.#record ?? replicapb.ReplicaRecord.create();
-    if (promote) this.#promote(record, by);
+    if (promote) this.#promote(record, { by, bumpRevision });
     else if (run !== undefined) this.#applyRun(record, run);
     else if (part !== undefined) this.#addPart(record, part);
     else if (load !== undefined) this.#store({ ...this.#withoutParts(record), loading: load });
@@ -131,20 +133,30 @@ export class ReplicaMachine {
     return machine;
   }
 
-  #promote(record: ReplicaRecord, by: Requester): void {
+  #promote(record: ReplicaRecord, { by, bumpRevision }: { by: Requester; bumpRevision: number }): void {
     const { state, backend } = this.#parts;
     const denial = state.auth.authoriser.refusalUnlessRoot(by);
     if (denial !== undefined) throw etcdError(denial);
     if (record.source === undefined || record.position === undefined) throw etcdError("replicaLoading");
     const { index, revision } = record.position;
     const { timeline } = record.source;
+    if (bumpRevision < 0 || revision + bumpRevision > bumpedRevisionMax) throw etcdError("invalidRevisionBump");
+    if (bumpRevision > 0) {
+      state.watchHub.flush();
+      state.store.bumpRevision(bumpRevision);
+      state.watchHub.restored();
+    }
     for (const request of [...this.#ownMemberRecords(), recordBranch({ timeline, index, revision })])
       state.v2.apply(request);
     deletePrimaryBuckets(backend);
     this.#primary = undefined;
     this.#primaryAlarms?.reload();
     this.#store({ ...this.#withoutParts(record), isPromoted: true, problem: "" });
-    state.log.info("promoted the replica; the cluster accepts writes", { "parent-timeline": timeline, revision });
+    state.log.info("promoted the replica; the cluster accepts writes", {
+      "parent-timeline": timeline,
+      revision,
+      "revision-bump": bumpRevision,
+    });
   }
 
   /** Returns the requests that replace the primary's members in the v2 tree with this cluster's. */

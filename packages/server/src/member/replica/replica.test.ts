@@ -145,8 +145,11 @@ test("leases do not expire before the promotion, which needs force without the a
   const [member] = sites.replicas as [Member];
   assert.deepEqual([primary.store.keyCount, member.store.keyCount], [0, 1]);
   assert.ok(member.replica.status().lagMs > 11_000);
-  await assert.rejects(sites.finish(member.replica.promote(nobody, { force: false })), /cut off.*--force/);
-  await sites.finish(member.replica.promote(nobody, { force: true }));
+  await assert.rejects(
+    sites.finish(member.replica.promote(nobody, { force: false, bumpRevision: 0 })),
+    /cut off.*--force/,
+  );
+  await sites.finish(member.replica.promote(nobody, { force: true, bumpRevision: 0 }));
   sites.isCutOff = false;
   await sites.pass(5_000);
   assert.equal(member.store.keyCount, 1, "the holder has time to reconnect, and the primary is no longer followed");
@@ -162,8 +165,31 @@ test("a promotion first reads the rest of the archive", async () => {
   await sites.agree(primary);
   primary.propose(...put("last"), () => {});
   await sites.primary.until(() => primary.backupStatus()?.newestRestorable?.revision === 2);
-  await sites.finish(sites.replicas[0]!.replica.promote(nobody, { force: false }));
+  await sites.finish(sites.replicas[0]!.replica.promote(nobody, { force: false, bumpRevision: 0 }));
   assert.equal(sites.replicas[0]!.store.currentRevision, 2);
+});
+
+test("a promotion bumps the revision once, on every member and across a restart", async () => {
+  const sites = new Sites();
+  const primary = await sites.startPrimary();
+  await sites.startReplica();
+  await sites.propose(primary, put("archived"));
+  await sites.agree(primary);
+  const [member] = sites.replicas as [Member];
+  const promote = (bumpRevision: number) => sites.finish(member.replica.promote(nobody, { force: true, bumpRevision }));
+  for (const invalid of [-1, 2 ** 53 - 1]) await assert.rejects(promote(invalid), /negative or too large/);
+  await promote(1_000);
+  const { appliedIndex } = member;
+  await promote(1_000);
+  assert.equal(member.appliedIndex, appliedIndex, "a second promotion proposes nothing");
+  await sites.pass(1_000);
+  const host = sites.replica.hosts.findLast((one) => one !== sites.replica.leader)!;
+  await sites.replica.kill(host);
+  await sites.replica.run(host);
+  await sites.propose(sites.replicas[0]!, put("own"));
+  await sites.until(() => sites.replicas.every(({ store }) => store.keyCount === 2));
+  for (const { store } of sites.replicas)
+    assert.deepEqual([store.compactRevision, store.currentRevision], [1_002, 1_003]);
 });
 
 for (let seed = 1; seed <= Number(process.env["REPLICA_SEEDS"] ?? 2); seed++) {

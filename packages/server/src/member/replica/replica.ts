@@ -109,12 +109,14 @@ export class Replica {
   }
 
   /** Makes the cluster writable; unless `force` is set, only after it has everything in the archive. Has no effect a second time. */
-  async promote(by: Requester, { force }: { readonly force: boolean }): Promise<void> {
+  async promote(by: Requester, { force, bumpRevision }: replicapb.ReplicaPromoteRequest): Promise<void> {
     const { replica } = this.#parts.state;
     await ended((done) => this.#parts.reads.add(done));
     if (replica.record === undefined) throw etcdError("notReplica");
     if (!force) await this.#drained();
-    await this.#propose({ promote: true }, { by }).catch((error: unknown) => {
+    // Members that cannot apply the command may have joined since the promotion.
+    if (replica.record.isPromoted) return;
+    await this.#propose({ promote: true, bumpRevision }, { by }).catch((error: unknown) => {
       if (replica.record?.isPromoted !== true) throw error;
     });
   }
