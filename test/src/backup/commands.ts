@@ -1,7 +1,10 @@
 /** Runs this project's command line tools. */
+import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { runInProcess } from "@etcd-ts/ctl/testing";
+import { eventually } from "../harness/index.ts";
 
 /** The folder of `etcd`, `etcdctl` and `etcdutl`. */
 export const binFolder: string = fileURLToPath(new URL("../../../bin", import.meta.url));
@@ -26,6 +29,15 @@ export async function snapshot(...args: string[]): Promise<string> {
   const { code, output } = await attempt("etcdutl", ["snapshot", ...args]);
   if (code !== 0) throw new Error(`etcdutl snapshot ${args.join(" ")} exited with ${code}: ${output}`);
   return output;
+}
+
+/** Runs an `etcdctl` command line until its output matches. */
+export async function printed(endpoints: string, line: string, pattern: RegExp): Promise<void> {
+  await eventually(`${line} prints ${pattern}`, async () => {
+    const { stdout, stderr } = await runInProcess({ args: ["--endpoints", endpoints, ...line.split(" ")] });
+    assert.match(Buffer.from(stdout).toString() + stderr, pattern);
+    return true;
+  });
 }
 
 /** Returns the flags that restore a member which `ServerProcess` or `ProcessCluster` then starts. */

@@ -1,7 +1,7 @@
 /**
- * `npm run backup [-- --only NAME,NAME --seed N --points N --seeds N]`: continuous backup with real processes. `--points` random
- * revisions and times are restored from each destination, and `sim` runs `--seeds` simulated schedules. Needs `rclone`,
- * `kube-apiserver` and Go's `etcdctl` 3.4 on PATH.
+ * `npm run backup [-- --only NAME,NAME --seed N --points N --seeds N --other ETCD]`: continuous backup with real processes. `--points` random
+ * revisions and times are restored from each destination, and `sim` runs `--seeds` simulated schedules. `sim`, `standby` and `mixed`, whose
+ * leader runs the program `--other`, run only when they are named. Needs `rclone`, `kube-apiserver` and Go's etcd 3.4 on PATH.
  */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
@@ -14,15 +14,17 @@ import { simulateBackup } from "../sim/index.ts";
 import { openFolder, openS3, s3Environment } from "./destinations.ts";
 import { runDisaster } from "./disaster.ts";
 import { runMistakes } from "./mistakes.ts";
+import { runMixed } from "./mixed.ts";
 import { runNamespace } from "./namespace.ts";
 import { runRunbooks } from "./runbooks.ts";
+import { runStandby } from "./standby.ts";
 
 /** The scenarios of a lane run one after another, and the lanes at the same time: they mostly wait. */
 const lanes = [["s3"], ["folder"], ["runbooks", "mistakes", "kubernetes"]];
 
 /** Runs the scenarios and prints a line for each; returns the exit code. */
 export async function main(args: readonly string[]): Promise<number> {
-  const options = parseOptions(args, ["only", "seed", "seeds", "points"]);
+  const options = parseOptions(args, ["only", "seed", "seeds", "points", "other"]);
   const [seed, points] = [numberOption(options, "seed", 1), numberOption(options, "points", 100)];
   for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name];
   Object.assign(process.env, s3Environment);
@@ -42,6 +44,8 @@ export async function main(args: readonly string[]): Promise<number> {
     runbooks: runRunbooks,
     mistakes: runMistakes,
     kubernetes: runNamespace,
+    standby: runStandby,
+    mixed: (dir) => runMixed(dir, textOption(options, "other", "etcd")),
     sim: () => runSchedules(seed, numberOption(options, "seeds", 50)),
   };
   const only = textOption(options, "only", "");
