@@ -1,12 +1,13 @@
 /**
- * `npm run bench:backup [-- --only put|restore --keys N --seconds S --rounds N --url URL --etcdutl GO_ETCDUTL]`: the cost of
+ * `npm run bench:backup [-- --only put|restore --keys N --seconds S --rounds N --url URL --etcdutl GO_ETCDUTL --keep FOLDER]`: the cost of
  * continuous backup for puts, and the time and memory of a restore compared with Go's `etcdutl snapshot restore` of the same state.
+ * `--keep` keeps the archive and the snapshot file in a folder, or uses those that are there.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { numberOption, type Options, parseOptions, processFigures, ServerProcess, textOption } from "@etcd-ts/test";
 import { bigStoreLoads, loads } from "./loads.ts";
 import { type Figures, measure } from "./measurement.ts";
@@ -25,7 +26,7 @@ interface Run {
 
 /** Runs the benchmarks and prints their figures. */
 export async function main(args: readonly string[], bin: string): Promise<void> {
-  const options = parseOptions(args, ["only", "keys", "seconds", "rounds", "url", "etcdutl"]);
+  const options = parseOptions(args, ["only", "keys", "seconds", "rounds", "url", "etcdutl", "keep"]);
   const dir = mkdtempSync(join(tmpdir(), "etcd-bench-backup-"));
   try {
     if (options["only"] !== "restore") await measurePuts({ bin, dir, options });
@@ -40,7 +41,7 @@ async function measurePuts({ bin, dir, options }: Run): Promise<void> {
   const backup = ["--backup-url", textOption(options, "url", `file://${dir}/puts`)];
   const figures = { off: [] as Figures[], on: [] as Figures[] };
   for (let round = 0; round < numberOption(options, "rounds", 3); round++) {
-    for (const side of ["off", "on"] as const) {
+    for (const side of round % 2 === 0 ? (["off", "on"] as const) : (["on", "off"] as const)) {
       const server = await ServerProcess.start({
         binary: join(bin, "etcd"),
         flags: [...quota, ...(side === "on" ? backup : [])],
@@ -59,8 +60,25 @@ async function measurePuts({ bin, dir, options }: Run): Promise<void> {
 
 async function measureRestore({ bin, dir, options }: Run): Promise<void> {
   const keyCount = numberOption(options, "keys", 1_000_000);
-  const [url, dataDir, file] = [`file://${dir}/archive`, join(dir, "original"), join(dir, "snapshot.db")];
-  // The first pass creates the keys. The second begins with a snapshot of them, and changes each once.
+  const source = textOption(options, "keep", dir);
+  const [url, file] = [`file://${resolve(source)}/archive`, join(source, "snapshot.db")];
+  if (!existsSync(file)) await fillArchive({ bin, dir, options }, { url, file, keyCount });
+  const ours = await timed(join(bin, "etcdutl"), ["snapshot", "restore", url, "--data-dir", join(dir, "ours")]);
+  console.log(`${ours.output.split("\n")[0]}\nrestore of ${keyCount} keys and as many changes: ${ours.text}`);
+  const goTool = textOption(options, "etcdutl", "");
+  if (goTool === "") return;
+  const go = await timed(goTool, ["snapshot", "restore", file, "--data-dir", join(dir, "go")]);
+  console.log(
+    `Go's etcdutl on a snapshot file of the final state: ${go.text}; ours takes ${(ours.seconds / go.seconds).toFixed(2)} times as long`,
+  );
+}
+
+/** Writes an archive that begins with a snapshot of the keys and changes each once, and a snapshot file of the final state. */
+async function fillArchive(
+  { bin, dir }: Run,
+  { url, file, keyCount }: { url: string; file: string; keyCount: number },
+) {
+  const dataDir = join(dir, "original");
   for (const flags of [[], ["--backup-url", url]]) {
     const server = await ServerProcess.start({
       binary: join(bin, "etcd"),
@@ -76,14 +94,7 @@ async function measureRestore({ bin, dir, options }: Run): Promise<void> {
       await server.stop();
     }
   }
-  const ours = await timed(join(bin, "etcdutl"), ["snapshot", "restore", url, "--data-dir", join(dir, "ours")]);
-  console.log(`${ours.output.split("\n")[0]}\nrestore of ${keyCount} keys and as many changes: ${ours.text}`);
-  const goTool = textOption(options, "etcdutl", "");
-  if (goTool === "") return;
-  const go = await timed(goTool, ["snapshot", "restore", file, "--data-dir", join(dir, "go")]);
-  console.log(
-    `Go's etcdutl on a snapshot file of the final state: ${go.text}; ours takes ${(ours.seconds / go.seconds).toFixed(2)} times as long`,
-  );
+  rmSync(dataDir, { recursive: true });
 }
 
 /** Runs a command, and samples its CPU time and its memory without mapped files. */
