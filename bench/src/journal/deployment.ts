@@ -99,7 +99,7 @@ export class Deployment {
   /** Connects to a server, and stops it with the deployment. */
   async add(server: Server): Promise<void> {
     this.servers.push(server);
-    this.clients.push(await connectWire(server.endpoint));
+    this.clients.push(await connectWire(server.endpoint, { isGoLike: true }));
   }
 
   /** Stops the oldest server. */
