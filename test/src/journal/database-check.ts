@@ -103,6 +103,24 @@ test("a direct connection delivers hints", async (t) => {
 const content = { entryCount: 1, data: Uint8Array.of(1), digest: new Uint8Array(32) };
 const request = { clusterId: 1n, writer: 7n, sequence: 1, ...content, afterIndex: 0, claim: undefined, notifies: true };
 
+test("batches and chunks are stored compressed, and a read is bounded by their original size", async (t) => {
+  const database = await postgres.createDatabase();
+  const journal = connect(t, postgres.url(database));
+  await journal.create(initial);
+  await journal.open();
+  const data = new Uint8Array(3 * 1024 * 1024).fill(7);
+  for (const sequence of [1, 2, 3]) await journal.append({ ...request, sequence, data });
+  const { head, batches } = await journal.read(0);
+  assert.equal(head.appendedBytes, 3 * data.length);
+  assert.equal(batches.length, 2);
+  const draft = (await journal.beginCheckpoint({ clusterId: 1n, term: 0 }))!;
+  await journal.writeChunk(draft, { number: 0, data });
+  for (const read of [batches[1]!.data, await journal.readChunk(draft.id, 0)])
+    assert.equal(Buffer.compare(read!, data), 0);
+  const rows = "SELECT data FROM etcd_batches UNION ALL SELECT data FROM etcd_checkpoints";
+  assert.deepEqual(await postgres.query(`SELECT 1 FROM (${rows}) stored WHERE length(data) > 100000`, database), []);
+});
+
 test("an append commits while its server is busy applying the previous batch", async (t) => {
   const url = postgres.url(await postgres.createDatabase());
   const journal = connect(t, url);

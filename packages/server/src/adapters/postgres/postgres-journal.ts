@@ -17,10 +17,11 @@ import {
   type ServerRecord,
 } from "../../journal/index.ts";
 import type { Logger } from "../../ports/index.ts";
+import { compress, decompress } from "./compression.ts";
 import type { OpenConnection } from "./connect.ts";
 import { Connection, type Primary, type Statement, StatementError } from "./connection.ts";
 import { readConnectionSettings } from "./connection-settings.ts";
-import { type BatchRow, batchOf, bytesOf, type HeadRow, headOf, type ReadRow, signed, unsigned } from "./rows.ts";
+import { type BatchRow, batchOf, type HeadRow, headOf, type ReadRow, signed, unsigned } from "./rows.ts";
 import { createTables, hintChannel, lockTimeoutMs, optional, statementsFor, tables, trimStep } from "./statements.ts";
 
 const sqlStates = {
@@ -109,8 +110,8 @@ export class PostgresJournal implements JournalDatabase {
 
   async append(request: AppendRequest): Promise<AppendResult> {
     const { clusterId, writer, sequence, entryCount, data, digest, afterIndex, claim, notifies } = request;
-    const batch = [signed(clusterId), signed(writer), sequence, entryCount, data, digest];
-    const values = [...batch, afterIndex, claim?.term, claim && signed(claim.holder), notifies];
+    const batch = [signed(clusterId), signed(writer), sequence, entryCount, compress(data), digest];
+    const values = [...batch, afterIndex, claim?.term, claim && signed(claim.holder), notifies, data.length];
     try {
       const [row] = await this.#writer.query<BatchRow>(this.#sql.append, values);
       return row === undefined ? "refused" : batchOf(row);
@@ -132,10 +133,10 @@ export class PostgresJournal implements JournalDatabase {
       this.#reader.release();
       throw new JournalUnavailableError("the server has become read-only, but the journal needs the primary");
     }
-    const batches = rows.flatMap(({ batch_index, batch_hash, batch_term, batch_holder, data }) => {
+    const batches = rows.flatMap(({ batch_index, batch_hash, batch_term, batch_holder, size, data }) => {
       if (data === null) return [];
       const batch = batchOf({ last_index: batch_index, hash: batch_hash, term: batch_term, holder: batch_holder });
-      return [{ ...batch, data: bytesOf(data) }];
+      return [{ ...batch, data: decompress(data, Number(size)) }];
     });
     return { head: headOf(first), batches: batches.sort((left, right) => left.index - right.index) };
   }
@@ -167,7 +168,7 @@ export class PostgresJournal implements JournalDatabase {
   }
 
   async writeChunk(draft: CheckpointDraft, { number, data }: { number: number; data: Uint8Array }): Promise<boolean> {
-    const values = [signed(draft.clusterId), draft.term, draft.id, number, data];
+    const values = [signed(draft.clusterId), draft.term, draft.id, number, data.length, compress(data)];
     return (await this.#queryBulk(this.#sql.writeChunk, values)).length > 0;
   }
 
@@ -179,8 +180,8 @@ export class PostgresJournal implements JournalDatabase {
   }
 
   async readChunk(checkpointId: number, number: number): Promise<Uint8Array | undefined> {
-    const [row] = await this.#queryBulk<{ data: Buffer }>(this.#sql.readChunk, [checkpointId, number]);
-    return row && bytesOf(row.data);
+    const [row] = await this.#queryBulk<{ size: string; data: Buffer }>(this.#sql.readChunk, [checkpointId, number]);
+    return row && decompress(row.data, Number(row.size));
   }
 
   async trim(): Promise<void> {

@@ -29,6 +29,7 @@ export interface ReadRow extends HeadRow {
   readonly batch_hash: Buffer;
   readonly batch_term: string;
   readonly batch_holder: string;
+  readonly size: string;
   readonly data: Buffer | null;
 }
 

@@ -3,7 +3,7 @@
  * waits for a server. They use no sequences, advisory locks, extensions or session state, and are correct at every isolation level
  * from READ COMMITTED up. Statements under `optional` need PostgreSQL itself, and the journal works without them.
  *
- * IDs are unsigned 64-bit integers, stored as the signed ones with the same bits.
+ * IDs are unsigned 64-bit integers, stored as the signed ones with the same bits. `size` is that of `data` before compression.
  */
 import type { Statement } from "./connection.ts";
 
@@ -14,9 +14,9 @@ export const tables = ["etcd_head", "etcd_batches", "etcd_checkpoints", "etcd_se
 export const createTables = [
   `CREATE TABLE IF NOT EXISTS etcd_batches (
     last_index bigint PRIMARY KEY, hash bytea NOT NULL, term bigint NOT NULL, holder bigint NOT NULL,
-    writer bigint NOT NULL, sequence bigint NOT NULL, data bytea NOT NULL, UNIQUE (writer, sequence))`,
+    writer bigint NOT NULL, sequence bigint NOT NULL, size bigint NOT NULL, data bytea NOT NULL, UNIQUE (writer, sequence))`,
   `CREATE TABLE IF NOT EXISTS etcd_checkpoints (
-    checkpoint_id bigint NOT NULL, chunk bigint NOT NULL, data bytea NOT NULL, PRIMARY KEY (checkpoint_id, chunk))`,
+    checkpoint_id bigint NOT NULL, chunk bigint NOT NULL, size bigint NOT NULL, data bytea NOT NULL, PRIMARY KEY (checkpoint_id, chunk))`,
   `CREATE TABLE IF NOT EXISTS etcd_servers (
     id bigint PRIMARY KEY, session bigint NOT NULL, expires_at timestamptz NOT NULL, info text NOT NULL)`,
   `CREATE TABLE IF NOT EXISTS etcd_head (
@@ -55,21 +55,21 @@ export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) 
       name: "etcd_append",
       text: `WITH head AS (
         UPDATE etcd_head SET last_index = last_index + $4::bigint, hash = sha256(hash || $6::bytea),
-          appended_bytes = appended_bytes + octet_length($5::bytea), term = coalesce($8::bigint, term), holder = coalesce($9::bigint, holder)
+          appended_bytes = appended_bytes + $11::bigint, term = coalesce($8::bigint, term), holder = coalesce($9::bigint, holder)
         WHERE id = 1 AND cluster_id = $1::bigint AND stop_reason IS NULL AND $7::bigint BETWEEN trimmed_index AND last_index
           AND term + 1 = coalesce($8::bigint, term + 1) AND ${bounded}
         RETURNING last_index, hash, term, holder)
-      INSERT INTO etcd_batches (last_index, hash, term, holder, writer, sequence, data)
-      SELECT last_index, hash, term, holder, $2::bigint, $3::bigint, $5::bytea FROM head
+      INSERT INTO etcd_batches (last_index, hash, term, holder, writer, sequence, size, data)
+      SELECT last_index, hash, term, holder, $2::bigint, $3::bigint, $11::bigint, $5::bytea FROM head
       RETURNING last_index, hash, term, holder, ${isPostgres ? hint : "$10::boolean"} AS hint`,
     },
     head: { text: "SELECT *, current_setting('transaction_read_only') AS read_only FROM etcd_head WHERE id = 1" },
     read: {
       name: "etcd_read",
       text: `SELECT head.*, current_setting('transaction_read_only') AS read_only,
-        batch.last_index AS batch_index, batch.hash AS batch_hash, batch.term AS batch_term, batch.holder AS batch_holder, batch.data
+        batch.last_index AS batch_index, batch.hash AS batch_hash, batch.term AS batch_term, batch.holder AS batch_holder, batch.size, batch.data
       FROM etcd_head head LEFT JOIN (
-        SELECT next.*, sum(octet_length(data)) OVER (ORDER BY last_index) - octet_length(data) AS bytes_before
+        SELECT next.*, sum(size) OVER (ORDER BY last_index) - size AS bytes_before
         FROM (SELECT * FROM etcd_batches WHERE last_index > $1::bigint ORDER BY last_index LIMIT ${readBatchesMax}) next
       ) batch ON batch.bytes_before < ${readBytesMax} AND head.trimmed_index <= $1::bigint
       WHERE head.id = 1`,
@@ -107,8 +107,9 @@ function checkpointStatements(bounded: string) {
     // Only the newest draft can still be published, so the chunks of earlier ones are never needed again.
     deleteChunks: { text: "DELETE FROM etcd_checkpoints WHERE checkpoint_id < $1 AND checkpoint_id <> $2" },
     writeChunk: {
-      text: `INSERT INTO etcd_checkpoints (checkpoint_id, chunk, data) SELECT draft_id, $4::bigint, $5::bytea FROM etcd_head WHERE ${isOwnDraft}
-        ON CONFLICT (checkpoint_id, chunk) DO UPDATE SET data = excluded.data RETURNING chunk`,
+      text: `INSERT INTO etcd_checkpoints (checkpoint_id, chunk, size, data)
+        SELECT draft_id, $4::bigint, $5::bigint, $6::bytea FROM etcd_head WHERE ${isOwnDraft}
+        ON CONFLICT (checkpoint_id, chunk) DO UPDATE SET size = excluded.size, data = excluded.data RETURNING chunk`,
     },
     // The count guards against chunks that a failover has lost.
     publishCheckpoint: {
@@ -119,7 +120,7 @@ function checkpointStatements(bounded: string) {
           AND CASE WHEN $8::bytea IS NULL THEN stop_reason IS NULL AND last_index >= $4 ELSE last_index = 0 END
         RETURNING checkpoint_id`,
     },
-    readChunk: { text: "SELECT data FROM etcd_checkpoints WHERE checkpoint_id = $1 AND chunk = $2" },
+    readChunk: { text: "SELECT size, data FROM etcd_checkpoints WHERE checkpoint_id = $1 AND chunk = $2" },
     firstBatch: { text: "SELECT min(last_index) AS last_index FROM etcd_batches" },
     deleteBatches: {
       text: "DELETE FROM etcd_batches WHERE last_index <= $1 AND last_index <= (SELECT trimmed_index FROM etcd_head WHERE id = 1)",
@@ -138,9 +139,9 @@ export const optional = {
     text: `SELECT name, privilege FROM unnest($1::text[]) name, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) privilege
       WHERE NOT has_table_privilege(name, privilege)`,
   },
-  /** Compression would take place while the head is locked. Vacuum must not truncate, which needs an exclusive lock. */
+  /** The data is compressed already, and a second attempt would take place while the head is locked. Vacuum must not truncate, which needs an exclusive lock. */
   tuning: [
-    "ALTER TABLE etcd_batches ALTER data SET STORAGE EXTERNAL, SET (toast_tuple_target = 8160, vacuum_truncate = false)",
+    "ALTER TABLE etcd_batches ALTER data SET STORAGE EXTERNAL, SET (toast_tuple_target = 8160, vacuum_truncate = false, toast.vacuum_truncate = false)",
     "ALTER TABLE etcd_checkpoints ALTER data SET STORAGE EXTERNAL",
     "ALTER TABLE etcd_head SET (fillfactor = 20, vacuum_truncate = false)",
     "ALTER TABLE etcd_servers SET (fillfactor = 20, vacuum_truncate = false)",
