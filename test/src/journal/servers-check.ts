@@ -33,6 +33,13 @@ test("servers bootstrap together, share leases and tokens, and outlive a frozen 
   const removal = await fetch(`http://${follower.server.endpoint}/v2/members/1234`, { method: "DELETE" });
   assert.deepEqual([removal.status, /uses a journal/.test(await removal.text())], [501, true]);
 
+  const dashboard = async (path: string): Promise<Message> =>
+    (await fetch(`http://${follower.server.endpoint}/dashboard/api/${path}`)).json() as Promise<Message>;
+  await eventually("the dashboard has the figures of both", async () => {
+    return (await dashboard("cluster")).members.every(({ dbBytes }: Message) => dbBytes > 0) || undefined;
+  });
+  assert.deepEqual(await dashboard(`watchers?member=${BigInt(leaderId).toString(16)}`), []);
+
   const { ID } = await leader.client.call("Lease.LeaseGrant", { TTL: 600 });
   await leader.client.call("KV.Put", { key: Buffer.from("held"), lease: ID });
   const renewals = follower.client.stream("Lease.LeaseKeepAlive").on("error", () => {});

@@ -5,7 +5,7 @@
  * Creation has two steps, because the request path needs the log, and the cluster operations need the request path.
  */
 import type { BasicStatus, ConfChangeV2, ConfState } from "@etcd-ts/raft";
-import type { PeerNetwork } from "../ports/index.ts";
+import type { PeerAnswer, PeerNetwork, PeerRequest } from "../ports/index.ts";
 import type { WantedEntries } from "../wal/index.ts";
 import type { Downgrades } from "./cluster/downgrades.ts";
 import type { Isolation } from "./cluster/isolation.ts";
@@ -30,6 +30,12 @@ export interface LogParts {
   readEarlier?(wanted: WantedEntries): Promise<void>;
 }
 
+/** Carries requests between members that have no peer ports. */
+export interface PeerRelay extends Pick<PeerNetwork, "request"> {
+  /** Sets the handler for requests that the member itself does not know. It returns undefined for those that it does not know either. */
+  serve(handler: (request: PeerRequest) => PeerAnswer | undefined): void;
+}
+
 /** The operations that involve other members, as the APIs use them. One that the log does not support resolves with an error. */
 export interface ClusterOperations {
   readonly changes: Pick<MembershipChanges, "add" | "remove" | "update" | "promote">;
@@ -38,6 +44,8 @@ export interface ClusterOperations {
   readonly leadership: Pick<Leadership, "moveTo" | "giveAway">;
   readonly leaders: LeaderHistory;
   readonly isolation: Pick<Isolation, "isActive" | "begin" | "end" | "onEnd">;
+  /** Absent if members reach each other at their peer URLs. */
+  readonly relay?: PeerRelay;
   /** Called when this member becomes the leader. */
   lead(): void;
   /** Returns the locally known state of another member, without sending a request. */

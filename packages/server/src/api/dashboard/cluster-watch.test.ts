@@ -20,7 +20,7 @@ function watchOn(cluster: FakeCluster, host: ClusterHost) {
     },
   };
   const { clock } = cluster;
-  const reports = new ReportCollector({ client, clock });
+  const reports = new ReportCollector({ client: { ...client, addressesOf: ({ peerUrls }) => peerUrls }, clock });
   const watch = new ClusterWatch({ member, clock, isSilent: (id) => reports.isSilent(id) });
   /** Asks as the page does, once a second. */
   const look = async () => {

@@ -3,7 +3,7 @@ import { grpcCodes, KeyValue } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
 import { prefixRange } from "../../lib/prefix.ts";
 import { formatId, parseId } from "../../membership/index.ts";
-import type { Clock, HttpRequest, HttpResponse, PeerClient } from "../../ports/index.ts";
+import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import type { ChildAnswer, ClusterAnswer, LockAnswer, SlowRequest } from "./answers.ts";
 import { bytesFromBase64, bytesToBase64 } from "./base64.ts";
 import type { ChangeStreams } from "./change-stream.ts";
@@ -18,7 +18,7 @@ import type { LeaseOwners } from "./lease-owners.ts";
 import { type Lock, locksMax, locksOf, type QueuedKey } from "./locks.ts";
 import { type Activity, type ActivityTopic, activityReports } from "./member-activity.ts";
 import { activityPath, historyPath } from "./peer-pages.ts";
-import type { ReportCollector } from "./report-collector.ts";
+import type { DashboardPeers, ReportCollector } from "./report-collector.ts";
 import type { KeyRange, RequestGuard } from "./request-guard.ts";
 import type { SlowRequests } from "./slow-requests.ts";
 
@@ -26,7 +26,7 @@ import type { SlowRequests } from "./slow-requests.ts";
 export interface DashboardApiParts {
   readonly member: DashboardMember;
   readonly clock: Pick<Clock, "wallMs">;
-  readonly peers: PeerClient;
+  readonly peers: DashboardPeers;
   readonly guard: RequestGuard;
   readonly history: FigureHistory;
   readonly watch: ClusterWatch;
@@ -105,7 +105,7 @@ export class DashboardApi {
     const other = member.membership.member(parseId(wanted) ?? 0n);
     if (other === undefined) return errorAnswer(404, `member ${wanted} not found`, grpcCodes.notFound);
     if (other.id === member.memberId) return undefined;
-    for (const url of other.peerUrls) {
+    for (const url of peers.addressesOf(other)) {
       try {
         const { status, body } = await peers.ask(url, { method: "GET", path, body: noBytes });
         if (status === 200) return jsonAnswer(body);

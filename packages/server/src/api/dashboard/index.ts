@@ -23,6 +23,6 @@ export { FigureHistory } from "./figure-history.ts";
 export { errorAnswer } from "./json-answers.ts";
 export { LeaseOwners } from "./lease-owners.ts";
 export { answerPeer } from "./peer-pages.ts";
-export { ReportCollector } from "./report-collector.ts";
+export { type DashboardPeers, ReportCollector } from "./report-collector.ts";
 export { RequestGuard, type RequestGuardParts } from "./request-guard.ts";
 export { SlowRequests } from "./slow-requests.ts";

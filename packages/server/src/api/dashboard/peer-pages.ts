@@ -21,7 +21,7 @@ export function activityPath(topic: string): string {
 /** Answers another member; undefined for paths that are not the dashboard's. */
 export function answerPeer(
   { history, ...sources }: ActivitySources & { readonly history: FigureHistory },
-  { path, method }: HttpRequest,
+  { path, method }: Pick<HttpRequest, "path" | "method">,
 ): HttpResponse | undefined {
   if (method !== "GET") return undefined;
   if (path === reportPath) return jsonAnswer(reportOf(sources.member));

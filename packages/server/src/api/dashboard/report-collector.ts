@@ -18,6 +18,12 @@ const freshMs = 5_000;
 /** How long the first who looks waits for the members to answer. */
 const firstWaitMs = 250;
 
+/** Sends requests to the dashboards of other members. */
+export interface DashboardPeers extends PeerClient {
+  /** Returns the addresses at which `ask` reaches a member. */
+  addressesOf(member: ReadonlyMember): readonly string[];
+}
+
 interface Asked {
   /** Which of its addresses is asked. */
   urlAt: number;
@@ -41,11 +47,11 @@ const neverAsked: Asked = {
 
 /** Holds the last report of every other member. */
 export class ReportCollector {
-  readonly #client: PeerClient;
+  readonly #client: DashboardPeers;
   readonly #clock: Clock;
   readonly #asked = new Map<bigint, Asked>();
 
-  constructor({ client, clock }: { readonly client: PeerClient; readonly clock: Clock }) {
+  constructor({ client, clock }: { readonly client: DashboardPeers; readonly clock: Clock }) {
     this.#client = client;
     this.#clock = clock;
   }
@@ -81,9 +87,11 @@ export class ReportCollector {
     return isFresh ? asked.report : undefined;
   }
 
-  async #ask({ id, peerUrls }: ReadonlyMember): Promise<void> {
+  async #ask(member: ReadonlyMember): Promise<void> {
+    const { id } = member;
+    const addresses = this.#client.addressesOf(member);
     const asked = this.#asked.get(id) ?? { ...neverAsked };
-    const url = peerUrls[asked.urlAt % peerUrls.length];
+    const url = addresses[asked.urlAt % addresses.length];
     const isForeign = !asked.hasFailed && asked.answeredMs !== undefined && asked.report === undefined;
     const nowMs = this.#clock.nowMs();
     if (url === undefined || asked.isWaiting || nowMs - asked.askedMs < (isForeign ? foreignPauseMs : pauseMs)) return;

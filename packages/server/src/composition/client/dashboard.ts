@@ -9,6 +9,7 @@ import {
   createDashboardPages,
   DashboardApi,
   type DashboardPages,
+  type DashboardPeers,
   FigureHistory,
   LeaseOwners,
   ReportCollector,
@@ -43,6 +44,7 @@ export class Dashboard {
   /** Collects the slowest recent requests. */
   readonly slow: SlowRequests;
   readonly #parts: DashboardParts;
+  readonly #peers: DashboardPeers;
   readonly #reports: ReportCollector;
   readonly #owners: LeaseOwners;
   readonly #watch: ClusterWatch;
@@ -57,7 +59,8 @@ export class Dashboard {
     member.admission.addObserver(this.#owners.observe);
     this.#changes = new ChangeStreams({ hub: member.watchHub, clock });
     member.auth.store.onEnabled(() => this.#changes.endOpen());
-    this.#reports = new ReportCollector({ client: peers, clock });
+    this.#peers = this.#connect(peers);
+    this.#reports = new ReportCollector({ client: this.#peers, clock });
     this.#watch = new ClusterWatch({ member, clock, isSilent: (id) => this.#reports.isSilent(id) });
     const levels = () => ({ ...processLoad(), leases: member.lessor.size, clients: clientCount() });
     const onSecond = () => {
@@ -88,15 +91,28 @@ export class Dashboard {
       owners: this.#owners,
       changes: this.#changes,
     };
-    const api = new DashboardApi({ ...this.#parts, ...noted, guard });
+    const api = new DashboardApi({ ...this.#parts, ...noted, peers: this.#peers, guard });
     return createDashboardPages({ files: new BuiltPage(), api, others: offered });
   }
 
   /** Handles a request from another member's dashboard. Returns undefined for any other peer request. */
-  answerPeer(request: HttpRequest): HttpResponse | undefined {
+  answerPeer(request: Pick<HttpRequest, "path" | "method">): HttpResponse | undefined {
     return answerPeer(
       { member: this.#parts.member, slow: this.slow, owners: this.#owners, history: this.#history },
       request,
     );
+  }
+
+  /** Returns the way to other members: their peer ports, or the relay of a cluster that has none, which this then serves. */
+  #connect(peers: PeerClient): DashboardPeers {
+    const { relay } = this.#parts.member.cluster;
+    if (relay === undefined) return { addressesOf: ({ peerUrls }) => peerUrls, ask: peers.ask.bind(peers) };
+    relay.serve((request) => {
+      const response = this.answerPeer(request);
+      return typeof response?.body === "string"
+        ? { ...response, body: new TextEncoder().encode(response.body) }
+        : undefined;
+    });
+    return { addressesOf: ({ id }) => [String(id)], ask: (id, request) => relay.request(BigInt(id), request) };
   }
 }

@@ -14,7 +14,7 @@ import { PeerHashes } from "../integrity/peer-hashes.ts";
 import { VersionMonitor } from "../leader/version-monitor.ts";
 import type { Member } from "../member.ts";
 import type { MemberPorts } from "../member-options.ts";
-import type { ClusterOperations } from "../replication.ts";
+import type { ClusterOperations, PeerRelay } from "../replication.ts";
 import { catchUp } from "../requests/catch-up.ts";
 import type { JournalLog } from "./journal-log.ts";
 import type { LiveServers, ServerInfo } from "./live-servers.ts";
@@ -60,6 +60,13 @@ export class JournalCluster implements ClusterOperations {
   readonly leadership: ClusterOperations["leadership"];
   readonly leaders: LeaderHistory;
   readonly peerHashes: PeerHashes;
+  readonly relay: PeerRelay = {
+    request: (id, request) => this.#parts.mailbox.request(id, request),
+    serve: (handler) => {
+      this.#relayed = handler;
+    },
+  };
+  #relayed: Parameters<PeerRelay["serve"]>[0] | undefined;
   readonly #parts: JournalClusterParts;
   readonly #leaseCalls: LeaseCalls;
   readonly #versions: VersionMonitor;
@@ -129,13 +136,13 @@ export class JournalCluster implements ClusterOperations {
   }
 
   /** Handles a request from another server. */
-  answer(request: PeerRequest): Promise<PeerAnswer> {
+  async answer(request: PeerRequest): Promise<PeerAnswer> {
     const { member } = this.#parts;
     const { membership, store, v2, options } = member;
     const operations = { leases: this.#leaseCalls, changes: { promoteHere: noMembershipChange } };
     const linearizableRead = member.linearizableRead.bind(member);
     const state = { membership, store, v2, version: options.version, spaceReport: () => member.space.report };
-    return answerPeer({ ...state, linearizableRead, ...operations }, request);
+    return this.#relayed?.(request) ?? answerPeer({ ...state, linearizableRead, ...operations }, request);
   }
 
   /** Gets a lease's TTL from the leader. Its keys stay out of the journal: they are read locally, where all earlier entries are applied. */
