@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest, wrapInternalRequest } from "@etcd-ts/proto";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
 import { MemoryGuard } from "./memory-guard.ts";
@@ -78,4 +79,10 @@ test("large pending writes are bounded, leave room for small ones, and never kee
   after({ live: 90 });
   assert.equal(admit("put", 100), undefined);
   assert.ok(admit("deleteRange", 100));
+  const admitTxn = (operation: Partial<RequestOp>) => {
+    const raw = TxnRequest.encode(TxnRequest.create({ failure: [RequestOp.create(operation)] }));
+    return budget.admit({ field: "txn", data: wrapInternalRequest({ headerId: 1n, field: "txn", raw }) }, 0, () => {});
+  };
+  assert.ok(admitTxn({ requestDeleteRange: DeleteRangeRequest.create() }));
+  assert.equal(admitTxn({ requestPut: PutRequest.create() }), undefined);
 });

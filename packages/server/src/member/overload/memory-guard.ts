@@ -134,9 +134,14 @@ export class MemoryGuard {
     this.#connections.push(connections);
   }
 
-  /** Returns whether a request may start now, and counts it as rejected if not. A large one is rejected earlier than a small one. */
+  /** Returns whether a request may start now. A large one is rejected earlier than a small one. */
+  hasRoomFor(size: "small" | "large"): boolean {
+    return this.#pressure < (size === "large" ? memoryPressures.high : memoryPressures.critical);
+  }
+
+  /** Like `hasRoomFor`, and counts the request as rejected if there is no room. */
   admits(kind: ShedKind, size: "small" | "large"): boolean {
-    if (this.#pressure < (size === "large" ? memoryPressures.high : memoryPressures.critical)) return true;
+    if (this.hasRoomFor(size)) return true;
     this.countShed(kind);
     return false;
   }

@@ -1,12 +1,13 @@
 /**
- * Bounds the memory of pending proposals, for all APIs. Only writes that add data are rejected: deletes, compactions, leases and
- * the member's own requests always pass. Large and small writes have a budget each, so a flood of large ones leaves room for
- * the small ones of other clients.
+ * Bounds the memory of pending proposals, for all APIs. Only writes that add data are rejected: deletes (also in transactions, as
+ * Kubernetes sends them), compactions, leases and the member's own requests always pass. Large and small writes have a budget
+ * each, so a flood of large ones leaves room for the small ones of other clients.
  */
-import type { Request } from "@etcd-ts/proto";
+import { peekInternalRequest, type Request, TxnRequest } from "@etcd-ts/proto";
 import type { RequestField } from "../../apply/index.ts";
 import { namespaces } from "../../v2/index.ts";
 import type { ProposalDone } from "../requests/pending-requests.ts";
+import { txnCostBytes } from "../requests/quota.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 
 /** Proposals up to this size are counted at this size, which includes the overhead of their RPC. */
@@ -15,7 +16,7 @@ const smallBytes = 2048;
 const largeBytes = 64 * 1024;
 
 /** The part of `MemoryGuard` that proposals depend on. */
-export type ProposalMemory = Pick<MemoryGuard, "budgets" | "admits" | "countShed">;
+export type ProposalMemory = Pick<MemoryGuard, "budgets" | "hasRoomFor" | "countShed">;
 
 interface Weighed {
   readonly data: Uint8Array;
@@ -37,9 +38,10 @@ export class ProposalBudget {
     if (!addsData(proposal)) return done;
     const memory = this.#memory;
     const bytes = proposal.data.length;
-    if (!memory.admits("write", bytes > largeBytes ? "large" : "small")) return undefined;
     const isSmall = bytes <= smallBytes;
-    if ((isSmall ? pendingCount * smallBytes : this.#pendingBytes) >= memory.budgets.proposalBytes) {
+    const isFull = (isSmall ? pendingCount * smallBytes : this.#pendingBytes) >= memory.budgets.proposalBytes;
+    if (isFull || !memory.hasRoomFor(bytes > largeBytes ? "large" : "small")) {
+      if (isTxnWithoutPuts(proposal)) return done;
       memory.countShed("write");
       return undefined;
     }
@@ -55,4 +57,9 @@ export class ProposalBudget {
 function addsData({ field, request }: Weighed): boolean {
   if (field !== undefined) return field === "put" || field === "txn";
   return request === undefined || (request.val !== "" && request.path.startsWith(namespaces.keys));
+}
+
+/** Decodes the proposal, so it is asked only about one that would be rejected. */
+function isTxnWithoutPuts({ field, data }: Weighed): boolean {
+  return field === "txn" && txnCostBytes(TxnRequest.decode(peekInternalRequest(data).raw)) === 0;
 }
