@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
-import { WatchCreateRequest, type WatchRequest } from "@etcd-ts/proto";
+import { PutRequest, RangeRequest, RequestOp, WatchCreateRequest, type WatchRequest } from "@etcd-ts/proto";
 import { type ClusterMember, eventually, ProcessCluster, ServerProcess } from "../harness/index.ts";
 import { freshDirectory, runProgram } from "../process/index.ts";
 
@@ -105,6 +105,25 @@ test("rules need root, apply on every API, survive a crash and a restore, and ar
     stderr,
     /dropped the quota of prefix "a"\ndropped the rate limit "default"\ndropped the rate limit "user:root"/,
   );
+});
+
+test("a list inside a transaction that may write counts as read bytes", async (t) => {
+  const server = await ServerProcess.start({ binary: bin("etcd") });
+  t.after(() => server.stop());
+  using client = new EtcdClient({ endpoints: server.endpoint });
+  for (let at = 0; at < 8; at++) await client.put(`k${at}`, "x".repeat(1_000_000));
+  await client.call(services.Quota.RateLimitSet, { name: "default", readBytes: 10_000 });
+  const key = Buffer.from("k");
+  const readOrPut = (rangeEnd: string) =>
+    client.call(services.KV.Txn, {
+      success: [RequestOp.create({ requestRange: RangeRequest.create({ key, rangeEnd: Buffer.from(rangeEnd) }) })],
+      failure: [RequestOp.create({ requestPut: PutRequest.create({ key }) })],
+    });
+  await readOrPut("l");
+  await assert.rejects(readOrPut("l"), /allows 10000 read bytes per second/);
+  await readOrPut("");
+  const { clients } = await client.call(services.Quota.Clients, {});
+  assert.ok(clients[0]!.readBytes > 8_000_000);
 });
 
 function watchOf(key: string): WatchCreateRequest {

@@ -22,7 +22,7 @@ import { statusOfRefusal } from "./fail-call.ts";
 
 /** Where calls are reported, and how their clients are identified. */
 export interface AdmittedCallParts {
-  readonly admission: Pick<Admission, "finish">;
+  readonly admission: Pick<Admission, "finish" | "reportLateBytes">;
   clientOf(call: ServerCall): Client;
 }
 
@@ -92,6 +92,11 @@ abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, Clie
     return this.call.cancelled;
   }
 
+  /** Reports the size of the response on its own, if the call was finished before that was known. */
+  protected reportIfLate(responseBytes: number): void {
+    if (this.#isFinished) this.#parts.admission.reportLateBytes(this, responseBytes);
+  }
+
   protected finish(result: RequestResult): ReturnType<RequestRecorder> {
     if (this.#isFinished) return undefined;
     this.#isFinished = true;
@@ -144,6 +149,7 @@ export class AdmittedUnary extends AdmittedCall<UnaryCall> implements UnaryCall 
   }
 
   replyInPieces(sizeBytes: number): ReplyPieces {
+    this.reportIfLate(sizeBytes);
     void this.#succeed(sizeBytes, undefined);
     return this.call.replyInPieces(sizeBytes);
   }

@@ -39,7 +39,7 @@ export interface V3Handlers {
 export interface GateMember {
   readonly isLearner: boolean;
   readonly leaderId: bigint;
-  readonly admission: Pick<Admission, "admit" | "finish">;
+  readonly admission: Pick<Admission, "admit" | "finish" | "reportLateBytes">;
   readonly auth: { readonly store: Pick<V3Member["auth"]["store"], "onEnabled" | "user"> };
   linearizableRead(done: (error?: Error) => void): void;
   readonly cluster: { readonly leaders: Pick<V3Member["cluster"]["leaders"], "onMissing" | "isMissing"> };

@@ -80,6 +80,9 @@ export type RequestRecorder = (
   result: RequestResult,
 ) => Promise<Refusal | undefined> | undefined;
 
+/** Called with the size of a long response to a write, which is known only after the write was reported to the observers. */
+export type LateBytesObserver = (request: ClientRequest, responseBytes: number) => void;
+
 /** The creation of one watch within a v3 stream. */
 export interface WatchCreation {
   readonly api: "grpc" | "json";
@@ -94,6 +97,7 @@ export class Admission {
   readonly #checks: AdmissionCheck[] = [];
   readonly #observers: RequestObserver[] = [];
   readonly #watchObservers: ((creation: WatchCreation) => void)[] = [];
+  readonly #lateBytesObservers: LateBytesObserver[] = [];
   #recorder: RequestRecorder | undefined;
 
   /** Adds a check. Checks run in the order in which they were added, until one refuses. */
@@ -108,6 +112,15 @@ export class Admission {
   /** Sets the only `RequestRecorder`, which runs after the observers. */
   setRecorder(recorder: RequestRecorder): void {
     this.#recorder = recorder;
+  }
+
+  addLateBytesObserver(observer: LateBytesObserver): void {
+    this.#lateBytesObservers.push(observer);
+  }
+
+  /** Reports the size of a response whose request has already been finished. */
+  reportLateBytes(request: ClientRequest, responseBytes: number): void {
+    for (const observer of this.#lateBytesObservers) observer(request, responseBytes);
   }
 
   addWatchObserver(observer: (creation: WatchCreation) => void): void {

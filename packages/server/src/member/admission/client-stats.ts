@@ -36,14 +36,7 @@ export class ClientStats {
   readonly observe = (request: ClientRequest, { code, responseBytes }: RequestResult): void => {
     const { kind } = request;
     if ((kind !== "write" && kind !== "read") || request.isNested) return;
-    const second = Math.floor(this.#clock.nowMs() / 1000);
-    if (second !== this.#second || this.#unfolded.size >= unfoldedMax) this.#fold(second);
-    const { client } = request;
-    let counts = this.#unfolded.get(client);
-    if (counts === undefined) {
-      counts = quotapb.ClientActivity.create();
-      this.#unfolded.set(client, counts);
-    }
+    const counts = this.#countsOf(request.client);
     if (code === grpcCodes.resourceExhausted) counts.rejected++;
     else if (kind === "read") {
       counts.reads++;
@@ -52,6 +45,11 @@ export class ClientStats {
       counts.writes++;
       counts.writeBytes += (request.message ?? request.http?.body)?.length ?? 0;
     }
+  };
+
+  /** A `LateBytesObserver`: counts the ranges of a transaction that also writes. */
+  readonly countReadBytes = ({ client }: ClientRequest, responseBytes: number): void => {
+    this.#countsOf(client).readBytes += responseBytes;
   };
 
   /** Returns the busiest clients, with the given open watches, and the time that the counts cover. */
@@ -64,6 +62,17 @@ export class ClientStats {
       for (const name of namesOf(client)) add(totals, name, quotapb.ClientActivity.create({ watches: count }));
     const sinceMs = Math.max(this.#startedMs, (this.#second - windowSeconds + 1) * 1000);
     return { windowMs: Math.max(1, Math.round(nowMs - sinceMs)), clients: busiest(totals, reportedMax) };
+  }
+
+  #countsOf(client: Client): Activity {
+    const second = Math.floor(this.#clock.nowMs() / 1000);
+    if (second !== this.#second || this.#unfolded.size >= unfoldedMax) this.#fold(second);
+    let counts = this.#unfolded.get(client);
+    if (counts === undefined) {
+      counts = quotapb.ClientActivity.create();
+      this.#unfolded.set(client, counts);
+    }
+    return counts;
   }
 
   /** Merges the per-connection counts into the current second's counts by name, then starts second `next`. */

@@ -26,6 +26,8 @@ export function trackTraffic(
   admission.addCheck(limiter.check);
   admission.addObserver(limiter.observe);
   admission.addObserver(stats.observe);
+  admission.addLateBytesObserver(limiter.chargeBytes);
+  admission.addLateBytesObserver(stats.countReadBytes);
   return {
     watches: limiter.watches,
     refusalOfWatch: (client) => limiter.refusalOfWatch(client),

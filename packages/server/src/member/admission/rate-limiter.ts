@@ -5,7 +5,7 @@
  *
  * Only reads, writes and watches are limited, so keep-alives, health checks, logins and administration always work.
  */
-import { grpcCodes, type quotapb } from "@etcd-ts/proto";
+import { grpcCodes, type quotapb, services, TxnRequest } from "@etcd-ts/proto";
 import type { Clock, Counter, Metrics } from "../../ports/index.ts";
 import { defaultLimitName, isBareName, type QuotaStore } from "../../quota/index.ts";
 import type { Client, ClientRequest, Refusal, RequestResult } from "./admission.ts";
@@ -62,10 +62,11 @@ class Budget {
   }
 
   /** Returns the rate that has no token for a request, if any. */
-  exhaustedFor(isWrite: boolean): Rate | undefined {
+  exhaustedFor(request: ClientRequest): Rate | undefined {
     const { limit } = this;
+    const isWrite = request.kind === "write";
+    if (limit.readBytes > 0 && this.readBytes < 1 && (!isWrite || isTxnThatLists(request))) return "readBytes";
     if (isWrite) return limit.writes > 0 && this.writes < 1 ? "writes" : undefined;
-    if (limit.readBytes > 0 && this.readBytes < 1) return "readBytes";
     return limit.reads > 0 && this.reads < 1 ? "reads" : undefined;
   }
 }
@@ -115,7 +116,7 @@ export class RateLimiter {
     for (const match of matches) {
       const budget = this.#budgetOf(match);
       budget.refill(nowMs);
-      const rate = budget.exhaustedFor(kind === "write");
+      const rate = budget.exhaustedFor(request);
       if (rate !== undefined) return this.#refusal(budget, rate);
     }
     for (const match of matches) this.#budgetOf(match).take(kind === "write");
@@ -126,8 +127,12 @@ export class RateLimiter {
   readonly observe = (request: ClientRequest, { code, responseBytes }: RequestResult): void => {
     if (this.#parts.rules.rateLimits.size === 0 || code === grpcCodes.resourceExhausted) return;
     const isCharged = request.kind === "read" || (request.kind === "write" && responseBytes >= writeResponseBytesMin);
-    if (!isCharged || request.isNested) return;
-    for (const match of this.#limitsOf(request.client)) {
+    if (isCharged && !request.isNested) this.chargeBytes(request, responseBytes);
+  };
+
+  /** A `LateBytesObserver`: takes bytes from the client's budgets for reading. */
+  readonly chargeBytes = ({ client }: ClientRequest, responseBytes: number): void => {
+    for (const match of this.#limitsOf(client)) {
       if (match.limit.readBytes === 0) continue;
       const budget = this.#budgetOf(match);
       budget.refill(this.#parts.clock.nowMs());
@@ -211,4 +216,18 @@ function refusalOf({ name }: quotapb.RateLimit, allowance: string, delayMs: numb
   const retryAfterMs = Math.ceil(delayMs);
   const message = `etcdserver: rate limit exceeded: ${JSON.stringify(name)} allows ${allowance}; retry in ${retryAfterMs}ms`;
   return { code: grpcCodes.resourceExhausted, message, retryAfterMs };
+}
+
+/** Returns whether a request is a transaction that may read a range of keys. A get of one key, as in a failed update, is no list. */
+function isTxnThatLists({ method, message }: ClientRequest): boolean {
+  const lists = ({ success, failure }: TxnRequest): boolean =>
+    [...success, ...failure].some(({ requestRange, requestTxn }) =>
+      requestTxn === undefined ? (requestRange?.rangeEnd.length ?? 0) > 0 : lists(requestTxn),
+    );
+  try {
+    return method === services.KV.Txn.path && message !== undefined && lists(TxnRequest.decode(message));
+  } catch {
+    // The handler reports the decoding error.
+    return false;
+  }
 }
