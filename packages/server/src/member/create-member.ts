@@ -52,7 +52,10 @@ export function createMember(given: MemberParts, createReplication: CreateReplic
   const basic: BasicParts = {
     ...given,
     usage,
-    overload: createOverload(ports, () => state.store.currentRevision + state.v2.index),
+    overload: createOverload(ports, {
+      writeCount: () => state.store.currentRevision + state.v2.index,
+      isWriteInFlight: (): boolean => inner.proposer.pending.count > 0 || inner.replicatedLog.hasUnapplied === true,
+    }),
     counters: createCounters(ports.metrics),
     lifetime: new Lifetime(),
     quota: new Quota({ quotaBytes: options.quotaBackendBytes, usedBytes: () => usage.bytes }),

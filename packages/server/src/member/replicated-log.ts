@@ -37,6 +37,8 @@ export interface ReplicatedLog {
   readonly leader: LeaderView;
   /** The number of entries that are committed but not applied yet. */
   readonly applyLag: number;
+  /** Whether this member stores entries that it has not applied yet, committed or not. Absent if it stores no log. */
+  readonly hasUnapplied?: boolean;
   /** Sets the consumer. Call it once, before the log is used. */
   attach(consumer: LogConsumer): void;
   /**

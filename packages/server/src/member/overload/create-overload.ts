@@ -1,6 +1,6 @@
 /** Creates the components that protect a member from overload, and declares the scheduler's metrics. */
 import type { MemberPorts } from "../member-options.ts";
-import { FairScheduler } from "./fair-scheduler.ts";
+import { FairScheduler, type FairSchedulerParts } from "./fair-scheduler.ts";
 import { MemoryGuard } from "./memory-guard.ts";
 
 /** A member's read scheduler and memory guard, shared by all APIs. */
@@ -9,14 +9,14 @@ export interface Overload {
   readonly memory: MemoryGuard;
 }
 
-/** Creates the read scheduler and the memory guard. `writeCount` returns a number that changes with every applied write. */
+/** Creates the read scheduler and the memory guard. */
 export function createOverload(
   ports: Pick<MemberPorts, "clock" | "log" | "metrics" | "memory">,
-  writeCount: () => number,
+  writes: Pick<FairSchedulerParts, "writeCount" | "isWriteInFlight">,
 ): Overload {
   const { clock, metrics } = ports;
   const memory = new MemoryGuard(ports);
-  const scheduler = new FairScheduler({ clock, writeCount, onWorked: (ms) => memory.worked(ms) });
+  const scheduler = new FairScheduler({ clock, ...writes, onWorked: (ms) => memory.worked(ms) });
   metrics.gaugeOf(
     { name: "etcd_server_reads_queued", help: "Reads that wait for their turn on the thread." },
     () => scheduler.queuedCount,

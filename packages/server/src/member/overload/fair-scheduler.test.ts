@@ -4,7 +4,7 @@ import { FairScheduler } from "./fair-scheduler.ts";
 
 /** A scheduler on a clock that only work and timers advance. */
 function fixture() {
-  const world = { nowMs: 0, writes: 0, isWriting: false };
+  const world = { nowMs: 0, writes: 0, isWriting: false, isInFlight: (): boolean => false };
   const turns: (() => void)[] = [];
   const timers: { dueMs: number; run: () => void }[] = [];
   const clock = {
@@ -15,7 +15,11 @@ function fixture() {
       return { cancel() {} };
     },
   };
-  const scheduler = new FairScheduler({ clock, writeCount: () => (world.isWriting ? ++world.writes : world.writes) });
+  const scheduler = new FairScheduler({
+    clock,
+    writeCount: () => (world.isWriting ? ++world.writes : world.writes),
+    isWriteInFlight: () => world.isInFlight(),
+  });
   const turn = () => {
     const timer = turns.length === 0 ? timers.shift() : undefined;
     world.nowMs = Math.max(world.nowMs, timer?.dueMs ?? 0);
@@ -80,6 +84,28 @@ test("sustained scans get a quarter of the time while writes arrive, and all of 
   runFor(100);
   runFor(1000);
   assert.equal(workedMs.get("noisy"), 1000);
+});
+
+test("throttled scans run between writes, and keep their share if there is no gap", () => {
+  const { world, scheduler, runFor, workedMs, work } = fixture();
+  let collisions = 0;
+  const scan = () =>
+    scheduler.queueSlice("noisy", () => {
+      if (world.isInFlight()) collisions++;
+      work("noisy");
+      scan();
+    });
+  scan();
+  world.isWriting = true;
+  world.isInFlight = () => world.nowMs % 7 < 4;
+  runFor(1000);
+  collisions = 0;
+  runFor(1000);
+  assert.equal(collisions, 0);
+  assert.ok(Math.abs(workedMs.get("noisy")! - 250) < 5, String([...workedMs]));
+  world.isInFlight = () => true;
+  runFor(1000);
+  assert.ok(Math.abs(workedMs.get("noisy")! - 250) < 6, String([...workedMs]));
 });
 
 test("a connection that overfills its queue is rejected, and others are not", () => {

@@ -6,6 +6,7 @@
  * - Short reads run at once until they have taken `turnMs`. The rest are queued for later iterations.
  * - Long reads run one slice per iteration. Once they have used up `burstMs`, and while writes are arriving, they get only
  *   `scanShare` of the time, which leaves CPU time for the fsync threads, the kernel and the other members on the machine.
+ *   They use that share between writes if they can: the last `reserveMs` of it wait while a write is in flight.
  * - Both queues go round robin over connections, not requests, and give every other turn to connections that have used little
  *   time lately.
  *
@@ -18,16 +19,19 @@ import { ConnectionQueue, RecentUse } from "./connection-queue.ts";
 const turnMs = 1;
 const scanShare = 0.25;
 const burstMs = 100;
+const reserveMs = 4;
 /** Long reads stay throttled for this long after the last write. */
 const writeMemoryMs = 50;
 const queuedMax = 100_000;
 const queuedPerConnectionMax = 16_384;
 
-/** Dependencies of `FairScheduler`: a clock and a write counter. */
+/** Dependencies of `FairScheduler`: a clock, and the progress of writes. */
 export interface FairSchedulerParts {
   readonly clock: Pick<Clock, "nowMs" | "setTimer" | "endOfTurn">;
   /** Returns a number that changes whenever the member applies a write. */
   writeCount(): number;
+  /** Returns whether a write has reached the member and is not applied yet. */
+  isWriteInFlight?(): boolean;
   /** Called after each piece of work, with the time that it took. */
   onWorked?(ms: number): void;
 }
@@ -131,21 +135,29 @@ export class FairScheduler {
   };
 
   #runSlice(): void {
-    const { clock, writeCount } = this.#parts;
+    const { clock, writeCount, isWriteInFlight } = this.#parts;
+    const startedMs = clock.nowMs();
+    this.#creditMs = Math.min(burstMs, this.#creditMs + (startedMs - this.#creditedAtMs) * scanShare);
+    this.#creditedAtMs = startedMs;
+    if (this.#creditMs < reserveMs && isWriteInFlight?.() === true) return this.#pause(turnMs);
+    // The next call credits the share of this time.
     const tookMs = this.#runNext(this.#slices);
-    const nowMs = clock.nowMs();
-    this.#creditMs = Math.min(burstMs, this.#creditMs + (nowMs - this.#creditedAtMs) * scanShare) - tookMs;
-    this.#creditedAtMs = nowMs;
-    if (writeCount() !== this.#writeCount) this.#wroteAtMs = nowMs;
+    this.#creditMs -= tookMs;
+    if (writeCount() !== this.#writeCount) this.#wroteAtMs = startedMs;
     this.#writeCount = writeCount();
-    if (this.#creditMs >= 0) return;
     // Time that nobody else wanted leaves no debt, and one slow slice (a page fault, a collection) leaves a small one.
-    this.#creditMs = nowMs - this.#wroteAtMs < writeMemoryMs ? Math.max(this.#creditMs, -2 * turnMs) : 0;
-    if (this.#creditMs === 0) return;
+    this.#creditMs = Math.max(this.#creditMs, startedMs - this.#wroteAtMs < writeMemoryMs ? -2 * turnMs : 0);
+    const pauseMs = -this.#creditMs / scanShare - tookMs;
+    if (pauseMs > 0) this.#pause(pauseMs);
+  }
+
+  #pause(delayMs: number): void {
+    const { clock } = this.#parts;
+    const pausedMs = clock.nowMs();
     this.#isPaused = true;
-    clock.setTimer(-this.#creditMs / scanShare, () => {
+    clock.setTimer(delayMs, () => {
       this.#isPaused = false;
-      this.throttledMs += clock.nowMs() - nowMs;
+      this.throttledMs += clock.nowMs() - pausedMs;
       if (this.#slices.size > 0) this.#schedule();
     });
   }

@@ -26,10 +26,12 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
   readonly leader: LeaderView;
   readonly #node: RawNode;
   readonly #driver: RaftDriver;
+  readonly #raftLog: RaftReplicaParts["raftLog"];
   #consumer: LogConsumer | undefined;
 
   constructor(parts: RaftReplicaParts, config: RaftConfig) {
     this.leader = parts.leader;
+    this.#raftLog = parts.raftLog;
     this.#node = new RawNode(config);
     this.#driver = new RaftDriver({
       ...parts,
@@ -43,6 +45,10 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
 
   get applyLag(): number {
     return this.#driver.applyLag;
+  }
+
+  get hasUnapplied(): boolean {
+    return this.#raftLog.lastIndex() > (this.#consumer?.appliedIndex() ?? 0);
   }
 
   attach(consumer: LogConsumer): void {
