@@ -80,6 +80,11 @@ export class RawNode {
     tick(this.#raft);
   }
 
+  /** Restarts the election timeout: a follower postpones its campaign, a leader its quorum check. Affects liveness only. */
+  resetElectionTimer(): void {
+    this.#raft.electionElapsed = 0;
+  }
+
   /** Stands for election now, if this node may. */
   campaign(): void {
     hup(this.#raft, timeoutCampaign(this.#raft));

@@ -6,13 +6,14 @@ import { StallGuard } from "./stall-guard.ts";
 
 function fixture() {
   const clock = new FakeClock();
-  const state = { isLeader: true, voters: 3, given: 0 };
+  const state = { isLeader: true, voters: 3, given: 0, keys: 3_000_000 };
   const guard = new StallGuard({
     clock,
     log: silentLogger,
     electionMs: 1_000,
     isLeader: () => state.isLeader,
     hasSuccessor: () => state.voters > 1,
+    keyCount: () => state.keys,
     giveAway: () => void state.given++,
   });
   const append = () => guard.appendBegan();
@@ -100,4 +101,18 @@ test("a stall of the event loop does not make the disk look stuck", () => {
   assert.equal(state.given, 1, "for the stall");
   pass(5_000);
   assert.equal(state.given, 1);
+});
+
+test("a mass deletion stalls all members: the leader stays and waits for its peers, unlike after another slow entry", () => {
+  for (const deleted of [3_000_000, 1]) {
+    const { clock, state, guard, pass } = fixture();
+    guard.applyBegan();
+    clock.advance(4_000);
+    state.keys -= deleted;
+    guard.applyEnded();
+    pass(7_900);
+    assert.deepEqual([state.given, guard.arePeersBusy], deleted > 1 ? [0, true] : [1, false]);
+    pass(100);
+    assert.equal(guard.arePeersBusy, false);
+  }
 });

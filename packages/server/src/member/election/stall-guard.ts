@@ -2,10 +2,16 @@
  * Detects a stalled leader: one whose disk has not completed a WAL append, or whose event loop has not run, for longer than an
  * election timeout. Its connections stay healthy, so no follower would start an election; the leader transfers leadership itself.
  *
+ * Deleting millions of keys is different: it stalls every member, each for a slightly different time. Afterwards a member neither transfers
+ * leadership nor lets its election timeout expire, for twice the time that it took itself.
+ *
  * Invariants: at most one attempt per election timeout. After an event loop stall, the transfer starts only if this member is
  * still the leader one tick later, because messages received during the stall may already have deposed it.
  */
 import type { Clock, Logger } from "../../ports/index.ts";
+
+/** Entries that remove at least this many keys take long on every member. */
+const massDeletionKeys = 20_000;
 
 /** Dependencies of `StallGuard`: a clock, the leadership state and the transfer operation. */
 export interface StallGuardParts {
@@ -15,6 +21,8 @@ export interface StallGuardParts {
   isLeader(): boolean;
   /** Returns whether there is another voter to transfer leadership to. */
   hasSuccessor(): boolean;
+  /** Returns the number of keys in the store. */
+  keyCount(): number;
   /** Starts a leadership transfer without waiting for the result. */
   giveAway(): void;
 }
@@ -27,11 +35,33 @@ export class StallGuard {
   #appends = 0;
   #appendsSinceMs = 0;
   #loopStalled = false;
+  #applyBeganMs = 0;
+  #keysBeforeApply = 0;
+  #peersBusyUntilMs = Number.NEGATIVE_INFINITY;
   #triedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: StallGuardParts) {
     this.#parts = parts;
     this.#lastTickMs = parts.clock.nowMs();
+  }
+
+  /** Whether the peers may still be applying a mass deletion, so that their silence is no failure. */
+  get arePeersBusy(): boolean {
+    return this.#parts.clock.nowMs() < this.#peersBusyUntilMs;
+  }
+
+  /** Records that committed entries are about to be applied. */
+  applyBegan(): void {
+    this.#applyBeganMs = this.#parts.clock.nowMs();
+    this.#keysBeforeApply = this.#parts.keyCount();
+  }
+
+  /** Records that the entries have been applied. */
+  applyEnded(): void {
+    if (this.#keysBeforeApply - this.#parts.keyCount() < massDeletionKeys) return;
+    const nowMs = this.#parts.clock.nowMs();
+    this.#peersBusyUntilMs = Math.max(this.#peersBusyUntilMs, nowMs + 2 * (nowMs - this.#applyBeganMs));
+    this.#lastTickMs = this.#appendsSinceMs = nowMs;
   }
 
   /** Records the start of a WAL append. */

@@ -8,6 +8,7 @@ import {
   MessageType,
   newMessage,
   RawNode,
+  Role,
 } from "@etcd-ts/raft";
 import { FakeClock } from "../../testing/index.ts";
 import type { LogConsumer } from "../replicated-log.ts";
@@ -26,6 +27,7 @@ function coreAmong(others: readonly bigint[]) {
     storage,
     applied: 1,
     random,
+    checkQuorum: true,
     asyncStorageWrites: true,
   });
   return { node, storage };
@@ -47,6 +49,7 @@ function leader(others: readonly bigint[] = []) {
   /** How an append ends; at once and well unless a test says otherwise. */
   const disk = { end: (done: (error?: Error) => void) => done() };
   const member = { hasWaitingWriters: true, steps: [] as string[] };
+  const stalls = { appendBegan() {}, appendEnded() {}, applyBegan() {}, applyEnded() {}, arePeersBusy: false };
   const consumer: LogConsumer = {
     appliedIndex: () => 0,
     apply: (entries) => {
@@ -78,7 +81,7 @@ function leader(others: readonly bigint[] = []) {
     network: { send: (message) => void sent.push(message), flush: () => void member.steps.push("flush") },
     heartbeats: { sending() {} },
     leader: { update() {}, updateTerm() {} },
-    stalls: { appendBegan() {}, appendEnded() {} },
+    stalls,
     consumer: () => consumer,
     sendSnapshot() {},
     onFatal: (error) => void failures.push(error.message),
@@ -95,7 +98,22 @@ function leader(others: readonly bigint[] = []) {
   commits.length = 0;
   sent.length = 0;
   const propose = () => void driver.run((node) => node.proposeBatch([Uint8Array.of(1)]));
-  return { clock, driver, appended, applied, commits, synced, holds, failures, sent, disk, member, propose, hear };
+  return {
+    clock,
+    driver,
+    appended,
+    applied,
+    commits,
+    synced,
+    holds,
+    failures,
+    sent,
+    disk,
+    member,
+    stalls,
+    propose,
+    hear,
+  };
 }
 
 test("what a turn brings is appended together at its end", () => {
@@ -238,4 +256,17 @@ test("where no writer waits, the log is not held, and messages leave before entr
   clock.runTurn();
   assert.deepEqual(holds, []);
   assert.deepEqual(member.steps, ["flush", "append", "flush", "apply"]);
+});
+
+test("a leader sends heartbeats and does not step down while its silent peers are busy", () => {
+  const { driver, stalls, sent } = leader([2n, 3n]);
+  const roleAfter = (ticks: number) => {
+    for (let i = 0; i < ticks; i++) driver.tick();
+    return driver.run((node) => node.basicStatus().role);
+  };
+  stalls.arePeersBusy = true;
+  assert.equal(roleAfter(50), Role.leader);
+  assert.equal(sent.filter(({ type }) => type === MessageType.heartbeat).length, 100);
+  stalls.arePeersBusy = false;
+  assert.notEqual(roleAfter(20), Role.leader);
 });

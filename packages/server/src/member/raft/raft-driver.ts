@@ -44,8 +44,8 @@ export interface RaftDriverParts {
   readonly heartbeats: Pick<HeartbeatMonitor, "sending">;
   readonly clock: Pick<Clock, "endOfTurn" | "afterTurn" | "setTimer" | "isBusy">;
   readonly leader: Pick<CurrentLeader, "update" | "updateTerm">;
-  /** Notified of the start and end of every WAL append, to detect a stalled disk. */
-  readonly stalls: Pick<StallGuard, "appendBegan" | "appendEnded">;
+  /** Notified of the start and end of every WAL append and every apply, to detect stalls. */
+  readonly stalls: Pick<StallGuard, "appendBegan" | "appendEnded" | "applyBegan" | "applyEnded" | "arePeersBusy">;
   /** Returns the consumer of the log. It is a function because the consumer is created after the driver. */
   consumer(): LogConsumer;
   /** Sends a snapshot to a follower that is behind the compacted log. */
@@ -151,6 +151,7 @@ export class RaftDriver {
    * includes the previous commit index.
    */
   tick(): void {
+    if (this.#parts.stalls.arePeersBusy) this.#parts.node.resetElectionTimer();
     this.run((node) => node.tick());
     if (!this.#isCommitUnwritten || this.#stopped) return;
     this.#isCommitUnwritten = false;
@@ -230,7 +231,9 @@ export class RaftDriver {
     // Flush first, so that peers make progress while this member writes or applies.
     this.#outbox.flush();
     if (message.to === applyThread) {
+      this.#parts.stalls.applyBegan();
       this.#parts.consumer().apply(message.entries);
+      this.#parts.stalls.applyEnded();
       const paused = this.#parts.consumer().paused?.();
       if (paused === undefined) this.#deliver(message.responses);
       else this.#resumeAfter(paused, message);

@@ -20,6 +20,7 @@ import { Snapshotter } from "../snapshot/snapshotter.ts";
 import { bootstrapPeers } from "../start/bootstrap-peers.ts";
 import type { MemberStorage } from "../start/open-storage.ts";
 import { raftConfigOf } from "../start/raft-config.ts";
+import { CatchUps } from "./catch-ups.ts";
 import { LogTrimmer } from "./log-trimmer.ts";
 import { RaftReplica } from "./raft-replica.ts";
 
@@ -43,14 +44,22 @@ interface RaftCore {
 
 type RaftParts = InnerParts &
   RaftResources &
-  RaftCore & { readonly snapshotter: Snapshotter; readonly trimmer: LogTrimmer };
+  RaftCore & { readonly snapshotter: Snapshotter; readonly trimmer: LogTrimmer; readonly catchUps: CatchUps };
 
 /** Returns the Raft-based replication layer of a member, for `createMember`. */
 export function raftReplication(resources: RaftResources): CreateReplication {
   return (basic) => {
     const core = createCore({ ...basic, ...resources });
     let snapshots: SnapshotExchange | undefined;
-    const isSending = () => snapshots?.isSending === true;
+    const catchUps = new CatchUps({
+      clock: basic.ports.clock,
+      isSendingTo: (id) => snapshots?.isSendingTo(id) === true,
+      isFarBehind: (id) => {
+        const match = core.raft.status().progress.get(id)?.match ?? Number.POSITIVE_INFINITY;
+        return match < basic.state.store.appliedIndex - basic.options.snapshotCatchupEntries;
+      },
+    });
+    const isSending = () => snapshots?.isSending === true || catchUps.needsLog;
     const snapshotter = createSnapshotter({ ...basic, ...resources }, isSending);
     const trimmer = new LogTrimmer({
       raftLog: resources.storage.raftLog,
@@ -70,7 +79,7 @@ export function raftReplication(resources: RaftResources): CreateReplication {
       },
       readEarlier: (wanted) => readCommittedEntries(basic.ports.disk, memberPaths(basic.options).wal, wanted),
       connect: (member, inner) => {
-        const parts = { ...inner, ...resources, ...core, snapshotter, trimmer };
+        const parts = { ...inner, ...resources, ...core, snapshotter, trimmer, catchUps };
         const { raftLog } = resources.storage;
         inner.applier.startAt(raftLog.firstIndex() - 1, raftLog.initialState().confState);
         snapshots = createSnapshotExchange(parts);
@@ -95,7 +104,10 @@ function connect(member: Member, parts: RaftParts & { readonly snapshots: Snapsh
   events.leaderChanged.subscribe(() => cluster.leaderChanged());
   events.termChanged.subscribe(() => cluster.leaderChanged());
   events.leaderStalled.subscribe(() => void cluster.leadership.giveAway());
-  events.snapshotNeeded.subscribe((message) => snapshots.send(message));
+  events.snapshotNeeded.subscribe((message) => {
+    parts.catchUps.began(message.to);
+    snapshots.send(message);
+  });
   events.backendCommitted.subscribe(() => snapshots.storeCommitted());
   events.emptyEntryApplied.subscribe(() => cluster.proposeLostChanges());
   events.membersChanged.subscribe((before) => cluster.follow(before));
@@ -116,6 +128,7 @@ function connect(member: Member, parts: RaftParts & { readonly snapshots: Snapsh
     },
     tick: () => {
       parts.stalls.tick();
+      parts.catchUps.tick();
       parts.trimmer.trim();
     },
     stop: async () => {
@@ -150,6 +163,7 @@ function createCore(parts: BasicParts & RaftResources): RaftCore {
     electionMs: options.electionMs,
     isLeader: () => leader.isSelf,
     hasSuccessor: () => state.membership.voters.length > 1,
+    keyCount: () => state.store.keyCount,
     giveAway: events.leaderStalled.emit,
   });
   const { heartbeatMs } = options;
@@ -172,7 +186,7 @@ function createCore(parts: BasicParts & RaftResources): RaftCore {
   return { stalls, heartbeats, raft };
 }
 
-/** Creates the component for local snapshots. `isSending` returns whether a snapshot is being sent to a peer. */
+/** Creates the component for local snapshots. `isSending` returns whether a peer is catching up from a snapshot. */
 function createSnapshotter(parts: BasicParts & DiskParts & RaftResources, isSending: () => boolean): Snapshotter {
   const { ports, options, storage, state, counters, events } = parts;
   const { raftLog, wal, snapshots: files } = storage;

@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeClock } from "../../testing/index.ts";
+import { CatchUps } from "./catch-ups.ts";
+
+/** Returns the state after a transfer of the given duration. */
+function afterTransfer(transferMs: number) {
+  const clock = new FakeClock();
+  const peer = { isReceiving: true, isFarBehind: true };
+  const catchUps = new CatchUps({ clock, isSendingTo: () => peer.isReceiving, isFarBehind: () => peer.isFarBehind });
+  const needsLogAfter = (ms: number) => {
+    clock.advance(ms);
+    catchUps.tick();
+    return catchUps.needsLog;
+  };
+  catchUps.began(2n);
+  assert.ok(needsLogAfter(transferMs));
+  peer.isReceiving = false;
+  return { peer, needsLogAfter };
+}
+
+test("the log is kept while a peer installs its snapshot, until it has caught up", () => {
+  const { peer, needsLogAfter } = afterTransfer(1000);
+  assert.ok(needsLogAfter(20_000));
+  peer.isFarBehind = false;
+  assert.ok(!needsLogAfter(100));
+});
+
+test("a peer that does not catch up gets 30 seconds, or as long as its transfer took", () => {
+  for (const [transferMs, graceMs] of [
+    [1000, 30_000],
+    [200_000, 200_000],
+  ] as const) {
+    const { needsLogAfter } = afterTransfer(transferMs);
+    assert.ok(needsLogAfter(graceMs));
+    assert.ok(!needsLogAfter(1));
+  }
+});
