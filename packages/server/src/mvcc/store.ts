@@ -229,7 +229,7 @@ export class MvccStore {
     const plan = planRange(request, { current: this.#revision, compacted: this.compactRevision });
     if (isFailure(plan)) return plan;
     const unpin = this.#pins.pin(plan.revision);
-    return new RangeCursor({ index: this.#index, records: this.#records }, plan, () => {
+    return new RangeCursor({ index: this.#index, records: this.#records, clock: this.#parts.clock }, plan, () => {
       unpin();
       onClose();
     });

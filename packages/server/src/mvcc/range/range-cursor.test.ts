@@ -8,10 +8,13 @@ import { applyPut, isFailure, MvccStore, type RangeCursor } from "../index.ts";
 const noLeases = { exists: () => false, attach() {}, detach() {} };
 const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
-function storeOf(keys: number, valueBytes: number): MvccStore {
-  const backend = new MemoryBackend();
+function storeOf(
+  keys: number,
+  valueBytes: number,
+  parts = { backend: new MemoryBackend(), clock: new FakeClock() },
+): MvccStore {
   const metrics = new RecordedMetrics();
-  const store = MvccStore.open({ backend, clock: new FakeClock(), log: silentLogger, metrics }, { cacheBytesMax: 100 });
+  const store = MvccStore.open({ ...parts, log: silentLogger, metrics }, { cacheBytesMax: 100 });
   for (let index = 0; index < keys; index++) {
     const key = Uint8Array.of(1, index >> 8, index & 255);
     applyPut(store, PutRequest.create({ key, value: new Uint8Array(valueBytes) }), { leases: noLeases });
@@ -57,5 +60,26 @@ test("key-values that are visited are those that would have been kept", () => {
     const visited: Uint8Array[] = [];
     open(store, { keysOnly }).visit({ bytesMax: 10_000, keysMax: 100 }, (kv) => visited.push(kv.slice()));
     assert.deepEqual(visited, kept);
+  }
+});
+
+test("a slice ends early when its records come from a slow disk, also when it sorts", () => {
+  const clock = new FakeClock();
+  const backend = new MemoryBackend();
+  const store = storeOf(100, 10, { backend, clock });
+  const peek = backend.peek.bind(backend);
+  backend.peek = (bucket, key) => {
+    clock.advance(2);
+    return peek(bucket, key);
+  };
+  for (const kind of [{}, { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.DESCEND }]) {
+    const cursor = open(store, kind);
+    let count = 0;
+    while (!cursor.done) {
+      const startedMs = clock.nowMs();
+      cursor.visit({ bytesMax: 1_000_000, keysMax: 1000 }, () => count++);
+      assert.ok(clock.nowMs() - startedMs <= 10);
+    }
+    assert.equal(count, 100);
   }
 });

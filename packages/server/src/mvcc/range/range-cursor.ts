@@ -5,14 +5,15 @@
  * and limit let them.
  */
 import { KeyValue, withoutValue } from "@etcd-ts/proto";
+import type { Clock } from "../../ports/index.ts";
 import type { KeyIndex, Revision } from "../key-index/key-index.ts";
 import type { Records } from "../records/records.ts";
 import { KeyScan } from "./key-scan.ts";
 import type { RangePlan } from "./range-plan.ts";
+import { type SliceBudget, SliceWork } from "./slice-work.ts";
 import {
   ascendingVersions,
   descendingVersions,
-  type SliceWork,
   sortedVersions,
   type VersionSource,
   type Versions,
@@ -22,15 +23,11 @@ import {
 export interface RangeSource {
   readonly index: KeyIndex;
   readonly records: Records;
+  /** Limits the duration of a slice. */
+  readonly clock?: Pick<Clock, "nowMs">;
 }
 
-/** The bounds of one slice of work. */
-export interface SliceBudget {
-  /** Stop when records of this many bytes were read; the last one may exceed it. */
-  readonly bytesMax: number;
-  /** Look at about this many keys at most. */
-  readonly keysMax: number;
-}
+export type { SliceBudget };
 
 /** A slice without bounds, which reads the whole range at once. */
 export const wholeRange: SliceBudget = { bytesMax: Number.POSITIVE_INFINITY, keysMax: Number.POSITIVE_INFINITY };
@@ -41,7 +38,7 @@ export class RangeCursor {
   readonly #plan: RangePlan;
   readonly #onClose: () => void;
   readonly #scan: KeyScan;
-  readonly #work: SliceWork = { keysMax: 0, bytesLeft: 0 };
+  readonly #work: SliceWork;
   #source: VersionSource;
   /** Versions the source gave last; those from `#at` on are still to be read. */
   #versions: Versions = [];
@@ -54,8 +51,9 @@ export class RangeCursor {
   more: boolean;
 
   /** `onClose` is called once, when the cursor is closed or `next` has reached the end. */
-  constructor({ index, records }: RangeSource, plan: RangePlan, onClose: () => void) {
+  constructor({ index, records, clock }: RangeSource, plan: RangePlan, onClose: () => void) {
     this.#records = records;
+    this.#work = new SliceWork(clock);
     this.#plan = plan;
     this.#onClose = onClose;
     this.#scan = new KeyScan(index, plan);
@@ -127,13 +125,12 @@ export class RangeCursor {
   }
 
   #read(
-    { keysMax, bytesMax }: SliceBudget,
+    budget: SliceBudget,
     { read, emit }: { read: (revision: Revision) => Uint8Array; emit: (record: Uint8Array) => void },
   ): void {
     if (this.#isClosed) return;
     const work = this.#work;
-    work.keysMax = keysMax;
-    work.bytesLeft = bytesMax;
+    work.begin(budget);
     if (this.#at === this.#versions.length && !this.#isLast) {
       const { value, done } = this.#source.next();
       this.#versions = value ?? [];
@@ -143,10 +140,10 @@ export class RangeCursor {
     const { limit, order } = this.#plan;
     // What is sorted was filtered before.
     const keep = order === undefined ? this.#plan.keep : undefined;
-    while (this.#at < this.#versions.length && work.bytesLeft > 0) {
+    while (this.#at < this.#versions.length && !work.isSpent) {
       if (this.#answered === limit && keep === undefined) return this.#cutOff();
       const record = read(this.#versions.at(this.#at++)!);
-      work.bytesLeft -= record.length;
+      work.spend(record.length);
       if (keep !== undefined && !keep(KeyValue.decode(record))) continue;
       if (this.#answered === limit) return this.#cutOff();
       this.#answered++;

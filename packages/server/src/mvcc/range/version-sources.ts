@@ -12,16 +12,9 @@ import type { Records } from "../records/records.ts";
 import type { KeyScan } from "./key-scan.ts";
 import type { RangePlan } from "./range-plan.ts";
 import { type Candidate, candidateComparison, type RecordOrder } from "./record-order.ts";
+import type { SliceWork } from "./slice-work.ts";
 import { sortInSlices } from "./sort-in-slices.ts";
 import { VersionList } from "./version-list.ts";
-
-/** Work that is left of one slice; sources read it anew after each yield. */
-export interface SliceWork {
-  /** Keys to look at, and items to sort, about. */
-  keysMax: number;
-  /** Bytes of records to read; the last one may exceed it. */
-  bytesLeft: number;
-}
 
 /** Versions in the order in which the range is wanted. */
 export interface Versions {
@@ -58,10 +51,10 @@ export function* sortedVersions(
   for (;;) {
     const found = scan.take(work.keysMax);
     for (let at = 0; at < found.length; at++) {
-      while (work.bytesLeft <= 0) yield;
+      while (work.isSpent) yield;
       const revision = found.at(at);
       const record = records.peek(revision);
-      work.bytesLeft -= record.length;
+      work.spend(record.length);
       const kv = KeyValue.decode(record);
       if (keep === undefined || keep(kv)) candidates.push({ ...revision, weight: order.weigh(kv) });
     }
