@@ -103,10 +103,12 @@ export class WriteTxn {
   #delete(key: Uint8Array): void {
     const { index, records, leases, onResize } = this.#parts;
     const revision = this.#next();
-    const kvRaw = records.bury(revision, key);
+    records.bury(revision, key);
     const { wasLeased, bytesBefore } = index.bury(key, revision);
     if (wasLeased) leases.detach(key);
     onResize?.(key, bytesBefore, 0);
+    if (this.#changeCount >= batchChanges) return void this.#changeCount++;
+    const kvRaw = records.deletionOf(key, revision.main);
     this.#changed({ type: eventTypes.delete, key, kvRaw, modRevision: revision.main, createRevision: 0, version: 0 });
   }
 

@@ -20,6 +20,7 @@ export const leafKeysMax = 128;
 export const leafArenaBytesMax = 64 * 1024;
 
 const firstArenaBytes = 1024;
+const noBytes = new Uint8Array(0);
 const subMax = 2 ** 30 - 1;
 
 /** The key's newest revision is a tombstone. */
@@ -51,7 +52,7 @@ export class Leaf {
   readonly sizes: Uint32Array;
   /** Bytes that all keys of the leaf begin with; any number that is true will do. */
   prefix = 0;
-  arena: Uint8Array = new Uint8Array(firstArenaBytes);
+  arena: Uint8Array = noBytes;
   arenaUsed = 0;
 
   constructor() {
@@ -198,7 +199,7 @@ export class Leaf {
   /** Adds a key at a position of `order`, without history and counted as dead until `setState`. Returns its slot. */
   insert(position: number, key: Uint8Array): number {
     const slot = this.count;
-    this.#reserve(key.length);
+    this.#reserve(key.length, 1);
     this.arena.set(key, this.arenaUsed);
     this.words[slot * 4] = this.arenaUsed;
     this.words[slot * 4 + 1] = key.length;
@@ -224,7 +225,10 @@ export class Leaf {
     const most = Math.min(this.prefix, key.length);
     while (alike < most && this.arena[start + alike] === key[alike]) alike++;
     this.heads[position] = headOf(key, this.prefix, key.length);
-    if (alike === this.prefix) return;
+    if (alike !== this.prefix) this.#setPrefix(alike);
+  }
+
+  #setPrefix(alike: number): void {
     this.prefix = alike;
     for (let at = 0; at < this.count; at++) {
       const slot = this.order[at]!;
@@ -235,8 +239,7 @@ export class Leaf {
 
   /** Moves the positions from `from` on to the end of another leaf, which sorts behind this one. */
   moveTail(from: number, target: Leaf): void {
-    if (target.count === 0) target.prefix = this.#commonBytes(from, this.count - 1);
-    for (let position = from; position < this.count; position++) target.#adopt(this, this.order[position]!);
+    target.#append(this, from, this.count);
     this.#keepPositions(from);
   }
 
@@ -252,16 +255,19 @@ export class Leaf {
 
   /** Rebuilds the leaf from its first positions: slots dense, arena without holes. */
   #keepPositions(count: number): void {
-    const copy = new Leaf();
-    if (count > 0) copy.prefix = this.#commonBytes(0, count - 1);
-    for (let position = 0; position < count; position++) copy.#adopt(this, this.order[position]!);
+    const copy = scratch;
+    copy.count = copy.live = copy.arenaUsed = 0;
+    copy.#append(this, 0, count);
     this.numbers.set(copy.numbers);
     this.words.set(copy.words);
     this.heads.set(copy.heads);
     this.sizes.set(copy.sizes);
     this.order.set(copy.order);
     this.prefix = copy.prefix;
-    this.arena = copy.arena;
+    const keys = copy.arena.subarray(0, copy.arenaUsed);
+    if (keys.length < this.arena.length / 3) this.arena = keys.slice();
+    else this.arena.set(keys);
+    if (copy.arena.length > 2 * leafArenaBytesMax) copy.arena = noBytes;
     this.arenaUsed = copy.arenaUsed;
     this.count = copy.count;
     this.live = copy.live;
@@ -277,17 +283,42 @@ export class Leaf {
     return alike;
   }
 
-  #adopt(source: Leaf, slot: number): void {
-    const target = this.insert(this.count, source.lendKey(slot));
-    this.setState(target, source.state(slot));
-    this.setHistory(target, source.history(slot));
+  /** Copies the positions from `from` to before `end` of a leaf whose keys sort behind these. */
+  #append(source: Leaf, from: number, end: number): void {
+    if (from === end) return;
+    let bytes = 0;
+    for (let position = from; position < end; position++) bytes += source.words[source.order[position]! * 4 + 1]!;
+    this.#reserve(bytes, end - from);
+    const { arena, numbers, words } = this;
+    const sourceArena = source.arena;
+    for (let position = from; position < end; position++) {
+      const old = source.order[position]!;
+      const slot = this.count++;
+      const start = source.words[old * 4]!;
+      const length = source.words[old * 4 + 1]!;
+      const at = this.arenaUsed;
+      for (let i = 0; i < length; i++) arena[at + i] = sourceArena[start + i]!;
+      for (let i = 0; i < 3; i++) numbers[slot * 3 + i] = source.numbers[old * 3 + i]!;
+      for (let i = 1; i < 4; i++) words[slot * 4 + i] = source.words[old * 4 + i]!;
+      words[slot * 4] = at;
+      this.arenaUsed = at + length;
+      this.sizes[slot] = source.sizes[old]!;
+      this.order[slot] = slot;
+      if (!this.isDead(slot)) this.live++;
+    }
+    this.#setPrefix(this.#commonBytes(0, this.count - 1));
   }
 
-  #reserve(bytes: number): void {
+  /** Makes room for more keys of so many bytes in total. The arena grows toward the size of a full leaf of such keys. */
+  #reserve(bytes: number, keys: number): void {
     const needed = this.arenaUsed + bytes;
     if (needed <= this.arena.length) return;
-    const grown = new Uint8Array(Math.max(needed, Math.ceil(this.arena.length * 1.5)));
+    const whenFull = Math.min(4 * needed, leafArenaBytesMax, (needed / (this.count + keys)) * leafKeysMax);
+    const grown = new Uint8Array(Math.ceil(Math.max(needed, firstArenaBytes, whenFull, this.arena.length * 1.125)));
     grown.set(this.arena.subarray(0, this.arenaUsed));
     this.arena = grown;
   }
 }
+
+/** Where a leaf is rebuilt. */
+const scratch = new Leaf();

@@ -54,3 +54,14 @@ test("RestoreBatch is full by its changes or by the bytes of their keys", () => 
   for (let n = 0; !batch.full; n++) batch.add(Uint8Array.of(n & 255), stateAt(n));
   assert.equal(batch.count, 131_072);
 });
+
+test("RestoreBatch orders many changes of keys that differ only in trailing zeros or far behind their first bytes", () => {
+  const keys = Array.from({ length: 600 }, (_, n) => {
+    const zeros = new Array<number>((n * 7) % 11).fill(0);
+    return Uint8Array.of(n % 2, ...zeros, ...(n % 3 === 0 ? [] : [1, 2, 3, 4, 5, n % 5]));
+  });
+  const batch = new RestoreBatch();
+  for (const [main, key] of keys.entries()) batch.add(key, stateAt(main));
+  const expected = keys.map((key, main) => ({ key, main })).sort((a, b) => compareBytes(a.key, b.key));
+  assert.deepEqual(drained(batch), expected);
+});

@@ -1,33 +1,41 @@
 /**
  * Changes on their way back into the key index after a restart: collected in the order of their revisions, handed on in the
- * order of their keys, those of one key still by revision. Everything lies in typed arrays that grow with the first batch and
- * are used again for the next, and most of the sorting is done on numbers:
+ * order of their keys, those of one key still by revision. Sorting visits them at random, so each change is one run of bytes in an arena,
+ * which costs one or two cache misses. It begins at a multiple of eight bytes, and that multiple is its position:
  *
- *   | head of the key behind what all keys share, 32 bits | position in the batch, 17 bits |
+ *   | create revision 8 | mod revision 8 | version 8 | sub * 4 + flags 4 | size 4 | key length 4 | key |
  *
- * Only keys with equal heads are compared byte by byte.
+ * The sorting is done on numbers, the marks:
+ *
+ *   | head of the key behind what all keys share, 32 bits | position, 21 bits |
+ *
+ * Keys with equal heads are sorted again in the same way, by what follows the bytes that they share.
  */
 import { deadFlag, type KeyState, leasedFlag } from "./leaf.ts";
 import { headOf } from "./shared-prefix.ts";
 
 const changesMax = 2 ** 17;
-const changesFirst = 2 ** 10;
-const keyBytesMax = 16 * 1024 * 1024;
+const positions = 2 ** 21;
+const keyOffset = 36;
+/** Up to so many changes are sorted by comparing their keys. */
+const fewChanges = 12;
+const headBytes = 4;
+
+/** Consecutive marks, in the order of their positions, whose keys share `alike` bytes if they are padded with zeros. */
+interface Group {
+  readonly from: number;
+  readonly to: number;
+  readonly alike: number;
+}
 
 /** Holds one batch at a time and uses its memory for the next. */
 export class RestoreBatch {
   #count = 0;
-  /** Three per change: create revision, mod revision, version. */
-  #numbers = new Float64Array(changesFirst * 3);
-  /** `sub * 4` and the flags of a leaf. */
-  #words = new Uint32Array(changesFirst);
-  #sizes = new Uint32Array(changesFirst);
-  #ends = new Uint32Array(changesFirst);
-  #marks = new Float64Array(changesFirst);
+  #marks = new Float64Array(1024);
   #arena = new Uint8Array(64 * 1024);
-  #arenaUsed = 0;
-  /** Bytes that all keys begin with. */
-  #prefix = 0;
+  #numbers = new Float64Array(this.#arena.buffer);
+  #words = new Uint32Array(this.#arena.buffer);
+  #nextPosition = 0;
 
   get count(): number {
     return this.#count;
@@ -35,23 +43,22 @@ export class RestoreBatch {
 
   /** True when nothing more may be added. */
   get full(): boolean {
-    return this.#count === changesMax || this.#arenaUsed >= keyBytesMax;
+    return this.#count === changesMax || this.#nextPosition >= positions;
   }
 
   /** Adds a change; copies the key. */
   add(key: Uint8Array, state: KeyState): void {
-    const at = this.#count++;
-    if (at === this.#ends.length) this.#grow();
-    this.#reserve(key.length);
-    this.#arena.set(key, this.#arenaUsed);
-    this.#prefix = at === 0 ? key.length : this.#sharedWithFirst(key);
-    this.#arenaUsed += key.length;
-    this.#ends[at] = this.#arenaUsed;
-    this.#numbers[at * 3] = state.createRevision;
-    this.#numbers[at * 3 + 1] = state.modRevision;
-    this.#numbers[at * 3 + 2] = state.version;
-    this.#sizes[at] = state.bytes;
-    this.#words[at] = state.sub * 4 + (state.dead ? deadFlag : 0) + (state.leased ? leasedFlag : 0);
+    const at = this.#nextPosition;
+    this.#nextPosition += Math.ceil((keyOffset + key.length) / 8);
+    this.#reserve();
+    this.#marks[this.#count++] = at;
+    this.#numbers[at] = state.createRevision;
+    this.#numbers[at + 1] = state.modRevision;
+    this.#numbers[at + 2] = state.version;
+    this.#words[at * 2 + 6] = state.sub * 4 + (state.dead ? deadFlag : 0) + (state.leased ? leasedFlag : 0);
+    this.#words[at * 2 + 7] = state.bytes;
+    this.#words[at * 2 + 8] = key.length;
+    this.#arena.set(key, startOf(at));
   }
 
   /** Visits the changes by key, then by revision, and empties the batch; key and state are lent until `visit` returns. */
@@ -60,85 +67,128 @@ export class RestoreBatch {
     const state = { createRevision: 0, modRevision: 0, sub: 0, version: 0, dead: false, leased: false, bytes: 0 };
     for (let i = 0; i < marks.length; i++) {
       const at = positionOf(marks[i]!);
-      const word = this.#words[at]!;
-      state.createRevision = this.#numbers[at * 3]!;
-      state.modRevision = this.#numbers[at * 3 + 1]!;
-      state.version = this.#numbers[at * 3 + 2]!;
+      const word = this.#words[at * 2 + 6]!;
+      state.createRevision = this.#numbers[at]!;
+      state.modRevision = this.#numbers[at + 1]!;
+      state.version = this.#numbers[at + 2]!;
       state.sub = word >>> 2;
       state.dead = (word & deadFlag) !== 0;
       state.leased = (word & leasedFlag) !== 0;
-      state.bytes = this.#sizes[at]!;
-      visit(this.#arena.subarray(this.#startOf(at), this.#ends[at]!), state);
+      state.bytes = this.#words[at * 2 + 7]!;
+      visit(this.#arena.subarray(startOf(at), this.#endOf(at)), state);
     }
     this.#count = 0;
-    this.#arenaUsed = 0;
+    this.#nextPosition = 0;
   }
 
   #sorted(): Float64Array {
     const marks = this.#marks.subarray(0, this.#count);
-    for (let at = 0; at < marks.length; at++) {
-      marks[at] = headOf(this.#arena, this.#startOf(at) + this.#prefix, this.#ends[at]!) * changesMax + at;
-    }
-    marks.sort();
-    for (let from = 0; from < marks.length; ) {
-      const above = (Math.floor(marks[from]! / changesMax) + 1) * changesMax;
-      let to = from + 1;
-      while (to < marks.length && marks[to]! < above) to++;
-      if (to - from > 1) marks.subarray(from, to).sort(this.#compare);
-      from = to;
+    const groups: Group[] = [{ from: 0, to: marks.length, alike: 0 }];
+    for (let group = groups.pop(); group !== undefined; group = groups.pop()) {
+      if (group.to - group.from <= fewChanges) this.#sortFew(group);
+      else this.#sortByHeads(group, groups);
     }
     return marks;
   }
 
-  readonly #compare = (a: number, b: number): number => {
-    const left = positionOf(a);
-    const right = positionOf(b);
+  /** Sorts a group by the heads of its keys, and adds each run of equal heads to `groups`. */
+  #sortByHeads(group: Group, groups: Group[]): void {
+    const marks = this.#marks;
+    const alike = this.#commonBytes(group);
+    let longest = 0;
+    for (let i = group.from; i < group.to; i++) {
+      const at = positionOf(marks[i]!);
+      const start = startOf(at);
+      longest = Math.max(longest, this.#endOf(at) - start);
+      marks[i] = headOf(this.#arena, start + alike, this.#endOf(at)) * positions + at;
+    }
+    // Keys that have no more bytes differ only in their number of trailing zeros.
+    const isLast = longest <= alike;
+    if (isLast) {
+      for (let i = group.from; i < group.to; i++) {
+        const at = positionOf(marks[i]!);
+        marks[i] = (this.#endOf(at) - startOf(at)) * positions + at;
+      }
+    }
+    marks.subarray(group.from, group.to).sort();
+    for (let from = group.from; from < group.to && !isLast; ) {
+      const above = (Math.floor(marks[from]! / positions) + 1) * positions;
+      let to = from + 1;
+      while (to < group.to && marks[to]! < above) to++;
+      if (to - from > 1) groups.push({ from, to, alike: alike + headBytes });
+      from = to;
+    }
+  }
+
+  /** Returns how many bytes all keys of a group begin with; at least `alike`. */
+  #commonBytes({ from, to, alike }: Group): number {
     const arena = this.#arena;
-    const [leftEnd, rightEnd] = [this.#ends[left]!, this.#ends[right]!];
-    let i = this.#startOf(left) + this.#prefix;
-    let j = this.#startOf(right) + this.#prefix;
+    const first = positionOf(this.#marks[from]!);
+    const firstStart = startOf(first);
+    let most = this.#endOf(first) - firstStart;
+    for (let i = from + 1; i < to && most > alike; i++) {
+      const at = positionOf(this.#marks[i]!);
+      const start = startOf(at);
+      most = Math.min(most, this.#endOf(at) - start);
+      let shared = alike;
+      while (shared < most && arena[start + shared] === arena[firstStart + shared]) shared++;
+      most = shared;
+    }
+    return Math.max(most, alike);
+  }
+
+  /** An insertion sort, which keeps the changes of one key in their order. */
+  #sortFew({ from, to, alike }: Group): void {
+    const marks = this.#marks;
+    for (let next = from + 1; next < to; next++) {
+      const mark = marks[next]!;
+      let at = next;
+      for (; at > from && this.#compare(positionOf(marks[at - 1]!), positionOf(mark), alike) > 0; at--) {
+        marks[at] = marks[at - 1]!;
+      }
+      marks[at] = mark;
+    }
+  }
+
+  #compare(left: number, right: number, alike: number): number {
+    const arena = this.#arena;
+    const leftEnd = this.#endOf(left);
+    const rightEnd = this.#endOf(right);
+    let i = startOf(left) + alike;
+    let j = startOf(right) + alike;
     for (; i < leftEnd && j < rightEnd; i++, j++) {
       const difference = arena[i]! - arena[j]!;
       if (difference !== 0) return difference;
     }
-    return leftEnd - i - (rightEnd - j) || left - right;
-  };
-
-  #startOf(at: number): number {
-    return at === 0 ? 0 : this.#ends[at - 1]!;
+    return leftEnd - i - (rightEnd - j);
   }
 
-  #sharedWithFirst(key: Uint8Array): number {
-    const most = Math.min(this.#prefix, key.length);
-    let shared = 0;
-    while (shared < most && this.#arena[shared] === key[shared]) shared++;
-    return shared;
+  #endOf(at: number): number {
+    return startOf(at) + this.#words[at * 2 + 8]!;
   }
 
-  #grow(): void {
-    const changes = this.#ends.length * 2;
-    const [numbers, words, sizes, ends] = [this.#numbers, this.#words, this.#sizes, this.#ends];
-    this.#numbers = new Float64Array(changes * 3);
-    this.#words = new Uint32Array(changes);
-    this.#sizes = new Uint32Array(changes);
-    this.#ends = new Uint32Array(changes);
-    this.#marks = new Float64Array(changes);
-    this.#numbers.set(numbers);
-    this.#words.set(words);
-    this.#sizes.set(sizes);
-    this.#ends.set(ends);
-  }
-
-  #reserve(bytes: number): void {
-    const needed = this.#arenaUsed + bytes;
-    if (needed <= this.#arena.length) return;
-    const grown = new Uint8Array(Math.max(needed, this.#arena.length * 2));
-    grown.set(this.#arena.subarray(0, this.#arenaUsed));
+  /** Makes room for one more mark, and for the arena up to the next position. */
+  #reserve(): void {
+    if (this.#count === this.#marks.length) {
+      const marks = new Float64Array(this.#count * 2);
+      marks.set(this.#marks);
+      this.#marks = marks;
+    }
+    if (this.#nextPosition <= this.#numbers.length) return;
+    const grown = new Uint8Array(8 * Math.max(this.#nextPosition, this.#numbers.length * 4));
+    grown.set(this.#arena);
     this.#arena = grown;
+    this.#numbers = new Float64Array(grown.buffer);
+    this.#words = new Uint32Array(grown.buffer);
   }
+}
+
+/** Returns where the key of the change at a position begins in the arena. */
+function startOf(at: number): number {
+  return at * 8 + keyOffset;
 }
 
 /** Returns the position a mark holds; the remainder operator would cost more than the comparison it is for. */
 function positionOf(mark: number): number {
-  return mark - Math.floor(mark / changesMax) * changesMax;
+  return mark - Math.floor(mark / positions) * positions;
 }

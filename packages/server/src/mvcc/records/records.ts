@@ -86,11 +86,10 @@ export class Records {
     return record;
   }
 
-  /** Stages a tombstone, which holds the key alone, and returns the KeyValue of its delete event. */
-  bury({ main, sub }: Revision, key: Uint8Array): Uint8Array {
+  /** Stages a tombstone, which holds the key alone. */
+  bury({ main, sub }: Revision, key: Uint8Array): void {
     const tombstone = this.#slab.encode(tombstoneOf(key, 0));
     this.#backend.put(buckets.key, encodeRevisionKey({ main, sub, tombstone: true }), tombstone);
-    return this.deletionOf(key, main);
   }
 
   /** Returns the encoded KeyValue of a delete event: key and mod revision. */
