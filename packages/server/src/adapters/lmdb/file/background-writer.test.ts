@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { type DiskDone, DiskError, type DiskFile, diskErrorCodes } from "../../../ports/index.ts";
 import { BackgroundWriter } from "./background-writer.ts";
 
@@ -19,18 +20,18 @@ function slowFile() {
   return { file: file as unknown as DiskFile, syncs, written };
 }
 
-test("a sync that failed is told at the end, though a later one would succeed", async () => {
+test("writing waits for a slow sync, whose failure is reported though a later one would succeed", async () => {
   const { file, syncs, written } = slowFile();
   const writer = new BackgroundWriter(file, { position: 8, assertSpace: async () => {} });
+  const chunk = new Uint8Array(8 * 1024 * 1024);
   const free: Uint8Array[] = [];
-  const chunks = [new Uint8Array(3), new Uint8Array(5)];
-  for (const chunk of chunks) await writer.write([chunk], (one) => void free.push(one));
+  await writer.write([chunk, chunk, chunk], (one) => void free.push(one));
+  await nextTurn();
+  assert.deepEqual(written, [8, chunk.length, 8 + chunk.length, chunk.length]);
+  assert.deepEqual([free.length, syncs.length], [2, 1]);
   syncs[0]!(failure);
-  await writer.write([new Uint8Array(1)], () => {});
-  for (const sync of syncs.slice(1)) sync();
   await assert.rejects(writer.finish(), failure);
-  assert.deepEqual(written, [8, 3, 11, 5, 16, 1]);
-  assert.deepEqual(free, chunks);
+  assert.equal(syncs.length, 1);
 });
 
 test("nothing is written where there is no room, and whoever waits is told", async () => {

@@ -1,6 +1,12 @@
-/** Writes chunks one after another to a file while the next ones are made, and has the disk begin with them at once. */
+/**
+ * Writes chunks one after another to a file while the next ones are made, and syncs as it goes. Writing waits for a slow disk: an fsync of
+ * gigabytes would delay every fsync of the WAL.
+ */
 import { ended } from "../../../lib/ended.ts";
 import type { DiskFile } from "../../../ports/index.ts";
+
+/** A sync begins after so many bytes, and first waits for the one before. */
+const syncBytes = 8 * 1024 * 1024;
 
 export class BackgroundWriter {
   readonly #file: DiskFile;
@@ -9,9 +15,9 @@ export class BackgroundWriter {
   #written = Promise.resolve();
   /** Rejects for good when one sync failed: what was written before is unknown then, whatever a later sync says. */
   #synced = Promise.resolve();
-  #isSyncing = false;
+  #unsyncedBytes = 0;
 
-  /** Begins at `position`. `assertSpace` is called before a chunk is written, and rejects when there is no room for so many bytes. */
+  /** Begins at `position`. `assertSpace` is called before the bytes of each sync are written, and rejects when there is no room for so many bytes. */
   constructor(file: DiskFile, at: { position: number; assertSpace: (sizeBytes: number) => Promise<void> }) {
     this.#file = file;
     this.#position = at.position;
@@ -34,19 +40,19 @@ export class BackgroundWriter {
 
   async #writeAll(chunks: readonly Uint8Array[], onWritten: (chunk: Uint8Array) => void): Promise<void> {
     for (const chunk of chunks) {
-      await this.#assertSpace(chunk.length);
+      if (this.#unsyncedBytes === 0) await this.#assertSpace(syncBytes);
       await ended((done) => this.#file.write([chunk], this.#position, done));
       this.#position += chunk.length;
       onWritten(chunk);
-      if (!this.#isSyncing) this.#beginSync();
+      this.#unsyncedBytes += chunk.length;
+      if (this.#unsyncedBytes >= syncBytes) await this.#beginSync();
     }
   }
 
-  #beginSync(): void {
-    this.#isSyncing = true;
-    this.#synced = ended((done) => this.#file.datasync(done)).then(() => {
-      this.#isSyncing = false;
-    });
+  async #beginSync(): Promise<void> {
+    await this.#synced;
+    this.#unsyncedBytes = 0;
+    this.#synced = ended((done) => this.#file.datasync(done));
     this.#synced.catch(() => {});
   }
 }

@@ -1,8 +1,6 @@
 /** One page of a tree that is being filled with nodes in their order. Its memory is used again for the next page. */
 import { firstTransaction, nodeHeadBytes, pageHeadBytes, placeBytes } from "./format.ts";
 
-const noValue = new Uint8Array(0);
-
 export class PageDraft {
   /** The page as it will be written, but for its number. */
   readonly bytes: Uint8Array;
@@ -24,17 +22,19 @@ export class PageDraft {
   }
 
   /**
-   * Adds a node behind the others; false when it has no room, and nothing is changed. `low` and `high` are the first four and the next two
-   * bytes of its head: a value's size and flags, or a child's page.
+   * Adds a node behind the others; false when it has no room, and nothing is changed. `head` is the first six bytes of the node as a
+   * number: a value's size plus 2^32 times its flags, or a child's page.
    */
-  add(key: Uint8Array, value: Uint8Array = noValue, { low = value.length, high = 0 } = {}): boolean {
-    const [view, count, keyBytes] = [this.#view, this.#count, key.length];
+  add(key: Uint8Array, value: Uint8Array, head: number): boolean {
+    const view = this.#view;
+    const count = this.#count;
+    const keyBytes = key.length;
     const size = (nodeHeadBytes + keyBytes + value.length + 1) & -2;
     const at = this.#start - size;
     const placesEnd = pageHeadBytes + (count + 1) * placeBytes;
     if (at < placesEnd) return false;
-    view.setUint32(at, low, true);
-    view.setUint16(at + 4, high, true);
+    view.setUint32(at, head >>> 0, true);
+    view.setUint16(at + 4, head / 2 ** 32, true);
     view.setUint16(at + 6, keyBytes, true);
     this.bytes.set(key, at + nodeHeadBytes);
     this.bytes.set(value, at + nodeHeadBytes + keyBytes);

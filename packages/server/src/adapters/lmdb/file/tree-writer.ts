@@ -53,11 +53,12 @@ export class TreeWriter {
   /** Adds an entry whose key it `accepts`, and throws if that cannot be stored. The key must not change until the next call. */
   add(key: Uint8Array, value: Uint8Array, flags: number = nodeFlags.plain): void {
     assert(this.accepts(key), "the keys of a tree are out of order");
-    let head = { low: value.length, high: flags };
+    let head = value.length + flags * 2 ** 32;
     let stored = value;
     if (nodeHeadBytes + key.length + value.length > this.#nodeBytesMax) {
       const { reference, pages } = this.#output.elsewhere(value);
-      [stored, head] = [reference, { low: value.length, high: flags | nodeFlags.elsewhere }];
+      stored = reference;
+      head += nodeFlags.elsewhere * 2 ** 32;
       this.#overflowPages += pages;
     }
     if (!this.#leaf.add(key, stored, head)) {
@@ -91,8 +92,7 @@ export class TreeWriter {
   #writeBranch(children: readonly Child[]): number {
     this.#branchPages++;
     for (const [at, { key, page }] of children.entries()) {
-      const head = { low: page % 2 ** 32, high: Math.floor(page / 2 ** 32) };
-      assert(this.#branch.add(at === 0 ? noKey : key, noKey, head), "a branch was filled beyond its page");
+      assert(this.#branch.add(at === 0 ? noKey : key, noKey, page), "a branch was filled beyond its page");
     }
     return this.#output.page(this.#branch);
   }
