@@ -8,7 +8,7 @@ import { PodWrites, valueBytes, writersMax } from "./pod-writes.ts";
 import { printHeading, printRow, type Settings } from "./settings.ts";
 
 const tables = ["etcd_batches", "etcd_checkpoints", "etcd_head", "etcd_servers"];
-const churn = { rows: 8, compactionsPerRow: 8, writesPerCompaction: 5_000 };
+const churn = { rows: 8, compactionsPerRow: 3, writesPerCompaction: 5_000 };
 const stepTimeoutMs = 600_000;
 const written = "etcd_journal_checkpoints_written_total";
 
@@ -35,8 +35,8 @@ export function churnTables({ ours }: Settings): Promise<void> {
     for (let row = 1; row <= churn.rows; row++) {
       for (let i = 0; i < churn.compactionsPerRow; i++) {
         // Batches of one entry stay in the table's own pages, and larger ones go to its TOAST table.
-        await pods.run({ kind: "update", writers: 2, total: churn.writesPerCompaction / 10 });
-        await pods.run({ kind: "update", writers: writersMax, total: 0.9 * churn.writesPerCompaction });
+        await pods.run({ kind: "update", writers: 2, total: churn.writesPerCompaction / 50 });
+        await pods.run({ kind: "update", writers: writersMax, total: 0.98 * churn.writesPerCompaction });
         await compact(deployment.clients[0]!, pods.revision);
       }
       const sizes = await tableBytes(postgres, deployment.database);
