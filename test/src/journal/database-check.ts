@@ -34,7 +34,8 @@ const tls = {
   ssl_cert_file: file("server.pem"),
   ssl_key_file: file("server-key.pem"),
 };
-const postgres = await PostgresProcess.start({ fsync: "off", ...tls });
+const statistics = { shared_preload_libraries: "pg_stat_statements", "pg_stat_statements.track_planning": "on" };
+const postgres = await PostgresProcess.start({ fsync: "off", ...tls, ...statistics });
 const [poolerPort] = await freePorts(1);
 writeFileSync(file("users.txt"), '"postgres" ""\n');
 writeFileSync(
@@ -119,6 +120,21 @@ test("batches and chunks are stored compressed, and a read is bounded by their o
     assert.equal(Buffer.compare(read!, data), 0);
   const rows = "SELECT data FROM etcd_batches UNION ALL SELECT data FROM etcd_checkpoints";
   assert.deepEqual(await postgres.query(`SELECT 1 FROM (${rows}) stored WHERE length(data) > 100000`, database), []);
+});
+
+test("reads of a long journal are planned once", async (t) => {
+  const database = await postgres.createDatabase();
+  const journal = connect(t, postgres.url(database));
+  await journal.create(initial);
+  await journal.open();
+  await postgres.query(
+    `INSERT INTO etcd_batches SELECT n, '', 0, 0, 0, n, 0, '' FROM generate_series(1, 20000) n; ANALYZE;
+    CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()`,
+    database,
+  );
+  for (let i = 0; i < 20; i++) await journal.read(20_000);
+  const sql = "SELECT calls, plans FROM pg_stat_statements WHERE query LIKE 'SELECT head.%'";
+  assert.deepEqual(await postgres.query(sql, database), [{ calls: "20", plans: "1" }]);
 });
 
 test("an append commits while its server is busy applying the previous batch", async (t) => {

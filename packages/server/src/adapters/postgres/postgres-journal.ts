@@ -235,8 +235,8 @@ export class PostgresJournal implements JournalDatabase {
       if (writer === undefined || unsigned(cluster!) !== this.#clusterId) return;
       this.#onHint({ writer: unsigned(writer), index: Number(index) });
     });
-    // A prepared statement keeps its plan, and one that was made for a table of a few rows would scan all of a large one.
-    this.#isListening = await client.query(`SET enable_seqscan = off; LISTEN ${hintChannel}`).then(
+    await client.query(optional.planReadsOnce.text).catch(() => {});
+    this.#isListening = await client.query(`LISTEN ${hintChannel}`).then(
       () => true,
       () => false,
     );

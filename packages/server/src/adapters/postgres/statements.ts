@@ -146,6 +146,13 @@ export const optional = {
     "ALTER TABLE etcd_head SET (fillfactor = 20, vacuum_truncate = false)",
     "ALTER TABLE etcd_servers SET (fillfactor = 20, vacuum_truncate = false)",
   ].map((text): Statement => ({ text })),
+  /**
+   * PostgreSQL would plan every read of a large table anew, which takes longer than the read. The one plan must follow the index:
+   * another that was made for a table of a few rows would scan or sort all of a large one.
+   */
+  planReadsOnce: {
+    text: "SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off; SET enable_bitmapscan = off",
+  },
   vacuum: { text: `VACUUM (SKIP_LOCKED, TRUNCATE false) ${tables.join(", ")}` },
   /**
    * A statement commits when the last message of its request arrives. If a server freezes or is cut off just before that message,
