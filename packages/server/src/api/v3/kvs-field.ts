@@ -2,11 +2,13 @@
  * Encodes the `kvs` field of a RangeResponse directly from the cursor into a reused scratch buffer, which avoids one
  * allocation per key-value.
  */
-import { sizeOfVarint32, writeBytes } from "@etcd-ts/proto";
+import { type ResponseHeader, raw, sizeOfVarint32, writeBytes } from "@etcd-ts/proto";
 import type { RangeCursor, SliceBudget } from "../../mvcc/index.ts";
 
 /** The tag of the field. */
 export const kvsTag = 0x12;
+/** Largest message that Go's gRPC lets a server send or a client receive. */
+export const messageBytesMax = 2 ** 31 - 1;
 const scratchBytes = 64 * 1024;
 /** Largest scratch buffer that is retained: a 1 MiB slice plus a last key-value of moderate size. */
 const scratchBytesMax = 2 * 1024 * 1024;
@@ -26,6 +28,12 @@ export function readKvs(cursor: RangeCursor, budget: SliceBudget): Uint8Array {
   const kvs = scratch.subarray(0, end);
   if (scratch.length > scratchBytesMax) scratch = new Uint8Array(scratchBytes);
   return kvs;
+}
+
+/** Returns the encoded fields before and after the key-values. Concatenated protobuf encodings decode as one merged message. */
+export function envelopeOf(header: ResponseHeader, { more, count }: RangeCursor): [head: Uint8Array, tail: Uint8Array] {
+  const head = raw.RangeResponseRaw.encode({ header, kvs: [], more: false, count: 0 });
+  return [head, raw.RangeResponseRaw.encode({ header: undefined, kvs: [], more, count })];
 }
 
 /** Returns the encoded size of a key-value in the field, including tag and length. */

@@ -38,7 +38,7 @@ export interface ReadCaller {
 /** The member's guards against overload. Without `memory`, no read is rejected for lack of it. */
 export interface ReadGuards {
   readonly scheduler: FairScheduler;
-  readonly memory?: Pick<MemoryGuard, "admits" | "reserve" | "release" | "budgets">;
+  readonly memory?: Pick<MemoryGuard, "admits" | "budgets">;
 }
 
 /** The scheduler for the reads of one member. */

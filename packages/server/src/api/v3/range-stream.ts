@@ -9,7 +9,7 @@ import { joined } from "../../lib/bytes.ts";
 import { checkRange, type Failure, failure, isFailure } from "../../mvcc/index.ts";
 import { refusalIn } from "./callers.ts";
 import { statusOf } from "./fail-call.ts";
-import { readKvs } from "./kvs-field.ts";
+import { envelopeOf, readKvs } from "./kvs-field.ts";
 import type { LongRead, LongReads } from "./long-reads.ts";
 import { serveStream } from "./stream.ts";
 import type { V3Router } from "./unary.ts";
@@ -18,8 +18,7 @@ import type { V3Member } from "./v3-member.ts";
 /** Size limit of one chunk, which is the work of one event loop iteration. */
 const piece = { bytesMax: 64 * 1024, keysMax: 512 } as const;
 
-const { RangeResponseRaw, RangeStreamResponseRaw } = raw;
-const emptyResponse: raw.RangeResponseRaw = { header: undefined, kvs: [], more: false, count: 0 };
+const { RangeStreamResponseRaw } = raw;
 
 /** Registers the RangeStream call of the KV service. */
 export function registerRangeStream(router: V3Router, { member, reads }: { member: V3Member; reads: LongReads }): void {
@@ -89,10 +88,8 @@ function* streamedRange(
   try {
     let kvs = readKvs(cursor, piece);
     for (; !cursor.done; kvs = readKvs(cursor, piece)) yield kvs.length === 0 || send(kvs) ? undefined : call;
-    const { headerRevision, more, count } = cursor;
-    const head = RangeResponseRaw.encode({ ...emptyResponse, header: member.header(headerRevision) });
-    // Concatenated protobuf encodings decode as one merged message.
-    send(joined([head, kvs, RangeResponseRaw.encode({ ...emptyResponse, more, count })]));
+    const [head, tail] = envelopeOf(member.header(cursor.headerRevision), cursor);
+    send(joined([head, kvs, tail]));
   } finally {
     cursor.close();
   }

@@ -7,13 +7,12 @@ import type { UnaryCall } from "@etcd-ts/wire";
 import { checkRange, type Failure, isFailure, type RangeCursor, type RangeResult } from "../../mvcc/index.ts";
 import { failCall, guard } from "./fail-call.ts";
 import { KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
-import { readKvs } from "./kvs-field.ts";
+import { envelopeOf, messageBytesMax, readKvs } from "./kvs-field.ts";
 import type { LongRead, LongReads } from "./long-reads.ts";
 import type { V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 
 const { RangeResponseRaw } = raw;
-const emptyResponse: raw.RangeResponseRaw = { header: undefined, kvs: [], more: false, count: 0 };
 /** Budget of the first slice: bytes of records, and keys visited. */
 const firstSlice = { bytesMax: 512 * 1024, keysMax: 2048 } as const;
 /** Budget of each later slice: a fraction of a millisecond of work. */
@@ -22,8 +21,6 @@ const slice = { bytesMax: 256 * 1024, keysMax: 512 } as const;
 const piece = { bytesMax: 128 * 1024, keysMax: 512 } as const;
 /** A single key-value up to this size is sent at once, without waiting for its connection's turn. */
 const unqueuedBytesMax = 16 * 1024;
-/** Largest message that Go's gRPC lets a server send or a client receive. */
-const messageBytesMax = 2 ** 31 - 1;
 
 /** Registers the Range call of the KV service. */
 export function registerRange(router: V3Router, { member, reads }: { member: V3Member; reads: LongReads }): void {
@@ -106,15 +103,9 @@ function unwrap<T extends object>(outcome: T | Failure): T {
   return outcome as T;
 }
 
-/** Returns the encoded fields before and after the key-values. Concatenated protobuf encodings decode as one merged message. */
-function envelopeOf(member: V3Member, { headerRevision, more, count }: RangeCursor): [Uint8Array, Uint8Array] {
-  const head = RangeResponseRaw.encode({ ...emptyResponse, header: member.header(headerRevision) });
-  return [head, RangeResponseRaw.encode({ ...emptyResponse, more, count })];
-}
-
 /** Sends a completely buffered range as one message. */
 function respondWhole({ member, call }: RangeCall, { cursor, kvs }: OpenRange): void {
-  const [head, tail] = envelopeOf(member, cursor);
+  const [head, tail] = envelopeOf(member.header(cursor.headerRevision), cursor);
   call.replyWith(head.length + kvs.sizeBytes + tail.length, (buffer, offset) => {
     buffer.set(head, offset);
     buffer.set(tail, kvs.copyTo(buffer, offset + head.length));
@@ -155,7 +146,7 @@ function* longRange(from: RangeCall, request: RangeRequest, range: OpenRange): L
 
 /** Sends a range that was read to its end, with backpressure. */
 function* respondInPieces({ member, call }: RangeCall, range: OpenRange): LongRead {
-  const [head, tail] = envelopeOf(member, range.cursor);
+  const [head, tail] = envelopeOf(member.header(range.cursor.headerRevision), range.cursor);
   const sizeBytes = head.length + range.kvs.sizeBytes + tail.length;
   if (sizeBytes > messageBytesMax) {
     const message = `grpc: trying to send message larger than max (${sizeBytes} vs. ${messageBytesMax})`;

@@ -15,13 +15,11 @@ import {
   revisionHeader,
   type TxnParts,
 } from "../../mvcc/index.ts";
-import { fieldBytes, readKvs } from "./kvs-field.ts";
+import { envelopeOf, fieldBytes, messageBytesMax, readKvs } from "./kvs-field.ts";
 import type { LongRead, LongReads } from "./long-reads.ts";
 
 /** The work of one slice. A response that is measured in one slice is sent in one piece. */
 const slice = { bytesMax: 128 * 1024, keysMax: 512 } as const;
-/** Largest message that Go's gRPC lets a server send or a client receive. */
-const messageBytesMax = 2 ** 31 - 1;
 /** Tags of `TxnResponse.responses`, `ResponseOp.response_range` and `ResponseOp.response_txn`. */
 const tags = { responses: 0x1a, range: 0x0a, txn: 0x22 } as const;
 
@@ -118,9 +116,7 @@ export class TxnStream {
 
   #layoutOfRange(range: DeferredRange): Layout {
     const { cursor, kvsBytes } = this.#ranges.get(range)!;
-    const header = revisionHeader(range.headerRevision);
-    const head = raw.RangeResponseRaw.encode({ header, kvs: [], more: false, count: 0 });
-    const tail = raw.RangeResponseRaw.encode({ header: undefined, kvs: [], more: cursor.more, count: cursor.count });
+    const [head, tail] = envelopeOf(revisionHeader(range.headerRevision), cursor);
     return { segments: [head, cursor, tail], sizeBytes: head.length + kvsBytes + tail.length };
   }
 }

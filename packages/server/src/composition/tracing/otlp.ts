@@ -4,6 +4,7 @@
  *
  *   request { 1 resource spans { 1 resource { 1 attributes }, 2 scope spans { 1 scope { 1 name }, 2 spans } } }
  */
+import { joined } from "../../lib/bytes.ts";
 
 /** The gRPC method that takes the encoded request. */
 export const exportPath = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
@@ -104,14 +105,4 @@ function varint(value: bigint): number[] {
   let rest = value;
   for (; rest > 0x7fn; rest >>= 7n) digits.push(Number(rest & 0x7fn) | 0x80);
   return [...digits, Number(rest)];
-}
-
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((size, part) => size + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
 }
