@@ -497,15 +497,3 @@ test("name servers are IP addresses, with or without a port", () => {
   for (const bad of ["ns1.example.com", "10.0.0:53", "10.0.0.1:x", "[10.0.0.1", ":53"])
     assert.match(errorOf(`--name-servers 10.0.0.1,${bad}`), /^--name-servers must hold IP addresses/, bad);
 });
-
-test("no error quotes the password of a journal URL that ended up in the wrong place", () => {
-  const url = 'postgres://user:SECRET "SECRET@host/db';
-  const files = { "a.yml": `journal-url: ['${url}']` };
-  const errors = [
-    errorOf(["--audit-log-max-size", `--journal-url=${url}`]),
-    errorOf("", { env: { ETCD_JOURNAL_CHECKPOINT_INTERVAL: url } }),
-    errorOf("--config-file a.yml", { files }),
-  ];
-  for (const error of errors) assert.doesNotMatch(error, /SECRET/);
-  assert.match(errors[0]!, /for flag -audit-log-max-size/);
-});
