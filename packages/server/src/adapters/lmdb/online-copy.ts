@@ -23,6 +23,8 @@ const workMsMax = 3;
 const batchBytes = 1024 * 1024;
 /** Commits wait for the last round, which begins when so few keys are left, or after so many rounds. */
 const lastRound = { keys: 1000, after: 8 } as const;
+/** Disk space that the copy leaves free, beyond the reserve of every write. It grows with the copy; a commit without room stops the member. */
+const headroom = { bytesMin: 8 * 1024 * 1024, bytesMax: 80 * 1024 * 1024 } as const;
 
 /** The store that an online copy reads from. */
 export interface CopySource {
@@ -39,6 +41,7 @@ export class OnlineCopy {
   /** The next key to copy of each bucket that the cursor has reached; undefined once it has left the bucket. */
   readonly #cursors = new Map<Bucket, Uint8Array | undefined>();
   #changed = new Map<Bucket, SortedBytesMap<true>>();
+  #headroomBytes: number = headroom.bytesMin;
 
   constructor(source: CopySource) {
     this.#source = source;
@@ -67,6 +70,10 @@ export class OnlineCopy {
         await sleep(workedMs);
         workedMs = 0;
       }
+      if (workedMs === 0) {
+        this.#headroomBytes = Math.min(headroom.bytesMax, headroom.bytesMin + builder.pages.sizeBytes);
+        await assertSpace(directory, { bytes: this.#headroomBytes, operation: "defragment" });
+      }
       signal.throwIfAborted();
       const startedMs = performance.now();
       const bucket = left[0]!;
@@ -94,7 +101,7 @@ export class OnlineCopy {
     this.#changed = new Map();
     const batch = new BackendOverlay();
     const write = async () => {
-      await assertSpace(target.file, { bytes: 2 * batch.stagedBytes, operation: "defragment" });
+      await assertSpace(target.file, { bytes: 2 * batch.stagedBytes + this.#headroomBytes, operation: "defragment" });
       await writeLayer(target, batch.freeze(), { compresses });
       batch.release();
       signal.throwIfAborted();
