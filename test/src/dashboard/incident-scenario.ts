@@ -1,17 +1,20 @@
 /** An operator examines three members from one of them, and then tries to log in after two have failed. */
+import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { type ClusterMember, eventually, ProcessCluster } from "../harness/index.ts";
+import { type ClusterMember, eventually, type Message, ProcessCluster } from "../harness/index.ts";
 import { closePage, goTo, openPage, rowWith } from "./browser.ts";
 import type { Scenario, ScenarioParts } from "./scenario.ts";
 
 const password = "a long secret";
 
 export const incidentScenario: Scenario = {
-  title: "an operator sees the addresses, requests, watchers and lock holders of all members, and a lost quorum",
+  title:
+    "an operator sees the addresses, requests, watchers and lock holders of all members, a leader that is never behind, and a lost quorum",
   run: async ({ browser, binary, shoot }) => {
     const cluster = await ProcessCluster.start(3, { binary, flags: ["--bcrypt-cost", "4"] });
     try {
-      const [near, far, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+      const far = await cluster.leader();
+      const [near, third] = cluster.members.filter((member) => member !== far) as [ClusterMember, ClusterMember];
       const url = `http://127.0.0.1:${near.ports[0]}/dashboard/`;
       const watched = await openPage(browser, url);
       const { page } = watched;
@@ -19,6 +22,7 @@ export const incidentScenario: Scenario = {
       const farId = BigInt(header.memberId).toString(16);
       await rowWith(page, farId, far.peerUrl, `:${far.ports[0]}`).waitFor();
       await shoot(page, "members");
+      await showsLeaderAhead(page, near, shoot);
       await showsActivity(page, far, shoot);
       await showsGraphs(page, shoot);
 
@@ -34,9 +38,11 @@ export const incidentScenario: Scenario = {
       for (const member of [far, third]) await member.process!.kill();
       await page.getByRole("heading", { name: "Quorum lost" }).waitFor();
       await page.getByText(`${far.name} (ID ${farId}, peer URL ${far.peerUrl})`).waitFor();
+      const roundTrips = await page.getByRole("table", { name: "Peer round-trip time" }).innerText();
+      assert.doesNotMatch(roundTrips, /\d ms/);
       await shoot(page, "outage");
       await goTo(page, "operations/clients");
-      await page.getByText(`Not included: ${far.name} and ${third.name}`).waitFor();
+      await page.getByText(`Not included: ${[far.name, third.name].sort().join(" and ")}`).waitFor();
       await page.getByRole("button", { name: /Log out/ }).click();
       await page.getByRole("heading", { name: "No quorum" }).waitFor();
       await page.getByText("Start the members that are down").waitFor();
@@ -47,6 +53,25 @@ export const incidentScenario: Scenario = {
     }
   },
 };
+
+/** Under writes, a follower knows of entries that the leader's last report lacks. Keeps the page on one such response. */
+async function showsLeaderAhead(page: Page, { client }: ClusterMember, shoot: ScenarioParts["shoot"]) {
+  const json = await eventually("the leader's report is older than the follower's", async () => {
+    await client.call("KV.Put", { key: Buffer.from("busy"), value: Buffer.from("") });
+    const answer = (await (await fetch(new URL("api/cluster", page.url()))).json()) as Message;
+    const memberOf = (id: string) => answer.members.find((member: Message) => member.id === id);
+    const reported = memberOf(answer.leader)?.appliedIndex ?? Number.POSITIVE_INFINITY;
+    return reported < memberOf(answer.self).raftIndex ? answer : undefined;
+  });
+  await page.route("**/api/cluster", (route) => route.fulfill({ json }));
+  const newest = Math.max(...json.members.map(({ raftIndex }: Message) => raftIndex));
+  const cell = (name: string) => rowWith(page, "leader").locator(`[data-column="${name}"]`);
+  await page.waitForResponse("**/api/cluster");
+  await cell("Raft index").getByText(String(newest), { exact: true }).waitFor();
+  assert.equal(await cell("Lag").innerText(), "0");
+  await shoot(page, "leader-not-behind");
+  await page.unroute("**/api/cluster");
+}
 
 /** Everything happens on a member other than the one that serves the page. */
 async function showsActivity(page: Page, { client, name }: ClusterMember, shoot: ScenarioParts["shoot"]) {

@@ -69,6 +69,8 @@ async function showsObjects(page: Page, shoot: ScenarioParts["shoot"]): Promise<
     await reveal.waitFor();
     assert.equal(await page.getByText(secretData).or(page.locator("textarea")).count(), 0, part);
   }
+  await shoot(page, "secret-edit");
+  for (const name of ["Cancel", "Edit"]) await page.getByRole("button", { name, exact: true }).click();
   await reveal.click();
   assert.equal(await page.getByRole("textbox", { name: "Value" }).inputValue(), secret);
 }

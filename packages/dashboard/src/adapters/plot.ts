@@ -33,6 +33,7 @@ export interface PlotData {
 
 const sharedCursor = "etcd";
 const leftPx = 58;
+const spanSecondsMin = 10;
 
 /** A graph in an element, until `remove`. Its colours are those of the moment at which it was made. */
 export class Plot {
@@ -50,7 +51,10 @@ export class Plot {
         padding: [8, 28, 0, 0],
         legend: { show: false },
         cursor: { sync: { key: sharedCursor }, drag: { x: false, y: false }, points: { size: 5 } },
-        scales: { x: { time: true }, y: { range: (_plot, _least, most) => [0, most > 0 ? most * 1.1 : 1] } },
+        scales: {
+          x: { time: true, range: (_plot, first, last) => timeRange(first, last) },
+          y: { range: (_plot, _least, most) => [0, most > 0 ? most * 1.1 : 1] },
+        },
         series: [{}, ...options.lines.map((line) => seriesOf(line, this.#colorOf))],
         axes: axesOf(options, this.#colorOf),
         hooks: {
@@ -134,6 +138,12 @@ function axesOf({ element, format, isBinary }: PlotOptions, colorOf: ColorReader
       values: (_plot, values) => values.map(format),
     },
   ];
+}
+
+/** uPlot has no time axis for an empty graph, and stretches that of a single sample over years. */
+function timeRange(first: number | null, last: number | null): UPlot.Range.MinMax {
+  const end = last ?? Date.now() / 1000;
+  return [Math.min(first ?? end, end - spanSecondsMin), end];
 }
 
 function timesOf(moments: readonly number[]): string[] {

@@ -35,7 +35,7 @@ export function ClusterView({ cluster }: { readonly cluster: ClusterAnswer }) {
         <dl>
           <Figure name="Revision" value={formatCount(revision)} />
           <Figure name="Term" value={formatCount(cluster.term)} />
-          <Figure name="Version" value={cluster.clusterVersion ?? "–"} />
+          <Figure name="Cluster version" value={cluster.clusterVersion ?? "–"} />
         </dl>
       </header>
       {kinds.map((kind) => (

@@ -16,7 +16,8 @@ function memberNamed(name: string, changes: Partial<MemberAnswer> = {}): MemberA
     lag: 0,
   } as const;
   const sizes = { dbBytes: 100, dbInUseBytes: 50, revision: 5, latencyMs: 1, latenciesMs: {} };
-  return { id: name, name, peerUrls: [], clientUrls: [], ...known, ...sizes, alarms: [], errors: [], ...changes };
+  const urls = { peerUrls: [`http://${name}:2380`], clientUrls: [] };
+  return { id: name, name, ...urls, ...known, ...sizes, alarms: [], errors: [], ...changes };
 }
 
 function clusterOf(members: readonly MemberAnswer[], changes: Partial<ClusterAnswer> = {}): ClusterAnswer {
@@ -38,6 +39,8 @@ const cases: readonly (readonly [cluster: ClusterAnswer, state: string, title: s
     "Quorum lost: 1 of 3 members reachable",
     /until 2 are/,
   ],
+  [clusterOf([{ ...a, peerUrls: [] }]), "good", "a is healthy", /only live server/],
+  [clusterOf([{ ...a, peerUrls: [] }], { leader: null }), "bad", "The journal has no leader", /PostgreSQL/],
   [clusterOf([a, b, c], { leader: null }), "bad", "The cluster has no leader", /is elected/],
   [
     clusterOf([a, b, c], { alarms: [{ memberId: "b", kind: "NOSPACE" }] }),

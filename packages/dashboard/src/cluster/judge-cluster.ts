@@ -26,7 +26,9 @@ export function judgeCluster(cluster: ClusterAnswer): Judgement {
     return {
       state: "good",
       title: `${nameOf(only)} is healthy`,
-      detail: "Single-member cluster: the data is not replicated.",
+      detail: usesJournal(cluster)
+        ? "It is the only live server of its PostgreSQL journal."
+        : "Single-member cluster: the data is not replicated.",
     };
   return {
     state: "good",
@@ -40,6 +42,11 @@ export function nameOf(member: MemberAnswer | undefined): string {
   return member?.name || member?.peerUrls[0] || member?.id || "unknown member";
 }
 
+/** Returns whether the log is in PostgreSQL: only a journal server has no peer URL. */
+function usesJournal({ members, self }: ClusterAnswer): boolean {
+  return members.find(({ id }) => id === self)?.peerUrls.length === 0;
+}
+
 /** Names members by everything that an operator needs to find or replace them. */
 function restartAdvice(members: readonly MemberAnswer[]): string {
   const described = members.map((one) => `${nameOf(one)} (ID ${one.id}, peer URL ${one.peerUrls.join(", ")})`);
@@ -49,7 +56,7 @@ function restartAdvice(members: readonly MemberAnswer[]): string {
 /** Yields what is wrong; nothing when the cluster is healthy. */
 type Rule = (cluster: ClusterAnswer) => Iterable<Judgement>;
 
-const rules: readonly Rule[] = [ofCorruption, ofQuorum, ofLeader, ofSpace, ofAbsence, ofMembers, ofQuota];
+const rules: readonly Rule[] = [ofCorruption, ofJournal, ofQuorum, ofLeader, ofSpace, ofAbsence, ofMembers, ofQuota];
 
 function* ofCorruption({ alarms, members }: ClusterAnswer): Iterable<Judgement> {
   const named = alarms.filter(({ kind }) => kind === "CORRUPT");
@@ -62,6 +69,15 @@ function* ofCorruption({ alarms, members }: ClusterAnswer): Iterable<Judgement> 
   };
 }
 
+function* ofJournal(cluster: ClusterAnswer): Iterable<Judgement> {
+  if (cluster.leader !== null || !usesJournal(cluster)) return;
+  yield {
+    state: "bad",
+    title: "The journal has no leader",
+    detail: "If this lasts, this server cannot use its PostgreSQL database, and writes fail. Its log has the error.",
+  };
+}
+
 function* ofQuorum({ members }: ClusterAnswer): Iterable<Judgement> {
   const voters = members.filter(({ role }) => role !== "learner");
   const needed = Math.floor(voters.length / 2) + 1;
@@ -69,7 +85,8 @@ function* ofQuorum({ members }: ClusterAnswer): Iterable<Judgement> {
   if (there >= needed) return;
   const title = `Quorum lost: ${there} of ${counted(voters.length, "member")} reachable`;
   const advice = restartAdvice(voters.filter(({ isReachable }) => !isReachable));
-  yield { state: "bad", title, detail: `Writes fail until ${needed} are reachable. ${advice}` };
+  const lastResort = "If their data is lost, restore a backup or restart one survivor with --force-new-cluster.";
+  yield { state: "bad", title, detail: `Writes fail until ${needed} are reachable. ${advice} ${lastResort}` };
 }
 
 function* ofLeader({ leader }: ClusterAnswer): Iterable<Judgement> {

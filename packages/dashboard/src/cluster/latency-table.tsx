@@ -10,7 +10,8 @@ export function LatencyTable({ cluster: { members } }: { readonly cluster: Clust
     (other): Column<MemberAnswer> => ({
       name: `to ${nameOf(other)}`,
       isFigure: true,
-      show: ({ id, latenciesMs }) => (id === other.id ? "" : formatMs(latenciesMs[other.id])),
+      show: ({ id, latenciesMs }) =>
+        id === other.id ? "" : formatMs(other.isReachable ? latenciesMs[other.id] : null),
     }),
   );
   const columns = [{ name: "From", isWide: true, show: nameOf }, ...to];

@@ -63,7 +63,7 @@ export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
           {part !== "edit" && <Tools space={space} entry={entry} part={part} setPart={setPart} onDeleted={deleted} />}
           {part === "history" && <HistoryView key={entry.revision} space={space} entry={entry} />}
           {part !== "history" && (
-            <SecretGuard values={[entry.value]}>
+            <SecretGuard values={[entry.value]} onCancel={part === "edit" ? saved : undefined}>
               {part === "value" ? (
                 <ValueView name={name} value={entry.value} />
               ) : (

@@ -34,11 +34,13 @@ export function KubernetesSummary({ value }: { readonly value: ByteString }) {
 /** The content to guard, and the values that it reveals. */
 export interface SecretGuardOptions {
   readonly values: readonly ByteString[];
+  /** Adds a Cancel button, for content whose own button is hidden with it. */
+  readonly onCancel?: (() => void) | undefined;
   readonly children: ComponentChildren;
 }
 
 /** Shows its children, but only on request if one of the values is a Secret. */
-export function SecretGuard({ values, children }: SecretGuardOptions) {
+export function SecretGuard({ values, onCancel, children }: SecretGuardOptions) {
   const [isRevealed, setRevealed] = useState(false);
   const isSecret = useMemo(() => values.some(mayBeSecret), values);
   if (isRevealed || !isSecret) return <>{children}</>;
@@ -47,7 +49,12 @@ export function SecretGuard({ values, children }: SecretGuardOptions) {
       <p>The data of this Secret is hidden.</p>
       <button type="button" onClick={() => setRevealed(true)}>
         Show secret data
-      </button>
+      </button>{" "}
+      {onCancel !== undefined && (
+        <button type="button" onClick={onCancel}>
+          Cancel
+        </button>
+      )}
     </Notice>
   );
 }

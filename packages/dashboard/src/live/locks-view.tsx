@@ -40,11 +40,13 @@ function Holder({ one: { key, lease, value }, owners }: { readonly one: LockKey;
   return (
     <>
       {owner !== undefined && <bdi>{ownerText(owner)}, </bdi>}
-      <a href={`#${placeText("live/leases", { lease })}`}>lease {lease}</a>{" "}
-      <a class="hint" href={`#${placeOfKey(atob(key))}`}>
-        key
-      </a>
-      {value && <ValueExcerpt name={atob(key)} value={atob(value)} />}
+      <a href={`#${placeText("live/leases", { lease })}`}>lease&nbsp;{lease}</a>,{" "}
+      <a href={`#${placeOfKey(atob(key))}`}>key</a>
+      {value && (
+        <div class="labelled">
+          value: <ValueExcerpt name={atob(key)} value={atob(value)} />
+        </div>
+      )}
     </>
   );
 }

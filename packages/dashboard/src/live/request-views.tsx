@@ -29,12 +29,15 @@ export function SlowView({ cluster }: { readonly cluster: ClusterAnswer }) {
           .slice(0, slowMax);
         if (rows.length === 0) return <p class="empty">No request took 1 ms or more in the last 15 minutes.</p>;
         return (
-          <Table
-            name="Slow requests"
-            columns={slowColumns}
-            rows={rows}
-            keyOf={({ member, at, ms, from }) => `${member} ${at} ${ms} ${from}`}
-          />
+          <>
+            <p class="hint">The slowest requests of the last 15 minutes, on all members.</p>
+            <Table
+              name="Slow requests"
+              columns={slowColumns}
+              rows={rows}
+              keyOf={({ member, at, ms, from }) => `${member} ${at} ${ms} ${from}`}
+            />
+          </>
         );
       }}
     </AllMembers>
@@ -55,12 +58,15 @@ export function WatchersView({ cluster }: { readonly cluster: ClusterAnswer }) {
         const rows = rowsOf(reports).sort((left, right) => right.count - left.count);
         if (rows.length === 0) return <p class="empty">There are no watchers.</p>;
         return (
-          <Table
-            name="Watched keys"
-            columns={watchColumns}
-            rows={rows}
-            keyOf={({ member, key, rangeEnd }) => `${member} ${key} ${rangeEnd}`}
-          />
+          <>
+            <p class="hint">The most watched keys, on all members.</p>
+            <Table
+              name="Watched keys"
+              columns={watchColumns}
+              rows={rows}
+              keyOf={({ member, key, rangeEnd }) => `${member} ${key} ${rangeEnd}`}
+            />
+          </>
         );
       }}
     </AllMembers>

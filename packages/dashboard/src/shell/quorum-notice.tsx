@@ -19,6 +19,7 @@ export function QuorumNotice() {
       <p>If a majority is lost permanently, restore a snapshot, or restart one surviving member with this flag:</p>
       <Command lines={["--force-new-cluster"]} />
       <p>Both can lose recent writes.</p>
+      <p>A server with a PostgreSQL journal needs no quorum: check its connection to the database instead.</p>
     </Notice>
   );
 }

@@ -56,7 +56,9 @@ export function AllMembers<T>({ children, ...options }: AllMembersOptions<T>) {
   return (
     <>
       {value.missing.length > 0 && (
-        <Notice state="warn">Not included: {listed(value.missing)} (unreachable, or another etcd version).</Notice>
+        <Notice state="warn">
+          Not included: {listed(value.missing)} (unreachable, another etcd version, or another server of a journal).
+        </Notice>
       )}
       {value.reports.length > 0 && children(value.reports)}
     </>

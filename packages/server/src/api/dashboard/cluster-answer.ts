@@ -70,19 +70,21 @@ function memberAnswer(one: ReadonlyMember, report: MemberReport | undefined, vie
   const reached = known?.appliedIndex ?? heldIndex;
   const alarms = member.alarms.get(AlarmType.NONE).filter(({ memberId }) => memberId === one.id);
   const isSelf = one.id === member.memberId;
+  // The reports differ in age, so a follower's can be ahead of the leader's. The leader itself is never behind.
+  const isLeader = one.id === member.leaderId;
+  const raftIndex = known?.raftIndex ?? heldIndex;
   return {
     id,
     name: one.name,
     version: known?.version ?? member.cluster.sightOf(one.id).release?.version ?? null,
     peerUrls: one.peerUrls,
     clientUrls: one.clientUrls,
-    role: one.id === member.leaderId ? "leader" : one.isLearner ? "learner" : "follower",
+    role: isLeader ? "leader" : one.isLearner ? "learner" : "follower",
     isReachable,
     since: sinceMs,
-    raftIndex: known?.raftIndex ?? heldIndex ?? null,
+    raftIndex: raftIndex === undefined ? null : isLeader ? Math.max(raftIndex, committed) : raftIndex,
     appliedIndex: known?.appliedIndex ?? null,
-    // The reports differ in age, so a follower's can be ahead of the leader's. The leader itself never lags.
-    lag: reached === undefined ? null : one.id === member.leaderId ? 0 : Math.max(0, committed - reached),
+    lag: reached === undefined ? null : isLeader ? 0 : Math.max(0, committed - reached),
     resources: known?.resources,
     dbBytes: known?.dbBytes ?? null,
     dbInUseBytes: known?.dbInUseBytes ?? null,
