@@ -52,7 +52,7 @@ export class Plot {
         legend: { show: false },
         cursor: { sync: { key: sharedCursor }, drag: { x: false, y: false }, points: { size: 5 } },
         scales: {
-          x: { time: true, range: (_plot, first, last) => timeRange(first, last) },
+          x: { time: true, range: timeRange },
           y: { range: (_plot, _least, most) => [0, most > 0 ? most * 1.1 : 1] },
         },
         series: [{}, ...options.lines.map((line) => seriesOf(line, this.#colorOf))],
@@ -141,9 +141,10 @@ function axesOf({ element, format, isBinary }: PlotOptions, colorOf: ColorReader
 }
 
 /** uPlot has no time axis for an empty graph, and stretches that of a single sample over years. */
-function timeRange(first: number | null, last: number | null): UPlot.Range.MinMax {
-  const end = last ?? Date.now() / 1000;
-  return [Math.min(first ?? end, end - spanSecondsMin), end];
+function timeRange(plot: UPlot): UPlot.Range.MinMax {
+  const times = plot.data[0] ?? [];
+  const end = times[times.length - 1] ?? Date.now() / 1000;
+  return [Math.min(times[0] ?? end, end - spanSecondsMin), end];
 }
 
 function timesOf(moments: readonly number[]): string[] {

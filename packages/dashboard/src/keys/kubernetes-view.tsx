@@ -47,14 +47,16 @@ export function SecretGuard({ values, onCancel, children }: SecretGuardOptions) 
   return (
     <Notice state="none">
       <p>The data of this Secret is hidden.</p>
-      <button type="button" onClick={() => setRevealed(true)}>
-        Show secret data
-      </button>{" "}
-      {onCancel !== undefined && (
-        <button type="button" onClick={onCancel}>
-          Cancel
-        </button>
-      )}
+      <div>
+        <button type="button" onClick={() => setRevealed(true)}>
+          Show secret data
+        </button>{" "}
+        {onCancel !== undefined && (
+          <button type="button" onClick={onCancel}>
+            Cancel
+          </button>
+        )}
+      </div>
     </Notice>
   );
 }

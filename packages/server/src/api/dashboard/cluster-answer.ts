@@ -28,7 +28,7 @@ export function clusterAnswer(parts: ClusterAnswerParts): ClusterAnswer {
     member,
     own,
     committed: Math.max(...all.map(({ raftIndex }) => raftIndex)),
-    heldIndexes: reportBy(leaderId)?.heldIndexes ?? {},
+    leaderReport: reportBy(leaderId),
     contactWith: (id) => watch.contactWith(id),
   };
   const alarms = member.alarms.get(AlarmType.NONE);
@@ -55,19 +55,17 @@ interface View {
   readonly own: MemberReport;
   /** The last entry that anybody knows to be committed. */
   readonly committed: number;
-  /** Entries that members hold, by the leader's word. */
-  readonly heldIndexes: MemberReport["heldIndexes"];
+  readonly leaderReport: MemberReport | undefined;
   readonly contactWith: ClusterWatch["contactWith"];
 }
 
 function memberAnswer(one: ReadonlyMember, report: MemberReport | undefined, view: View): MemberAnswer {
-  const { member, own, committed, heldIndexes, contactWith } = view;
+  const { member, own, committed, leaderReport, contactWith } = view;
   const id = formatId(one.id);
   const { isReachable, sinceMs } = contactWith(one.id);
   // A member of another make says nothing of itself; the leader knows how far its log goes.
-  const heldIndex = isReachable ? heldIndexes[id] : undefined;
+  const heldIndex = isReachable ? leaderReport?.heldIndexes[id] : undefined;
   const known = isReachable ? report : undefined;
-  const reached = known?.appliedIndex ?? heldIndex;
   const alarms = member.alarms.get(AlarmType.NONE).filter(({ memberId }) => memberId === one.id);
   const isSelf = one.id === member.memberId;
   // The reports differ in age, so a follower's can be ahead of the leader's. The leader itself is never behind.
@@ -84,7 +82,7 @@ function memberAnswer(one: ReadonlyMember, report: MemberReport | undefined, vie
     since: sinceMs,
     raftIndex: raftIndex === undefined ? null : isLeader ? Math.max(raftIndex, committed) : raftIndex,
     appliedIndex: known?.appliedIndex ?? null,
-    lag: reached === undefined ? null : isLeader ? 0 : Math.max(0, committed - reached),
+    lag: raftIndex === undefined ? null : isLeader ? 0 : lagOf(known, { ...view, heldIndex }),
     resources: known?.resources,
     dbBytes: known?.dbBytes ?? null,
     dbInUseBytes: known?.dbInUseBytes ?? null,
@@ -94,4 +92,17 @@ function memberAnswer(one: ReadonlyMember, report: MemberReport | undefined, vie
     alarms: alarms.map(({ alarm }) => alarmName(alarm)),
     errors: known?.errors ?? (isReachable ? [] : [one.name === "" ? "has not started yet" : "unreachable"]),
   };
+}
+
+/**
+ * Returns the entries that a follower has not received, plus those it has not applied. Each part comes from one report if the leader has
+ * one: between two reports, a busy cluster commits thousands of entries.
+ */
+function lagOf(report: MemberReport | undefined, view: View & { readonly heldIndex: number | undefined }): number {
+  const { leaderReport, heldIndex, committed } = view;
+  if (leaderReport === undefined || heldIndex === undefined)
+    return Math.max(0, committed - (report?.appliedIndex ?? committed));
+  const { raftIndex = 0, appliedIndex = 0 } = report ?? {};
+  // A new leader does not know yet what its followers hold.
+  return Math.max(0, leaderReport.raftIndex - Math.max(heldIndex, raftIndex)) + Math.max(0, raftIndex - appliedIndex);
 }

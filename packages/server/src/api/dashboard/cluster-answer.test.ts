@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeCluster } from "../../member/testing/index.ts";
+import { formatId } from "../../membership/index.ts";
+import { clusterAnswer } from "./cluster-answer.ts";
+import { type MemberReport, reportOf } from "./member-report.ts";
+
+test("the age of a report is not shown as lag, and the leader's index is the highest", async () => {
+  const cluster = await FakeCluster.start(3);
+  await cluster.until(() => cluster.leader !== undefined);
+  await cluster.pass(500);
+  const leader = cluster.leader!.member!;
+  const [member, other] = cluster.hosts.filter((host) => host !== cluster.leader).map((host) => host.member!);
+  const otherId = formatId(other!.memberId);
+  /** Returns index and lag of the leader and of the other follower, as the first follower shows them. */
+  const shown = (ofLeader: Partial<MemberReport>, ofOther: Partial<MemberReport>) => {
+    const { members } = clusterAnswer({
+      member: member!,
+      reports: { reportOf: (id) => ({ ...reportOf(leader), ...(id === leader.memberId ? ofLeader : ofOther) }) },
+      watch: { contactWith: () => ({ isReachable: true, sinceMs: 0 }), events: [] },
+      now: 0,
+      isReadOnly: false,
+    });
+    const rows = [formatId(leader.memberId), otherId].map((wanted) => members.find(({ id }) => id === wanted)!);
+    return rows.flatMap(({ raftIndex, lag }) => [raftIndex, lag]);
+  };
+  const at = (index: number, held = index) => ({
+    raftIndex: index,
+    appliedIndex: index,
+    heldIndexes: { [otherId]: held },
+  });
+  assert.deepEqual(shown(at(10_000), at(20_000)), [20_000, 0, 20_000, 0]);
+  assert.deepEqual(shown(at(20_000), at(10_000)), [20_000, 0, 10_000, 0]);
+  assert.deepEqual(shown(at(20_000, 0), at(20_000)), [20_000, 0, 20_000, 0]);
+  assert.deepEqual(shown(at(20_000, 12_000), { ...at(10_000), appliedIndex: 9_000 }), [20_000, 0, 10_000, 9_000]);
+});
