@@ -1,4 +1,4 @@
-# Each alert gets two clusters: it must fire for the job "etcd", and stay silent for the job "etcd-healthy".
+# Each alert gets two clusters: it must fire for the job "etcd", and stay silent for every other job.
 rule_files: [alerts.yml]
 tests:
   - name: EtcdMemberDown
@@ -19,6 +19,9 @@ tests:
       - { series: 'up{job="etcd-healthy", instance="a"}', values: 1x30 }
       - { series: 'up{job="etcd-healthy", instance="b"}', values: 1x30 }
       - { series: 'up{job="etcd-healthy", instance="c"}', values: 0x30 }
+      - { series: 'up{job="etcd-journal", instance="a"}', values: 1x30 }
+      - { series: 'up{job="etcd-journal", instance="b"}', values: 0x30 }
+      - { series: 'etcd_journal_servers{job="etcd-journal", instance="a"}', values: 1x30 }
     promql_expr_test:
       - expr: 'count by (job) (ALERTS{alertname="EtcdQuorumLost", alertstate="firing"})'
         eval_time: 30m
@@ -112,5 +115,115 @@ tests:
       - { series: 'process_max_fds{job="etcd-healthy", instance="a"}', values: 100x30 }
     promql_expr_test:
       - expr: 'count by (job) (ALERTS{alertname="EtcdFileDescriptors", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdPrefixNearQuota
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_prefix_quota_utilization_max{job="etcd", instance="a"}', values: 0.9x30 }
+      - { series: 'etcd_server_prefix_quota_utilization_max{job="etcd-healthy", instance="a"}', values: 0.7x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdPrefixNearQuota", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdRateLimited
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_rate_limit_rejected_total{job="etcd", instance="a"}', values: 0+1x30 }
+      - { series: 'etcd_server_rate_limit_rejected_total{job="etcd-healthy", instance="a"}', values: 0x27 4x3 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdRateLimited", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdAuditLogFailing
+    interval: 1m
+    input_series:
+      - { series: 'etcd_audit_log_failing{job="etcd", instance="a"}', values: 1x30 }
+      - { series: 'etcd_audit_log_failing{job="etcd-healthy", instance="a"}', values: 0x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdAuditLogFailing", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdAuditLinesLost
+    interval: 1m
+    input_series:
+      - { series: 'etcd_audit_lines_dropped_total{job="etcd", instance="a"}', values: 0x10 5x20 }
+      - { series: 'etcd_audit_lines_dropped_total{job="etcd-healthy", instance="a"}', values: 5x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdAuditLinesLost", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdBackupBehind
+    interval: 1m
+    input_series:
+      - { series: 'etcd_backup_lag_seconds{job="etcd", instance="a"}', values: 0+60x30 }
+      - { series: 'etcd_server_has_leader{job="etcd", instance="a"}', values: 1x30 }
+      - { series: 'etcd_backup_lag_seconds{job="etcd", instance="cut-off"}', values: 0x30 }
+      - { series: 'etcd_server_has_leader{job="etcd", instance="cut-off"}', values: 0x30 }
+      - { series: 'etcd_backup_lag_seconds{job="etcd-healthy", instance="a"}', values: 1x30 }
+      - { series: 'etcd_server_has_leader{job="etcd-healthy", instance="a"}', values: 1x30 }
+      - { series: 'etcd_backup_lag_seconds{job="etcd-healthy", instance="b"}', values: 0+60x30 }
+      - { series: 'etcd_server_has_leader{job="etcd-healthy", instance="b"}', values: 1x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdBackupBehind", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdBackupFailing
+    interval: 1m
+    input_series:
+      - { series: 'etcd_backup_failing{job="etcd", instance="a"}', values: 1x30 }
+      - { series: 'etcd_backup_failing{job="etcd-healthy", instance="a"}', values: 0x27 1x3 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdBackupFailing", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdBackupGap
+    interval: 1m
+    input_series:
+      - { series: 'etcd_backup_gaps_total{job="etcd", instance="a"}', values: 0x10 1x20 }
+      - { series: 'etcd_backup_gaps_total{job="etcd-healthy", instance="a"}', values: 1x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdBackupGap", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdReplicaBehind
+    interval: 1m
+    input_series:
+      - { series: 'etcd_replica_lag_seconds{job="etcd", instance="a"}', values: 0+60x30 }
+      - { series: 'etcd_replica_lag_seconds{job="etcd-healthy", instance="a"}', values: 0+60x30 }
+      - { series: 'etcd_replica_read_only{job="etcd", instance="a"}', values: 1x30 }
+      - { series: 'etcd_replica_read_only{job="etcd-healthy", instance="a"}', values: 0x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdReplicaBehind", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdReplicaFailing
+    interval: 1m
+    input_series:
+      - { series: 'etcd_replica_failing{job="etcd", instance="a"}', values: 1x30 }
+      - { series: 'etcd_replica_failing{job="etcd-healthy", instance="a"}', values: 0x27 1x3 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdReplicaFailing", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdJournalFailing
+    interval: 1m
+    input_series:
+      - { series: 'etcd_journal_failures_total{job="etcd", instance="a"}', values: 0+1x30 }
+      - { series: 'etcd_journal_failures_total{job="etcd-healthy", instance="a"}', values: 0x27 40x3 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdJournalFailing", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdSlowJournal
+    interval: 1m
+    input_series:
+      - { series: 'etcd_journal_append_duration_seconds_bucket{job="etcd", instance="a", le="0.064"}', values: 0+90x30 }
+      - { series: 'etcd_journal_append_duration_seconds_bucket{job="etcd", instance="a", le="0.512"}', values: 0+100x30 }
+      - { series: 'etcd_journal_append_duration_seconds_bucket{job="etcd", instance="a", le="+Inf"}', values: 0+100x30 }
+      - { series: 'etcd_journal_append_duration_seconds_bucket{job="etcd-healthy", instance="a", le="0.064"}', values: 0+100x30 }
+      - { series: 'etcd_journal_append_duration_seconds_bucket{job="etcd-healthy", instance="a", le="+Inf"}', values: 0+100x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdSlowJournal", alertstate="firing"})'
         eval_time: 30m
         exp_samples: [{ labels: '{job="etcd"}', value: 1 }]

@@ -9,8 +9,9 @@ groups:
         annotations:
           summary: An etcd member is down.
           description: Restart the member, or replace it if its disk is lost.
+      # Servers on a PostgreSQL journal need no quorum: for them, this fires only when all are down.
       - alert: EtcdQuorumLost
-        expr: 'sum by (job) (up{job=~".*etcd.*"}) <= count by (job) (up{job=~".*etcd.*"}) / 2'
+        expr: 'sum by (job) (up{job=~".*etcd.*"}) <= count by (job) (up{job=~".*etcd.*"}) / 2 unless on (job) etcd_journal_servers'
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -22,7 +23,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: An etcd member has no leader.
-          description: Check that the member can reach its peers and that a majority of them runs.
+          description: Check that the member can reach its peers and that a majority of them runs. With a journal, check the database.
       - alert: EtcdLeaderChanges
         expr: 'increase(etcd_server_leader_changes_seen_total[15m]) > 3'
         labels: { severity: warning }
@@ -77,3 +78,80 @@ groups:
         annotations:
           summary: An etcd member uses over 80 % of its file descriptors.
           description: Look for a client that leaks connections, or raise the limit.
+      # The rules from here on stay silent in a cluster that does not use the feature.
+      - alert: EtcdPrefixNearQuota
+        expr: 'max by (job) (etcd_server_prefix_quota_utilization_max) > 0.8'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A key prefix uses over 80 % of its quota.
+          description: Find it with etcdctl quota list. At 100 %, writes that add data to it are rejected.
+      - alert: EtcdRateLimited
+        expr: 'increase(etcd_server_rate_limit_rejected_total[5m]) > 0'
+        for: 15m
+        labels: { severity: info }
+        annotations:
+          summary: A client keeps exceeding its rate limit.
+          description: Find it with etcdctl top, and compare with etcdctl rate-limit list.
+      - alert: EtcdAuditLogFailing
+        expr: 'etcd_audit_log_failing == 1'
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: An etcd member cannot write its audit log.
+          description: Free space on the audit log's file system. Unless --audit-log-on-failure is continue, the member refuses writes.
+      - alert: EtcdAuditLinesLost
+        expr: 'increase(etcd_audit_lines_dropped_total[1h]) > 0'
+        labels: { severity: warning }
+        annotations:
+          summary: An etcd member has lost audit lines in the last hour.
+          description: The audit log is incomplete for the time in which it could not be written.
+      # The member with the lowest lag knows the archive best, unless it is cut off and sees no new changes.
+      - alert: EtcdBackupBehind
+        expr: 'min by (job) (etcd_backup_lag_seconds and etcd_server_has_leader == 1) > 60'
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: Changes older than a minute are not in the etcd backup.
+          description: Run etcdctl snapshot backup-status for the error, and check the backup destination.
+      - alert: EtcdBackupFailing
+        expr: 'etcd_backup_failing == 1'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: An etcd member cannot use the backup destination.
+          description: Run etcdctl snapshot backup-status against the member for the error. Another member may have taken over.
+      - alert: EtcdBackupGap
+        expr: 'increase(etcd_backup_gaps_total[1h]) > 0'
+        labels: { severity: warning }
+        annotations:
+          summary: The etcd backup has a gap, within which no point can be restored.
+          description: See the gap with etcdutl snapshot list. Raise --max-wals to bridge longer outages of the destination.
+      - alert: EtcdReplicaBehind
+        expr: 'min by (job) (etcd_replica_lag_seconds and etcd_replica_read_only == 1) > 60'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: An etcd replica is over a minute behind its primary.
+          description: Run etcdctl replica status. A promotion now would lose the changes of that time.
+      - alert: EtcdReplicaFailing
+        expr: 'max by (job) (etcd_replica_failing) == 1'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: An etcd replica cannot follow its primary.
+          description: Run etcdctl replica status for the reason, and see docs/replica.md.
+      - alert: EtcdJournalFailing
+        expr: 'increase(etcd_journal_failures_total[2m]) > 0'
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: An etcd server's operations on its PostgreSQL journal keep failing.
+          description: Check the database and the network to it. The server's log has the error.
+      - alert: EtcdSlowJournal
+        expr: 'histogram_quantile(0.99, rate(etcd_journal_append_duration_seconds_bucket[5m])) > 0.1'
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The p99 latency of journal appends is above 100 ms.
+          description: Check the commit latency of PostgreSQL, its synchronous standbys and the network to it.

@@ -1,32 +1,45 @@
-/** Runs the members of the compose file as local processes, scrapes them with a real Prometheus, and runs every query of `deploy/`. */
+/**
+ * Runs the members of the compose file as local processes, with a replica of them and a journal server. Scrapes all with a real
+ * Prometheus, and runs every query of `deploy/`.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { eventually, freePorts, type Message } from "../harness/index.ts";
+import { pathToFileURL } from "node:url";
+import { eventually, freePorts, type Message, PostgresProcess } from "../harness/index.ts";
 import { deployDir, imagePath, output, Service } from "./programs.ts";
 
 const rules = join(deployDir, "prometheus/alerts.yml");
 /** Metrics that exist only after the failure that they count. */
 const failureMetrics = ["etcd_network_disconnected_peers_total"];
 
-/** Checks the alert rules and the Grafana dashboard against a cluster under load. */
+/** Checks the alert rules and the Grafana dashboard against clusters under load. */
 export async function checkMonitoring(dir: string): Promise<void> {
   await output(["promtool", "test", "rules", join(deployDir, "prometheus/alerts.test.yml")]);
-  const [port, ...memberPorts] = await freePorts(7);
-  const services = await startComposeMembers(dir, memberPorts);
+  const [port, replicaPort, replicaPeerPort, journalPort, ...memberPorts] = await freePorts(10);
+  const [replica, journal] = [`127.0.0.1:${replicaPort}`, `127.0.0.1:${journalPort}`];
+  const members = memberPorts.slice(0, 3).map((one) => `127.0.0.1:${one}`);
+  const archive = pathToFileURL(join(dir, "archive")).href;
+  const postgres = await PostgresProcess.start();
+  const services: Service[] = [];
   try {
-    const targets = memberPorts.slice(0, 3).map((one) => `127.0.0.1:${one}`);
-    const config = {
-      global: { scrape_interval: "1s" },
-      rule_files: [rules],
-      scrape_configs: [{ job_name: "etcd", static_configs: [{ targets }] }],
+    const serve = (name: string, address: string, ...flags: string[]) => {
+      const urls = ["listen", "advertise"].map((kind) => `--${kind}-client-urls=http://${address}`);
+      return new Service(["etcd", `--data-dir=${join(dir, name)}`, ...urls, ...flags]);
     };
-    writeFileSync(join(dir, "prometheus.yml"), JSON.stringify(config));
-    const files = [`--config.file=${join(dir, "prometheus.yml")}`, `--storage.tsdb.path=${join(dir, "tsdb")}`];
-    services.push(new Service(["prometheus", ...files, `--web.listen-address=127.0.0.1:${port}`]));
+    services.push(
+      ...(await startComposeMembers(dir, { ports: memberPorts, archive })),
+      serve("replica", replica, `--replica-of=${archive}`, `--listen-peer-urls=http://127.0.0.1:${replicaPeerPort}`),
+      serve("journal", journal, `--journal-url=${postgres.url()}`),
+      startPrometheus(dir, {
+        port: port!,
+        jobs: { etcd: members, "etcd-replica": [replica], "etcd-journal": [journal] },
+      }),
+    );
     for (const query of queries()) {
       const check = async () => {
-        await output(["etcdctl", `--endpoints=${targets.join()}`, "put", "key", "value"], { env: { PATH: imagePath } });
+        for (const endpoints of [members.join(), journal])
+          await output(["etcdctl", `--endpoints=${endpoints}`, "put", "key", "value"], { env: { PATH: imagePath } });
         return hasData(port!, query);
       };
       if (!(await hasData(port!, query).catch(() => false))) await eventually(`${query} returns data`, check, 120_000);
@@ -36,7 +49,20 @@ export async function checkMonitoring(dir: string): Promise<void> {
     throw error;
   } finally {
     await Promise.all(services.map((service) => service.stop("SIGKILL")));
+    await postgres.stop();
   }
+}
+
+/** Starts Prometheus with the alert rules. `jobs` has the targets of each job. */
+function startPrometheus(dir: string, { port, jobs }: { port: number; jobs: Record<string, string[]> }): Service {
+  const config = {
+    global: { scrape_interval: "1s" },
+    rule_files: [rules],
+    scrape_configs: Object.entries(jobs).map(([name, targets]) => ({ job_name: name, static_configs: [{ targets }] })),
+  };
+  writeFileSync(join(dir, "prometheus.yml"), JSON.stringify(config));
+  const files = [`--config.file=${join(dir, "prometheus.yml")}`, `--storage.tsdb.path=${join(dir, "tsdb")}`];
+  return new Service(["prometheus", ...files, `--web.listen-address=127.0.0.1:${port}`]);
 }
 
 /** Returns true if a query returns a number, otherwise undefined. */
@@ -55,14 +81,17 @@ function queries(): string[] {
   const [, jobsFrom = ""] = /label_values\((\w+), job\)/.exec(templating.list[1].query) ?? [];
   const metrics = readFileSync(rules, "utf8").match(/\b(etcd|process)_\w+/g) ?? [];
   return [
-    ...expressions.map((expression) => expression.replaceAll("$job", "etcd").replaceAll("$__rate_interval", "1m")),
+    ...expressions.map((expression) => expression.replaceAll("$job", "etcd.*").replaceAll("$__rate_interval", "1m")),
     jobsFrom,
     ...metrics.filter((metric) => !failureMetrics.includes(metric)),
   ];
 }
 
-/** Starts the three services with the command and environment that `docker-compose config` resolves; client ports come first. */
-async function startComposeMembers(dir: string, ports: readonly number[]): Promise<Service[]> {
+/** Starts the three services with the command and environment that `docker-compose config` resolves, plus backup and audit log. Client ports come first. */
+async function startComposeMembers(
+  dir: string,
+  { ports, archive }: { ports: readonly number[]; archive: string },
+): Promise<Service[]> {
   const resolved = await output([
     "docker-compose",
     "-f",
@@ -81,6 +110,7 @@ async function startComposeMembers(dir: string, ports: readonly number[]): Promi
         )
         .replace("/var/lib/etcd", join(dir, name));
     const env = Object.fromEntries(Object.entries<string>(environment).map(([key, value]) => [key, localize(value)]));
-    return new Service(["etcd", ...command.map(localize)], { env });
+    const features = [`--backup-url=${archive}`, `--audit-log=${join(dir, `${name}.audit`)}`];
+    return new Service(["etcd", ...command.map(localize), ...features], { env });
   });
 }

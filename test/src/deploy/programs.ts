@@ -30,6 +30,8 @@ const groups = new Set<number>();
 process.once("exit", () => {
   for (const group of groups) signal(-group, "SIGKILL");
 });
+// Without a handler, a signal would end this process and leave the groups running.
+for (const name of ["SIGINT", "SIGTERM"]) process.once(name, () => process.exit(1));
 
 /** A long-running program in its own process group. As in a container, everything in the group ends with the first process. */
 export class Service {
