@@ -1,6 +1,8 @@
-/** Installs the Helm chart into a real kube-apiserver, and runs its pods as local processes through scaling, restarts and a lost volume. */
+/** Installs the Helm chart into a real kube-apiserver, and runs its pods as local processes through scaling, a lost volume and a restore. */
 import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { openS3, s3Environment } from "../backup/index.ts";
 import { eventually, ServerProcess } from "../harness/index.ts";
 import { ApiServer } from "../kubernetes/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
@@ -14,8 +16,9 @@ const timeoutMs = 180_000;
 /** Values that turn on the optional parts of the templates. */
 const variants = [
   "tls.enabled=false,rootPasswordSecret=root,replicas=1,persistence.storageClass=fast,extraArgs={--log-level=warn}",
-  "tls.memberSecret=a,tls.adminSecret=b,backup.url=s3://b/p?x=1,backup.keySecret=k,backup.credentialsSecret=c,restore.url=s3://b/p",
+  "tls.memberSecret=a,tls.adminSecret=b,restore.url=s3://b/p,restore.extraArgs={--to-revision=5}",
 ];
+const backupSecrets = { credentials: s3Environment, "backup-key": { key: "0123456789abcdef".repeat(4) } };
 
 /** Runs the whole scenario in a scratch directory. */
 export async function checkChart(dir: string): Promise<void> {
@@ -24,6 +27,7 @@ export async function checkChart(dir: string): Promise<void> {
   await makeCert(dir, "kube-apiserver", "ca");
   const store = await ServerProcess.start({ binary: join(workingTree, "bin/etcd") });
   const apiServer = new ApiServer(dir);
+  const s3 = await openS3(dir);
   try {
     await apiServer.start([`http://${store.endpoint}`]);
     const env = { KUBECONFIG: apiServer.writeKubeconfig() };
@@ -33,22 +37,32 @@ export async function checkChart(dir: string): Promise<void> {
       });
     for (const [index, values] of variants.entries()) await helm(`variant-${index}`, values);
     const addresses = `tls.extraIPs={${[0, 1, 2, 3, 4].map(addressOf).join()}}`;
-    const scale = (replicas: number) => helm("scaled", `replicas=${replicas},${addresses}`);
+    const values = `${addresses},backup.url=${s3.url},backup.credentialsSecret=credentials,backup.keySecret=backup-key`;
+    const scale = (replicas: number) => helm("scaled", `replicas=${replicas},${values}`);
+    const loadPods = async (namespace: string) => {
+      const path = `/api/v1/namespaces/${namespace}/secrets`;
+      for (const [name, stringData] of Object.entries(backupSecrets))
+        await apiServer.request({ method: "POST", path, body: { metadata: { name }, stringData } });
+      return LocalPods.load(apiServer, { dir, namespace });
+    };
     const readCa = async () =>
       (await apiServer.request({ path: "/api/v1/namespaces/scaled/secrets/etcd-member" })).body.data["ca.crt"];
     await scale(3);
     const ca = await readCa();
-    await withPods(await LocalPods.load(apiServer, { dir, namespace: "scaled" }), (pods) => operate(pods, scale));
+    const keys = await withPods(await loadPods("scaled"), (pods) => operate(pods, scale));
     assert.equal(await readCa(), ca, "an upgrade replaced the CA");
+    await helm("restored", `replicas=2,restore.url=${s3.url},${values}`);
+    await withPods(await loadPods("restored"), (pods) => restore(pods, keys));
   } finally {
+    await s3.stop();
     await apiServer.stop();
     await store.stop();
   }
 }
 
-async function withPods(pods: LocalPods, use: (pods: LocalPods) => Promise<void>): Promise<void> {
+async function withPods<Result>(pods: LocalPods, use: (pods: LocalPods) => Promise<Result>): Promise<Result> {
   try {
-    await use(pods);
+    return await use(pods);
   } catch (error) {
     for (const [ordinal, { log }] of pods.pods) console.error(`pod ${ordinal}:\n${log}`);
     throw error;
@@ -57,7 +71,8 @@ async function withPods(pods: LocalPods, use: (pods: LocalPods) => Promise<void>
   }
 }
 
-async function operate(pods: LocalPods, scale: (replicas: number) => Promise<unknown>): Promise<void> {
+/** Returns the listing of the written keys, once all of them are backed up. */
+async function operate(pods: LocalPods, scale: (replicas: number) => Promise<unknown>): Promise<string> {
   const start = async (ordinals: readonly number[], size: number) => {
     for (const ordinal of ordinals) pods.start(ordinal);
     await expectVoters(pods, size);
@@ -83,11 +98,30 @@ async function operate(pods: LocalPods, scale: (replicas: number) => Promise<unk
   pods.start(0);
   await eventually("pod 0 waits", async () => pods.pods.get(0)!.log.includes("1 of 4 pods") || undefined, timeoutMs);
   await start([1, 2, 3], 4);
-  const keys = await pods.etcdctl(0, "get", "--prefix", "--keys-only", "written/");
+  const keys = await writtenKeys(pods, 0);
   assert.deepEqual(
     written.filter((key) => !keys.includes(`${key}\n`)),
     [],
   );
+  const { revision } = JSON.parse(await pods.etcdctl(0, "get", "none", "-w", "json")).header;
+  const isBackedUp = async () =>
+    (await pods.etcdctl(0, "snapshot", "backup-status")).includes(`newest restorable: revision ${revision} `);
+  await eventually("every write is backed up", async () => (await isBackedUp()) || undefined, timeoutMs);
+  return keys;
+}
+
+/** Starts a release that restores the backup. Pod 0's volume is as a kill during an earlier attempt leaves it. */
+async function restore(pods: LocalPods, keys: string): Promise<void> {
+  mkdirSync(join(pods.volumeOf(0), "data/member"), { recursive: true });
+  writeFileSync(join(pods.volumeOf(0), "data/RESTORE_INCOMPLETE"), "");
+  for (const ordinal of [0, 1]) pods.start(ordinal);
+  await expectVoters(pods, 2);
+  assert.equal(await writtenKeys(pods, 1), keys);
+  assert.match(await pods.etcdctl(1, "auth", "status"), /Authentication Status: true/);
+}
+
+function writtenKeys(pods: LocalPods, ordinal: number): Promise<string> {
+  return pods.etcdctl(ordinal, "get", "--prefix", "--keys-only", "written/");
 }
 
 /** Resolves when exactly the first `size` pods are voting members, and all are ready. */

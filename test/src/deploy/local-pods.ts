@@ -40,17 +40,22 @@ export class LocalPods {
       for (const [file, content] of Object.entries<string>(data))
         writeFileSync(join(root, name, file), content, secret ? "base64" : "utf8");
     }
+    const [container] = spec.containers;
+    for (const { secretRef } of container.envFrom ?? []) {
+      const { data } = await read(`${core}/secrets/${secretRef.name}`);
+      for (const [name, value] of Object.entries<string>(data)) container.env.push({ name, value: atob(value) });
+    }
     const path = `${core}/serviceaccounts/${spec.serviceAccountName}/token`;
     const { body } = await apiServer.request({ method: "POST", path, body: { spec: {} } });
     writeFileSync(join(root, "token"), body.status.token);
     copyFileSync(join(dir, "ca.pem"), join(root, "ca.crt"));
-    return new LocalPods(root, { container: spec.containers[0], apiPort: apiServer.port, ports: await freePorts(3) });
+    return new LocalPods(root, { container, apiPort: apiServer.port, ports: await freePorts(3) });
   }
 
   /** Starts the container of a pod, on the volume that the pod had before. */
   start(ordinal: number): void {
     const { command, args } = this.#container;
-    mkdirSync(this.#volumeOf(ordinal), { recursive: true });
+    mkdirSync(this.volumeOf(ordinal), { recursive: true });
     const words = [...command, ...args].map((word: string) => this.#localize(word, ordinal));
     this.pods.set(ordinal, new Service(words, { env: this.#environmentOf(ordinal) }));
   }
@@ -68,7 +73,7 @@ export class LocalPods {
   /** Kills a pod and empties its volume. */
   async loseVolume(ordinal: number): Promise<void> {
     await this.pods.get(ordinal)!.stop("SIGKILL");
-    rmSync(this.#volumeOf(ordinal), { recursive: true });
+    rmSync(this.volumeOf(ordinal), { recursive: true });
   }
 
   /** Runs `etcdctl` as `kubectl exec` would in a pod, and resolves with its output. */
@@ -83,7 +88,8 @@ export class LocalPods {
     return response?.ok === true;
   }
 
-  #volumeOf(ordinal: number): string {
+  /** Returns the directory that stands for the volume of a pod. */
+  volumeOf(ordinal: number): string {
     return join(this.#dir, `volume-${ordinal}`);
   }
 
@@ -105,6 +111,6 @@ export class LocalPods {
       .replace(/etcd-\{ordinal\}[\w.-]+/, addressOf("{ordinal}"))
       .replace(/0\.0\.0\.0|localhost/, addressOf(ordinal))
       .replaceAll("/etc/etcd", this.#dir)
-      .replace("/var/lib/etcd", this.#volumeOf(ordinal));
+      .replace("/var/lib/etcd", this.volumeOf(ordinal));
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Checks the files in `deploy/`. Needs helm, kube-apiserver, prometheus, promtool, docker-compose and systemd-analyze on PATH, and no
- * container engine. `--only WORD` selects checks; `--clone` builds the image from a clone instead of the package's files.
+ * Checks the files in `deploy/`. Needs helm, kube-apiserver, prometheus, promtool, docker-compose, rclone and systemd-analyze on PATH,
+ * PostgreSQL, and no container engine. `--only WORD` selects checks; `--clone` builds the image from a clone instead of the package's files.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -18,7 +18,7 @@ export async function main(args: readonly string[]): Promise<number> {
     "systemd unit": checkSystemdUnit,
     "image: build steps and entry point": (dir: string) => checkImage(dir, { fromClone: "clone" in options }),
     "monitoring: compose file, alert rules and Grafana queries": checkMonitoring,
-    "chart: three, five and three pods, a stale and a lost volume": checkChart,
+    "chart: three, five and three pods, a stale and a lost volume, backup and restore": checkChart,
   }).filter(([title]) => title.includes(textOption(options, "only", "")));
   let failures = checks.length === 0 ? 1 : 0;
   for (const [title, check] of checks) {

@@ -95,6 +95,8 @@ async function retry(attempt) {
 /** Returns whether the volume belongs to a current member. In doubt it does, so that a cluster can restart without Kubernetes' API. */
 async function hasUsableData() {
   if (!existsSync(join(dataDir, "member"))) return false;
+  // The pod was killed during the restore. etcd refuses to start on the result, and the next restore discards it.
+  if (env.RESTORE_ARGS !== undefined && existsSync(join(dataDir, "RESTORE_INCOMPLETE"))) return false;
   const { ready } = await probePods(Math.max(ordinal, 3));
   try {
     if (ready.length === 0 || listMembers(ready).some(({ pod }) => pod === ordinal)) return true;

@@ -1,0 +1,1 @@
+export { openS3, s3Environment } from "./destinations.ts";
