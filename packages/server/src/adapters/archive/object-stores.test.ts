@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { objectStoreContract } from "../../ports/index.ts";
 import { MemoryObjectStore } from "../../testing/index.ts";
 import { openArchive } from "./open-archive.ts";
@@ -82,4 +83,20 @@ test("a text key is the same with any line ending or byte order mark, and a bina
   assert.deepEqual(await read(binary), binary);
   await assert.rejects(read("password\n"), /holds 8 bytes, but a key needs at least 32/);
   await assert.rejects(readKeyFile(`${path}.missing`), /cannot read the backup key file: ENOENT/);
+});
+
+test("memory does not grow with the bytes that are sealed and opened", async () => {
+  const store = new SealedStore(new MemoryObjectStore(), undefined);
+  const megabyte = randomBytes(1_000_000);
+  const rssAfter = async (count: number) => {
+    for (let i = 0; i < count; i++) {
+      await store.put("a", megabyte);
+      await store.get("a");
+      await nextTurn();
+    }
+    return process.memoryUsage.rss();
+  };
+  const before = await rssAfter(20);
+  const grown = (await rssAfter(100)) - before;
+  assert.ok(grown < 100e6, `grew by ${grown} bytes`);
 });

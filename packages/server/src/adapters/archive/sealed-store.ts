@@ -9,7 +9,8 @@
  * the header are authenticated too. With a key, plain objects are rejected: anybody with write access could have made them.
  */
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
-import { compress, uncompress } from "lz4-napi";
+// The asynchronous functions of lz4-napi 2.10 never free their native copy of the data.
+import { compressSync, uncompressSync } from "lz4-napi";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
 
 const magic = Buffer.from("etcdarc");
@@ -32,7 +33,7 @@ export class SealedStore implements ObjectStore {
   }
 
   async put(name: string, bytes: Uint8Array): Promise<void> {
-    const block = await compress(bytes);
+    const block = compressSync(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
     const key = this.#key;
     const pieces = key === undefined ? [magic, Uint8Array.of(plainKind), block] : encrypt(block, { name, key });
     await this.#inner.put(name, Buffer.concat([...pieces, checksumOf(name, pieces)]));
@@ -44,10 +45,7 @@ export class SealedStore implements ObjectStore {
     if (!checksumOf(name, [sealed]).equals(stored.subarray(sealed.length))) {
       throw damaged(name, "it was truncated or altered (SHA-256 mismatch)");
     }
-    const bytes = await uncompress(this.#blockOf(name, sealed)).catch(() => {
-      throw damaged(name, "it cannot be decompressed");
-    });
-    return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+    return uncompressed(name, this.#blockOf(name, sealed));
   }
 
   list(folder: string, options: ListOptions): Promise<ObjectInfo[]> {
@@ -76,6 +74,15 @@ export class SealedStore implements ObjectStore {
     if (kind !== encryptedKind) throw damaged(name, "it has an unknown format");
     if (key === undefined) throw wrongKey(name, "is encrypted: pass its key with --backup-key-file");
     return decrypt(sealed, { name, key });
+  }
+}
+
+function uncompressed(name: string, block: Uint8Array): Uint8Array {
+  try {
+    const bytes = uncompressSync(block);
+    return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  } catch {
+    throw damaged(name, "it cannot be decompressed");
   }
 }
 
