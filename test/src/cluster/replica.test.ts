@@ -1,10 +1,12 @@
 /** Replica clusters and `etcdctl rollback --from` with real processes and a folder archive, and the runbooks of docs/replica.md. */
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import { eventually, ProcessCluster, type ServerOptions, ServerProcess } from "../harness/index.ts";
 import { freshDirectory, runPage } from "../process/index.ts";
@@ -63,6 +65,9 @@ test("the runbooks print what the page shows, and the promoted cluster backs its
   await printed(next.endpoint, "get /app/color", /green/);
   assert.match(await ctl(next.endpoint, "put k v"), readOnly);
   assert.match(await ctl(replica.endpoint, `rollback /app/ --to-revision 2 --from ${url}`), /1 updated, 1 deleted/);
+  const restore = ["snapshot", "restore", url, "--to-revision", "2", "--data-dir", join(cwd, "restored")];
+  const { stderr } = await promisify(execFile)(`${binary}utl`, restore);
+  assert.match(stderr, /warning: the archive reaches revision 10000000\d\d, so the restored cluster reuses revisions/);
 });
 
 test("three members follow an encrypted archive, refuse writes on every API, and stay promoted", async (t) => {

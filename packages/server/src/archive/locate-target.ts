@@ -18,6 +18,8 @@ export interface RestorePlan {
   /** Newest first, and never empty. */
   readonly checkpoints: readonly CheckpointInfo[];
   readonly end: ArchivePoint;
+  /** The highest revision in this timeline and those that descend from it. Clients may have seen it. */
+  readonly highestRevision: number;
 }
 
 /**
@@ -33,7 +35,8 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
     const checkpoints = overview.checkpoints.filter(
       ({ revision, timeMs }) => revision <= toRevision && timeMs <= toTimeMs,
     );
-    if (checkpoints.length > 0) return { timeline, checkpoints: checkpoints.reverse(), end };
+    if (checkpoints.length > 0)
+      return { timeline, checkpoints: checkpoints.reverse(), end, highestRevision: highestRevisionOf(overview, all) };
     const ancestor = all.find((other) => other.timeline.path === parent?.timeline);
     const isInherited = toRevision <= (parent?.revision ?? 0) || toTimeMs < startOf(timeline);
     if (ancestor === undefined || !isInherited || target.timeline !== undefined || depth === all.length) {
@@ -41,6 +44,13 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
     }
     overview = ancestor;
   }
+}
+
+function highestRevisionOf(root: TimelineOverview, all: readonly TimelineOverview[]): number {
+  const family = new Set([root]);
+  for (const { timeline } of family)
+    for (const other of all) if (other.parent?.timeline === timeline.path) family.add(other);
+  return Math.max(...Array.from(family, ({ end }) => end.revision));
 }
 
 function tooEarly(

@@ -98,6 +98,13 @@ export function restoreArchive(source: ArchiveSource, options: RestoreOptions): 
       point = replay.point;
       return point.revision;
     });
+    const { revisionBump } = options;
+    if (revisionBump > 0 && point.revision + revisionBump <= plan.highestRevision) {
+      parts.warn(
+        `the archive reaches revision ${plan.highestRevision}, so the restored cluster reuses revisions that clients may have ` +
+          `seen. To avoid that, restore again with --bump-revision ${plan.highestRevision + revisionBump}`,
+      );
+    }
     return { ...point, timeline };
   });
 }
