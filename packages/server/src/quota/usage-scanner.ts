@@ -6,7 +6,7 @@
  */
 import { etcdError, type quotapb } from "@etcd-ts/proto";
 import { compareBytes } from "../lib/bytes.ts";
-import { hasPrefix, prefixRange } from "../lib/prefix.ts";
+import { prefixRange } from "../lib/prefix.ts";
 import { Semaphore } from "../lib/semaphore.ts";
 import { endOfTurn } from "../lib/wait.ts";
 import type { MvccStore } from "../mvcc/index.ts";
@@ -33,8 +33,8 @@ export interface UsageReport {
 }
 
 /** A slice ends after this time, which is checked every `batchKeys` keys, or after `sliceBatchesMax` checks. */
-const sliceMs = 2;
-const batchKeys = 512;
+const sliceMs = 1;
+const batchKeys = 256;
 const sliceBatchesMax = 64;
 
 /** Runs the usage scans of one member. */
@@ -68,58 +68,81 @@ export class UsageScanner {
   }
 }
 
-/** Takes keys in order. The keys of a directory are adjacent, so only the directories of the current key are open. */
+/** The sums of a directory whose name is the first `length` bytes of the last key. */
+interface OpenDirectory extends Omit<quotapb.PrefixUsage, "prefix"> {
+  length: number;
+}
+
+type Visit = Parameters<MvccStore["scanSizes"]>[1];
+
+/**
+ * Takes keys in order. The keys of a directory are adjacent, so only the directories of the current key are open. It allocates only
+ * for the rows that may be among the largest.
+ */
 class DirectoryTotals {
-  readonly #depth: number;
+  readonly #prefix: Uint8Array;
   readonly #separator: number;
   readonly #limit: number;
-  /** The queried prefix, then the directories of the last key. Each is added to its parent when it is closed. */
-  readonly #open: quotapb.PrefixUsage[];
+  /** By level: the queried prefix, then the directories of the last key, up to `#level`. Each is added to its parent when it is closed. */
+  readonly #open: OpenDirectory[];
+  #level = 0;
+  /** Starts with the name of the deepest open directory. */
+  #path = new Uint8Array(0);
   #largest: quotapb.PrefixUsage[] = [];
   /** Once `#largest` has been cut to the limit: the size of its smallest row. */
   #cutoffBytes = -1;
   #count = 0;
 
   constructor({ prefix, depth, separator = 0x2f, limit = 1000 }: UsageQuery) {
-    this.#depth = depth;
+    this.#prefix = prefix;
     this.#separator = separator;
     this.#limit = limit;
-    this.#open = [emptyRow(prefix)];
+    const empty = { length: prefix.length, keys: 0, liveBytes: 0, historyBytes: 0 };
+    this.#open = Array.from({ length: depth + 1 }, () => ({ ...empty }));
   }
 
-  readonly add = (key: Uint8Array, liveBytes: number, historyBytes: number): void => {
+  readonly add: Visit = ({ bytes, start, end, liveBytes, historyBytes }) => {
     const open = this.#open;
-    while (open.length > 1 && !hasPrefix(key, open[open.length - 1]!.prefix)) this.#close();
-    let row = open[open.length - 1]!;
+    const most = Math.min(open[this.#level]!.length, end - start);
+    let shared = this.#prefix.length;
+    while (shared < most && this.#path[shared] === bytes[start + shared]) shared++;
+    while (open[this.#level]!.length > shared) this.#close();
     // A separator right after the queried prefix does not end a directory: in "/a/b", the first one is "/a/".
-    for (
-      let at = row.prefix.length + (open.length === 1 ? 1 : 0);
-      at < key.length && open.length <= this.#depth;
-      at++
-    ) {
-      if (key[at] !== this.#separator) continue;
-      row = emptyRow(key.slice(0, at + 1));
-      open.push(row);
+    const from = start + open[this.#level]!.length + (this.#level === 0 ? 1 : 0);
+    for (let at = from; at < end && this.#level + 1 < open.length; at++)
+      if (bytes[at] === this.#separator) open[++this.#level]!.length = at + 1 - start;
+    const directory = open[this.#level]!;
+    if (directory.length > this.#path.length) {
+      this.#path = new Uint8Array(2 * directory.length);
+      shared = 0;
     }
-    if (liveBytes > 0) row.keys++;
-    row.liveBytes += liveBytes;
-    row.historyBytes += historyBytes;
+    for (let at = shared; at < directory.length; at++) this.#path[at] = bytes[start + at]!;
+    if (liveBytes > 0) directory.keys++;
+    directory.liveBytes += liveBytes;
+    directory.historyBytes += historyBytes;
   };
 
   finish(): UsageReport {
-    while (this.#open.length > 1) this.#close();
+    while (this.#level > 0) this.#close();
     this.#cut();
-    return { total: this.#open[0]!, rows: this.#largest, omitted: this.#count - this.#largest.length };
+    const total = rowOf(this.#prefix, this.#open[0]!);
+    return { total, rows: this.#largest, omitted: this.#count - this.#largest.length };
   }
 
   #close(): void {
-    const row = this.#open.pop()!;
-    const parent = this.#open[this.#open.length - 1]!;
-    parent.keys += row.keys;
-    parent.liveBytes += row.liveBytes;
-    parent.historyBytes += row.historyBytes;
+    const directory = this.#open[this.#level--]!;
+    const parent = this.#open[this.#level]!;
+    parent.keys += directory.keys;
+    parent.liveBytes += directory.liveBytes;
+    parent.historyBytes += directory.historyBytes;
     this.#count++;
-    if (sizeOf(row) > this.#cutoffBytes && this.#largest.push(row) >= 2 * this.#limit) this.#cut();
+    if (sizeOf(directory) > this.#cutoffBytes) {
+      this.#largest.push(rowOf(this.#path.slice(0, directory.length), directory));
+      if (this.#largest.length >= 2 * this.#limit) this.#cut();
+    }
+    directory.keys = 0;
+    directory.liveBytes = 0;
+    directory.historyBytes = 0;
   }
 
   #cut(): void {
@@ -130,10 +153,10 @@ class DirectoryTotals {
   }
 }
 
-function emptyRow(prefix: Uint8Array): quotapb.PrefixUsage {
-  return { prefix, keys: 0, liveBytes: 0, historyBytes: 0 };
+function rowOf(prefix: Uint8Array, { keys, liveBytes, historyBytes }: OpenDirectory): quotapb.PrefixUsage {
+  return { prefix, keys, liveBytes, historyBytes };
 }
 
-function sizeOf({ liveBytes, historyBytes }: quotapb.PrefixUsage): number {
+function sizeOf({ liveBytes, historyBytes }: Omit<quotapb.PrefixUsage, "prefix">): number {
   return liveBytes + historyBytes;
 }

@@ -6,10 +6,20 @@ import type { Leaf } from "./leaf.ts";
 import { SharedPrefix } from "./shared-prefix.ts";
 
 /**
- * Called for each key, whose bytes are valid only during the call. `liveBytes` is 0 for a deleted key. `historyBytes` covers its
- * older versions and its tombstones.
+ * Called for each key, with one object that is reused: a view for each key would cause garbage collections that hold up writes.
  */
-export type VisitSizes = (key: Uint8Array, liveBytes: number, historyBytes: number) => void;
+export type VisitSizes = (key: Readonly<SizedKey>) => void;
+
+/** A key, as `bytes[start…end)`, and the space that it takes. */
+export interface SizedKey {
+  bytes: Uint8Array;
+  start: number;
+  end: number;
+  /** 0 for a deleted key. */
+  liveBytes: number;
+  /** Of its older versions and its tombstones. */
+  historyBytes: number;
+}
 
 /** Visits the keys of an interval in order, in whole leaves, until about `keysMax` are done. Returns the key to resume from, if any. */
 export function scanSizes(
@@ -18,13 +28,17 @@ export function scanSizes(
   visit: VisitSizes,
 ): Uint8Array | undefined {
   let from: Uint8Array | undefined = interval.start;
+  const key: SizedKey = { bytes: from, start: 0, end: 0, liveBytes: 0, historyBytes: 0 };
   for (let left = keysMax; from !== undefined && left > 0; ) {
     const { leaf, first, end, next } = index.runAt({ start: from, end: interval.end });
     for (let position = first; position < end; position++) {
       const slot = leaf.order[position]!;
-      const [bytes, older] = [leaf.sizes[slot]!, index.historyBytes(leaf, slot)];
-      if (leaf.isDead(slot)) visit(leaf.lendKey(slot), 0, older + bytes);
-      else visit(leaf.lendKey(slot), bytes, older);
+      key.bytes = leaf.arena;
+      key.start = leaf.words[slot * 4]!;
+      key.end = key.start + leaf.words[slot * 4 + 1]!;
+      key.liveBytes = leaf.isDead(slot) ? 0 : leaf.sizes[slot]!;
+      key.historyBytes = index.historyBytes(leaf, slot) + leaf.sizes[slot]! - key.liveBytes;
+      visit(key);
     }
     left -= end - first + 1;
     from = next;
