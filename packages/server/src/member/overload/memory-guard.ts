@@ -84,7 +84,6 @@ export class MemoryGuard {
   readonly #shed: Readonly<Record<ShedKind, Counter>>;
   #pressure: MemoryPressure = memoryPressures.none;
   #anonymousBytes = 0;
-  #reservedBytes = 0;
   /** Bytes that may have been allocated since the last check. */
   #uncheckedBytes = 0;
   /** The lowest share of the memory limit that was used since the last garbage collection. */
@@ -144,21 +143,6 @@ export class MemoryGuard {
     if (this.hasRoomFor(size)) return true;
     this.countShed(kind);
     return false;
-  }
-
-  /** Takes bytes from the budget for responses that are built in memory; false if they do not fit. `release` returns them. */
-  reserve(bytes: number): boolean {
-    if (this.#reservedBytes + bytes > this.budgets.responseBytes) {
-      this.countShed("read");
-      return false;
-    }
-    this.#reservedBytes += bytes;
-    return true;
-  }
-
-  /** Gives bytes taken by `reserve` back to the response budget. */
-  release(bytes: number): void {
-    this.#reservedBytes -= bytes;
   }
 
   /** Reports a burst of allocation, so that the next check need not wait for a timer. The check may reset client streams. */
