@@ -13,6 +13,7 @@ const valueBytes = 4096;
 /** The live data, and the data written per second, as shares of the quota. */
 const liveShare = 0.4;
 const rateShare = 0.3;
+const slackMs = 100;
 const ratioMax = 2.5;
 const settleSecondsMax = 30;
 
@@ -32,9 +33,11 @@ export async function runChurn({ binary, quotaBytes, times }: ChurnRun): Promise
     const client = clients[0]!;
     const keys = Math.floor((liveShare * quotaBytes) / valueBytes);
     let [failures, peakBytes] = [0, 0];
-    const startedMs = performance.now();
+    let dueMs = 0;
     await inParallel((times * quotaBytes) / valueBytes, async (i) => {
-      const earlyMs = startedMs + (1000 * i * valueBytes) / (rateShare * quotaBytes) - performance.now();
+      // After a stall the client does not catch up: such a burst alone could exceed the quota within one retention period.
+      dueMs = Math.max(dueMs, performance.now() - slackMs) + (1000 * valueBytes) / (rateShare * quotaBytes);
+      const earlyMs = dueMs - performance.now();
       if (earlyMs > 0) await sleep(earlyMs);
       // The multiplier scatters the overwrites, so that compaction leaves pages partly filled.
       const key = i < keys ? i : (Math.imul(i, 0x9e3779b1) >>> 0) % keys;

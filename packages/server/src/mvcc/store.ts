@@ -252,6 +252,11 @@ export class MvccStore {
     return this.#index.count(interval);
   }
 
+  /** Whether a compaction has yet to free its space. */
+  get isCompacting(): boolean {
+    return this.#compactor.isBusy;
+  }
+
   /** Returns the total length of the keys and values that an interval has now, without reading them. */
   countBytes(interval: KeyInterval): number {
     return liveBytesIn(this.#index, interval);

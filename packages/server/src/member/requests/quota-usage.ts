@@ -19,6 +19,8 @@ export type MeasuredStore = Pick<
 export class QuotaUsage {
   /** Set while the disk is nearly full, so that the NOSPACE alarm stops writes before the store file fills the disk. */
   countsFreePages = false;
+  /** Set while the member's own maintenance holds up compaction. Maps the bytes in use to those that count. */
+  discount: ((bytes: number) => number) | undefined = undefined;
   readonly #backend: MeasuredStore;
   #allowanceBytes = 0;
   /** The import allowance (bytes exempt from the quota), as a fraction of the store's size at import time. */
@@ -33,7 +35,8 @@ export class QuotaUsage {
   get bytes(): number {
     const fileBytes = this.#fileBytes;
     const allowance = Math.min(this.#allowanceBytes, Math.round(fileBytes * this.#allowanceShare));
-    return fileBytes - allowance + this.#backend.stagedBytes;
+    const bytes = fileBytes - allowance + this.#backend.stagedBytes;
+    return this.discount === undefined || this.countsFreePages ? bytes : this.discount(bytes);
   }
 
   /** Reloads the import allowance (bytes exempt from the quota); call it when a snapshot has replaced the store. */

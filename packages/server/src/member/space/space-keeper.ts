@@ -1,6 +1,7 @@
 /** Checks the store's disk space once a second: the quota warning, automatic defragmentation and disarming NOSPACE. */
 import type { Alarms } from "../../alarm/index.ts";
 import type { Membership } from "../../membership/index.ts";
+import type { MvccStore } from "../../mvcc/index.ts";
 import type { Backend, PeerNetwork, Timer } from "../../ports/index.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { MemberCounters } from "../member-metrics.ts";
@@ -10,6 +11,7 @@ import type { Propose } from "../requests/proposer.ts";
 import type { QuotaUsage } from "../requests/quota-usage.ts";
 import { AutoDefrag, type DefragObstacle } from "./auto-defrag.ts";
 import { AutoDisarm } from "./auto-disarm.ts";
+import { CompactionGrace } from "./compaction-grace.ts";
 import { type PrefixSize, QuotaWarning, type QuotaWarningParts } from "./quota-warning.ts";
 import { type PeerSpace, requestSpaceReport, type SpaceReport } from "./space-report.ts";
 
@@ -35,6 +37,7 @@ export interface SpaceKeeperParts {
   readonly options: MemberOptions;
   readonly state: {
     readonly backend: Pick<Backend, "defragment" | "openViews">;
+    readonly store: Pick<MvccStore, "isCompacting">;
     readonly membership: Pick<Membership, "members">;
   };
   readonly usage: QuotaUsage;
@@ -61,6 +64,7 @@ export class SpaceKeeper {
   readonly #warning: QuotaWarning;
   readonly #defrag: AutoDefrag;
   readonly #disarm: AutoDisarm;
+  readonly #grace: CompactionGrace;
   #runningCount = 0;
   #timer: Timer | undefined;
 
@@ -70,6 +74,7 @@ export class SpaceKeeper {
     this.#parts = parts;
     const shared = { ...ports, quotaBytes: options.quotaBackendBytes, askPeers: () => this.#askPeers() };
     this.#warning = new QuotaWarning({ ...shared, scanner: member.usage, usedBytes: () => usage.bytes });
+    this.#grace = new CompactionGrace({ ...shared, usage, isCompacting: () => state.store.isCompacting });
     this.#defrag = new AutoDefrag({
       ...shared,
       sizes: () => member.sizes,
@@ -77,7 +82,7 @@ export class SpaceKeeper {
       freeDiskBytes: () => this.#freeDiskBytes(),
       rank: () => state.membership.members.findIndex(({ id }) => id === member.memberId),
       isStopped: () => lifetime.isOver,
-      defragment: () => this.defragment(),
+      defragment: () => this.#grace.during(() => this.defragment()),
     });
     this.#disarm = new AutoDisarm({
       ...shared,

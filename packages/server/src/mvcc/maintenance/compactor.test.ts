@@ -183,3 +183,13 @@ test("records are deleted in revision order, a bounded number per commit, and no
     Array.from({ length: 9900 }, (_, n) => n + 2),
   );
 });
+
+test("a backlog of compactions is worked off without hashes, and the store is compacting until it is gone", async () => {
+  const { clock, backend, store } = openOn(new MemoryDisk());
+  for (let n = 0; n < 8; n++) put(store, "a");
+  for (let revision = 2; revision <= 9; revision++) store.compact(revision);
+  assert.ok(store.isCompacting);
+  await pass(clock, 1000);
+  assert.deepEqual([store.isCompacting, entries(backend)], [false, 1]);
+  assert.equal(store.compactionHashes.length, 4);
+});

@@ -53,6 +53,8 @@ const waitMsMax = 10;
 const stagedBytesMax = 64 * 1024 * 1024;
 /** After so many deletions, compaction commits them and waits: a commit holds the event loop for a few microseconds for each. */
 const commitRecords = 4096;
+/** With more compactions than this in the queue, none takes a hash: each hash reads the whole store, so the backlog would only grow. */
+const hashedBacklogMax = 3;
 
 interface Job {
   readonly revision: number;
@@ -84,6 +86,7 @@ export class Compactor {
   #hashing: Generator<void, HashKv> | undefined;
   #timer: Timer | undefined;
   #compactRevision: number;
+  #committingCount = 0;
   #isStopped = false;
 
   constructor(parts: CompactorParts, throttle: CompactionThrottle) {
@@ -94,6 +97,11 @@ export class Compactor {
 
   get compactRevision(): number {
     return this.#compactRevision;
+  }
+
+  /** Whether a compaction is waiting, running, or being committed. */
+  get isBusy(): boolean {
+    return this.#jobs.length + this.#committingCount > 0;
   }
 
   /** Goes on with a compaction that a restart cut short. */
@@ -151,7 +159,7 @@ export class Compactor {
   }
 
   #begin({ revision, previous }: Job): void {
-    if (previous === undefined) return this.#beginBatch();
+    if (previous === undefined || this.#jobs.length > hashedBacklogMax) return this.#beginBatch();
     this.#hashing = hashInSlices(this.#parts, { revision, current: revision, compacted: previous });
     this.#timer = this.#parts.clock.setTimer(0, () => this.#hash());
   }
@@ -234,7 +242,10 @@ export class Compactor {
     });
     if (job.hash !== undefined) hashes.keep(job.hash);
     this.#uncommitted = 0;
-    backend.commit().then(job.resolve, job.reject);
+    this.#committingCount++;
+    const committed = backend.commit();
+    committed.then(job.resolve, job.reject);
+    committed.then(() => this.#committingCount--, job.reject);
     this.#jobs.shift();
     if (this.#jobs.length > 0) this.#begin(this.#jobs[0]!);
   }

@@ -1,0 +1,46 @@
+/**
+ * Keeps an automatic defragmentation from raising the NOSPACE alarm. Compaction waits for a defragmentation, so history piles up
+ * meanwhile. While a compaction is held up or catching up, the growth since the start of the run does not count against the quota.
+ *
+ * Bounds: at most one more quota of growth, and at most `catchUpMsMax` after the run.
+ */
+import type { Clock } from "../../ports/index.ts";
+import type { QuotaUsage } from "../requests/quota-usage.ts";
+
+const catchUpMsMax = 60_000;
+
+/** The quota, its usage, and the state of compaction. */
+export interface CompactionGraceParts {
+  readonly clock: Pick<Clock, "nowMs">;
+  readonly quotaBytes: number | undefined;
+  readonly usage: Pick<QuotaUsage, "bytes" | "discount">;
+  isCompacting(): boolean;
+}
+
+/** Discounts the growth that a defragmentation causes. */
+export class CompactionGrace {
+  readonly #parts: CompactionGraceParts;
+
+  constructor(parts: CompactionGraceParts) {
+    this.#parts = parts;
+  }
+
+  /** Runs a defragmentation under the grace. */
+  async during(defragment: () => Promise<void>): Promise<void> {
+    const { clock, usage, isCompacting, quotaBytes = 0 } = this.#parts;
+    usage.discount = undefined;
+    const startBytes = usage.bytes;
+    let endedMs: number | undefined;
+    usage.discount = (bytes) => {
+      const isLate = endedMs !== undefined && clock.nowMs() - endedMs >= catchUpMsMax;
+      if (isCompacting() && !isLate) return Math.min(bytes, Math.max(startBytes, bytes - quotaBytes));
+      if (endedMs !== undefined) usage.discount = undefined;
+      return bytes;
+    };
+    try {
+      await defragment();
+    } finally {
+      endedMs = clock.nowMs();
+    }
+  }
+}
