@@ -56,6 +56,8 @@ export class Checkpointer {
     if (this.#running !== undefined || !journal.leader.isSelf) return;
     const isDue = clock.nowMs() >= this.#notBeforeMs && this.#isDue(journal.head);
     if (!isDue && clock.nowMs() < this.#sweepAtMs) return;
+    // The head has had time to show the last checkpoint. If it does not, a failover has lost that checkpoint.
+    if (!isDue) this.#writtenIndex = 0;
     this.#running = (isDue ? this.#checkpoint() : this.#sweep())
       .catch((error: Error) => {
         this.#notBeforeMs = Math.max(this.#notBeforeMs, clock.nowMs() + retryMs);

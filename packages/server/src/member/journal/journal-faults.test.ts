@@ -29,3 +29,15 @@ test("a batch that fails halfway does not advance the stored position", async (t
   await cluster.until(() => host.ends.length > 0);
   assert.equal(readPosition(put.mock.calls[0]!.this as MemoryBackend)?.index, member.appliedIndex);
 });
+
+test("the leader writes another checkpoint after a failover has lost its last one", async () => {
+  const cluster = new FakeJournalCluster({ snapshotCount: 5, snapshotCatchupEntries: 1_000 });
+  const { journal } = cluster;
+  const member = await cluster.run(cluster.add("a"));
+  await cluster.finish(member.published());
+  for (let i = 0; i < 5; i++) member.proposeWhileLeading("leaseCheckpoint", new Uint8Array(0), () => {});
+  await cluster.until(() => journal.tables.head!.checkpoint !== undefined);
+  journal.tables.head = { ...journal.tables.head!, checkpoint: undefined };
+  for (let i = 0; i < 700 && journal.tables.head!.checkpoint === undefined; i++) await cluster.pass(100);
+  assert.notEqual(journal.tables.head!.checkpoint, undefined);
+});
