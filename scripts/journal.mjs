@@ -60,7 +60,9 @@ const unknown = names.find((name) => !Object.hasOwn(kinds, name));
 if (unknown !== undefined) throw new Error(`${unknown} is not one of ${Object.keys(kinds).join(", ")}`);
 // Exiting ends the child processes.
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));
-const postgres = names.includes("grpc") || names.includes("http") ? await PostgresProcess.start() : undefined;
+// The recordings check TTLs, which a slow disk would change.
+const hasRecordings = names.includes("grpc") || names.includes("http");
+const postgres = hasRecordings ? await PostgresProcess.start({ fsync: "off" }) : undefined;
 try {
   process.exitCode = await runInLanes(
     names.flatMap((name) => kinds[name]()),
