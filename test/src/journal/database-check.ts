@@ -1,6 +1,7 @@
 /** The PostgreSQL adapter on a real server: the port's contract, PgBouncer, TLS, passwords, privileges and standbys. */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { chmodSync, chownSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
@@ -135,6 +136,29 @@ test("reads of a long journal are planned once", async (t) => {
   for (let i = 0; i < 20; i++) await journal.read(20_000);
   const sql = "SELECT calls, plans FROM pg_stat_statements WHERE query LIKE 'SELECT head.%'";
   assert.deepEqual(await postgres.query(sql, database), [{ calls: "20", plans: "1" }]);
+});
+
+test("the tables stop growing while checkpoints replace the batches", async (t) => {
+  const database = await postgres.createDatabase();
+  const journal = connect(t, postgres.url(database));
+  await journal.create(initial);
+  await journal.open();
+  // Incompressible data, for the table's own pages and for its TOAST table.
+  const [small, large] = [3_000, 40_000].map((outputLength) => createHash("shake256", { outputLength }).digest());
+  const sizes: number[] = [];
+  for (let index = 1; index <= 800; index++) {
+    await journal.append({ ...request, sequence: index, afterIndex: index - 1, data: index % 2 ? small! : large! });
+    if (index % 40 !== 0) continue;
+    const draft = (await journal.beginCheckpoint({ clusterId: 1n, term: 0 }))!;
+    await journal.writeChunk(draft, { number: 0, data: large! });
+    const checkpoint = { id: draft.id, index, chunkCount: 1, sizeBytes: large!.length };
+    await journal.publishCheckpoint(draft, { checkpoint, trimmedIndex: index });
+    await journal.trim();
+    const sql = "SELECT sum(pg_total_relation_size(relid)) AS bytes FROM pg_stat_user_tables";
+    sizes.push(Number((await postgres.query(sql, database))[0]!["bytes"]));
+  }
+  // Autovacuum can make one vacuum skip a table. Without any, the size would quadruple.
+  assert.ok(sizes.at(-1)! < 2 * sizes[4]!, `sizes: ${sizes}`);
 });
 
 test("an append commits while its server is busy applying the previous batch", async (t) => {
