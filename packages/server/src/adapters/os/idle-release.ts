@@ -12,7 +12,7 @@ const idleShareMax = 0.05;
 /** Less growth since the last release is not worth a collection. */
 const growthBytesMin = 32 * 1024 * 1024;
 
-/** Dependencies of `releaseMemoryWhenIdle`. */
+/** The clock, memory and load that `releaseMemoryWhenIdle` watches. */
 export interface IdleReleaseParts {
   readonly clock: Pick<Clock, "setTimer">;
   readonly memory: Pick<NodeMemory, "measure" | "collectIncrementally">;
