@@ -5,15 +5,26 @@
 import type { Transaction } from "lmdb";
 import { compareBytes, successor } from "../../lib/bytes.ts";
 import { type BackendEntry, type Bucket, buckets, type SliceRange, type VisitEntry } from "../../ports/index.ts";
-import type { Environment } from "./environment.ts";
+import { ColdReads, exceedsCache } from "./cold-reads.ts";
+import { type Environment, statsOf } from "./environment.ts";
+import { loadPages } from "./file/index.ts";
 import { decodeOutline, decodeValue, isOwnBuffer } from "./record-decoder.ts";
-import { bodyDatabases, hasBody, layoutOf, layouts, omittedBytesOf, type StoredRecord } from "./record-format.ts";
+import {
+  bodyDatabases,
+  hasBody,
+  layoutOf,
+  layouts,
+  omittedBytesOf,
+  pageBytes,
+  type StoredRecord,
+} from "./record-format.ts";
 
 /** Slabs are small because one value that stays referenced keeps its whole slab alive. */
 const slabBytes = 4 * 1024;
 const slabValueBytesMax = 1024;
 const firstKey = Uint8Array.of(0);
 const keyBytesShown = 32;
+const keyDatabases = [buckets.key, bodyDatabases[buckets.key]];
 
 let slab = new Uint8Array(slabBytes);
 let slabUsed = 0;
@@ -34,6 +45,10 @@ export class RecordReader {
   readonly #corrupt: (reason: string) => Error;
   readonly #within: { readonly transaction?: Transaction };
   readonly #uncommittedFrom: Uint8Array | undefined;
+  readonly #coldReads = new ColdReads({
+    exceedsCache: () => exceedsCache(statsOf(this.#environment.root).lastPageNumber * pageBytes),
+    nowMs: () => performance.now(),
+  });
 
   constructor(environment: Environment, { transaction, uncommittedFrom, corrupt }: RecordReaderOptions) {
     this.#environment = environment;
@@ -44,16 +59,22 @@ export class RecordReader {
 
   /** Returns a value that the caller may keep. */
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
-    const head = this.#headOf(bucket, key);
-    if (head === undefined) return undefined;
-    const value = this.#valueOf(bucket, key, head);
-    return isOwnBuffer(value, head) ? value : copied(value);
+    return this.#read(bucket, key, true);
   }
 
   /** Returns a value that the next read may overwrite. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
+    return this.#read(bucket, key, false);
+  }
+
+  #read(bucket: Bucket, key: Uint8Array, isKept: boolean): Uint8Array | undefined {
+    const coldReads = bucket === buckets.key ? this.#coldReads : undefined;
+    if (coldReads?.begin() === true) loadPages(this.#environment.file, { pageBytes, databases: keyDatabases, key });
     const head = this.#headOf(bucket, key);
-    return head && this.#valueOf(bucket, key, head);
+    if (head === undefined) return undefined;
+    const value = this.#valueOf(bucket, key, head);
+    coldReads?.end();
+    return !isKept || isOwnBuffer(value, head) ? value : copied(value);
   }
 
   /** Returns the entries of a range, which the caller may keep. */

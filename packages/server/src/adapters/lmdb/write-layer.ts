@@ -3,6 +3,7 @@
  * appends very many records to bucket "key". Queueing those at once would block the event loop and take hundreds of bytes each, so they go
  * ahead in transactions of their own, marked in the manifest as uncommitted. Views skip them, and after a crash they are removed.
  */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Layer, Staged } from "../../backend/index.ts";
 import { compareBytes, successor } from "../../lib/bytes.ts";
 import { type Bucket, buckets } from "../../ports/index.ts";
@@ -18,6 +19,7 @@ const append = { append: true };
 const appendBytesMin = 512;
 /** Appended records of one transaction: about 30 ms of the event loop. */
 const appendedMax = { entries: 16_384, bytes: 8 * 1024 * 1024 } as const;
+const loadSliceMs = 5;
 
 /** Settings of one commit of staged writes. */
 export interface WriteOptions {
@@ -39,6 +41,7 @@ export async function writeLayer(environment: Environment, layer: Layer, options
   if (pagesOf(statsOf(environment.root).free) === 0) await committed(() => new Transaction(environment, {}).finish());
   const keys = layer.get(buckets.key);
   const appendedFrom = firstAppendedKey(environment);
+  if (keys !== undefined) await loadReplacedHeads(environment, keys, appendedFrom);
   let start = appendedFrom;
   for (let end = keys && endOfBatch(keys, start); end !== undefined; end = endOfBatch(keys!, start)) {
     const range = { start, end };
@@ -91,6 +94,25 @@ interface Writes {
 
 function firstAppendedKey(environment: Environment): Uint8Array {
   return successor(lastKeyOf(environment, buckets.key) ?? firstKey);
+}
+
+/**
+ * Reads the heads of bucket "key" that a commit deletes, in slices. The commit needs their checksums in one turn of the event loop, and
+ * those of a compaction are old: thousands of them may have to come from the disk.
+ */
+async function loadReplacedHeads({ databases }: Environment, writes: Writes, end: Uint8Array): Promise<void> {
+  const heads = databases.get(buckets.key)!;
+  for (let start: Uint8Array | undefined = firstKey; start !== undefined; ) {
+    const range = { start, end };
+    const endMs = performance.now() + loadSliceMs;
+    start = undefined;
+    writes.scan(range, (key) => {
+      heads.getBinaryFast(key);
+      if (performance.now() > endMs) start = successor(key);
+      return start === undefined;
+    });
+    if (start !== undefined) await nextTurn();
+  }
 }
 
 /** Returns the first key that does not fit into a transaction that begins at `start`; undefined when all do. */

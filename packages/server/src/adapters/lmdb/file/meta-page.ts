@@ -54,6 +54,11 @@ export function readMetaPages(
   return { meta, isUsable: isInItsSlot && isPlain(first) && isPlain(second) };
 }
 
+/** Returns the newest transaction of a file that has been verified. */
+export function readNewestMeta(file: PageFile, pageBytes: number): MetaPage {
+  return newest(readMeta(file, 0), readMeta(file, pageBytes));
+}
+
 function newest(a: MetaPage, b: MetaPage): MetaPage {
   return a.transaction >= b.transaction ? a : b;
 }
