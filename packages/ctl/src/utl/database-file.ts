@@ -122,12 +122,11 @@ export async function hashKeys(database: BoltFile, wanted: number): Promise<Keys
     throw new ExitError(exitCodes.error, "mvcc: required revision has been compacted");
   }
   const revision = wanted === 0 ? last : wanted;
-  const atRevision = await newestRecords(database, revision);
-  const seen = atRevision.size > 0 ? atRevision : await newestRecords(database, compacted);
+  const seen = compacted === 0 ? undefined : await visibleRecords(database, { revision, compacted });
   let hash = crc32c(new TextEncoder().encode("key"));
   for await (const { main, name, key, value } of recordsOf(database)) {
     if (main > revision) break;
-    if (main > compacted || seen.get(name) === textOf(key)) hash = crc32c(value, crc32c(key, hash));
+    if (main > compacted || seen?.get(name) === textOf(key)) hash = crc32c(value, crc32c(key, hash));
   }
   return { hash, hashRevision: revision, compactRevision: compacted === 0 ? -1 : compacted };
 }
@@ -147,6 +146,15 @@ async function* recordsOf(database: BoltFile): AsyncGenerator<StoredRecord> {
       yield { ...revisionOf(key), name: textOf(KeyValue.decode(value).key), key, value };
     }
   }
+}
+
+/** Returns the records that a reader at `revision` sees; if there are none, those that the compaction leaves. */
+async function visibleRecords(
+  database: BoltFile,
+  at: { revision: number; compacted: number },
+): Promise<Map<string, string>> {
+  const atRevision = await newestRecords(database, at.revision);
+  return atRevision.size > 0 ? atRevision : newestRecords(database, at.compacted);
 }
 
 /** Returns the newest record of each key that exists at a revision. */
