@@ -6,7 +6,7 @@
  */
 import type { Clock } from "../../ports/index.ts";
 
-/** etcd's `releaseDelayAfterSnapshot`. */
+/** The least time to catch up, as etcd's `releaseDelayAfterSnapshot`. */
 const graceMsMin = 30_000;
 
 /** Dependencies of `CatchUps`: a clock and the state of each peer. */
