@@ -24,7 +24,7 @@ export interface AuditLogParts {
 interface Origin extends Pick<ClientRequest, "api" | "kind" | "method"> {
   readonly client: Client;
   /** The KV or Lease call that the server made for a Lock or Election call. */
-  readonly step?: string;
+  readonly step?: string | undefined;
 }
 
 /** These calls change keys through nested calls, which get the lines: a waiting lock has already written its key. */
@@ -36,6 +36,7 @@ const composedMethods: ReadonlySet<string> = new Set(
 export class AuditLog {
   readonly #parts: AuditLogParts;
   readonly #member: string;
+  readonly #lastOrigins = new WeakMap<Client, Origin & { readonly fields: string }>();
   #timeMs = 0;
   #time = "";
 
@@ -70,8 +71,8 @@ export class AuditLog {
     // A client that logs in has no identity yet.
     const isLoggedIn = kind === "login" && event.result === "ok";
     const client = isLoggedIn ? { ...request.client, user: String(event.args?.["name"]) } : request.client;
-    const names = outerMethod === undefined ? { method } : { method: outerMethod, step: method };
-    return this.#add({ api, kind, client, ...names }, event);
+    const step = outerMethod === undefined ? undefined : method;
+    return this.#add({ api, kind, client, method: outerMethod ?? method, step }, event);
   }
 
   #recordWatch({ api, client, keys, denial }: WatchCreation): void {
@@ -81,32 +82,40 @@ export class AuditLog {
     void this.#add(origin, { ...outcome, keys: [auditKeyOf("watch", keys)] });
   }
 
-  #add({ api, kind, method, step, client }: Origin, event: AuditEvent): Promise<Refusal | undefined> {
+  #add(origin: Origin, event: AuditEvent): Promise<Refusal | undefined> {
     const nowMs = this.#parts.clock.wallMs();
     if (nowMs !== this.#timeMs) this.#time = new Date(nowMs).toISOString();
     this.#timeMs = nowMs;
-    const line = {
-      time: this.#time,
-      member: this.#member,
-      user: client.user,
-      certificate: client.commonName,
-      address: client.address,
-      api,
-      kind,
-      method,
-      step,
-      keys: event.keys,
-      moreKeys: event.moreKeys,
-      args: event.args,
-      revision: event.revision,
-      changed: event.changed,
-      index: event.index,
-      status: event.status,
-      result: event.result,
-      error: event.error,
-    };
-    return this.#parts.writer.add(`${JSON.stringify(line)}\n`);
+    return this.#parts.writer.add(`{"time":"${this.#time}",${this.#fieldsOf(origin)},${eventFields(event)}}\n`);
   }
+
+  /** Returns the JSON fields of an origin. They are cached, because a client mostly repeats its last call. */
+  #fieldsOf(origin: Origin): string {
+    const { api, kind, method, step, client } = origin;
+    const last = this.#lastOrigins.get(client);
+    if (last?.method === method && last.api === api && last.kind === kind && last.step === step) return last.fields;
+    const who = { member: this.#member, user: client.user, certificate: client.commonName, address: client.address };
+    const fields = JSON.stringify({ ...who, api, kind, method, step }).slice(1, -1);
+    this.#lastOrigins.set(client, { ...origin, fields });
+    return fields;
+  }
+}
+
+/** Returns the JSON fields of an event. Stringifying them as one object takes several times as long. */
+function eventFields({ keys, moreKeys, args, revision, changed, index, status, result, error }: AuditEvent): string {
+  let text = "";
+  if (keys?.length === 1 && keys[0]!.rangeEnd === undefined)
+    text = `"keys":[{"op":"${keys[0]!.op}","key":${JSON.stringify(keys[0]!.key)}}],`;
+  else if (keys !== undefined) text = `"keys":${JSON.stringify(keys)},`;
+  if (moreKeys !== undefined) text += `"moreKeys":${moreKeys},`;
+  if (args !== undefined) text += `"args":${JSON.stringify(args)},`;
+  if (revision !== undefined) text += `"revision":${revision},`;
+  if (changed !== undefined) text += changed ? '"changed":true,' : '"changed":false,';
+  if (index !== undefined) text += `"index":${JSON.stringify(index)},`;
+  if (status !== undefined) text += `"status":${status},`;
+  return error === undefined
+    ? `${text}"result":"${result}"`
+    : `${text}"result":"${result}","error":${JSON.stringify(error)}`;
 }
 
 /** Returns whether the parts of a call have lines of their own: the nested calls of a lock or election, or the watches of a stream. */

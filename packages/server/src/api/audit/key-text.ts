@@ -1,4 +1,5 @@
 /** Turns keys, which may hold any bytes, into text for the audit log. */
+import { keyString } from "../../lib/key-string.ts";
 
 /** Longer keys are cut off, so that one request cannot write megabytes. */
 const keyBytesMax = 4_096;
@@ -10,6 +11,7 @@ const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
  * `\xNN`, so different keys have different texts. A key that was cut off ends with `\...`.
  */
 export function keyText(key: Uint8Array): string {
+  if (key.length <= keyBytesMax && isPlain(key)) return keyString(key);
   const length = Math.min(key.length, keyBytesMax);
   let text = "";
   for (let at = 0; at < length; ) {
@@ -20,6 +22,12 @@ export function keyText(key: Uint8Array): string {
     at += character === undefined ? 1 : sequenceLength(byte);
   }
   return length < key.length ? `${text}\\...` : text;
+}
+
+function isPlain(key: Uint8Array): boolean {
+  for (let at = 0; at < key.length; at++)
+    if (key[at]! < 0x20 || key[at]! >= 0x7f || key[at] === backslash) return false;
+  return true;
 }
 
 function sequenceLength(first: number): number {
