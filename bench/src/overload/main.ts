@@ -14,7 +14,7 @@ export async function main([name, ...args]: readonly string[], binary: string): 
   const options = parseOptions(args, ["exec", "quota-mib", "times"]);
   const isMet = await runChurn({
     binary: textOption(options, "exec", binary),
-    quotaBytes: numberOption(options, "quota-mib", 32) * mebibyte,
+    quotaBytes: numberOption(options, "quota-mib", 16) * mebibyte,
     times: numberOption(options, "times", 20),
   });
   console.log(isMet ? "  targets met" : "  TARGETS MISSED");
