@@ -74,6 +74,17 @@ test("a large response is paid off before the next read", () => {
   assert.equal(passing("read", alice), 100);
 });
 
+test("an HTTP request that asks to wait also counts as a read", () => {
+  const { limiter, set } = fixture();
+  const pollOf = (client: Client): ClientRequest => ({ ...requestOf("watch", client), api: "http" });
+  set("alice", { reads: 1 });
+  assert.equal(limiter.check(pollOf(alice)), undefined);
+  assert.match(limiter.check(pollOf(alice))?.message ?? "", /1 reads per second/);
+  set("bob", { readBytes: 10 });
+  limiter.observe(pollOf(bob), { code: 0, message: "", responseBytes: 100 });
+  assert.match(limiter.check(pollOf(bob))?.message ?? "", /10 read bytes per second/);
+});
+
 test("watches count across streams, including those opened before the limit was set", () => {
   const { limiter, set } = fixture();
   const [first, second] = [{}, {}];

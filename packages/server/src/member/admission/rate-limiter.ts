@@ -108,8 +108,9 @@ export class RateLimiter {
     if (this.#parts.rules.rateLimits.size === 0 || request.isNested) return undefined;
     const { kind, client } = request;
     // A v3 stream is checked for each watch that it creates.
-    if (kind === "watch") return request.api === "http" ? this.refusalOfWatch(client) : undefined;
-    if (kind !== "write" && kind !== "read") return undefined;
+    if (kind !== "write" && !isRead(request)) return undefined;
+    const tooManyWatches = kind === "watch" ? this.refusalOfWatch(client) : undefined;
+    if (tooManyWatches !== undefined) return tooManyWatches;
     const matches = this.#limitsOf(client);
     if (matches.length === 0) return undefined;
     const nowMs = this.#parts.clock.nowMs();
@@ -126,7 +127,7 @@ export class RateLimiter {
   /** A `RequestObserver`: charges the size of a response. */
   readonly observe = (request: ClientRequest, { code, responseBytes }: RequestResult): void => {
     if (this.#parts.rules.rateLimits.size === 0 || code === grpcCodes.resourceExhausted) return;
-    const isCharged = request.kind === "read" || (request.kind === "write" && responseBytes >= writeResponseBytesMin);
+    const isCharged = isRead(request) || (request.kind === "write" && responseBytes >= writeResponseBytesMin);
     if (isCharged && !request.isNested) this.chargeBytes(request, responseBytes);
   };
 
@@ -210,6 +211,11 @@ export class RateLimiter {
       else this.#watchCounts.set(key, count);
     }
   }
+}
+
+/** An HTTP request that asks to wait is a read too: some routes ignore the parameter and respond at once. */
+function isRead({ kind, api }: ClientRequest): boolean {
+  return kind === "read" || (kind === "watch" && api === "http");
 }
 
 function refusalOf({ name }: quotapb.RateLimit, allowance: string, delayMs: number): Refusal {
