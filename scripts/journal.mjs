@@ -34,7 +34,7 @@ const membershipSteps =
 
 /** What `--sample` runs. */
 const sample = {
-  faults: ["freeze the leader", "wipe the leader", "lose responses", "promote the standby"],
+  faults: ["wipe the leader", "promote the standby"],
   grpc: /^(auth-(authenticate|permission-key)|compact-physical|election-basic|gw-kv|lease-(expire|keepalive)|lock-contention|maint-(alarm-nospace|snapshot|status)|random-0*1|transport-metrics|watch-(history|txn-events))$/,
   http: /^(cas-previndex|directories|post-inorder|quorum-consistent|set-get-delete|ttl-expire|watch-waitindex)$/,
 };
