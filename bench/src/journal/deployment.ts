@@ -10,7 +10,7 @@ const startTimeoutMs = 120_000;
 /** The flag that leaves room for every load. */
 export const quota = `--quota-backend-bytes=${8 * 2 ** 30}`;
 
-/** One running server. */
+/** One running server of any of the compared kinds. */
 export interface Server {
   readonly endpoint: string;
   readonly pid: number;
@@ -102,7 +102,7 @@ export class Deployment {
     this.clients.push(await connectWire(server.endpoint, { isGoLike: true }));
   }
 
-  /** Stops the oldest server. */
+  /** Disconnects from the oldest server and stops it. */
   async removeFirst(): Promise<void> {
     this.clients.shift()?.close();
     await this.servers.shift()?.stop();

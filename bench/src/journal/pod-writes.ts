@@ -7,8 +7,7 @@ import { RangeRequest, RangeResponse, services, WatchCreateRequest, WatchRequest
 import { encodePod, SeededRandom } from "@etcd-ts/test";
 import { LatencyHistogram } from "../latency-histogram.ts";
 import { callUnary, type LoadClient } from "../load-client.ts";
-import { writeGuarded } from "../shapes/guarded-write.ts";
-import { prefixRange } from "../shapes/kubernetes-load.ts";
+import { prefixRange, writeGuarded } from "../shapes/index.ts";
 
 /** The size of every value that is written. */
 export const valueBytes = 4096;
@@ -28,7 +27,7 @@ interface Pod {
   modRevision: number;
 }
 
-/** What to write, and when to stop: after `seconds` or `total` writes, whichever comes first. */
+/** Describes the writes of a run, which ends after `seconds` or `total` writes, whichever comes first. */
 export interface Writes {
   readonly kind: "create" | "update";
   readonly writers: number;

@@ -1,7 +1,7 @@
 /** Measures the size of the journal's tables under churn, and the memory that the checkpoint of a large store takes. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { journalServerOptions, type PostgresProcess, processFigures, ServerProcess } from "@etcd-ts/test";
-import { compact } from "../shapes/kubernetes-load.ts";
+import { compact } from "../shapes/index.ts";
 import { startDatabase, tableBytes } from "./database.ts";
 import { Deployment, journalServers, quota } from "./deployment.ts";
 import { PodWrites, valueBytes, writersMax } from "./pod-writes.ts";

@@ -63,7 +63,7 @@ export class PollSchedule {
     });
   }
 
-  /** Stops polling permanently. */
+  /** Cancels the next poll, and schedules no more. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();

@@ -1,0 +1,2 @@
+export { writeGuarded } from "./guarded-write.ts";
+export { compact, prefixRange } from "./kubernetes-load.ts";
