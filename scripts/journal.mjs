@@ -32,7 +32,7 @@ const membership = {
 const membershipSteps =
   /^FAIL (auth-enabled #\d+ \[(GET|DELETE) \/v2\/members|auth-permission-admin step 31 call Cluster\.MemberList: ok\.members\[0\]\.peerURLs)/;
 
-/** What `--sample` runs. */
+/** The faults and recorded scenarios that `--sample` runs. */
 const sample = {
   faults: ["wipe the leader", "promote the standby"],
   grpc: /^(auth-(authenticate|permission-key)|compact-physical|election-basic|gw-kv|lease-(expire|keepalive)|lock-contention|maint-(alarm-nospace|snapshot|status)|random-0*1|transport-metrics|watch-(history|txn-events))$/,
