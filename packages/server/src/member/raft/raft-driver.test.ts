@@ -33,8 +33,10 @@ function coreAmong(others: readonly bigint[]) {
   return { node, storage };
 }
 
+const noStalls = () => ({ appendBegan() {}, appendEnded() {}, applyBegan() {}, applyEnded() {}, arePeersBusy: false });
+
 /** The driver of a leader, alone or with others; `appended` tells how many entries each append to the log held. */
-function leader(others: readonly bigint[] = []) {
+function leader(others: readonly bigint[] = [], stalls = noStalls()) {
   const clock = new FakeClock();
   const { node, storage } = coreAmong(others);
   const appended: number[] = [];
@@ -49,7 +51,6 @@ function leader(others: readonly bigint[] = []) {
   /** How an append ends; at once and well unless a test says otherwise. */
   const disk = { end: (done: (error?: Error) => void) => done() };
   const member = { hasWaitingWriters: true, steps: [] as string[] };
-  const stalls = { appendBegan() {}, appendEnded() {}, applyBegan() {}, applyEnded() {}, arePeersBusy: false };
   const consumer: LogConsumer = {
     appliedIndex: () => 0,
     apply: (entries) => {
@@ -98,22 +99,7 @@ function leader(others: readonly bigint[] = []) {
   commits.length = 0;
   sent.length = 0;
   const propose = () => void driver.run((node) => node.proposeBatch([Uint8Array.of(1)]));
-  return {
-    clock,
-    driver,
-    appended,
-    applied,
-    commits,
-    synced,
-    holds,
-    failures,
-    sent,
-    disk,
-    member,
-    stalls,
-    propose,
-    hear,
-  };
+  return { clock, driver, appended, applied, commits, synced, holds, failures, sent, disk, member, propose, hear };
 }
 
 test("what a turn brings is appended together at its end", () => {
@@ -259,7 +245,8 @@ test("where no writer waits, the log is not held, and messages leave before entr
 });
 
 test("a leader sends heartbeats and does not step down while its silent peers are busy", () => {
-  const { driver, stalls, sent } = leader([2n, 3n]);
+  const stalls = noStalls();
+  const { driver, sent } = leader([2n, 3n], stalls);
   const roleAfter = (ticks: number) => {
     for (let i = 0; i < ticks; i++) driver.tick();
     return driver.run((node) => node.basicStatus().role);
