@@ -38,8 +38,9 @@ export async function pruneTimeline(
   for (const { name } of expired) await store.delete(name);
   for (const upload of uploads.map((folder) => parseCheckpointName(`${path}/checkpoints/${folder}.checkpoint`))) {
     if (upload === undefined || kept.some(({ name }) => name === upload.name)) continue;
-    const isOvertaken = upload.index <= (kept.at(-1)?.index ?? -1);
-    if (isOvertaken || upload.timeMs < nowMs - uploadMsMax || failedCheckpoints.includes(upload.name)) {
+    // Any other upload may be in progress on another member, which would then write a manifest for deleted parts.
+    const isExpired = expired.some(({ name }) => name === upload.name);
+    if (isExpired || upload.timeMs < nowMs - uploadMsMax || failedCheckpoints.includes(upload.name)) {
       count += await deleteFolder(store, partsFolder(upload.name));
     }
   }
