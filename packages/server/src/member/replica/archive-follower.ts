@@ -118,7 +118,9 @@ export class ArchiveFollower {
     const obstacle = await this.#copyEntries(timeline);
     if (obstacle === undefined && clock.nowMs() - this.#checkedMs < checkMs) return;
     const checkpoints = await timeline.checkpoints();
-    const newer = checkpoints.filter(({ index }) => index > this.#index);
+    // Clients rely on a revision that never decreases, so a replica that has diverged ahead of its primary keeps its data.
+    const revisionMin = this.#parts.machine.record?.position?.revision ?? 0;
+    const newer = checkpoints.filter(({ index, revision }) => index > this.#index && revision >= revisionMin);
     if (obstacle !== undefined || newer.length > 0) {
       this.#stuckSinceMs ??= clock.nowMs();
       if (clock.nowMs() - this.#stuckSinceMs < gapPatienceMs) return;

@@ -141,7 +141,9 @@ test("leases do not expire before the promotion, which needs force without the a
   for (const request of [grant(7n, 8), put("leased", { lease: 7n })]) await sites.propose(primary, request);
   await sites.agree(primary);
   sites.isCutOff = true;
-  await sites.pass(12_000);
+  await sites.pass(2_000);
+  await sites.propose(primary, put("c"));
+  await sites.pass(10_000);
   const [member] = sites.replicas as [Member];
   assert.deepEqual([primary.store.keyCount, member.store.keyCount], [0, 1]);
   assert.ok(member.replica.status().lagMs > 11_000);
@@ -232,3 +234,24 @@ for (let seed = 1; seed <= Number(process.env["REPLICA_SEEDS"] ?? 2); seed++) {
     }
   });
 }
+
+test("a replica that is ahead of its primary reports it, and loads no checkpoint that would take its revision back", async () => {
+  const sites = new Sites();
+  const primary = await sites.startPrimary();
+  await sites.startReplica();
+  await sites.propose(primary, put("a"));
+  await sites.agree(primary);
+  for (const { store, watchHub } of sites.replicas) {
+    store.bumpRevision(100);
+    watchHub.restored();
+  }
+  await sites.propose(primary, put("b"));
+  await sites.pass(2_000);
+  await sites.propose(primary, put("c"));
+  await sites.pass(10_000);
+  assert.deepEqual(
+    sites.replica.hosts.flatMap(({ ends }) => ends),
+    [],
+  );
+  for (const { replica } of sites.replicas) assert.match(replica.status().problem, /revision differs/);
+});
