@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
+import { inspect } from "node:util";
 import { InvalidValueError, type Mirror, op, type StandardSchema, services } from "@etcd-ts/client";
 import { EtcdServer } from "./index.ts";
 
@@ -61,6 +62,7 @@ test("an invalid value ends neither a JSON watch nor a JSON mirror", async () =>
   await client.put("a", '{"port":2}');
   await mirror.sync();
   assert.equal(mirror.get("a")?.value.port, 2);
+  assert.match(inspect(mirror), /^Mirror \{\s+revision: 4,.*key: 'a'/s);
   for (const type of ["put", "invalid", "put"]) assert.equal((await watcher.next()).value.type, type);
 });
 

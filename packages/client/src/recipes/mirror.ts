@@ -3,7 +3,7 @@
  * and loads it again if that watch falls behind a compaction.
  */
 import { borrowBytes, checkFunction, checkMilliseconds, checkSignal, optionsCheck } from "../arguments/index.ts";
-import { type Bytes, checkRange, type Entry, type KeyRange } from "../kv/index.ts";
+import { type Bytes, checkRange, type Entry, Inspectable, type KeyRange } from "../kv/index.ts";
 import { Deadline, errorOf } from "../lock/index.ts";
 import { Backoff, type CallOptions, checkCallOptions, EtcdError, isTransient, throwAtCaller } from "../rpc/index.ts";
 import type { WatchEvent, Watcher } from "../watch/index.ts";
@@ -54,7 +54,7 @@ type Update<Item> = readonly [id: string, slot: Slot<Item> | undefined];
  * The entries of a range, in memory and kept up to date. Its contents are always those of one revision. During an outage
  * it keeps the last ones. After an error that it cannot recover from, such as `permissionDenied`, reads throw that error.
  */
-export class Mirror<Item = Entry> implements Iterable<Item> {
+export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> {
   readonly #parts: RecipeParts;
   readonly #request: MirrorRequest<Item>;
   readonly #lifetime: AbortController;
@@ -67,6 +67,7 @@ export class Mirror<Item = Entry> implements Iterable<Item> {
   #failure: Error | undefined;
 
   private constructor(parts: RecipeParts, { range, options, decode }: MirrorRequest<Item>) {
+    super();
     this.#parts = parts;
     this.#request = { range: checkRange(range, "range"), options: checkOptions(options), decode };
     this.#lifetime = lifetimeOf(parts.caller, this.#request.options.signal);
@@ -121,6 +122,15 @@ export class Mirror<Item = Entry> implements Iterable<Item> {
   /** Returns the current entries, sorted by key. */
   entries(): Item[] {
     this.#checkLive();
+    return this.#sortedItems();
+  }
+
+  /** Returns the revision and the entries; the last ones if the mirror has failed. */
+  toJSON(): { revision: number; entries: Item[] } {
+    return { revision: this.#revision, entries: this.#sortedItems() };
+  }
+
+  #sortedItems(): Item[] {
     const slots = [...this.#slots.values()].sort((one, two) => (one.key < two.key ? -1 : 1));
     return slots.flatMap(({ item }) => (item === undefined ? [] : [item]));
   }
