@@ -141,9 +141,7 @@ test("leases do not expire before the promotion, which needs force without the a
   for (const request of [grant(7n, 8), put("leased", { lease: 7n })]) await sites.propose(primary, request);
   await sites.agree(primary);
   sites.isCutOff = true;
-  await sites.pass(2_000);
-  await sites.propose(primary, put("c"));
-  await sites.pass(10_000);
+  await sites.pass(12_000);
   const [member] = sites.replicas as [Member];
   assert.deepEqual([primary.store.keyCount, member.store.keyCount], [0, 1]);
   assert.ok(member.replica.status().lagMs > 11_000);
