@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { Agent, request as httpRequest, type IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import { test } from "node:test";
 import { type StreamSink, silentLogger } from "../../ports/index.ts";
@@ -114,4 +115,27 @@ test("what is written to a stream is on its way before the writer goes on", asyn
     if (heard.endsWith("two\r\n")) break;
   }
   assert.equal(heard, "3\r\none\r\n3\r\ntwo\r\n");
+});
+
+test("a snapshot that is refused halfway does not block the sender's retry on that connection", async (t) => {
+  const where = { host: "127.0.0.1", port: 0 };
+  const listener = await PeerListener.open({ where, tls: undefined, clock: new FakeClock(), log: silentLogger });
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+  t.after(() => {
+    agent.destroy();
+    return listener.close();
+  });
+  const refusal = { status: 500, headers: {}, body: new Uint8Array(0) };
+  const onUpload = (_: unknown, body: AsyncIterable<Uint8Array>) =>
+    body[Symbol.asyncIterator]()
+      .next()
+      .then(() => refusal);
+  listener.serve({ onStream: () => ({ refusal }), onUpload, onRequest: async () => refusal });
+  for (let attempt = 0; attempt < 2; attempt++) {
+    const options = { method: "POST", agent, signal: AbortSignal.timeout(10_000) };
+    const post = httpRequest(`http://${listener.address}/raft/snapshot`, options).end(new Uint8Array(256 * 1024));
+    const [response] = (await once(post, "response")) as [IncomingMessage];
+    assert.equal(response.statusCode, 500);
+    await once(response.resume(), "end");
+  }
 });

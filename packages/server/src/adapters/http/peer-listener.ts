@@ -160,7 +160,7 @@ export class PeerListener {
         // The snapshot is fsynced between the last byte and the response, which needs a longer timeout.
         message.socket.setTimeout(uploadTimeoutMs);
         this.#mark(socket, "pinned");
-        return answer(response, await this.#endpoint.onUpload(request, message));
+        return answer(response, await upload(this.#endpoint, request, message));
       }
       const bodyArrived = this.#deadline(socket, uploadTimeoutMs);
       const body = await readBody(message, bodyBytesMax).finally(bodyArrived);
@@ -201,6 +201,17 @@ const starting = text(503, "the member is starting");
 const tooLarge = text(413, "request body too large");
 const notAllowed = text(405, "Method Not Allowed");
 const failed = text(500, "Internal Server Error");
+
+/** Passes an upload to the endpoint, and discards what that leaves unread: it would block the sender's retry on the same connection. */
+async function upload(endpoint: PeerEndpoint, request: ArrivedRequest, message: IncomingMessage): Promise<LinkAnswer> {
+  const body: AsyncIterableIterator<Uint8Array> = message.iterator({ destroyOnReturn: false });
+  try {
+    return await endpoint.onUpload(request, body);
+  } finally {
+    const discardRest = () => void message.resume();
+    body.return?.().then(discardRest, discardRest);
+  }
+}
 
 function answer(response: ServerResponse, { status, headers, body }: LinkAnswer): void {
   if (response.headersSent || response.destroyed) return void response.destroy();
