@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { eventually, freePorts, type Message, ServerProcess } from "../harness/index.ts";
 import { ApiServer } from "../kubernetes/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
-import { binFolder, memberFlags, snapshot } from "./commands.ts";
+import { binFolder, memberFlags, printed, snapshot } from "./commands.ts";
 
 const namespace = "/api/v1/namespaces/shop";
 const names = ["cart", "prices", "stock"];
@@ -38,6 +38,8 @@ export async function runNamespace(dir: string): Promise<string> {
   let etcd = await start("original");
   try {
     await api.start([`http://${etcd.endpoint}`]);
+    // The compactor of a running kube-apiserver panics if this key, which it writes in its first round, disappears.
+    await printed(etcd.endpoint, "get compact_rev_key --keys-only", /compact_rev_key/);
     await send("POST", "/api/v1/namespaces", { metadata: { name: "shop" } });
     for (const name of names) await send("POST", `${namespace}/configmaps`, { metadata: { name }, data: { name } });
     await sleep(10_100);

@@ -103,8 +103,10 @@ export class ApiServer {
     if (!isReady) throw new Error(`kube-apiserver exited: ${this.#output}`);
   }
 
-  /** Sends a request; the body of the response is parsed if it is JSON. Rejects when none arrives in time. */
+  /** Sends a request; the body of the response is parsed if it is JSON. Rejects when none arrives in time, or the process has exited. */
   async request({ method = "GET", path, body }: ApiRequest): Promise<{ status: number; body: Message }> {
+    const exit = this.#child?.exitCode ?? this.#child?.signalCode ?? null;
+    if (exit !== null) throw new Error(`kube-apiserver exited with ${exit}: ${this.#output}`);
     const headers = { authorization: `Bearer ${this.#token}`, "content-type": "application/json" };
     const signal = AbortSignal.timeout(70_000);
     const call = request({ host: "127.0.0.1", port: this.#port, agent: this.#agent, method, path, headers, signal });
