@@ -112,6 +112,20 @@ test("a transaction that also reads a long range is found as the author of its c
     assert.match(await ctl(endpoint, `history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/, key);
 });
 
+test("a transaction that fails only because its response is too large is found as the author of its changes", async (t) => {
+  const { endpoint } = await start(t, ["--audit-log", join(freshDirectory(t), "audit.log"), "--max-txn-ops", "500"]);
+  using client = new EtcdClient({ endpoints: endpoint });
+  await client.put("big/value", "v".repeat(1_500_000));
+  const put = (key: string) => ({ request_put: { key, value: "v" } });
+  // A range between two writes to it is read while the transaction is applied.
+  const ranges = Array.from({ length: 400 }, () => ({ request_range: { key: "big/", range_end: "big0" } }));
+  const body = JSON.stringify({ success: [put("big/first"), ...ranges, put("big/last")] });
+  const response = await fetch(`http://${endpoint}/v3/kv/txn?encoding=utf8`, { method: "POST", body });
+  assert.match(await response.text(), /larger than max/);
+  for (const key of ["big/first", "big/last"])
+    assert.match(await ctl(endpoint, `history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/, key);
+});
+
 test("standard output takes the lines, and reads have them on request", async (t) => {
   const server = await start(t, ["--audit-log", "stdout", "--audit-log-reads"]);
   await ctl(server.endpoint, "get k");

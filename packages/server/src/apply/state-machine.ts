@@ -2,8 +2,7 @@
  * The replicated state machine: applies the request in one committed log entry to the state.
  *
  * It is deterministic: the same entries produce the same state on every member, independent of time, randomness and member
- * identity. A rejected request (no space, unknown lease, …) is rejected on every member and changes nothing. The exception is a
- * transaction whose response is too large: it fails after its changes have been applied.
+ * identity. A rejected request (no space, unknown lease, …) is rejected on every member and changes nothing.
  */
 import {
   AlarmAction,
@@ -255,12 +254,11 @@ export class StateMachine {
     };
   }
 
-  /** Notifies watchers of a write's events and returns its response. Throws if the write failed or the response is too large. */
+  /** Notifies watchers of a write's events and returns its response. Throws if the write failed. */
   #written<Response>(outcome: Applied<Response> | Failure): Response {
     if (isFailure(outcome)) throw etcdError(outcome.error);
     const { changes } = outcome;
     if (changes !== undefined) this.#parts.watchHub.notify(changes.revision, changes.events);
-    if (outcome.isTooLarge === true) throw etcdError("answerTooLarge");
     return outcome.response;
   }
 

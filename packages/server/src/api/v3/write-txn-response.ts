@@ -2,7 +2,7 @@
  * Responds to a transaction that went through the log. Its writes have taken effect, so its deferred ranges are never rejected for
  * lack of memory or of room in a queue: the client would take that for a failed write.
  */
-import { type ResponseHeader, raw } from "@etcd-ts/proto";
+import { etcdError, type ResponseHeader, raw } from "@etcd-ts/proto";
 import type { GrpcStatus } from "@etcd-ts/wire";
 import type { AppliedTxn, TxnParts } from "../../mvcc/index.ts";
 import { AdmittedUnary } from "./admitted-call.ts";
@@ -16,6 +16,11 @@ export function respondToWriteTxn({ router, member, reads, call }: ReadTxnParts,
   const header = member.header(response.header?.revision ?? 0);
   response.header = header;
   const { deferred } = response;
+  if (response.isTooLarge === true) {
+    const fail = () => failCall(router, call, etcdError("answerTooLarge"));
+    const parts = deferred ?? { succeeded: response.succeeded, parts: response.responses };
+    return call instanceof AdmittedUnary ? call.reportWrite(withoutRanges(parts, header), fail) : fail();
+  }
   if (deferred === undefined) return call.reply(raw.TxnResponseRaw.encode(response));
   const summary = () => withoutRanges(deferred, header);
   if (call.cancelled) return call.reply(summary());

@@ -15,8 +15,6 @@ export interface Applied<Response> {
   readonly response: Response;
   /** Events of the changes; `undefined` when nothing changed. */
   readonly changes: AppliedEvents | undefined;
-  /** The changes hold, but the response is incomplete, because it would be larger than any that is sent. */
-  readonly isTooLarge?: boolean;
 }
 
 /** Returns a header with the revision alone, as responses inside transactions have it. */

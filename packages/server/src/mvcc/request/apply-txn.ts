@@ -50,10 +50,11 @@ export function applyTxn(store: MvccStore, request: TxnRequest, ctx: TxnContext)
   });
   const header = revisionHeader(store.currentRevision);
   const { succeeded } = path;
-  const response = isEncoded(parts)
+  const response: AppliedTxn = isEncoded(parts)
     ? { header, succeeded, responses: parts }
     : { header, succeeded, responses: [], deferred: { succeeded, parts } };
-  return { response, changes, isTooLarge: answer.isTooLarge };
+  if (answer.isTooLarge) response.isTooLarge = true;
+  return { response, changes };
 }
 
 /** Returns whether a transaction only reads, whichever branch it takes: such a one needs no log entry. */
@@ -71,8 +72,8 @@ function isRead({ requestRange, requestTxn }: RequestOp): boolean {
 
 /**
  * Does the operations of a branch and collects their encoded ResponseOps. Every member does that for every transaction, at its
- * start too: one whose response found no memory would end them all, again and again. So from `answerBytesMax` on nothing more is
- * read or kept, what is left is written all the same, and the client is answered that the response is too large, as by etcd.
+ * start too: one whose response found no memory would end them all, again and again. So from `answerBytesMax` on no more key-values
+ * are read or kept. The remaining writes still run, and the client gets an error that the response is too large, as from etcd.
  */
 class TxnAnswer {
   readonly #store: MvccStore;
@@ -110,30 +111,34 @@ class TxnAnswer {
         response.responseTxn = raw.TxnResponseRaw.encode({ header, succeeded: nested.succeeded, responses: ran });
       } else if (requestRange !== undefined) {
         txn.tally.range();
-        if (this.isTooLarge) continue;
-        const later = this.#deferred(requestRange);
+        const later = this.isTooLarge ? undefined : this.#deferred(requestRange);
         if (later !== undefined) {
           responses.push({ request: later, headerRevision: txn.revision });
           continue;
         }
-        const result = store.rangeAt(txn.revision, requestRange);
-        assert(!isFailure(result), "a read of a transaction fails after it was checked");
-        if (this.#isBeyond(result.kvs)) continue;
-        response.responseRange = raw.RangeResponseRaw.encode(rangeResponse(result));
+        response.responseRange = this.#read(txn, requestRange);
       } else if (requestPut !== undefined) {
-        const prevKv = writePut(store, txn, requestPut);
+        const previous = writePut(store, txn, requestPut);
+        const prevKv = this.isTooLarge ? undefined : previous;
         response.responsePut = raw.PutResponseRaw.encode({ header: revisionHeader(txn.revision), prevKv });
       } else if (requestDeleteRange !== undefined) {
         const deleted = writeDeleteRange(store, txn, requestDeleteRange);
-        if (this.#isBeyond(deleted.prevKvs)) continue;
+        if (this.#isBeyond(deleted.prevKvs)) deleted.prevKvs = [];
         response.responseDeleteRange = raw.DeleteRangeResponseRaw.encode(deleted);
       }
-      if (this.isTooLarge) continue;
       const encoded = raw.ResponseOpRaw.encode(response);
       if (requestTxn === undefined) this.#bytes += encoded.length;
       responses.push(encoded);
     }
     return responses;
+  }
+
+  /** Returns the encoded response of a range; undefined once the transaction's response is too large. */
+  #read(txn: WriteTxn, request: RangeRequest): Uint8Array | undefined {
+    if (this.isTooLarge) return undefined;
+    const result = this.#store.rangeAt(txn.revision, request);
+    assert(!isFailure(result), "a read of a transaction fails after it was checked");
+    return this.#isBeyond(result.kvs) ? undefined : raw.RangeResponseRaw.encode(rangeResponse(result));
   }
 
   /** Returns the request to read after the transaction, or undefined to read now. Single keys are deferred only once they add up. */

@@ -28,6 +28,8 @@ export interface TxnParts {
 /** The response of an applied transaction. If `deferred` is set, it takes the place of `responses`. */
 export interface AppliedTxn extends raw.TxnResponseRaw {
   deferred?: TxnParts;
+  /** The changes hold, but key-values are missing because the response would be too large. It must not be sent. */
+  isTooLarge?: boolean;
 }
 
 /** Evaluates the compares of a read-only transaction and defers all its ranges, or returns why one cannot be read. */

@@ -55,7 +55,7 @@ test("a transaction that writes does so even when its answer would be too large,
   const request = TxnRequest.create({ success: [write("first"), everything, everything, write("last")] });
   const outcome = applyTxn(store, request, { leases, answerBytesMax: 3000 });
   assert.ok(!isFailure(outcome));
-  assert.equal(outcome.isTooLarge, true);
+  assert.equal(outcome.response.isTooLarge, true);
   assert.deepEqual(
     [...outcome.changes!.events].map(({ key }) => new TextDecoder().decode(key)),
     ["first", "last"],
