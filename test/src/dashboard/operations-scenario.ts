@@ -1,6 +1,6 @@
 /** An operator examines a Kubernetes store: its objects, its size, its limits, its backup and a replica of it. */
 import assert from "node:assert/strict";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -40,6 +40,11 @@ export const operationsScenario: Scenario = {
       await page.goto(`http://${replica.endpoint}/dashboard/`);
       await page.getByText(/Following timeline .* at revision 22/).waitFor();
       await shoot(page, "replica");
+      await page.goto(`http://${server.endpoint}/dashboard/`);
+      await rm(folder, { recursive: true });
+      await writeFile(folder, "a file in place of the archive");
+      await client.call("KV.Put", { key: podKey(0), value: encodePod(0) });
+      await page.getByRole("heading", { name: /Continuous backup fails on/ }).waitFor();
       await closePage(watched);
     } finally {
       client.close();

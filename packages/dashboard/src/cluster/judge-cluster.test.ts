@@ -17,7 +17,7 @@ function memberNamed(name: string, changes: Partial<MemberAnswer> = {}): MemberA
   } as const;
   const sizes = { dbBytes: 100, dbInUseBytes: 50, revision: 5, latencyMs: 1, latenciesMs: {} };
   const urls = { peerUrls: [`http://${name}:2380`], clientUrls: [] };
-  return { id: name, name, ...urls, ...known, ...sizes, alarms: [], errors: [], ...changes };
+  return { id: name, name, ...urls, ...known, ...sizes, alarms: [], errors: [], isBackupFailing: false, ...changes };
 }
 
 function clusterOf(members: readonly MemberAnswer[], changes: Partial<ClusterAnswer> = {}): ClusterAnswer {
@@ -62,6 +62,12 @@ const cases: readonly (readonly [cluster: ClusterAnswer, state: string, title: s
   ],
   [clusterOf([a, b, memberNamed("c", { lag: 12_000 })]), "warn", "c is lagging", /12,000 Raft log entries/],
   [clusterOf([a, b, memberNamed("c", { errors: ["slow disk"] })]), "warn", "c is unhealthy", /slow disk/],
+  [
+    clusterOf([a, b, memberNamed("c", { isBackupFailing: true })]),
+    "warn",
+    "Continuous backup fails on c",
+    /restorable/,
+  ],
   [clusterOf([a, b, memberNamed("c", { dbBytes: 850 })]), "warn", "The database uses 85 % of its quota", /Compact/],
   [
     clusterOf([a, b, memberNamed("c", { dbBytes: 850 })], { quotaBytes: null }),

@@ -56,7 +56,17 @@ function restartAdvice(members: readonly MemberAnswer[]): string {
 /** Yields what is wrong; nothing when the cluster is healthy. */
 type Rule = (cluster: ClusterAnswer) => Iterable<Judgement>;
 
-const rules: readonly Rule[] = [ofCorruption, ofJournal, ofQuorum, ofLeader, ofSpace, ofAbsence, ofMembers, ofQuota];
+const rules: readonly Rule[] = [
+  ofCorruption,
+  ofJournal,
+  ofQuorum,
+  ofLeader,
+  ofSpace,
+  ofAbsence,
+  ofMembers,
+  ofQuota,
+  ofBackup,
+];
 
 function* ofCorruption({ alarms, members }: ClusterAnswer): Iterable<Judgement> {
   const named = alarms.filter(({ kind }) => kind === "CORRUPT");
@@ -139,5 +149,15 @@ function* ofQuota({ members, quotaBytes }: ClusterAnswer): Iterable<Judgement> {
     state: "warn",
     title: `The database uses ${formatShare(share)} of its quota`,
     detail: "Writes are rejected at 100 %. Compact and defragment before then.",
+  };
+}
+
+function* ofBackup({ members }: ClusterAnswer): Iterable<Judgement> {
+  const failing = members.filter(({ isBackupFailing }) => isBackupFailing);
+  if (failing.length === 0) return;
+  yield {
+    state: "warn",
+    title: `Continuous backup fails on ${listed(failing.map(nameOf))}`,
+    detail: "Clients are not affected, but new changes may not be restorable. Operations > Backup has the error.",
   };
 }

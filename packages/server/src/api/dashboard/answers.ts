@@ -65,6 +65,8 @@ export interface MemberAnswer {
   readonly alarms: readonly string[];
   /** Whatever else is wrong with it, in words. */
   readonly errors: readonly string[];
+  /** Whether the member's requests to the backup destination fail. Only root may see the error. */
+  readonly isBackupFailing: boolean;
   /** Absent if the member does not report them. */
   readonly resources?: MemberResources | undefined;
 }

@@ -91,6 +91,7 @@ function memberAnswer(one: ReadonlyMember, report: MemberReport | undefined, vie
     latenciesMs: known?.latenciesMs ?? {},
     alarms: alarms.map(({ alarm }) => alarmName(alarm)),
     errors: known?.errors ?? (isReachable ? [] : [one.name === "" ? "has not started yet" : "unreachable"]),
+    isBackupFailing: known?.isBackupFailing === true,
   };
 }
 

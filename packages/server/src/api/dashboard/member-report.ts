@@ -14,6 +14,8 @@ export interface MemberReport {
   readonly errors: readonly string[];
   /** Absent from the reports of earlier releases. */
   readonly resources?: MemberResources;
+  /** Absent from the reports of earlier releases. */
+  readonly isBackupFailing?: boolean;
   /** Way to each other member and back, by id. */
   readonly latenciesMs: Readonly<Record<string, number>>;
   /** Last entry of the log that each member holds, by id; only the leader knows. */
@@ -38,6 +40,7 @@ export function reportOf(member: DashboardMember): MemberReport {
     dbInUseBytes: sizeInUseBytes,
     errors: leaderId === 0n ? ["no leader"] : [],
     resources: resourcesOf(member),
+    isBackupFailing: member.backupStatus()?.error !== undefined,
     latenciesMs: Object.fromEntries(latencies),
     heldIndexes: Object.fromEntries([...cluster.heldIndexes()].map(([id, index]) => [formatId(id), index])),
   };
