@@ -50,6 +50,8 @@ export interface ReplicatedLog {
   propose(batch: readonly Uint8Array[], term?: number): ProposeResult;
   /** Runs `propose` when the log is ready for its next batch, normally at the end of this event-loop turn. */
   withNextBatch(propose: () => void): void;
+  /** Counts a proposal that a callback of `withNextBatch` will make. Absent if the log does not size its batches by that. */
+  countProposal?(): void;
   /**
    * Requests an index that covers every entry committed before this call. The result reaches `LogConsumer.confirmReads` with the
    * same `context`. The request can be lost, so the caller must retry.

@@ -1,7 +1,7 @@
 /**
  * Batches proposals on a busy leader: the next batch starts only when the previous one is committed. Each batch costs every
  * member an fsync, messages and wake-ups regardless of its size. Queued proposals share that cost, and their append also carries
- * the new commit index.
+ * the new commit index. The batch also waits for a small number of closed-loop writers (`returning-writers.ts`).
  *
  * A leader with idle time does not delay proposals, because pipelined batches have lower latency. Neither does a single-member
  * cluster. Bound: the delay is at most `heldMsMax`, so distant or unreachable members cannot stall proposals. Each member's
@@ -9,6 +9,7 @@
  */
 import { type Message, MessageType, newMessage, payloadsSize, type RawNode } from "@etcd-ts/raft";
 import type { Clock, Timer } from "../../ports/index.ts";
+import { ReturningWriters } from "./returning-writers.ts";
 
 const heldMsMax = 5;
 /** Size limit for merging forwarded proposals into one message. Above it, the per-message overhead is negligible. */
@@ -16,7 +17,7 @@ const joinedBytesMax = 64 * 1024;
 
 /** Dependencies of `ProposalBatcher`: a clock, the Raft core, and a callback to its driver. */
 export interface ProposalBatcherParts {
-  readonly clock: Pick<Clock, "setTimer" | "isBusy">;
+  readonly clock: Pick<Clock, "nowMs" | "setTimer" | "isBusy">;
   readonly node: Pick<RawNode, "step" | "basicStatus">;
   /** Called when the queued proposals are due. The driver must then call `release`. */
   onDue(): void;
@@ -25,6 +26,7 @@ export interface ProposalBatcherParts {
 /** Queues local and forwarded proposals until their batch can start. */
 export class ProposalBatcher {
   readonly #parts: ProposalBatcherParts;
+  readonly #writers = new ReturningWriters();
   #waiting: (() => void)[] = [];
   /** The last queued message, into which further forwarded proposals are merged. */
   #joined: Message | undefined;
@@ -42,10 +44,18 @@ export class ProposalBatcher {
     this.#waiting.push(propose);
   }
 
+  /** Counts one proposal of this member for the next batch. */
+  countOwn(): void {
+    const wereMissing = this.#writers.areMissing;
+    this.#writers.arrived(1);
+    if (wereMissing && !this.#writers.areMissing) this.#parts.onDue();
+  }
+
   /** Queues proposals forwarded by a peer. They are merged, because the Raft core sends every follower an append for each message. */
   forwarded(message: Message): void {
     const { entries } = message;
     const sizeBytes = payloadsSize(entries);
+    this.#writers.arrived(entries.length);
     if (this.#joined === undefined || this.#joinedBytes + sizeBytes > joinedBytesMax) {
       const joined = newMessage(MessageType.prop, message.to);
       joined.from = message.from;
@@ -65,17 +75,21 @@ export class ProposalBatcher {
     if (lastIndex > node.basicStatus().commit) this.#awaitedIndex = lastIndex;
   }
 
-  /** Stops waiting for the in-flight batch. Call it when the leader changes. */
+  /** Stops waiting for the in-flight batch and for expected writers. Call it when the leader changes. */
   forget(): void {
     this.#awaitedIndex = 0;
+    this.#writers.giveUp(this.#parts.clock.nowMs());
   }
 
-  /** Runs the queued proposals, unless the previous batch is uncommitted. */
+  /** Runs the queued proposals, unless the previous batch is uncommitted or expected writers are still missing. */
   release(): void {
     const { clock, node } = this.#parts;
-    if (this.#awaitedIndex > 0 && node.basicStatus().commit >= this.#awaitedIndex) this.#awaitedIndex = 0;
+    if (this.#awaitedIndex > 0 && node.basicStatus().commit >= this.#awaitedIndex) {
+      this.#awaitedIndex = 0;
+      this.#writers.answered(clock.nowMs());
+    }
     if (this.#waiting.length === 0) return;
-    if (this.#awaitedIndex > 0) {
+    if (this.#awaitedIndex > 0 || this.#writers.areMissing) {
       this.#timer ??= clock.setTimer(heldMsMax, () => {
         this.#timer = undefined;
         this.forget();
@@ -85,6 +99,7 @@ export class ProposalBatcher {
     }
     const waiting = this.#waiting;
     this.clear();
+    this.#writers.batchBegan();
     for (let i = 0; i < waiting.length; i++) waiting[i]!();
   }
 

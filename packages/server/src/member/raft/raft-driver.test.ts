@@ -257,3 +257,50 @@ test("a leader sends heartbeats and does not step down while its silent peers ar
   stalls.arePeersBusy = false;
   assert.notEqual(roleAfter(20), Role.leader);
 });
+
+/** A leader of three that has answered four batches of four writers, of whom three are back, each in a turn. */
+function withOneWriterMissing({ isBusy }: { isBusy: boolean }) {
+  const made = leader([2n, 3n]);
+  const { clock, driver, propose, hear } = made;
+  clock.seemsBusy = isBusy;
+  const write = () => {
+    driver.countProposal();
+    driver.withNextBatch(propose);
+  };
+  for (const lastIndex of [6, 10, 14, 18]) {
+    for (let i = 0; i < 4; i++) write();
+    clock.runTurn();
+    driver.step([hear(2n, MessageType.appResp, lastIndex)]);
+    clock.runTurn();
+  }
+  made.appended.length = 0;
+  for (let i = 0; i < 3; i++) {
+    write();
+    clock.runTurn();
+  }
+  return made;
+}
+
+test("a busy leader begins the next batch when the last of its writers is back, or after five milliseconds", () => {
+  for (const isBack of [true, false]) {
+    const { clock, driver, appended } = withOneWriterMissing({ isBusy: true });
+    assert.deepEqual(appended, []);
+    if (isBack) driver.countProposal();
+    else clock.advance(5);
+    clock.runTurn();
+    assert.deepEqual([appended, clock.pendingTimers], [[3], 0]);
+  }
+});
+
+test("entries for a follower that catches up do not make writers count twice", () => {
+  const { clock, driver, appended, hear } = withOneWriterMissing({ isBusy: true });
+  driver.run((node) => node.reportUnreachable(3n));
+  for (let i = 0; i < 5; i++) driver.run((node) => node.step(hear(3n, MessageType.heartbeatResp, 0)));
+  driver.countProposal();
+  clock.runTurn();
+  assert.deepEqual(appended, [3]);
+});
+
+test("a leader with time to spare waits for no writer", () => {
+  assert.deepEqual(withOneWriterMissing({ isBusy: false }).appended, [1, 1, 1]);
+});

@@ -42,7 +42,7 @@ export interface RaftDriverParts {
   /** The peer transport. It may drop messages, and never blocks. */
   readonly network: Pick<PeerNetwork, "send" | "flush">;
   readonly heartbeats: Pick<HeartbeatMonitor, "sending">;
-  readonly clock: Pick<Clock, "endOfTurn" | "afterTurn" | "setTimer" | "isBusy">;
+  readonly clock: Pick<Clock, "endOfTurn" | "afterTurn" | "nowMs" | "setTimer" | "isBusy">;
   readonly leader: Pick<CurrentLeader, "update" | "updateTerm">;
   /** Notified of the start and end of every WAL append and every apply, to detect stalls. */
   readonly stalls: Pick<StallGuard, "appendBegan" | "appendEnded" | "applyBegan" | "applyEnded" | "arePeersBusy">;
@@ -129,6 +129,11 @@ export class RaftDriver {
    */
   withNextBatch(input: () => void): void {
     this.atEndOfTurn(() => this.#batches.add(input));
+  }
+
+  /** Counts a proposal that an input of `withNextBatch` will make. */
+  countProposal(): void {
+    this.#batches.countOwn();
   }
 
   /** Queues messages from peers for the Raft core, which processes them at the end of this turn. */

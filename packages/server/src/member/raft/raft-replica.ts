@@ -63,6 +63,10 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
     this.#driver.withNextBatch(propose);
   }
 
+  countProposal(): void {
+    this.#driver.countProposal();
+  }
+
   requestReadIndex(context: Uint8Array): void {
     this.#driver.run((node) => node.readIndex(context));
   }

@@ -50,7 +50,7 @@ export type Propose = <Field extends RequestField>(field: Field, raw: Uint8Array
 /** Dependencies of `Proposer`: the replicated log that takes the batches, and the state that gates them. */
 export interface ProposerParts {
   readonly clock: Pick<Clock, "nowMs">;
-  readonly replicatedLog: Pick<ReplicatedLog, "propose" | "withNextBatch" | "applyLag">;
+  readonly replicatedLog: Pick<ReplicatedLog, "propose" | "withNextBatch" | "countProposal" | "applyLag">;
   readonly lifetime: Pick<Lifetime, "isOver">;
   readonly leader: Pick<LeaderView, "id">;
   readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
@@ -120,6 +120,7 @@ export class Proposer {
     this.pending.add(id, { done: counted, nowMs: clock.nowMs(), field, v2 });
     this.#queue.push(proposal);
     this.#queuedBytes += data.length;
+    replicatedLog.countProposal?.();
     this.schedule();
   }
 

@@ -1,0 +1,67 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ReturningWriters } from "./returning-writers.ts";
+
+/** The fourth batch of so many proposals has begun. */
+function behindBatchesOf(count: number): ReturningWriters {
+  const writers = new ReturningWriters();
+  writers.arrived(count);
+  writers.batchBegan();
+  for (let i = 0; i < 3; i++) waitsInVain(writers, { count, nowMs: 0 });
+  return writers;
+}
+
+/** Answers the last batch and begins one of so many; returns whether that one waited in vain. */
+function waitsInVain(writers: ReturningWriters, { count, nowMs }: { count: number; nowMs: number }): boolean {
+  writers.answered(nowMs);
+  writers.arrived(count);
+  const { areMissing } = writers;
+  if (areMissing) writers.giveUp(nowMs);
+  writers.batchBegan();
+  return areMissing;
+}
+
+test("as many writers are expected as the last batches had, those that wait already among them", () => {
+  const writers = behindBatchesOf(8);
+  writers.arrived(5);
+  writers.answered(0);
+  writers.arrived(2);
+  assert.equal(writers.areMissing, true);
+  writers.arrived(1);
+  assert.equal(writers.areMissing, false);
+});
+
+test("neither very few writers nor many are waited for", () => {
+  const waits = [1, 3, 4, 32, 33].map((count) => waitsInVain(behindBatchesOf(count), { count: 1, nowMs: 0 }));
+  assert.deepEqual(waits, [false, false, true, true, false]);
+});
+
+test("writers that come and go cost a few waits a second", () => {
+  const writers = behindBatchesOf(8);
+  let vain = 0;
+  for (let nowMs = 0; nowMs < 10_000; nowMs++) {
+    if (waitsInVain(writers, { count: nowMs % 5 === 0 ? 4 : 8, nowMs })) vain++;
+  }
+  assert.ok(vain >= 10 && vain <= 40, `${vain} waits`);
+});
+
+test("steady writers are still waited for when some are late now and then", () => {
+  const writers = behindBatchesOf(8);
+  for (let nowMs = 1; nowMs <= 200; nowMs++) {
+    const isLate = nowMs % 10 === 0;
+    assert.equal(waitsInVain(writers, { count: isLate ? 6 : 8, nowMs }), isLate);
+  }
+});
+
+test("five writers are not held to the rate of a sixth that comes whenever it is waited for, and with every third batch", () => {
+  const writers = behindBatchesOf(6);
+  let waits = 0;
+  for (let nowMs = 0; nowMs < 100; nowMs++) {
+    writers.answered(nowMs);
+    writers.arrived(5);
+    if (writers.areMissing) waits++;
+    if (writers.areMissing || nowMs % 3 === 0) writers.arrived(1);
+    writers.batchBegan();
+  }
+  assert.ok(waits < 8, `${waits} waits`);
+});
