@@ -86,7 +86,7 @@ export class ProposalBatcher {
     const { clock, node } = this.#parts;
     if (this.#awaitedIndex > 0 && node.basicStatus().commit >= this.#awaitedIndex) {
       this.#awaitedIndex = 0;
-      this.#writers.answered(clock.nowMs());
+      this.#writers.batchCommitted(clock.nowMs());
     }
     if (this.#waiting.length === 0) return;
     if (this.#awaitedIndex > 0 || this.#writers.areMissing) {

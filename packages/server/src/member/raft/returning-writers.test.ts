@@ -13,7 +13,7 @@ function behindBatchesOf(count: number): ReturningWriters {
 
 /** Answers the last batch and begins one of so many; returns whether that one waited in vain. */
 function waitsInVain(writers: ReturningWriters, { count, nowMs }: { count: number; nowMs: number }): boolean {
-  writers.answered(nowMs);
+  writers.batchCommitted(nowMs);
   writers.arrived(count);
   const { areMissing } = writers;
   if (areMissing) writers.giveUp(nowMs);
@@ -24,7 +24,7 @@ function waitsInVain(writers: ReturningWriters, { count, nowMs }: { count: numbe
 test("as many writers are expected as the last batches had, those that wait already among them", () => {
   const writers = behindBatchesOf(8);
   writers.arrived(5);
-  writers.answered(0);
+  writers.batchCommitted(0);
   writers.arrived(2);
   assert.equal(writers.areMissing, true);
   writers.arrived(1);
@@ -57,7 +57,7 @@ test("five writers are not held to the rate of a sixth that comes whenever it is
   const writers = behindBatchesOf(6);
   let waits = 0;
   for (let nowMs = 0; nowMs < 100; nowMs++) {
-    writers.answered(nowMs);
+    writers.batchCommitted(nowMs);
     writers.arrived(5);
     if (writers.areMissing) waits++;
     if (writers.areMissing || nowMs % 3 === 0) writers.arrived(1);

@@ -19,7 +19,7 @@ const countsKept = 4;
 const trialEvery = 8;
 const creditMax = 64;
 /** The number of correct predictions that offset one wrong prediction. */
-const wrongGuessCost = 8;
+const mispredictionCost = 8;
 const pauseMs = 1000;
 
 /** Counts the proposals of each batch and predicts the size of the next one. */
@@ -28,9 +28,9 @@ export class ReturningWriters {
   readonly #counts = new Array<number>(countsKept).fill(0);
   #commits = 0;
   #waiting = 0;
-  #underWay = 0;
+  #inFlight = 0;
   #expected = 0;
-  #credit = wrongGuessCost;
+  #credit = mispredictionCost;
   #pausedUntilMs = 0;
 
   /** Whether fewer proposals are queued than predicted. */
@@ -44,25 +44,25 @@ export class ReturningWriters {
   }
 
   /** Predicts the next batch from the writers of the last batch plus those already queued. Call it when the last batch commits. */
-  answered(nowMs: number): void {
-    this.#counts[this.#commits++ % countsKept] = this.#waiting + this.#underWay;
+  batchCommitted(nowMs: number): void {
+    this.#counts[this.#commits++ % countsKept] = this.#waiting + this.#inFlight;
     const writers = Math.min(...this.#counts) - (this.#commits % trialEvery === 0 ? 1 : 0);
     if (writers >= writersMin && writers <= writersMax && nowMs >= this.#pausedUntilMs) this.#expected = writers;
   }
 
   /** Clears the prediction. If writers were still missing, it counts as wrong. */
   giveUp(nowMs: number): void {
-    if (this.areMissing) this.#credit -= wrongGuessCost;
+    if (this.areMissing) this.#credit -= mispredictionCost;
     this.#expected = 0;
     if (this.#credit >= 0) return;
-    this.#credit = wrongGuessCost;
+    this.#credit = mispredictionCost;
     this.#pausedUntilMs = nowMs + pauseMs;
   }
 
   /** Records that all queued proposals were submitted as a batch. */
   batchBegan(): void {
     if (this.#expected > 0) this.#credit = Math.min(creditMax, this.#credit + 1);
-    this.#underWay = this.#waiting;
+    this.#inFlight = this.#waiting;
     this.#waiting = 0;
     this.#expected = 0;
   }
