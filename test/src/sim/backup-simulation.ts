@@ -22,6 +22,8 @@ export interface BackupVerdict {
 
 type RestoredState = Awaited<ReturnType<MemoryArchive["restore"]>>["state"];
 
+/** Every other restore drops its history, as one with a revision bump does, from this many old revisions on. */
+const droppedHistoryMax = 4;
 const revisionsChecked = 8;
 const everything = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
 
@@ -73,7 +75,8 @@ export async function simulateBackup(seed: number, seconds: number): Promise<Bac
       (await archive.timelines()).length === 1;
     for (let count = 0; count < revisionsChecked; count++) {
       const toRevision = 1 + random.below(state.store.currentRevision);
-      const point = await archive.restore({ timeline, toRevision }).catch((error: Error) => {
+      const historyMax = count % 2 === 0 ? undefined : droppedHistoryMax;
+      const point = await archive.restore({ timeline, toRevision }, historyMax).catch((error: Error) => {
         if (hasNoGap && !/before the oldest/.test(error.message)) throw error;
       });
       verdict[point === undefined ? "unrestorable" : "restored"]++;

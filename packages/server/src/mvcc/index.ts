@@ -1,5 +1,6 @@
 export { type Failure, failure, isFailure } from "./failure.ts";
 export { intervalOf, type KeyInterval } from "./key-interval.ts";
+export { BoundedIndexBuilder } from "./maintenance/drop-history.ts";
 export type { HashKv } from "./maintenance/hash-kv.ts";
 export type { RangeCursor, SliceBudget } from "./range/range-cursor.ts";
 export { wholeRange } from "./range/range-cursor.ts";
@@ -23,7 +24,6 @@ export { IntervalSet } from "./request/interval-set.ts";
 export { rangeResponse } from "./request/range-response.ts";
 export { type AppliedTxn, type DeferredRange, deferReads, type TxnParts } from "./request/txn-parts.ts";
 export { TxnReading } from "./request/txn-reading.ts";
-export { IndexBuilder } from "./restore.ts";
 export { bumpedRevisionMax, MvccStore, type RangeResult, type StoreOptions, type StoreParts } from "./store.ts";
 export { type EventType, eventTypes, type RevisionEvents, type StoredEvent } from "./stored-event.ts";
 export type { LeaseAttachments } from "./write-txn.ts";

@@ -50,10 +50,10 @@ export class MemoryArchive {
     return listTimelines(this.connect());
   }
 
-  /** Restores a point into a new store in memory. */
-  async restore(target: ArchiveTarget = {}): Promise<Replay> {
+  /** Restores a point into a new store in memory. For `historyMax`, see `ReplayParts`. */
+  async restore(target: ArchiveTarget = {}, historyMax?: number): Promise<Replay> {
     const plan = await locateTarget(this.connect(), target);
-    return await restorePoint({ ...this.#parts(), backend: new MemoryBackend() }, plan, target);
+    return await restorePoint({ ...this.#parts(), backend: new MemoryBackend(), historyMax }, plan, target);
   }
 
   /** Verifies a timeline, by default the current one. */

@@ -34,6 +34,9 @@ import {
 import { type Backend, type ObjectStore, silentLogger } from "../../ports/index.ts";
 import { unreadMetrics } from "./data-directory.ts";
 
+/** Old revisions that a restore keeps until it deletes them, if it marks them compacted anyway: about 8 MB of index. */
+const restoredHistoryMax = 2 ** 17;
+
 /** An archive, the point to read from it, and the receivers of progress and warnings. */
 export interface ArchiveSource extends ArchiveAccess, ArchiveTarget {
   /** The folder in which scratch stores are created. Default: the system's temporary folder. */
@@ -88,17 +91,18 @@ export function restoreArchive(source: ArchiveSource, options: RestoreOptions): 
     const plan = await locateTarget(store, source);
     const { path: timeline } = plan.timeline;
     const parts = partsOf(source);
+    const { revisionBump } = options;
+    const historyMax = revisionBump > 0 ? restoredHistoryMax : undefined;
     let point!: ArchivePoint;
     const ports = { ...parts.ports, disk: new NodeDisk(), openBackend: (path: string) => LmdbBackend.open(path) };
     await restoreMember(ports, options, async (backend) => {
-      const replay = await restorePoint({ ...parts, backend }, plan, source);
+      const replay = await restorePoint({ ...parts, backend, historyMax }, plan, source);
       replay.close();
       detachFromCluster(replay, timeline);
       await replay.commit();
       point = replay.point;
       return point.revision;
     });
-    const { revisionBump } = options;
     if (revisionBump > 0 && point.revision + revisionBump <= plan.highestRevision) {
       parts.warn(
         `the archive reaches revision ${plan.highestRevision}, so the restored cluster reuses revisions that clients may have ` +

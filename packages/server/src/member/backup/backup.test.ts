@@ -1,9 +1,20 @@
 /** Continuous backup of a single member on fakes. Clusters and crashes are covered by `test/src/sim/backup-simulation.ts`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AuthUserAddRequest, CompactionRequest, etcdserverpb, Request, wrapInternalRequest } from "@etcd-ts/proto";
+import {
+  AuthUserAddRequest,
+  CompactionRequest,
+  DeleteRangeRequest,
+  etcdserverpb,
+  PutRequest,
+  RangeRequest,
+  Request,
+  RequestOp,
+  TxnRequest,
+  wrapInternalRequest,
+} from "@etcd-ts/proto";
 import { EntryType } from "@etcd-ts/raft";
-import { buckets, ObjectStoreError } from "../../ports/index.ts";
+import { type Backend, buckets, ObjectStoreError } from "../../ports/index.ts";
 import { MemoryArchive, type ObjectOperation } from "../../testing/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { FakeHost, put, text } from "../testing/index.ts";
@@ -232,6 +243,41 @@ test("a replay keeps up with the archived compactions", async () => {
   const { backend } = (await archive.restore()).state;
   assert.ok(backend.slice(buckets.key, { start: new Uint8Array(0), limit: 100 }).length <= 21);
 });
+
+for (const source of ["changes", "snapshot"]) {
+  test(`a restore can drop the history in its ${source}, and still applies transactions that read old revisions`, async () => {
+    const { host, archive, start } = await fixture(source === "snapshot" ? { snapshotIntervalMs: 1_000 } : {});
+    const { member, write, settle } = await start();
+    const txn = (...operations: Partial<RequestOp>[]) => {
+      const request = TxnRequest.encode(TxnRequest.create({ success: operations.map(RequestOp.create) }));
+      return host.done((done) => member.propose("txn", request, (error) => done(error)));
+    };
+    const putOf = (key: string) => ({ requestPut: PutRequest.create({ key: text(key) }) });
+    await write(2);
+    for (let round = 0; round < 40; round++) {
+      await txn(
+        { requestRange: RangeRequest.create({ key: text("key1"), revision: 2 }) },
+        putOf("same"),
+        putOf(`t${round}`),
+      );
+      await txn({ requestDeleteRange: DeleteRangeRequest.create({ key: text(`t${round}`) }) });
+      await settle();
+    }
+    await host.pass(2_000);
+    const snapshot = (await archive.timelines())[0]!.checkpoints.at(-1)!;
+    assert.equal(snapshot.revision, source === "snapshot" ? member.store.currentRevision : 1);
+    const everything = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
+    const recordsOf = ({ backend }: { backend: Backend }) =>
+      backend.slice(buckets.key, { start: new Uint8Array(0), limit: 1_000 }).length;
+    assert.equal(recordsOf((await archive.restore()).state), 122);
+    const { state } = await archive.restore({}, 5);
+    assert.ok(recordsOf(state) <= 3 + 2 * 5, `${recordsOf(state)} records`);
+    assert.deepEqual(state.store.range(everything), member.store.range(everything));
+    // The index of a restart: no deleted key comes back.
+    state.store.reload();
+    assert.equal(state.store.keyCount, 3);
+  });
+}
 
 test("a burst is uploaded before the interval ends, instead of overflowing the buffer", async () => {
   const { start } = await fixture({ intervalMs: hourMs, recentLimits: { bytesMax: 2_000, stampsMax: 1_000 } });

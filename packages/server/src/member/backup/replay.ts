@@ -9,7 +9,7 @@ import {
   type Timeline,
 } from "../../archive/index.ts";
 import { endOfTurn } from "../../lib/wait.ts";
-import { IndexBuilder } from "../../mvcc/index.ts";
+import { BoundedIndexBuilder } from "../../mvcc/index.ts";
 import { type Backend, buckets, type Clock, type PairSlice, SlicedPairs } from "../../ports/index.ts";
 import { decodeContent, StoreContentError } from "../snapshot/store-content.ts";
 import { type MemberState, openState, type StatePorts } from "../start/member-state.ts";
@@ -26,6 +26,11 @@ export interface ReplayParts {
   readonly ports: StatePorts;
   readonly backend: Backend;
   readonly timeline: Timeline;
+  /**
+   * If set, old revisions are deleted whenever there are more than this and more than keys, which bounds the memory. The caller must
+   * then bump the revision and mark it compacted. Default: the history is kept.
+   */
+  readonly historyMax?: number | undefined;
   onProgress(progress: ReplayProgress): void;
   warn(message: string): void;
 }
@@ -60,7 +65,7 @@ export class Replay {
 
   /** Replaces the store's content with a checkpoint. The store is unchanged if it rejects. Call `close` afterwards. */
   static async load(parts: ReplayParts, checkpoint: CheckpointInfo): Promise<Replay> {
-    const { ports, backend, timeline, onProgress } = parts;
+    const { ports, backend, timeline, onProgress, historyMax = Number.POSITIVE_INFINITY } = parts;
     const { settings, contentBytes: total } = await timeline.manifest(checkpoint);
     async function* content() {
       let done = 0;
@@ -70,7 +75,7 @@ export class Replay {
         onProgress({ phase: "snapshot", done, total });
       }
     }
-    const index = new IndexBuilder();
+    const index = new BoundedIndexBuilder(historyMax);
     await backend.replace(new SlicedPairs(indexed(decodeContent(content()).slices, index))).catch((error: unknown) => {
       throw error instanceof StoreContentError
         ? new ArchiveError(`object ${checkpoint.name} is damaged: ${error.message}`)
@@ -80,7 +85,7 @@ export class Replay {
     const state = openState(
       { ...ports, clock: withoutPauses(ports.clock) },
       { ...offlineOptions, ...settings },
-      { ...source, storeOptions: { ...storeOptions, restored: index.flush() } },
+      { ...source, storeOptions: { ...storeOptions, restored: await index.finish(backend) } },
     );
     return new Replay(parts, { checkpoint, state });
   }
@@ -102,7 +107,7 @@ export class Replay {
    * for the progress. If it rejects because the archive is corrupt, `point` is the last entry before the corruption.
    */
   async advance(limits: ReplayLimits, endIndex: number): Promise<boolean> {
-    const { ports, backend, timeline, onProgress } = this.#parts;
+    const { ports, backend, timeline, onProgress, historyMax } = this.#parts;
     const startIndex = this.#point.index;
     if (this.#hasReached(limits)) return true;
     for await (const run of timeline.entriesAfter({ index: startIndex })) {
@@ -112,6 +117,7 @@ export class Replay {
       if (isDone) return true;
       if (backend.stagedBytes >= commitBytes) await this.#startCommit();
       await this.#compactIfGrown();
+      if (historyMax !== undefined) await this.state.store.dropLongHistory(historyMax);
       // Lets the commit in progress proceed.
       await endOfTurn(ports.clock);
     }
@@ -208,7 +214,7 @@ export class Replay {
 }
 
 /** Passes the slices of a checkpoint through, and adds its keys to `index`, which saves reading the store again. */
-async function* indexed(slices: AsyncIterable<PairSlice>, index: IndexBuilder): AsyncGenerator<PairSlice> {
+async function* indexed(slices: AsyncIterable<PairSlice>, index: BoundedIndexBuilder): AsyncGenerator<PairSlice> {
   for await (const slice of slices) {
     if (slice.bucket === buckets.key) for (const { key, value } of slice.entries) index.add(key, value);
     yield slice;

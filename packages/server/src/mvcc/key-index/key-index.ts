@@ -84,6 +84,12 @@ export class KeyIndex {
   readonly #path = new Path();
   /** Number of all keys, those with a tombstone too. */
   #size = 0;
+  #changeCount = 0;
+
+  /** Number of changes of all keys: live versions, older versions and tombstones. */
+  get changeCount(): number {
+    return this.#changeCount;
+  }
 
   get size(): number {
     return this.#size;
@@ -339,6 +345,7 @@ export class KeyIndex {
       "the revisions of a key do not ascend",
     );
     leaf.setHistory(slot, this.#histories.append(leaf.history(slot), main, withSize(mark, leaf.sizes[slot]!)));
+    this.#changeCount++;
     const before = leaf.live;
     leaf.setState(slot, state);
     if (leaf.live !== before) this.#path.addLive(leaf.live - before);
@@ -373,6 +380,7 @@ export class KeyIndex {
     leaf.setState(leaf.insert(position, key), state);
     if (!state.dead) this.#path.addLive(1);
     this.#size++;
+    this.#changeCount++;
   }
 
   /** Puts a new right sibling into the tree, splitting branches upwards as needed. Uses up the path. */
@@ -415,6 +423,7 @@ export class KeyIndex {
     }
     if (gone.size > 0) leaf.removeWhere((slot) => gone.has(slot));
     this.#size -= gone.size;
+    this.#changeCount -= dropped;
     return dropped;
   }
 
