@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { FairScheduler } from "../../member/index.ts";
 import { type LongRead, LongReads } from "./long-reads.ts";
 
 /** A scheduler whose event loop iterations the test runs explicitly, and a log of what its reads did. */
@@ -26,6 +27,26 @@ test("reads get one slice a turn each, in the order in which they asked", () => 
   start(read("b"));
   pass();
   assert.deepEqual(seen, ["a1", "b1", "a2", "b2"]);
+});
+
+test("while writes arrive, a list is throttled and a snapshot is not, but it takes one slice per turn", () => {
+  const slicesIn = (kind: "reading" | "snapshots") => {
+    const turns: (() => void)[] = [];
+    let nowMs = 0;
+    const endOfTurn = (run: () => void) => void turns.push(run);
+    // Timers never fire, so a throttled read stops at its first pause.
+    const clock = { nowMs: () => nowMs, endOfTurn, setTimer: () => ({ cancel() {} }) };
+    const reads = new LongReads({ scheduler: new FairScheduler({ clock, writeCount: () => nowMs }) });
+    function* read(): LongRead {
+      yield reads[kind];
+      for (; ; yield) nowMs++;
+    }
+    reads.run(read(), assert.ifError);
+    for (let turn = 0; turn < 1_000; turn++) turns.shift()?.();
+    return nowMs;
+  };
+  assert.ok(slicesIn("reading") < 200);
+  assert.equal(slicesIn("snapshots"), 1_000);
 });
 
 test("a read that is ended gives back what it holds once, from inside a slice too, and does nothing more", () => {

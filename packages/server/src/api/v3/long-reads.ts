@@ -95,7 +95,7 @@ export class LongReads {
   run(read: LongRead, fail: (error: unknown) => void, call?: ReadCaller): () => void {
     const connection = call?.peer.address ?? "";
     let place: Place | undefined;
-    let [isWorking, isWaiting, isOver] = [false, false, false];
+    let [isWorking, isWaiting, isOver, isSnapshot] = [false, false, false, false];
     const end = (): void => {
       isOver = true;
       // A running generator cannot be closed, so a cancellation from inside a slice takes effect after it.
@@ -113,6 +113,7 @@ export class LongReads {
         else if (pause instanceof Places) {
           if (place === undefined) this.#mustHaveMemory(pause);
           place?.release();
+          isSnapshot = pause === this.snapshots;
           place = pause.take(goOn, connection);
         } else if (pause === undefined) goOn();
         else pause.onWritable(goOn);
@@ -124,8 +125,11 @@ export class LongReads {
       if (isOver) end();
     };
     const goOn = (): void => {
-      if (isWaiting) this.#scheduler.queueSlice(connection, work);
+      if (!isWaiting) return;
       isWaiting = false;
+      // The store cannot reuse pages while a snapshot reads it, so throttling one in favour of writes would make the file grow.
+      if (isSnapshot) this.#scheduler.queueUnthrottled(work);
+      else this.#scheduler.queueSlice(connection, work);
     };
     work();
     return end;

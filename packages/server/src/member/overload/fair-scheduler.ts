@@ -100,6 +100,11 @@ export class FairScheduler {
     if (!this.#isPaused) this.#schedule();
   }
 
+  /** Runs one slice of an administrator's read in the next iteration, without throttling. `slice` must not throw. */
+  queueUnthrottled(slice: () => void): void {
+    this.#parts.clock.endOfTurn(() => void this.#timed(slice));
+  }
+
   /** Runs each step of a generator as one slice, when its consumer asks for more. Steps that yield undefined produce nothing. */
   async *sliced<T>(connection: string, steps: Generator<T | undefined, void, undefined>): AsyncGenerator<T, void> {
     const next = () =>
