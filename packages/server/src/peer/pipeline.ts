@@ -1,9 +1,11 @@
 /**
- * The way out for messages while there is no stream: one POST each, a few at a time.
+ * Sends messages while no stream is open: one POST each, a few at a time. Only one heartbeat is in flight, and only the newest waits,
+ * so heartbeats to an unresponsive peer take one connection and do not delay other messages.
+ *
  * Bounds: `queuedMax` messages wait; one beyond is refused.
  */
 import { raftpb } from "@etcd-ts/proto";
-import type { Message } from "@etcd-ts/raft";
+import { type Message, MessageType } from "@etcd-ts/raft";
 import type { PeerConnector, PeerIdentity } from "../ports/index.ts";
 import { requestHeaders, textOf } from "./peer-headers.ts";
 import type { UrlPicker } from "./url-picker.ts";
@@ -29,6 +31,9 @@ export class Pipeline {
   readonly #parts: PipelineParts;
   readonly #events: PipelineEvents;
   readonly #queue: Message[] = [];
+  #waitingHeartbeat: Message | undefined;
+  /** Whether a heartbeat is in the queue or in flight. */
+  #hasHeartbeat = false;
   #inFlight = 0;
   #stopped = false;
 
@@ -39,7 +44,13 @@ export class Pipeline {
 
   /** Queues a message; false when too many wait. */
   push(message: Message): boolean {
+    const isHeartbeat = message.type === MessageType.heartbeat;
+    if (isHeartbeat && this.#hasHeartbeat) {
+      this.#waitingHeartbeat = message;
+      return true;
+    }
     if (this.#queue.length >= queuedMax) return false;
+    this.#hasHeartbeat ||= isHeartbeat;
     this.#queue.push(message);
     this.#next();
     return true;
@@ -61,6 +72,11 @@ export class Pipeline {
     const problem = await this.#tryPost(message);
     this.#inFlight--;
     if (this.#stopped) return;
+    if (message.type === MessageType.heartbeat) {
+      this.#hasHeartbeat = this.#waitingHeartbeat !== undefined;
+      if (this.#waitingHeartbeat !== undefined) this.#queue.push(this.#waitingHeartbeat);
+      this.#waitingHeartbeat = undefined;
+    }
     if (problem !== undefined) this.#events.onFailed(message, problem);
     this.#next();
   }
