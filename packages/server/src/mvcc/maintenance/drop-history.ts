@@ -10,7 +10,7 @@ import { encodeRevisionKey } from "../records/revision-key.ts";
 import { IndexBuilder, type RestoredIndex } from "../restore.ts";
 import { DroppedRevisions } from "./dropped-revisions.ts";
 
-/** Deletions per commit. */
+/** Deletions per commit, which bounds the memory for staged writes. */
 const commitRecords = 32_768;
 
 /** Drops the history if it has more revisions than `historyMax` and than there are live keys, so the cost per revision is constant. */
