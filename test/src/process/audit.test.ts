@@ -88,6 +88,8 @@ test("every API writes its lines, with the user and without secrets", async (t) 
   await watch.send({ createRequest: WatchCreateRequest.create({ key: Buffer.from("k") }) });
   await watch[Symbol.asyncIterator]().next();
   eve.close();
+  // The response to a watch does not wait for its line.
+  await eventually("the watch has a line", async () => /"op":"watch".*\n/.test(textIn(cwd)) || undefined);
   assert.deepEqual(newLines(), [
     "root grpc KV/Put put:k ok",
     "eve grpc KV/Range get:k denied",
