@@ -101,16 +101,20 @@ async function catchUpBySnapshot(
   const snapshotsSent = async () => (await Promise.all(others.map(snapshotsSentBy))).reduce((a, b) => a + b);
   const raftIndex = async () => Number((await others[0]!.client.call("Maintenance.Status", {})).raftIndex);
   const [sentBefore, stoppedAt] = [await snapshotsSent(), await raftIndex()];
-  while ((await raftIndex()) < stoppedAt + 5 * snapshotCount) await load.expectProgress();
+  // A member whose last snapshot of the v2 tree was slow postpones the next, by up to ten times the snapshot count.
+  while ((await raftIndex()) < stoppedAt + 12 * snapshotCount) await load.expectProgress();
   // The released commits can crash with this message just after they install a snapshot; a supervisor would restart them.
   const hitKnownCrash = () => binary !== upgraded && member.process!.output.includes("No transaction to renew");
-  for (let attempt = 0; attempt === 0 || (attempt < 3 && hitKnownCrash()); attempt++) {
+  let attempt = 0;
+  for (; attempt === 0 || (attempt < 3 && hitKnownCrash()); attempt++) {
     await member.process!.exited;
     await cluster.run(member, "existing", { binary }).catch((error) => {
       if (!hitKnownCrash()) throw error;
     });
     await load.expectProgress();
   }
+  // That crash proves the snapshot, and may have kept the sender from counting it.
+  if (attempt > 1) return;
   await eventually(`${member.name} is sent a snapshot`, async () => (await snapshotsSent()) > sentBefore || undefined);
 }
 
