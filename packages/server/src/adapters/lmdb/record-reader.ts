@@ -8,6 +8,7 @@ import { type BackendEntry, type Bucket, buckets, type SliceRange, type VisitEnt
 import { ColdReads, exceedsCache } from "./cold-reads.ts";
 import { type Environment, statsOf } from "./environment.ts";
 import { loadPages } from "./file/index.ts";
+import { LeafPrefetcher } from "./leaf-prefetcher.ts";
 import { decodeOutline, decodeValue, isOwnBuffer } from "./record-decoder.ts";
 import {
   bodyDatabases,
@@ -45,6 +46,7 @@ export class RecordReader {
   readonly #corrupt: (reason: string) => Error;
   readonly #within: { readonly transaction?: Transaction };
   readonly #uncommittedFrom: Uint8Array | undefined;
+  readonly #keyLeaves: LeafPrefetcher;
   readonly #coldReads = new ColdReads({
     exceedsCache: () => exceedsCache(statsOf(this.#environment.root).lastPageNumber * pageBytes),
     nowMs: () => performance.now(),
@@ -53,6 +55,7 @@ export class RecordReader {
   constructor(environment: Environment, { transaction, uncommittedFrom, corrupt }: RecordReaderOptions) {
     this.#environment = environment;
     this.#corrupt = corrupt;
+    this.#keyLeaves = new LeafPrefetcher(environment, buckets.key);
     this.#within = transaction === undefined ? {} : { transaction };
     this.#uncommittedFrom = uncommittedFrom;
   }
@@ -87,7 +90,10 @@ export class RecordReader {
   /** Visits entries in key order; returns where the rest begins, or undefined at the end. */
   scan(bucket: Bucket, range: SliceRange, visit: VisitEntry): Uint8Array | undefined {
     const decode = range.omitsValues === true ? decodeOutline : decodeValue;
+    const prefetcher = decode === decodeOutline && bucket === buckets.key ? this.#keyLeaves : undefined;
+    prefetcher?.begin(range.start);
     return this.#scanHeads(bucket, range, (lentKey, head) => {
+      prefetcher?.reach(lentKey);
       // Looking up the body overwrites the buffer of the key.
       const readsBody = decode === decodeValue ? hasBody(head) : layoutOf(head) === layouts.split;
       const key = readsBody ? copied(lentKey) : lentKey;

@@ -1,5 +1,5 @@
 /**
- * Loads the pages of one key into the page cache with `read` calls, ahead of LMDB. It is only a hint: a commit may overwrite the pages
+ * Loads pages into the page cache with `read` calls, ahead of LMDB. It is only a hint: a commit may overwrite the pages
  * meanwhile, so nothing that is read here is returned or trusted.
  */
 import { compareBytes } from "../../../lib/bytes.ts";
@@ -35,7 +35,7 @@ export function loadPages(path: string, { pageBytes, databases, key }: WantedEnt
     file = new PageFile(path);
     const { names } = readNewestMeta(file, pageBytes);
     for (const name of databases) {
-      const recordAt = find(file, names, { pageBytes, key: encoder.encode(`${name}\0`) });
+      const recordAt = find(file, names, { pageBytes, key: nameOf(name) });
       if (recordAt !== undefined && find(file, decodeDatabase(view, recordAt), { pageBytes, key }) !== undefined)
         found++;
     }
@@ -47,6 +47,39 @@ export function loadPages(path: string, { pageBytes, databases, key }: WantedEnt
   return found;
 }
 
+/**
+ * Loads the leaves of a database from that of `key` to the last one under the same branch page. Returns a key above `key` from which
+ * the further leaves begin; undefined at the end of the database. Never throws.
+ */
+export function loadLeaves(
+  path: string,
+  { pageBytes, database, key }: Omit<WantedEntries, "databases"> & { readonly database: string },
+): Uint8Array | undefined {
+  let file: PageFile | undefined;
+  try {
+    file = new PageFile(path);
+    const recordAt = find(file, readNewestMeta(file, pageBytes).names, { pageBytes, key: nameOf(database) });
+    if (recordAt === undefined) return undefined;
+    const { rootPage = 0, depth } = decodeDatabase(view, recordAt);
+    const page = scratch.subarray(0, pageBytes);
+    let children = [rootPage];
+    let next: Uint8Array | undefined;
+    for (let level = 1; level < depth; level++) {
+      file.read(page, children[0]! * pageBytes);
+      const first = lastIndexUpTo(key);
+      children = Array.from({ length: nodeCount() - first }, (_, n) => childOf(nodeAt(first + n)));
+      if (children.length > 1 && level < depth - 1) next = keyOf(nodeAt(first + 1)).slice();
+    }
+    for (const leaf of children) file.read(page, leaf * pageBytes);
+    return next;
+  } catch {
+    // The scan that follows reports whatever is really wrong.
+    return undefined;
+  } finally {
+    file?.close();
+  }
+}
+
 /** Reads the pages that lead to a key, and those of its value. Returns where the value begins in `scratch`, if the key exists. */
 function find(
   file: PageFile,
@@ -56,11 +89,8 @@ function find(
   if (rootPage === undefined) return undefined;
   const page = scratch.subarray(0, pageBytes);
   file.read(page, rootPage * pageBytes);
-  for (let level = 1; level < depth; level++) {
-    const at = lastNodeUpTo(key);
-    file.read(page, (view.getUint32(at, true) + view.getUint16(at + 4, true) * 2 ** 32) * pageBytes);
-  }
-  const at = lastNodeUpTo(key);
+  for (let level = 1; level < depth; level++) file.read(page, childOf(nodeAt(lastIndexUpTo(key))) * pageBytes);
+  const at = nodeAt(lastIndexUpTo(key));
   if (compareBytes(keyOf(at), key) !== 0) return undefined;
   const valueAt = at + nodeHeadBytes + key.length;
   if ((view.getUint16(at + 4, true) & nodeFlags.elsewhere) === 0) return valueAt;
@@ -68,16 +98,31 @@ function find(
   return pageHeadBytes;
 }
 
-/** Returns the offset of the last node of the page whose key is not above `key`, or of the first node. */
-function lastNodeUpTo(key: Uint8Array): number {
-  const nodeAt = (index: number) => pageHeadBytes + view.getUint16(pageHeadBytes + index * placeBytes, true);
+/** Returns the index of the last node of the page whose key is not above `key`, or 0. */
+function lastIndexUpTo(key: Uint8Array): number {
   let low = 0;
-  for (let high = Math.floor(view.getUint16(20, true) / placeBytes) - 1; low < high; ) {
+  for (let high = nodeCount() - 1; low < high; ) {
     const middle = (low + high + 1) >>> 1;
     if (compareBytes(keyOf(nodeAt(middle)), key) <= 0) low = middle;
     else high = middle - 1;
   }
-  return nodeAt(low);
+  return low;
+}
+
+function nodeCount(): number {
+  return Math.floor(view.getUint16(20, true) / placeBytes);
+}
+
+function nodeAt(index: number): number {
+  return pageHeadBytes + view.getUint16(pageHeadBytes + index * placeBytes, true);
+}
+
+function childOf(at: number): number {
+  return view.getUint32(at, true) + view.getUint16(at + 4, true) * 2 ** 32;
+}
+
+function nameOf(database: string): Uint8Array {
+  return encoder.encode(`${database}\0`);
 }
 
 function keyOf(at: number): Uint8Array {
