@@ -64,8 +64,13 @@ export class LongReads {
     this.reading = new Places(Math.min(readingMax, Math.ceil(fitting / 4)), isLight);
     this.sending = new Places(Math.min(sendingMax, fitting), isLight);
     this.transactions = new Places(transactionsMax, isLight);
-    this.afterWrites = new Places(transactionsMax, isLight, Number.POSITIVE_INFINITY);
-    this.snapshots = new Places(snapshotsMax, () => false);
+    this.afterWrites = new Places(transactionsMax, isLight, {
+      queuedMax: Number.POSITIVE_INFINITY,
+      checksMemory: false,
+    });
+    // A snapshot streams in little memory, and a backup matters most when the member is in trouble. The store cannot reuse pages
+    // while a snapshot reads it, so throttling one in favour of writes would make the file grow.
+    this.snapshots = new Places(snapshotsMax, () => false, { checksMemory: false, isThrottled: false });
   }
 
   /**
@@ -95,7 +100,7 @@ export class LongReads {
   run(read: LongRead, fail: (error: unknown) => void, call?: ReadCaller): () => void {
     const connection = call?.peer.address ?? "";
     let place: Place | undefined;
-    let [isWorking, isWaiting, isOver, isSnapshot] = [false, false, false, false];
+    let [isWorking, isWaiting, isOver, isThrottled] = [false, false, false, true];
     const end = (): void => {
       isOver = true;
       // A running generator cannot be closed, so a cancellation from inside a slice takes effect after it.
@@ -111,9 +116,9 @@ export class LongReads {
         isWaiting = true;
         if (done) isOver = true;
         else if (pause instanceof Places) {
-          if (place === undefined) this.#mustHaveMemory(pause);
+          if (place === undefined && pause.checksMemory) this.#mustHaveMemory();
           place?.release();
-          isSnapshot = pause === this.snapshots;
+          isThrottled = pause.isThrottled;
           place = pause.take(goOn, connection);
         } else if (pause === undefined) goOn();
         else pause.onWritable(goOn);
@@ -127,17 +132,14 @@ export class LongReads {
     const goOn = (): void => {
       if (!isWaiting) return;
       isWaiting = false;
-      // The store cannot reuse pages while a snapshot reads it, so throttling one in favour of writes would make the file grow.
-      if (isSnapshot) this.#scheduler.queueUnthrottled(work);
-      else this.#scheduler.queueSlice(connection, work);
+      if (isThrottled) this.#scheduler.queueSlice(connection, work);
+      else this.#scheduler.queueUnthrottled(work);
     };
     work();
     return end;
   }
 
-  /** A snapshot streams in little memory, and a backup matters most when the member is in trouble. */
-  #mustHaveMemory(wanted: Places): void {
-    if (wanted === this.snapshots || wanted === this.afterWrites) return;
+  #mustHaveMemory(): void {
     if (this.memory?.admits("read", "large") === false) throw etcdError("memoryLimit");
   }
 }
@@ -148,11 +150,23 @@ interface Place {
   release(): void;
 }
 
+/** How the reads that use one kind of slot are admitted and scheduled. */
+interface PlacesOptions {
+  /** Limit of queued reads. */
+  readonly queuedMax?: number;
+  /** Whether a read is rejected when memory is short. Default: true. */
+  readonly checksMemory?: boolean;
+  /** Whether a read is slowed down in favour of writes. Default: true. */
+  readonly isThrottled?: boolean;
+}
+
 /**
  * A counting semaphore that is fair between connections. Waiting ones are served round robin. A light connection that holds no
  * slot gets one from a reserve of the same size, so that a few slow readers cannot lock everyone else out.
  */
 export class Places {
+  readonly checksMemory: boolean;
+  readonly isThrottled: boolean;
   readonly #countMax: number;
   readonly #queuedMax: number;
   readonly #isLight: (connection: string) => boolean;
@@ -161,8 +175,10 @@ export class Places {
   readonly #held = new Map<string, number>();
   #taken = 0;
 
-  constructor(countMax: number, isLight: (connection: string) => boolean, queuedMax = waitingMax) {
-    this.#queuedMax = queuedMax;
+  constructor(countMax: number, isLight: (connection: string) => boolean, options: PlacesOptions = {}) {
+    this.checksMemory = options.checksMemory ?? true;
+    this.isThrottled = options.isThrottled ?? true;
+    this.#queuedMax = options.queuedMax ?? waitingMax;
     this.#countMax = countMax;
     this.#isLight = isLight;
     this.#waiting = new ConnectionQueue(isLight);
