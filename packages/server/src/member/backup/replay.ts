@@ -63,7 +63,10 @@ export class Replay {
   /** The last compaction that was carried out, and the size of the store after it. */
   #compacted: { readonly revision: number; readonly bytesInUse: number };
 
-  /** Replaces the store's content with a checkpoint. The store is unchanged if it rejects. Call `close` afterwards. */
+  /**
+   * Replaces the store's content with a checkpoint. Call `close` afterwards. A damaged or unreadable checkpoint leaves
+   * the store unchanged; after any other error, the store must be discarded.
+   */
   static async load(parts: ReplayParts, checkpoint: CheckpointInfo): Promise<Replay> {
     const { ports, backend, timeline, onProgress, historyMax = Number.POSITIVE_INFINITY } = parts;
     const { settings, contentBytes: total } = await timeline.manifest(checkpoint);
