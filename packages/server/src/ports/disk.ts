@@ -7,6 +7,7 @@
  * rename, remove, mkdir) are durable after `syncDirectory` of their parent. Nothing else is guaranteed to survive a
  * power failure. Paths use `/` and are absolute or relative to the working directory.
  */
+import { messageWithShortage } from "../lib/shortage.ts";
 
 /** The closed set of reasons a disk operation fails for; everything unexpected is `io`. */
 export const diskErrorCodes = {
@@ -41,6 +42,7 @@ export class DiskError extends Error {
     this.code = code;
     this.operation = at.operation;
     this.path = at.path;
+    this.message = messageWithShortage(this);
   }
 }
 

@@ -344,7 +344,7 @@ test("LmdbBackend counts what is staged at the last moment when it asks whether 
     return true;
   });
   backend.put(buckets.key, Uint8Array.of(1), Uint8Array.of(1));
-  await assert.rejects(backend.commit(), { code: "ENOSPC" });
+  await assert.rejects(backend.commit(), { code: "ENOSPC", message: /ENOSPC: no space left on device$/ });
 });
 
 test("LmdbBackend commits on a file system that reports no size: ramfs is not full", async (t) => {
