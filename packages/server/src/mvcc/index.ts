@@ -1,6 +1,6 @@
 export { type Failure, failure, isFailure } from "./failure.ts";
 export { intervalOf, type KeyInterval } from "./key-interval.ts";
-export { BoundedIndexBuilder } from "./maintenance/drop-history.ts";
+export { BoundedIndexBuilder, type HistoryDropper } from "./maintenance/drop-history.ts";
 export type { HashKv } from "./maintenance/hash-kv.ts";
 export type { RangeCursor, SliceBudget } from "./range/range-cursor.ts";
 export { wholeRange } from "./range/range-cursor.ts";

@@ -20,7 +20,6 @@ import type { KeyState } from "./key-index/leaf.ts";
 import { isSingleKey, type KeyInterval } from "./key-interval.ts";
 import { CompactionHashes } from "./maintenance/compaction-hashes.ts";
 import { Compactor } from "./maintenance/compactor.ts";
-import { dropLongHistory } from "./maintenance/drop-history.ts";
 import { type HashKv, hashKv } from "./maintenance/hash-kv.ts";
 import { hashStore } from "./maintenance/hash-store.ts";
 import { Pins } from "./maintenance/pins.ts";
@@ -339,11 +338,6 @@ export class MvccStore {
   /** Carries out the newest of the compactions that `defersCompaction` has held back. Resolves when that is durable. */
   runDeferredCompaction(): Promise<void> {
     return this.#compactor.runScheduled();
-  }
-
-  /** Deletes all old revisions if there are many: see `drop-history.ts`. Only for a store whose revision is bumped before it serves. */
-  dropLongHistory(historyMax: number): Promise<void> {
-    return dropLongHistory(this.#index, this.#parts.backend, historyMax);
   }
 
   /** Returns the hashes that the last compactions have taken, newest first: see `CompactionHashes`. */

@@ -279,6 +279,28 @@ for (const source of ["changes", "snapshot"]) {
   });
 }
 
+test("a compaction does not bring back a key whose older versions were dropped only from the index", async () => {
+  const { host, archive, start } = await fixture();
+  const { member, write, settle } = await start();
+  const propose = (kind: "deleteRange" | "compaction", request: Uint8Array) =>
+    host.done((done) => member.propose(kind, request, (error) => done(error)));
+  await write(50);
+  for (let i = 0; i < 10; i++) await put(host, member, "deleted");
+  await settle();
+  const dropped = (await archive.restore({}, 5)).state;
+  assert.equal(dropped.backend.slice(buckets.key, { start: new Uint8Array(0), limit: 100 }).length, 60);
+  const old = RangeRequest.create({ key: text("deleted"), revision: 55, countOnly: true });
+  assert.notDeepEqual(dropped.store.range(old), member.store.range(old));
+
+  await propose("deleteRange", DeleteRangeRequest.encode(DeleteRangeRequest.create({ key: text("deleted") })));
+  await write(1);
+  await propose("compaction", CompactionRequest.encode({ revision: member.store.currentRevision, physical: false }));
+  await settle();
+  const { store } = (await archive.restore({}, 5)).state;
+  store.reload();
+  assert.equal(store.keyCount, 51);
+});
+
 test("a burst is uploaded before the interval ends, instead of overflowing the buffer", async () => {
   const { start } = await fixture({ intervalMs: hourMs, recentLimits: { bytesMax: 2_000, stampsMax: 1_000 } });
   const { member, write } = await start();

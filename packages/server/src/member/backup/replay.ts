@@ -9,7 +9,7 @@ import {
   type Timeline,
 } from "../../archive/index.ts";
 import { endOfTurn } from "../../lib/wait.ts";
-import { BoundedIndexBuilder } from "../../mvcc/index.ts";
+import { BoundedIndexBuilder, type HistoryDropper } from "../../mvcc/index.ts";
 import { type Backend, buckets, type Clock, type PairSlice, SlicedPairs } from "../../ports/index.ts";
 import { decodeContent, StoreContentError } from "../snapshot/store-content.ts";
 import { type MemberState, openState, type StatePorts } from "../start/member-state.ts";
@@ -27,7 +27,7 @@ export interface ReplayParts {
   readonly backend: Backend;
   readonly timeline: Timeline;
   /**
-   * If set, old revisions are deleted whenever there are more than this and more than keys, which bounds the memory. The caller must
+   * If set, old revisions may be dropped once there are more than this, which bounds the memory. The caller must
    * then bump the revision and mark it compacted. Default: the history is kept.
    */
   readonly historyMax?: number | undefined;
@@ -40,6 +40,12 @@ export interface ReplayLimits {
   readonly toIndex?: number | undefined;
   readonly toRevision?: number | undefined;
   readonly toTimeMs?: number | undefined;
+}
+
+interface LoadedCheckpoint {
+  readonly checkpoint: CheckpointInfo;
+  readonly state: MemberState;
+  readonly dropper: HistoryDropper;
 }
 
 /** Small commits, and no record cache, let most objects die in the young generation. */
@@ -58,6 +64,7 @@ const offlineOptions = {
 export class Replay {
   readonly state: MemberState;
   readonly #parts: ReplayParts;
+  readonly #dropper: HistoryDropper;
   #point: ArchivePoint;
   #committing: Promise<void> = Promise.resolve();
   /** The last compaction that was carried out, and the size of the store after it. */
@@ -90,11 +97,12 @@ export class Replay {
       { ...offlineOptions, ...settings },
       { ...source, storeOptions: { ...storeOptions, restored: await index.finish(backend) } },
     );
-    return new Replay(parts, { checkpoint, state });
+    return new Replay(parts, { checkpoint, state, dropper: index.dropper });
   }
 
-  private constructor(parts: ReplayParts, { checkpoint, state }: { checkpoint: CheckpointInfo; state: MemberState }) {
+  private constructor(parts: ReplayParts, { checkpoint, state, dropper }: LoadedCheckpoint) {
     this.#parts = parts;
+    this.#dropper = dropper;
     this.#point = checkpoint;
     this.state = state;
     this.#compacted = { revision: state.store.compactRevision, bytesInUse: parts.backend.sizeInUseBytes };
@@ -110,7 +118,7 @@ export class Replay {
    * for the progress. If it rejects because the archive is corrupt, `point` is the last entry before the corruption.
    */
   async advance(limits: ReplayLimits, endIndex: number): Promise<boolean> {
-    const { ports, backend, timeline, onProgress, historyMax } = this.#parts;
+    const { ports, backend, timeline, onProgress } = this.#parts;
     const startIndex = this.#point.index;
     if (this.#hasReached(limits)) return true;
     for await (const run of timeline.entriesAfter({ index: startIndex })) {
@@ -120,7 +128,7 @@ export class Replay {
       if (isDone) return true;
       if (backend.stagedBytes >= commitBytes) await this.#startCommit();
       await this.#compactIfGrown();
-      if (historyMax !== undefined) await this.state.store.dropLongHistory(historyMax);
+      if (this.#dropper.trimIndex()) await this.#dropper.deleteRecords(backend);
       // Lets the commit in progress proceed.
       await endOfTurn(ports.clock);
     }
@@ -147,6 +155,7 @@ export class Replay {
     const { backend, store } = this.state;
     const { revision, bytesInUse } = this.#compacted;
     if (store.compactRevision === revision || backend.sizeInUseBytes + backend.stagedBytes < 1.1 * bytesInUse) return;
+    await this.#dropper.deleteRecords(backend);
     await store.runDeferredCompaction();
     this.#compacted = { revision: store.compactRevision, bytesInUse: backend.sizeInUseBytes };
   }
