@@ -152,7 +152,7 @@ interface Place {
 
 /** How the reads that use one kind of slot are admitted and scheduled. */
 interface PlacesOptions {
-  /** Limit of queued reads. */
+  /** Limit of reads that wait for a slot. */
   readonly queuedMax?: number;
   /** Whether a read is rejected when memory is short. Default: true. */
   readonly checksMemory?: boolean;
