@@ -78,6 +78,19 @@ export class LargeCluster {
     await this.#connect();
   }
 
+  /** Stops a follower other than the first member, starts it again, and resolves when it serves and has caught up. Needs three members. */
+  async restartFollower(whileStopped: (dataDir: string) => Promise<void>): Promise<void> {
+    const second = await this.#statusOf(this.members[1]!);
+    const at = second!.leader === second!.header!.memberId ? 2 : 1;
+    const stopped = this.members[at]!;
+    await stopped.kill("SIGTERM");
+    await whileStopped(stopped.dataDir);
+    const follower = await this.#spawn(at, stopped);
+    this.members[at] = follower;
+    await follower.waitUntilHealthy(timeoutMs);
+    await this.#waitForRevision(follower, (await this.status()).header!.revision);
+  }
+
   /** Adds a learner and resolves when it has all data that existed before; the result removes it again. */
   async addLearner(): Promise<() => Promise<void>> {
     const [clientPort = 0, peerPort = 0] = await freePorts(2);
@@ -87,10 +100,7 @@ export class LargeCluster {
     this.#peerPorts.push(peerPort);
     const learner = await this.#spawn(this.members.length, { ports: [clientPort, peerPort], joins: true });
     this.members.push(learner);
-    while ((await this.#revisionOf(learner)) < revision) {
-      if (!learner.alive) throw new Error(`the new member exited: ${learner.output}`);
-      await sleep(pollMs);
-    }
+    await this.#waitForRevision(learner, revision);
     return async () => {
       await this.members.pop()!.kill();
       this.#peerPorts.pop();
@@ -99,11 +109,18 @@ export class LargeCluster {
     };
   }
 
-  async #revisionOf({ endpoint }: ServerProcess): Promise<number> {
+  async #waitForRevision(member: ServerProcess, revision: number): Promise<void> {
+    while (((await this.#statusOf(member))?.header?.revision ?? 0) < revision) {
+      if (!member.alive) throw new Error(`a member exited: ${member.output}`);
+      await sleep(pollMs);
+    }
+  }
+
+  async #statusOf({ endpoint }: ServerProcess): Promise<StatusResponse | undefined> {
     const client = await connectWire(endpoint).catch(() => undefined);
     const status = client && (await this.status(client).catch(() => undefined));
     client?.close();
-    return status?.header?.revision ?? 0;
+    return status;
   }
 
   async #connect(): Promise<void> {

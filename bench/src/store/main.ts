@@ -15,6 +15,7 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
     "pods",
     "batch",
     "cold",
+    "live",
     "members",
     "exec",
     "dir",
@@ -28,12 +29,14 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
   const kind = options["pods"] === undefined ? numberOption(options, "value-bytes", 4096) : "pods";
   const binary = textOption(options, "exec", ourBinary);
   const members = numberOption(options, "members", 1);
+  const isLive = options["live"] !== undefined;
+  if (isLive && members < 3 && wanted.includes("restart")) throw new Error("a restart with --live needs --members 3");
   const root = mkdtempSync(join(textOption(options, "dir", tmpdir()), "etcd-bench-store-"));
   process.on("exit", () => rmSync(root, { recursive: true, force: true, maxRetries: 5 }));
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
   const cluster = new LargeCluster({ binary, root, members });
   const data = { keys, batch: numberOption(options, "batch", 1), valueOf: valuesOf(kind) };
-  const run = { binary, root, members, cluster, data, isCold: options["cold"] !== undefined };
+  const run = { binary, root, members, cluster, data, isCold: options["cold"] !== undefined, isLive };
   console.log(`${binary}: ${members} member(s), ${keys} keys of ${kind === "pods" ? kind : `${kind} random bytes`}`);
   try {
     await cluster.start();

@@ -3,17 +3,19 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { PutRequest } from "@etcd-ts/proto";
 import { processFigures } from "@etcd-ts/test";
 import { LatencyHistogram } from "../latency-histogram.ts";
-import type { LargeCluster } from "./large-cluster.ts";
+import type { LoadClient } from "../load-client.ts";
+import { connectWire } from "../wire-client.ts";
+import { call, type LargeCluster } from "./large-cluster.ts";
 
 const putIntervalMs = 10;
 const sampleIntervalMs = 100;
-const probe = { key: Buffer.from("probe"), value: new Uint8Array(256) };
+const probe = PutRequest.encode(PutRequest.create({ key: Buffer.from("probe"), value: new Uint8Array(256) }));
 const columns = [14, 9, 9, 9, 9, 9, 8];
 
 /** One operation. `run` may resolve with further figures to print. */
 export interface Operation {
   readonly name: string;
-  /** False when the cluster does not serve meanwhile, or the operation is made of puts. */
+  /** False when the cluster does not serve meanwhile. */
   readonly hasPuts: boolean;
   run(watch: (pid: number) => void): Promise<string | undefined>;
 }
@@ -37,7 +39,7 @@ export async function observe(cluster: LargeCluster, { name, hasPuts, run }: Ope
     printRow([name, ...figures, ...((await puts?.end()) ?? ["", "", ""])], note ?? "");
   } finally {
     clearInterval(sampling);
-    puts?.stop();
+    puts?.close();
   }
 }
 
@@ -71,9 +73,10 @@ class Usage {
   }
 }
 
-/** Sends a put every few milliseconds, without waiting for the one before, so that a stall counts for every put that it delays. */
+/** Sends a put every few milliseconds on its own connection, without waiting for the one before, so that a stall counts for every put that it delays. */
 class Puts {
   readonly #cluster: LargeCluster;
+  readonly #client: LoadClient;
   readonly #term: number;
   readonly #latencies = new LatencyHistogram();
   readonly #timer = setInterval(() => void this.#put(), putIntervalMs);
@@ -81,21 +84,23 @@ class Puts {
   #failed = 0;
 
   static async begin(cluster: LargeCluster): Promise<Puts> {
-    return new Puts(cluster, (await cluster.status()).raftTerm);
+    return new Puts(cluster, await connectWire(cluster.members[0]!.endpoint), (await cluster.status()).raftTerm);
   }
 
-  private constructor(cluster: LargeCluster, term: number) {
+  private constructor(cluster: LargeCluster, client: LoadClient, term: number) {
     this.#cluster = cluster;
+    this.#client = client;
     this.#term = term;
   }
 
-  stop(): void {
+  close(): void {
     clearInterval(this.#timer);
+    this.#client.close();
   }
 
   /** Returns the p99, the maximum, and the number of leader changes. */
   async end(): Promise<string[]> {
-    this.stop();
+    clearInterval(this.#timer);
     while (this.#pending > 0) await sleep(putIntervalMs);
     if (this.#failed > 0) console.log(`${this.#failed} puts failed during the next operation`);
     const terms = (await this.#cluster.status()).raftTerm - this.#term;
@@ -105,7 +110,7 @@ class Puts {
   async #put(): Promise<void> {
     const startedMs = performance.now();
     this.#pending++;
-    await this.#cluster.request("KV/Put", PutRequest, probe).catch(() => this.#failed++);
+    await call(this.#client, "KV/Put", probe).catch(() => this.#failed++);
     this.#pending--;
     this.#latencies.record(performance.now() - startedMs);
   }

@@ -1,11 +1,12 @@
-/** The operations of the large-store benchmark, in an order that never has more than one extra copy of the data on disk. */
-import { execFileSync, spawn } from "node:child_process";
+/** The operations of the large-store benchmark, in an order that needs the least disk space. */
+import { execFile, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
 import { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
 import { encodePod } from "@etcd-ts/test";
 import { LatencyHistogram } from "../latency-histogram.ts";
@@ -38,6 +39,8 @@ export interface Run extends ClusterOptions {
   readonly data: Data;
   /** Evicts the data from the page cache before the restart and the restore. */
   readonly isCold: boolean;
+  /** Keeps the cluster serving: only a follower restarts, and the restore runs next to the members. */
+  readonly isLive: boolean;
 }
 
 /** Returns a source of pods, or of random values of one size. */
@@ -55,7 +58,7 @@ export const operations: Readonly<Record<string, (run: Run) => Promise<void>>> =
   fill: (run) =>
     observe(run.cluster, {
       name: "fill",
-      hasPuts: false,
+      hasPuts: true,
       run: async () => `${await putKeys(run, run.data.keys)}, ${await sizeOf(run)}`,
     }),
   page: (run) => observe(run.cluster, { name: "page", hasPuts: true, run: () => readPages(run) }),
@@ -64,11 +67,7 @@ export const operations: Readonly<Record<string, (run: Run) => Promise<void>>> =
       cluster,
       silent("hash", () => call(cluster.client, "Maintenance/HashKV")),
     ),
-  async restart({ cluster, root, isCold }) {
-    await cluster.stop();
-    if (isCold) evictFromCache(root);
-    await observe(cluster, { ...silent("restart", () => cluster.restart()), hasPuts: false });
-  },
+  restart: (run) => (run.isLive ? restartFollower(run) : restartAll(run)),
   async add({ cluster, members }) {
     if (members > 1) await sleep(settleMs);
     const added: (() => Promise<void>)[] = [];
@@ -113,14 +112,16 @@ export const operations: Readonly<Record<string, (run: Run) => Promise<void>>> =
     );
   },
   async restore(run) {
-    await run.cluster.stop();
-    for (const { dataDir } of run.cluster.members.splice(0)) await rm(dataDir, { recursive: true });
-    if (run.isCold) evictFromCache(run.root);
+    if (!run.isLive) {
+      await run.cluster.stop();
+      for (const { dataDir } of run.cluster.members.splice(0)) await rm(dataDir, { recursive: true });
+    }
+    if (run.isCold) await evictFromCache(snapshotOf(run));
     const dataDir = join(run.root, "restored");
     const args = ["snapshot", "restore", snapshotOf(run), "--data-dir", dataDir];
     await observe(run.cluster, {
       name: "restore",
-      hasPuts: false,
+      hasPuts: run.isLive,
       async run(watch) {
         await runTool(join(dirname(run.binary), "etcdutl"), { args, watch });
         return `file ${megabytes(await storeBytesIn(dataDir))}`;
@@ -133,6 +134,20 @@ function silent(name: string, run: () => Promise<unknown>): Operation {
   return { name, hasPuts: true, run: () => run().then(() => undefined) };
 }
 
+async function restartAll({ cluster, root, isCold }: Run): Promise<void> {
+  await cluster.stop();
+  if (isCold) await evictFromCache(root);
+  await observe(cluster, { ...silent("restart", () => cluster.restart()), hasPuts: false });
+}
+
+function restartFollower({ cluster, isCold }: Run): Promise<void> {
+  const whileStopped = isCold ? evictFromCache : async () => {};
+  return observe(
+    cluster,
+    silent("restart one", () => cluster.restartFollower(whileStopped)),
+  );
+}
+
 function keyOf(n: number): Uint8Array {
   return Buffer.from(`/registry/pods/default/pod-${String(n).padStart(10, "0")}`);
 }
@@ -142,9 +157,9 @@ function snapshotOf({ root }: Run): string {
 }
 
 /** Node has no `posix_fadvise`, but GNU dd calls it. */
-function evictFromCache(directory: string): void {
+async function evictFromCache(path: string): Promise<void> {
   const dd = ["dd", "if={}", "iflag=nocache", "count=0", "status=none"];
-  execFileSync("find", [directory, "-type", "f", "-exec", ...dd, ";"]);
+  await promisify(execFile)("find", [path, "-type", "f", "-exec", ...dd, ";"]);
 }
 
 function megabytes(bytes: number): string {
