@@ -3,6 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { compareBytes } from "../../lib/bytes.ts";
 import { KeyIndex, tombstoneAt } from "./key-index.ts";
+import { leafKeysMax } from "./leaf.ts";
 import { RestoreBatch } from "./restore-batch.ts";
 
 interface Change {
@@ -80,7 +81,11 @@ function assertSame(
 ) {
   const { start, end, revision } = question;
   const found: { main: number; sub: number }[] = [];
-  index.scan({ start, end }, { revision }, (main, sub) => found.push({ main, sub }) > 0);
+  for (let from: Uint8Array | undefined = start; from !== undefined; ) {
+    const before = found.length;
+    from = index.scan({ start: from, end }, { revision, keysMax: 50 }, (main, sub) => found.push({ main, sub }) > 0);
+    assert.ok(found.length - before <= 50);
+  }
   assert.deepEqual(found, model.visible(start, end, revision));
 }
 
@@ -95,6 +100,7 @@ function assertCounts(index: KeyIndex, model: NaiveIndex, start: Uint8Array, end
   assert.equal(index.size, model.changes.size);
 }
 
+const smallLeafKeys = 16;
 const key = fc.uint8Array({ minLength: 1, maxLength: 2, max: 20 });
 const step = fc.oneof(
   { weight: 20, arbitrary: fc.record({ key, put: fc.boolean(), sameTxn: fc.boolean() }) },
@@ -104,7 +110,7 @@ const step = fc.oneof(
 test("KeyIndex agrees with a list of all changes through puts, tombstones and compactions", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 1500, size: "max" }), key, key, fc.nat(), (steps, start, end, back) => {
-      const index = new KeyIndex();
+      const index = new KeyIndex(smallLeafKeys);
       const model = new NaiveIndex();
       let [main, sub, compacted] = [1, 0, 0];
       let changed = new Set<string>();
@@ -132,25 +138,27 @@ test("KeyIndex agrees with a list of all changes through puts, tombstones and co
   );
 });
 
-test("KeyIndex keeps its order and counts through tens of thousands of keys put, deleted and compacted", () => {
-  const index = new KeyIndex();
-  const model = new NaiveIndex();
-  const keyOf = (n: number) => Uint8Array.from(`/registry/${(n * 7919) % 30_011}`, (c) => c.charCodeAt(0));
-  let main = 1;
-  for (let n = 0; n < 30_011; n++) changeBoth(index, model, { key: keyOf(n), main: ++main, sub: 0, put: true });
-  const all = new Uint8Array(0);
-  assertSame(index, model, { start: all, revision: main });
-  for (let n = 0; n < 30_011; n++) {
-    if (n % 37 !== 0) changeBoth(index, model, { key: keyOf(n), main: ++main, sub: 0, put: false });
-  }
-  assertCounts(index, model, keyOf(5), undefined);
-  compactBoth(index, model, main - 1000, 200);
-  assertSame(index, model, { start: all, revision: main - 1000 });
-  assertCounts(index, model, all, undefined);
-  for (let n = 0; n < 5000; n++) changeBoth(index, model, { key: keyOf(n * 3), main: ++main, sub: 0, put: true });
-  assertSame(index, model, { start: all, revision: main });
-  assertCounts(index, model, all, keyOf(7));
-});
+for (const keysPerLeaf of [128, leafKeysMax]) {
+  test(`KeyIndex with leaves of ${keysPerLeaf} keeps its order and counts through 30,000 keys put, deleted and compacted`, () => {
+    const index = new KeyIndex(keysPerLeaf);
+    const model = new NaiveIndex();
+    const keyOf = (n: number) => Uint8Array.from(`/registry/${(n * 7919) % 30_011}`, (c) => c.charCodeAt(0));
+    let main = 1;
+    for (let n = 0; n < 30_011; n++) changeBoth(index, model, { key: keyOf(n), main: ++main, sub: 0, put: true });
+    const all = new Uint8Array(0);
+    assertSame(index, model, { start: all, revision: main });
+    for (let n = 0; n < 30_011; n++) {
+      if (n % 37 !== 0) changeBoth(index, model, { key: keyOf(n), main: ++main, sub: 0, put: false });
+    }
+    assertCounts(index, model, keyOf(5), undefined);
+    compactBoth(index, model, main - 1000, 200);
+    assertSame(index, model, { start: all, revision: main - 1000 });
+    assertCounts(index, model, all, undefined);
+    for (let n = 0; n < 5000; n++) changeBoth(index, model, { key: keyOf(n * 3), main: ++main, sub: 0, put: true });
+    assertSame(index, model, { start: all, revision: main });
+    assertCounts(index, model, all, keyOf(7));
+  });
+}
 
 test("KeyIndex takes keys of any length, a megabyte too", () => {
   const index = new KeyIndex();
@@ -194,7 +202,7 @@ test("KeyIndex restored from stored changes, in batches, is the index that made 
       fc.array(fc.array(change, { maxLength: 800, size: "max" }), { maxLength: 4, size: "max" }),
       key,
       (batches, start) => {
-        const index = new KeyIndex();
+        const index = new KeyIndex(smallLeafKeys);
         const model = new NaiveIndex();
         const batch = new RestoreBatch();
         let main = 1;

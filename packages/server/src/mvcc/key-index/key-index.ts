@@ -85,6 +85,12 @@ export class KeyIndex {
   /** Number of all keys, those with a tombstone too. */
   #size = 0;
   #changeCount = 0;
+  readonly #leafKeysMax: number;
+
+  /** Tests ask for smaller leaves, to get a deep tree from few keys. */
+  constructor(keysPerLeaf = leafKeysMax) {
+    this.#leafKeysMax = keysPerLeaf;
+  }
 
   /** Number of changes of all keys: live versions, older versions and tombstones. */
   get changeCount(): number {
@@ -163,7 +169,7 @@ export class KeyIndex {
         this.#replace(leaf, leaf.order[position]!, state);
         return;
       }
-      const splits = leaf.full;
+      const splits = leaf.isFull(this.#leafKeysMax);
       this.#insert(leaf, ~position, { key, state });
       if (splits) leaf = undefined;
     });
@@ -185,9 +191,7 @@ export class KeyIndex {
       for (let i = 0; i < index; i++) rank += node.live[i]!;
       node = node.children[index]!;
     }
-    const end = node.lowerBound(key);
-    for (let position = 0; position < end; position++) if (!node.isDead(node.order[position]!)) rank++;
-    return rank;
+    return rank + node.liveBefore(node.lowerBound(key));
   }
 
   /** Returns the live key with `n` live keys before it at the current revision. */
@@ -207,7 +211,7 @@ export class KeyIndex {
   }
 
   /**
-   * Visits in key order the versions visible at a revision, in whole leaves, until `visit` returns false or more than
+   * Visits in key order the versions visible at a revision, until `visit` returns false or
    * `keysMax` keys have been looked at. Returns the key to go on from, `undefined` when there is nothing to go on with.
    */
   scan(
@@ -223,6 +227,7 @@ export class KeyIndex {
       for (let position = leaf.lowerBound(from); position < leaf.count; position++, left--) {
         const slot = leaf.order[position]!;
         if (interval.end !== undefined && leaf.compare(slot, interval.end) >= 0) return undefined;
+        if (left <= 0) return leaf.keyAt(slot);
         const mark = this.#markAt(leaf, slot, options.revision);
         if (mark < 0 || mark % 2 === 1) continue;
         if (!visit(this.#foundMain, mark / 2)) return undefined;
@@ -366,7 +371,7 @@ export class KeyIndex {
 
   /** Adds a key where the last descent led. */
   #insert(leaf: Leaf, position: number, { key, state }: { key: Uint8Array; state: KeyState }): void {
-    if (leaf.full) {
+    if (leaf.isFull(this.#leafKeysMax)) {
       // Keys that arrive in order leave full leaves behind.
       const appending = position === leaf.count && this.#path.boundAfter() === undefined;
       const right = new Leaf();
@@ -440,7 +445,7 @@ export class KeyIndex {
   /** Takes the leaf found last out of the tree if it is empty, or merges it with a neighbour if nearly so. */
   #rebalance(leaf: Leaf): void {
     const path = this.#path;
-    if (path.length === 0 || leaf.count > leafKeysMax / 4) return;
+    if (path.length === 0 || leaf.count > this.#leafKeysMax / 4) return;
     if (leaf.count === 0) {
       this.#removeChild();
       return;
@@ -449,7 +454,7 @@ export class KeyIndex {
     const index = path.indexes[path.length - 1]!;
     const left = index > 0 ? index - 1 : index;
     const [a, b] = [branch.children[left], branch.children[left + 1]];
-    if (!(a instanceof Leaf && b instanceof Leaf) || a.count + b.count > leafKeysMax / 2) return;
+    if (!(a instanceof Leaf && b instanceof Leaf) || a.count + b.count > this.#leafKeysMax / 2) return;
     b.moveTail(0, a);
     branch.live[left] = a.live;
     branch.remove(left + 1);

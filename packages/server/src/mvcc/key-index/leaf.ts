@@ -1,6 +1,6 @@
 /**
- * A leaf of the key index: up to 128 keys with the state each has now, in typed arrays, so that a million keys are a few
- * thousand objects. Keys stand in slots in order of arrival; `order` lists the slots in key order, so an insertion moves
+ * A leaf of the key index: up to 1,024 keys with the state each has now, in typed arrays, so that a million keys are about
+ * 1,500 leaves. Keys stand in slots in order of arrival; `order` lists the slots in key order, so an insertion moves
  * bytes, not records. Key bytes lie in one arena.
  *
  *   numbers (3 per slot)   create revision, mod revision, version
@@ -14,10 +14,13 @@
 import { assert } from "../../lib/assert.ts";
 import { headOf, SharedPrefix } from "./shared-prefix.ts";
 
-/** Most keys in one leaf; a leaf splits when a key more arrives. */
-export const leafKeysMax = 128;
+/**
+ * Most keys in one leaf. Leaves are large because V8 runs a full garbage collection for about every 64 MB of values that are written,
+ * and each collection marks the dozen objects of every leaf.
+ */
+export const leafKeysMax = 1024;
 /** A leaf with more key bytes than this splits too, if it has two keys. */
-export const leafArenaBytesMax = 64 * 1024;
+export const leafArenaBytesMax = 256 * 1024;
 
 const firstArenaBytes = 1024;
 const noBytes = new Uint8Array(0);
@@ -45,7 +48,7 @@ export class Leaf {
   count = 0;
   /** Keys whose newest revision is not a tombstone. */
   live = 0;
-  readonly order: Uint8Array;
+  readonly order: Uint16Array;
   readonly numbers: Float64Array;
   readonly words: Uint32Array;
   readonly heads: Uint32Array;
@@ -59,12 +62,12 @@ export class Leaf {
     const numbersBytes = leafKeysMax * 3 * 8;
     const wordsBytes = leafKeysMax * 4 * 4;
     const headsBytes = leafKeysMax * 4;
-    const memory = new ArrayBuffer(numbersBytes + wordsBytes + 2 * headsBytes + leafKeysMax);
+    const memory = new ArrayBuffer(numbersBytes + wordsBytes + 2 * headsBytes + leafKeysMax * 2);
     this.numbers = new Float64Array(memory, 0, leafKeysMax * 3);
     this.words = new Uint32Array(memory, numbersBytes, leafKeysMax * 4);
     this.heads = new Uint32Array(memory, numbersBytes + wordsBytes, leafKeysMax);
     this.sizes = new Uint32Array(memory, numbersBytes + wordsBytes + headsBytes, leafKeysMax);
-    this.order = new Uint8Array(memory, numbersBytes + wordsBytes + 2 * headsBytes, leafKeysMax);
+    this.order = new Uint16Array(memory, numbersBytes + wordsBytes + 2 * headsBytes, leafKeysMax);
   }
 
   /** Returns the position of the key in `order`, or the complement (`~`) of where it would stand. */
@@ -116,6 +119,14 @@ export class Leaf {
   lowerBound(key: Uint8Array): number {
     const position = this.search(key, new SharedPrefix());
     return position < 0 ? ~position : position;
+  }
+
+  /** Returns how many live keys stand before a position. */
+  liveBefore(end: number): number {
+    if (this.live === this.count) return end;
+    let live = 0;
+    for (let position = 0; position < end; position++) if (!this.isDead(this.order[position]!)) live++;
+    return live;
   }
 
   /** Returns a negative number, zero or a positive one as the slot's key sorts against `key`; their first `alike` bytes are equal. */
@@ -192,8 +203,9 @@ export class Leaf {
     this.words[slot * 4 + 3] = handle;
   }
 
-  get full(): boolean {
-    return this.count === leafKeysMax || (this.arenaUsed > leafArenaBytesMax && this.count > 1);
+  /** Returns whether the leaf must split before it takes another key. `keysMax` is at most `leafKeysMax`. */
+  isFull(keysMax: number): boolean {
+    return this.count === keysMax || (this.arenaUsed > leafArenaBytesMax && this.count > 1);
   }
 
   /** Adds a key at a position of `order`, without history and counted as dead until `setState`. Returns its slot. */
