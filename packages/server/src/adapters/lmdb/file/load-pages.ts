@@ -29,21 +29,10 @@ export interface WantedEntries {
 
 /** Returns in how many of the databases the key was found. Never throws. */
 export function loadPages(path: string, { pageBytes, databases, key }: WantedEntries): number {
-  let file: PageFile | undefined;
   let found = 0;
-  try {
-    file = new PageFile(path);
-    const { names } = readNewestMeta(file, pageBytes);
-    for (const name of databases) {
-      const recordAt = find(file, names, { pageBytes, key: nameOf(name) });
-      if (recordAt !== undefined && find(file, decodeDatabase(view, recordAt), { pageBytes, key }) !== undefined)
-        found++;
-    }
-  } catch {
-    // The read that follows reports whatever is really wrong.
-  } finally {
-    file?.close();
-  }
+  visitDatabases(path, { pageBytes, databases }, (file, database) => {
+    if (find(file, database, { pageBytes, key }) !== undefined) found++;
+  });
   return found;
 }
 
@@ -55,26 +44,39 @@ export function loadLeaves(
   path: string,
   { pageBytes, database, key }: Omit<WantedEntries, "databases"> & { readonly database: string },
 ): Uint8Array | undefined {
-  let file: PageFile | undefined;
-  try {
-    file = new PageFile(path);
-    const recordAt = find(file, readNewestMeta(file, pageBytes).names, { pageBytes, key: nameOf(database) });
-    if (recordAt === undefined) return undefined;
-    const { rootPage = 0, depth } = decodeDatabase(view, recordAt);
+  let next: Uint8Array | undefined;
+  visitDatabases(path, { pageBytes, databases: [database] }, (file, { rootPage = 0, depth }) => {
     const page = scratch.subarray(0, pageBytes);
     let children = [rootPage];
-    let next: Uint8Array | undefined;
+    let bound: Uint8Array | undefined;
     for (let level = 1; level < depth; level++) {
       file.read(page, children[0]! * pageBytes);
       const first = lastIndexUpTo(key);
       children = Array.from({ length: nodeCount() - first }, (_, n) => childOf(nodeAt(first + n)));
-      if (children.length > 1 && level < depth - 1) next = keyOf(nodeAt(first + 1)).slice();
+      if (children.length > 1 && level < depth - 1) bound = keyOf(nodeAt(first + 1)).slice();
     }
     for (const leaf of children) file.read(page, leaf * pageBytes);
-    return next;
+    next = bound;
+  });
+  return next;
+}
+
+/** Opens the file and visits those of the databases that exist. Stops silently at the first error. */
+function visitDatabases(
+  path: string,
+  { pageBytes, databases }: Omit<WantedEntries, "key">,
+  visit: (file: PageFile, database: DatabaseRecord) => void,
+): void {
+  let file: PageFile | undefined;
+  try {
+    file = new PageFile(path);
+    const { names } = readNewestMeta(file, pageBytes);
+    for (const name of databases) {
+      const recordAt = find(file, names, { pageBytes, key: nameOf(name) });
+      if (recordAt !== undefined) visit(file, decodeDatabase(view, recordAt));
+    }
   } catch {
-    // The scan that follows reports whatever is really wrong.
-    return undefined;
+    // LMDB's own read, which follows, reports whatever is really wrong.
   } finally {
     file?.close();
   }
