@@ -97,7 +97,7 @@ test("the bytes of any interval are counted across the levels of the key index",
   write(...sizes.map((size, at) => put(keyOf(at), size - 5)));
   write(del(keyOf(9_000), keyOf(9_300)));
   sizes.fill(0, 9_000, 9_300);
-  const bounds = [0, 1, 127, 128, 129, 9_100, 16_256, 16_384, 19_999, 20_000];
+  const bounds = [0, 1, 1_022, 1_023, 1_024, 9_100, 16_368, 16_384, 19_999, 20_000];
   for (const from of bounds) {
     for (const to of [...bounds, undefined]) {
       const interval = { start: keyBytes(keyOf(from)), end: to === undefined ? to : keyBytes(keyOf(to)) };

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { compareBytes } from "../../lib/bytes.ts";
 import { KeyIndex, tombstoneAt } from "./key-index.ts";
-import { leafKeysMax } from "./leaf.ts";
+import { leafArenaBytesMax, leafKeysMax } from "./leaf.ts";
 import { RestoreBatch } from "./restore-batch.ts";
 
 interface Change {
@@ -170,6 +170,14 @@ test("KeyIndex takes keys of any length, a megabyte too", () => {
   keys.forEach((key, n) => {
     assert.deepEqual(index.get(key, 1000), { main: n + 2, sub: 0 });
   });
+});
+
+test("a compaction does not merge leaves of long keys beyond the byte limit", () => {
+  const index = new KeyIndex();
+  const keys = Array.from({ length: 200 }, (_, n) => new Uint8Array(20_000).fill(n));
+  for (const [n, key] of keys.entries()) index.put(key, { main: n + 2, sub: 0, leased: false, bytes: 1 });
+  index.compact(new Uint8Array(0), { revision: 1000, workMax: Number.POSITIVE_INFINITY, drop: () => {} });
+  for (const start of keys) assert.ok(index.runAt({ start }).leaf.arenaUsed <= leafArenaBytesMax + start.length);
 });
 
 test("KeyIndex remembers a thousand changes of one key and finds each by revision", () => {

@@ -12,7 +12,7 @@ import { compareBytes } from "../../lib/bytes.ts";
 import type { KeyInterval } from "../key-interval.ts";
 import { Branch, branchChildrenMax, liveBelow, type Node } from "./branch.ts";
 import { HistoryPool, withSize } from "./history-pool.ts";
-import { type KeyState, Leaf, leafKeysMax } from "./leaf.ts";
+import { type KeyState, Leaf, leafArenaBytesMax, leafKeysMax } from "./leaf.ts";
 import type { RestoreBatch } from "./restore-batch.ts";
 import { SharedPrefix } from "./shared-prefix.ts";
 
@@ -455,6 +455,7 @@ export class KeyIndex {
     const left = index > 0 ? index - 1 : index;
     const [a, b] = [branch.children[left], branch.children[left + 1]];
     if (!(a instanceof Leaf && b instanceof Leaf) || a.count + b.count > this.#leafKeysMax / 2) return;
+    if (a.arenaUsed + b.arenaUsed > leafArenaBytesMax) return;
     b.moveTail(0, a);
     branch.live[left] = a.live;
     branch.remove(left + 1);
