@@ -27,9 +27,15 @@ export function run(command, args, options = {}) {
 export function install() {
   const lock = join(root, "package-lock.json");
   const stamp = join(root, "node_modules", ".installed-lock");
-  if (existsSync(stamp) && readFileSync(stamp, "utf8") === readFileSync(lock, "utf8")) return;
+  if (existsSync(stamp) && lockedDependencies(stamp) === lockedDependencies(lock)) return;
   run("npm", ["ci", "--no-audit", "--no-fund", "--loglevel=error"], { shell: process.platform === "win32" });
   writeFileSync(stamp, readFileSync(lock));
+}
+
+/** Returns what a lock file installs, as text. A new version of this project's own packages does not change it. */
+function lockedDependencies(path) {
+  const { packages } = JSON.parse(readFileSync(path, "utf8"));
+  return JSON.stringify(Object.entries(packages).filter(([folder]) => folder.includes("node_modules/")));
 }
 
 /** Compiles every package and makes `dist/` of them; incremental, so a second call takes a moment. */
