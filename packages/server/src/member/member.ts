@@ -20,11 +20,12 @@ import { isReadAlike, type V2Store, v2Methods } from "../v2/index.ts";
 import { Admission, type ClientTraffic, trackTraffic } from "./admission/index.ts";
 import type { BackupStatus } from "./backup/backup-status.ts";
 import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
-import type { MemberOptions } from "./member-options.ts";
+import { electionTicks, type MemberOptions } from "./member-options.ts";
 import type { InnerParts, OuterParts } from "./member-parts.ts";
 import type { Overload } from "./overload/create-overload.ts";
 import type { Replica } from "./replica/replica.ts";
 import type { ClusterOperations } from "./replication.ts";
+import { ApplyMonitor } from "./requests/apply-monitor.ts";
 import { refusalOfExtension } from "./requests/extension-refusal.ts";
 import { type FirstReleaseSurroundings, refusalForFirstRelease } from "./requests/first-release-refusal.ts";
 import { createIndexMarkerSharing } from "./requests/index-marker-sharing.ts";
@@ -55,6 +56,7 @@ export class Member {
   readonly quotas: QuotaStore;
   readonly traffic: ClientTraffic;
   readonly usage: UsageScanner;
+  readonly applyMonitor: ApplyMonitor;
   readonly #proposer: Proposer;
   readonly #surroundings: FirstReleaseSurroundings;
   readonly #leaderHint: LeaderHint;
@@ -85,6 +87,7 @@ export class Member {
     this.traffic = trackTraffic(this.admission, state, parts.ports);
     this.usage = new UsageScanner(state.store, parts.ports.clock);
     this.stateReader = stateReader;
+    this.applyMonitor = new ApplyMonitor(parts.ports.log, 3 * electionTicks(options));
   }
 
   /** The operations that involve other members. */
@@ -347,6 +350,7 @@ export class Member {
       replicatedLog.tick();
       reads.tick();
       leaders.tick();
+      this.applyMonitor.tick(this.appliedIndex, replicatedLog.applyLag);
       replication.tick();
       if (this.leaderId !== 0n) this.#shareIndexMarker();
       this.#proposer.schedule();

@@ -84,6 +84,8 @@ interface Group {
 
 /** Appends to a WAL. The subclass `Wal` creates and opens WALs, and removes obsolete segments. */
 export class LogWriter {
+  /** Returns whether an fsync may run on the event loop, which a disk that hangs would then block. */
+  mayBlock: () => boolean = () => true;
   readonly #deps: LogWriterDeps;
   readonly #state: LogWriterState;
   readonly #encoder: RecordEncoder;
@@ -226,7 +228,7 @@ export class LogWriter {
       acknowledge(group);
       return true;
     }
-    if (this.#policy.choosesDirect(group.bytes, run)) {
+    if (this.#policy.choosesDirect(group.bytes, run) && this.mayBlock()) {
       this.#commitDirectly(group);
       return true;
     }

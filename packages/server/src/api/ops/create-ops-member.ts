@@ -24,6 +24,7 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
       if (!serializable) {
         // A probe would time out before the read does.
         if (member.cluster.isolation.isActive) return etcdError("noLeader").text;
+        if (member.applyMonitor.isStalled) return "this member cannot apply committed entries; check its disk";
         const error = await new Promise<Error | undefined>((resolve) => member.linearizableRead(resolve));
         if (error !== undefined) return error.message;
       }

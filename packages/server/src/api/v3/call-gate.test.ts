@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest, RangeRequest, RequestOp, services, TxnRequest } from "@etcd-ts/proto";
 import { Metadata, type StreamCall, type UnaryCall } from "@etcd-ts/wire";
-import { Admission } from "../../member/index.ts";
+import { Admission, ApplyMonitor } from "../../member/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { CallGate } from "./call-gate.ts";
 
@@ -23,6 +23,7 @@ function fixture() {
   const member = {
     isLearner: false,
     leaderId: 1n,
+    applyMonitor: new ApplyMonitor(silentLogger, 1),
     admission: new Admission(),
     auth: { store: { onEnabled() {}, user: () => undefined } },
     linearizableRead() {},
@@ -145,4 +146,14 @@ test("admission checks run before the handler, and observers see refusals", () =
   assert.equal(ask(KV.Txn.path, txn(read, write)), "no write");
   assert.deepEqual(open(Lease.LeaseKeepAlive.path).seen, ["no keepAlive"]);
   assert.deepEqual(seen, ["10.0.0.1 8", "10.0.0.1 8", "10.0.0.1 8"]);
+});
+
+test("a member that cannot apply ends its watches and rejects new ones, until it applies again", () => {
+  const { member, open } = fixture();
+  const watch = open(Watch.Watch.path, required);
+  member.applyMonitor.tick(0, 1);
+  assert.match(watch.seen.join(), /cannot apply/);
+  assert.match(open(Watch.Watch.path, required).seen.join(), /cannot apply/);
+  member.applyMonitor.tick(1, 0);
+  assert.deepEqual(open(Watch.Watch.path, required).seen, ["handled"]);
 });

@@ -4,6 +4,7 @@
  * - A learner serves only serializable Range, Status and Snapshot.
  * - With `hasleader: true` metadata, a unary call is rejected while there is no leader, and a stream is ended after
  *   three election timeouts without one.
+ * - While the member cannot apply committed entries, watches are ended and new ones are rejected.
  * - method-rules.ts defines the authorization that each method requires.
  * - The checks of `Admission` (rate limits, load shedding) run last, and its observers see the result of every call.
  *
@@ -39,6 +40,7 @@ export interface V3Handlers {
 export interface GateMember {
   readonly isLearner: boolean;
   readonly leaderId: bigint;
+  readonly applyMonitor: Pick<V3Member["applyMonitor"], "isStalled" | "onStalled">;
   readonly admission: Pick<Admission, "admit" | "finish" | "reportLateBytes">;
   readonly auth: { readonly store: Pick<V3Member["auth"]["store"], "onEnabled" | "user"> };
   linearizableRead(done: (error?: Error) => void): void;
@@ -59,6 +61,11 @@ export interface CallGateParts {
 const loginNeeded = {
   code: grpcCodes.unavailable,
   message: "etcdserver: authentication was enabled, log in and watch again",
+};
+
+const applyStalled = {
+  code: grpcCodes.unavailable,
+  message: "etcdserver: this member cannot apply entries, watch at another member",
 };
 
 /** Registers handlers on a gRPC server, each wrapped in the gate's checks. */
@@ -82,6 +89,9 @@ export class CallGate implements V3Methods {
     this.#reporting = { admission: member.admission, clientOf: (call) => callers.clientOf(call) };
     member.cluster.leaders.onMissing(() => {
       for (const stream of this.#streams.all()) if (needsLeader(stream)) stream.lose(statusOf(etcdError("noLeader")));
+    });
+    member.applyMonitor.onStalled(() => {
+      for (const stream of this.#streams.all()) if (isWatch(stream)) stream.lose(applyStalled);
     });
     member.auth.store.onEnabled(() => {
       for (const stream of this.#streams.all()) if (isWatch(stream)) stream.lose(loginNeeded);
@@ -134,6 +144,7 @@ export class CallGate implements V3Methods {
       const isForLearner = () => path === services.Maintenance.Snapshot.path;
       const refusal = this.#refusalOf(call, { isLeaderless, isForLearner });
       if (refusal !== undefined) call.end(statusOf(refusal));
+      else if (this.#member.applyMonitor.isStalled && isWatch(call)) call.end(applyStalled);
       else if (this.#callers.isEnabled) this.#authorize(call, route);
       else tracked(call);
     };

@@ -11,6 +11,7 @@ export type V3Member = Pick<
   | "cluster"
   | "membership"
   | "leaderId"
+  | "applyMonitor"
   | "isLearner"
   | "raftStatus"
   | "appliedIndex"

@@ -146,6 +146,8 @@ function createCore(parts: BasicParts & RaftResources): RaftCore {
   const { clock, log } = ports;
   const { raftLog, wal, identity } = storage;
   const { memberId } = identity;
+  // If the disk hangs, the event loop must still run to send watchers to another member.
+  wal.mayBlock = () => state.membership.members.length === 1 || state.watchHub.watchedAtMost(0).others === 0;
   const { term } = raftLog.initialState().hardState;
   const leader = new CurrentLeader({
     memberId,
