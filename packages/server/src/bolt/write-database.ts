@@ -5,7 +5,7 @@
  * Source: the schema packages of etcd 3.5 to 3.7. Releases before 3.6 know no storage version and refuse none.
  */
 import { BulkWriter, type FileLayout, type WriteBytes } from "@etcd-ts/bbolt";
-import { authpb } from "@etcd-ts/proto";
+import { authpb, leasepb } from "@etcd-ts/proto";
 import { compareBytes } from "../lib/bytes.ts";
 import { compareMinor } from "../lib/compare-minor.ts";
 import {
@@ -25,6 +25,8 @@ export interface DatabaseContent {
   readonly storageVersion: string | undefined;
   /** Leaves out quotas and rate limits, which a backup keeps. */
   readonly dropsQuotas?: boolean;
+  /** Gives every lease its full TTL: by default, Go etcd would renew it only for the checkpointed time. */
+  readonly dropsLeaseCheckpoints?: boolean;
 }
 
 /** Returns the version of the store of a cluster: stores have one of their own since 3.6, and it is that of the cluster. */
@@ -46,7 +48,7 @@ const encoder = new TextEncoder();
  * layout of that the bytes come in order.
  */
 export function* writeDatabase(
-  { view, storageVersion, dropsQuotas }: DatabaseContent,
+  { view, storageVersion, dropsQuotas, dropsLeaseCheckpoints }: DatabaseContent,
   options: { readonly layout?: FileLayout; readonly write?: WriteBytes } = {},
 ): Generator<undefined, FileLayout> {
   const writer = new BulkWriter(options);
@@ -54,6 +56,8 @@ export function* writeDatabase(
   for (const bucket of plainBuckets) {
     writer.bucket(encoder.encode(bucket));
     if (bucket === authRoles || bucket === authUsers) yield* scanByName(view, { bucket, visit: put });
+    else if (bucket === lease && dropsLeaseCheckpoints === true)
+      yield* scan(view, { bucket, visit: (name, record) => put(name, withoutCheckpoint(record)) });
     else if (options.write === undefined) yield* scan(view, { bucket, visit: measuring(put), omitsValues: true });
     else yield* scan(view, { bucket, visit: put });
   }
@@ -61,6 +65,10 @@ export function* writeDatabase(
   const notes = [...metaEntries(view, storageVersion), ...(dropsQuotas === true ? [] : readQuotaRecords(view))];
   for (const { key: name, value } of notes.sort((a, b) => compareBytes(a.key, b.key))) put(name, value);
   return writer.finish();
+}
+
+function withoutCheckpoint(record: Uint8Array): Uint8Array {
+  return leasepb.Lease.encode({ ...leasepb.Lease.decode(record), remainingTtl: 0 });
 }
 
 interface Scan {

@@ -2,7 +2,7 @@
 import type { Settings } from "./settings.ts";
 
 interface Gate {
-  /** Whether etcd has it on by default. */
+  /** Whether it is on by default: as in etcd, except for lease checkpoints. */
   readonly on: boolean;
   /** Tells what one misses who sets it otherwise; absent: nothing. */
   readonly missed?: string;
@@ -15,8 +15,8 @@ const gates: Readonly<Record<string, Gate>> = {
   InitialCorruptCheck: { on: false },
   CompactHashCheck: { on: false },
   TxnModeWriteWithSharedBuffer: { on: true },
-  LeaseCheckpoint: { on: false, missed: "a leader change resets every lease to its full TTL" },
-  LeaseCheckpointPersist: { on: false, missed: "a leader change resets every lease to its full TTL" },
+  LeaseCheckpoint: { on: true, missed: "long leases are always checkpointed, unless a member runs Go etcd" },
+  LeaseCheckpointPersist: { on: true, missed: "long leases are always checkpointed, unless a member runs Go etcd" },
   SetMemberLocalAddr: { on: false },
   FastLeaseKeepAlive: { on: true },
   PriorityRequest: { on: false, missed: "requests are not prioritized" },
@@ -37,7 +37,7 @@ export interface Feature {
   readonly isEnabled: boolean;
 }
 
-/** Returns every feature with whether it is at work: what has no effect here is as etcd has it by default. */
+/** Returns every feature with whether it is at work: what has no effect here is at its default. */
 export function readFeatures(settings: Settings): Feature[] {
   const given = settings.gates("feature-gates");
   return Object.entries(gates).map(([name, { on, missed }]) => ({

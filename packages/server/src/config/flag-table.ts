@@ -815,21 +815,15 @@ const old: FlagGroup = {
       "experimental-enable-lease-checkpoint",
       "switch",
       "false",
-      "Checkpoint remaining lease TTLs, so that a leader change does not reset them.",
-      {
-        ...inert,
-        ...isOld,
-      },
+      "Checkpoint remaining lease TTLs, so that a leader change does not reset them. Always on, unless a member runs Go etcd.",
+      isOld,
     ),
     row(
       "experimental-enable-lease-checkpoint-persist",
       "switch",
       "false",
-      "Persist lease checkpoints in the database.",
-      {
-        ...inert,
-        ...isOld,
-      },
+      "Persist lease checkpoints in the database. Always on.",
+      isOld,
     ),
     row(
       "experimental-stop-grpc-service-on-defrag",

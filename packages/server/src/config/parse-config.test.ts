@@ -283,10 +283,10 @@ test("a flag whose feature is not there starts the member, with one warning that
 });
 
 test("feature gates add up, and those that are not there are told", () => {
-  const gates = "--feature-gates=PriorityRequest=true --feature-gates=LeaseCheckpoint=true,FastLeaseKeepAlive=true";
+  const gates = "--feature-gates=PriorityRequest=true --feature-gates=LeaseCheckpoint=false,FastLeaseKeepAlive=true";
   assert.deepEqual(warningsOf(`--name m1 --data-dir d ${gates}`), [
     "feature gate PriorityRequest=true has no effect in this server: requests are not prioritized",
-    "feature gate LeaseCheckpoint=true has no effect in this server: a leader change resets every lease to its full TTL",
+    "feature gate LeaseCheckpoint=false has no effect in this server: long leases are always checkpointed, unless a member runs Go etcd",
   ]);
   const urls = "--initial-advertise-peer-urls http://127.0.0.1:1,http://localhost:1,http://10.0.0.7:1";
   assert.equal(accepted(`--feature-gates SetMemberLocalAddr=true ${urls}`).localPeerAddress, "10.0.0.7");

@@ -1,4 +1,5 @@
 export type { DueCheckpoint } from "./expiry-queue.ts";
+export { leaseTickMs } from "./lease-clock.ts";
 export { chooseLeaseId } from "./lease-id.ts";
 export type { GrantOutcome, KeepAliveOutcome, LeaseTimeToLive, LessorOptions, LessorParts } from "./lessor.ts";
 export { Lessor } from "./lessor.ts";

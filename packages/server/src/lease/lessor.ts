@@ -14,6 +14,7 @@ import { type Backend, buckets, type Clock, type Logger, type Metrics } from "..
 import { type DueCheckpoint, ExpiryQueue } from "./expiry-queue.ts";
 import { HeldKeys } from "./held-keys.ts";
 import { createLease, fullMs, type Lease } from "./lease.ts";
+import { LeaseClock } from "./lease-clock.ts";
 import { declareLeaseMetrics, type LeaseMetrics } from "./lease-metrics.ts";
 import { encodeLeaseRecord, leaseKey } from "./lease-record.ts";
 import { loadLeases } from "./load-leases.ts";
@@ -69,11 +70,14 @@ const checkpointsPerCall = 500;
 
 /** All leases of one member; see the top of this file. */
 export class Lessor {
+  /** The time that counts against TTLs; `expired` and `dueCheckpoints` take their `nowMs` from it. */
+  readonly clock: LeaseClock;
   readonly #backend: Backend;
-  readonly #clock: Clock;
   readonly #options: LessorOptions;
   readonly #metrics: LeaseMetrics;
   readonly #leases = new Map<bigint, Lease>();
+  /** The leases that hold a checkpoint. */
+  readonly #checkpointed = new Set<bigint>();
   #held = new HeldKeys();
   /** The leader's clockwork, empty on every other member. */
   readonly #queue: ExpiryQueue;
@@ -81,7 +85,7 @@ export class Lessor {
 
   private constructor(parts: LessorParts) {
     this.#backend = parts.backend;
-    this.#clock = parts.clock;
+    this.clock = new LeaseClock(parts.clock);
     this.#options = parts.options;
     this.#metrics = declareLeaseMetrics(parts.metrics);
     this.#queue = new ExpiryQueue(parts.options.checkpointIntervalMs ?? defaultCheckpointIntervalMs);
@@ -102,6 +106,7 @@ export class Lessor {
   reload(): void {
     this.demote();
     this.#leases.clear();
+    this.#checkpointed.clear();
     this.#held = new HeldKeys();
     this.#load();
   }
@@ -109,6 +114,7 @@ export class Lessor {
   #load(): void {
     for (const { id, ttl, remainingTtl } of loadLeases(this.#backend)) {
       this.#leases.set(id, createLease(id, { ttl: Math.max(ttl, this.#options.minTtl), remainingTtl }));
+      if (remainingTtl > 0) this.#checkpointed.add(id);
     }
   }
 
@@ -134,7 +140,7 @@ export class Lessor {
     this.#metrics.granted.inc();
     this.#metrics.ttl.observe(lease.ttl);
     if (this.#leading) {
-      const nowMs = this.#clock.nowMs();
+      const nowMs = this.clock.nowMs();
       lease.expiryMs = nowMs + fullMs(lease);
       this.#queue.add(lease, nowMs);
     }
@@ -149,6 +155,7 @@ export class Lessor {
     const lease = this.#leases.get(id);
     if (lease === undefined) return undefined;
     this.#leases.delete(id);
+    this.#checkpointed.delete(id);
     this.#queue.remove(lease);
     this.#backend.delete(buckets.lease, leaseKey(id));
     this.#metrics.revoked.inc();
@@ -195,6 +202,8 @@ export class Lessor {
     const lease = this.#leases.get(id);
     if (lease === undefined) return false;
     lease.remainingTtl = Math.min(Math.max(remainingTtl, 0), lease.ttl);
+    if (lease.remainingTtl > 0) this.#checkpointed.add(id);
+    else this.#checkpointed.delete(id);
     this.#store(lease);
     return true;
   }
@@ -203,7 +212,7 @@ export class Lessor {
   timeToLive(id: bigint, options: { keys?: boolean } = {}): LeaseTimeToLive | undefined {
     const lease = this.#leases.get(id);
     if (lease === undefined) return undefined;
-    const leftMs = this.#leading ? lease.expiryMs - this.#clock.nowMs() : fullMs(lease);
+    const leftMs = this.#leading ? lease.expiryMs - this.clock.nowMs() : fullMs(lease);
     if (leftMs <= 0) return undefined;
     return { ttl: Math.floor(leftMs / 1000), grantedTtl: lease.ttl, keys: options.keys === true ? this.keys(id) : [] };
   }
@@ -213,7 +222,7 @@ export class Lessor {
    * nobody could renew it. Called again while leading, it starts anew.
    */
   promote(extendMs: number): void {
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.clock.nowMs();
     this.demote();
     this.#leading = true;
     for (const lease of this.#leases.values()) lease.expiryMs = nowMs + extendMs + fullMs(lease);
@@ -236,7 +245,7 @@ export class Lessor {
   keepAlive(id: bigint): KeepAliveOutcome {
     if (!this.#leading) return { outcome: "notLeader" };
     const lease = this.#leases.get(id);
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.clock.nowMs();
     if (lease === undefined || lease.offered || lease.expiryMs <= nowMs) return { outcome: "leaseNotFound" };
     this.#queue.renew(lease, nowMs);
     this.#metrics.renewed.inc();
@@ -251,6 +260,13 @@ export class Lessor {
   /** Returns checkpoints to be written through the log, on the leader. */
   dueCheckpoints(nowMs: number, limit: number = checkpointsPerCall): DueCheckpoint[] {
     return this.#leading ? this.#queue.dueCheckpoints(nowMs, limit) : [];
+  }
+
+  /** Returns checkpoints of 0 that withdraw those which leases hold now, at most `limit`. */
+  withdrawals(limit: number): DueCheckpoint[] {
+    const due: DueCheckpoint[] = [];
+    for (const id of this.#checkpointed) if (due.push({ id, remainingTtl: 0 }) === limit) break;
+    return due;
   }
 
   #store(lease: Lease): void {

@@ -6,6 +6,8 @@
 export interface Clock {
   /** Monotonic milliseconds with a fraction; the origin is arbitrary. */
   nowMs(): number;
+  /** The part of `nowMs` that was skipped on purpose, and so is no pause of the process. Absent if the clock cannot skip. */
+  readonly leaptMs?: number;
   /** Wall-clock time in milliseconds since the Unix epoch. */
   wallMs(): number;
   /** Whether event loop utilization has recently been high enough that a short batching delay pays off. */

@@ -20,6 +20,10 @@ export class LeapingClock implements Clock {
     this.#real = real;
   }
 
+  get leaptMs(): number {
+    return this.#leaptMs;
+  }
+
   nowMs(): number {
     return this.#real.nowMs() + this.#leaptMs;
   }

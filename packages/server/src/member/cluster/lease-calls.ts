@@ -59,8 +59,9 @@ export class LeaseCalls {
    * the new leader lets expire (etcd-io/etcd#15247, #20615).
    */
   async renewHere(id: bigint): Promise<RenewedHere> {
-    if (!(await this.#parts.confirmLeadership())) return "notLeader";
-    const renewal = this.#parts.lessor.keepAlive(id);
+    const { lessor } = this.#parts;
+    if (!(await lessor.clock.during(this.#parts.confirmLeadership()))) return "notLeader";
+    const renewal = lessor.keepAlive(id);
     if (renewal.outcome !== "renewed") return renewal.outcome;
     const { ttl, withdrawCheckpoint } = renewal;
     if (!withdrawCheckpoint) return { ttl };

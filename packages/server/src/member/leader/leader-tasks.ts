@@ -4,6 +4,7 @@
  */
 import type { Request } from "@etcd-ts/proto";
 import type { Lessor } from "../../lease/index.ts";
+import type { Membership } from "../../membership/index.ts";
 import type { Clock, PeerNetwork } from "../../ports/index.ts";
 import type { V2Store } from "../../v2/index.ts";
 import type { MemberOptions } from "../member-options.ts";
@@ -18,6 +19,8 @@ export interface LeadingMember {
   readonly lessor: Lessor;
   readonly v2: Pick<V2Store, "hasTtlKeys">;
   readonly cluster: { lead(): void };
+  readonly memberId: bigint;
+  readonly membership: Membership;
   readonly leaderId: bigint;
   readonly isLeader: boolean;
   /** The replica state. A read-only replica cluster does not expire anything itself; it replicates expiry from its primary. */
@@ -47,6 +50,7 @@ export class LeaderTasks {
       clock,
       lessor: member.lessor,
       confirmLeadership: (done) => member.linearizableRead((error) => done(error === undefined && member.isLeader)),
+      hasGoMember: () => this.#hasGoMember(),
       proposeRevoke: (request) => member.proposeWhileLeading("leaseRevoke", request),
       proposeCheckpoint: (request) => member.proposeWhileLeading("leaseCheckpoint", request),
     });
@@ -72,6 +76,15 @@ export class LeaderTasks {
     const leader = this.#network.releaseOf(this.#member.leaderId);
     if (leader === undefined || keepsV2(leader)) this.#v2.follow();
     else this.#v2.lead();
+  }
+
+  #hasGoMember(): boolean | undefined {
+    const { membership, memberId } = this.#member;
+    const releases = membership.members
+      .filter(({ id }) => id !== memberId)
+      .map(({ id }) => this.#network.releaseOf(id));
+    if (releases.some((release) => release?.isOurs === false)) return true;
+    return releases.includes(undefined) ? undefined : false;
   }
 
   /** Stops all tasks when the member shuts down. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LeaseRevokeRequest } from "@etcd-ts/proto";
+import { LeaseCheckpointRequest, LeaseRevokeRequest } from "@etcd-ts/proto";
 import { Lessor } from "../../lease/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
@@ -13,17 +13,21 @@ function fixture() {
   const lessor = Lessor.open({ ...common, backend: new MemoryBackend(), options: { minTtl: 1 } });
   const asked: ((leads: boolean) => void)[] = [];
   const revoked: bigint[] = [];
+  const cluster: { hasGoMember: boolean | undefined } = { hasGoMember: false };
   const expiry = new LeaseExpiry({
     clock,
     lessor,
     confirmLeadership: (done) => void asked.push(done),
     proposeRevoke: (request) => void revoked.push(LeaseRevokeRequest.decode(request).id),
-    proposeCheckpoint: () => {},
+    hasGoMember: () => cluster.hasGoMember,
+    proposeCheckpoint: (request) => {
+      for (const one of LeaseCheckpointRequest.decode(request).checkpoints) lessor.checkpoint(one.id, one.remainingTtl);
+    },
   });
   expiry.lead(0);
   lessor.grant(1n, 10);
   lessor.grant(2n, 10);
-  return { clock, expiry, lessor, asked, revoked };
+  return { clock, expiry, lessor, asked, revoked, cluster };
 }
 
 test("expired leases are revoked when the quorum confirms the leader, not before", () => {
@@ -56,4 +60,18 @@ test("a leader that was deposed and elected again while it asked revokes nothing
   clock.advance(11_000);
   asked[before]!(true);
   assert.deepEqual(revoked.sort(), [1n, 2n]);
+});
+
+test("checkpoints exist only while every member is known to run etcd-ts", () => {
+  const { clock, lessor, cluster } = fixture();
+  lessor.grant(3n, 3600);
+  const countAfter = (hasGoMember: boolean | undefined, ms: number) => {
+    cluster.hasGoMember = hasGoMember;
+    clock.advance(ms);
+    return lessor.withdrawals(10).length;
+  };
+  assert.equal(countAfter(undefined, 301_000), 0);
+  assert.equal(countAfter(false, 301_000), 1);
+  assert.equal(countAfter(true, 1000), 0);
+  assert.equal(countAfter(true, 301_000), 0);
 });

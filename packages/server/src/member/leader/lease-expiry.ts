@@ -2,10 +2,13 @@
  * Expires leases. Twice a second, the leader proposes revocations of expired leases and checkpoints of the remaining TTL of long
  * leases. Both go through the Raft log, so every member revokes a lease at the same revision, never based on its own clock.
  *
+ * A Go member applies checkpoints but by default never clears them: as the leader, it would renew a lease only for the checkpointed
+ * time. So checkpoints are written only while every member is known to run etcd-ts, and withdrawn when a Go member appears.
+ *
  * Bounds: at most `revokesPerRoundMax` revocations per round, and one round per `intervalMs`, as in etcd.
  */
 import { LeaseCheckpointRequest, LeaseRevokeRequest } from "@etcd-ts/proto";
-import type { Lessor } from "../../lease/index.ts";
+import { type Lessor, leaseTickMs } from "../../lease/index.ts";
 import type { Clock, Timer } from "../../ports/index.ts";
 
 const intervalMs = 500;
@@ -18,6 +21,8 @@ export interface LeaseExpiryParts {
   readonly lessor: Lessor;
   /** Confirms with a quorum that this member is still the leader. */
   confirmLeadership(done: (leads: boolean) => void): void;
+  /** Returns whether any member runs Go etcd; undefined if none is known to, but the release of some member is unknown. */
+  hasGoMember(): boolean | undefined;
   proposeRevoke(request: Uint8Array): void;
   proposeCheckpoint(request: Uint8Array): void;
 }
@@ -26,6 +31,7 @@ export interface LeaseExpiryParts {
 export class LeaseExpiry {
   readonly #parts: LeaseExpiryParts;
   #timer: Timer | undefined;
+  #ticker: Timer | undefined;
   /** Incremented whenever this member gains or loses leadership. */
   #epoch = 0;
 
@@ -36,6 +42,7 @@ export class LeaseExpiry {
   /** Starts lease expiry when this member becomes the leader. Leases are extended by `extendMs` to make up for the election. */
   lead(extendMs: number): void {
     this.#epoch++;
+    if (this.#ticker === undefined) this.#tick();
     this.#parts.lessor.promote(extendMs);
     this.#timer ??= this.#parts.clock.setTimer(intervalMs, () => this.#round());
   }
@@ -44,14 +51,28 @@ export class LeaseExpiry {
   follow(): void {
     this.#epoch++;
     this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#ticker?.cancel();
+    this.#timer = this.#ticker = undefined;
     this.#parts.lessor.demote();
   }
 
+  #tick(): void {
+    this.#parts.lessor.clock.tick();
+    this.#ticker = this.#parts.clock.setTimer(leaseTickMs, () => this.#tick());
+  }
+
+  #dueCheckpoints(nowMs: number) {
+    const { lessor } = this.#parts;
+    const hasGoMember = this.#parts.hasGoMember();
+    if (hasGoMember === true) return lessor.withdrawals(checkpointsPerRoundMax);
+    const due = lessor.dueCheckpoints(nowMs, checkpointsPerRoundMax);
+    return hasGoMember === false ? due : due.filter(({ remainingTtl }) => remainingTtl === 0);
+  }
+
   #round(): void {
-    const nowMs = this.#parts.clock.nowMs();
+    const nowMs = this.#parts.lessor.clock.nowMs();
     this.#revoke(this.#parts.lessor.expired(nowMs, revokesPerRoundMax));
-    const due = this.#parts.lessor.dueCheckpoints(nowMs, checkpointsPerRoundMax);
+    const due = this.#dueCheckpoints(nowMs);
     if (due.length > 0) {
       const checkpoints = due.map(({ id, remainingTtl }) => ({ id, remainingTtl }));
       this.#parts.proposeCheckpoint(LeaseCheckpointRequest.encode(LeaseCheckpointRequest.create({ checkpoints })));

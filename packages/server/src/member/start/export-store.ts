@@ -40,6 +40,8 @@ export interface ExportedStore {
   readonly dropped: QuotaRules;
 }
 
+/** The protobuf tag of `lease_checkpoint`, with which such an entry starts. */
+const leaseCheckpointTag = 0x5a;
 /** The first etcd release without v2 keys. It and later releases exit if they find any. */
 const firstWithoutV2 = "3.6.0";
 /** The target release if the cluster version has not been set yet. */
@@ -73,7 +75,12 @@ export async function exportStore(
     const dropped = readQuotaRules(backend);
     await shortenLog(ports, { options, view, release, guardsV2, hasQuotas: dropped.quotas.length > 0 });
     const path = `${memberPaths(options).snapshots}/db`;
-    await replaceDatabase(ports, path, { view, storageVersion: storageVersionOf(clusterVersion), dropsQuotas: true });
+    await replaceDatabase(ports, path, {
+      view,
+      storageVersion: storageVersionOf(clusterVersion),
+      dropsQuotas: true,
+      dropsLeaseCheckpoints: true,
+    });
     return { path, clusterVersion, dropped };
   } finally {
     view.close();
@@ -107,7 +114,7 @@ async function shortenLog(
     const rest = entries.slice(index - start.index);
     const isWhole = index >= start.index && index <= start.index + entries.length && confState !== undefined;
     const needsThisServer = (hasQuotas && rest.length > 0) || unsupportedExtensionIn(rest, []) !== undefined;
-    if (!isWhole || needsThisServer || (guardsV2 && rest.some(changesV2))) {
+    if (!isWhole || needsThisServer || rest.some(isLeaseCheckpoint) || (guardsV2 && rest.some(changesV2))) {
       throw new Error(
         "the store is behind the WAL: start the member, wait until it serves clients, stop it, and export again",
       );
@@ -122,6 +129,10 @@ async function shortenLog(
   } finally {
     await wal.close();
   }
+}
+
+function isLeaseCheckpoint({ type, data }: Entry): boolean {
+  return type === EntryType.normal && data[0] === leaseCheckpointTag;
 }
 
 function changesV2({ type, data }: Entry): boolean {
