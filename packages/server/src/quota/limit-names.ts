@@ -34,6 +34,21 @@ export function canonicalLimitName(name: string): string {
   return name;
 }
 
+/** Kinds of client that operators may expect and that no limit matches, and misspellings of the kinds in `namePrefixes`. */
+const unknownKind = /^(roles?|groups?|users?|username|cn|cert|ou?|addr|address|ip|host|prefix|namespace|tenant)[:=]/i;
+
+/**
+ * Like `canonicalLimitName`, and also throws for a name of an unknown kind, such as `role:app`. Only for new limits: earlier
+ * releases stored such names, so they must still be applied, loaded and deleted. Other colons are ordinary, as in `system:node:a`.
+ */
+export function newLimitName(name: string): string {
+  if (isBareName(name) && unknownKind.test(name)) {
+    const advice = "use user:NAME, cn:NAME or addr:ADDRESS, also for a NAME that has this form";
+    throw invalid(`${JSON.stringify(name)} names no kind of client that a rate limit can match; ${advice}`);
+  }
+  return canonicalLimitName(name);
+}
+
 function canonicalAddress(text: string): string | undefined {
   const host = text.replace(/^\[(.*)\]$/, "$1").replace(/^::ffff:(?=\d+\.)/i, "");
   if (/^\d{1,3}(\.\d{1,3}){3}$/.test(host)) {

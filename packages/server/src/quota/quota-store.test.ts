@@ -5,7 +5,7 @@ import { keyBytes, keyString } from "../lib/key-string.ts";
 import { applyTxn, MvccStore } from "../mvcc/index.ts";
 import { silentLogger } from "../ports/index.ts";
 import { FakeClock, MemoryBackend, RecordedMetrics, SeededRandom } from "../testing/index.ts";
-import { canonicalLimitName } from "./limit-names.ts";
+import { canonicalLimitName, newLimitName } from "./limit-names.ts";
 import { QuotaStore } from "./quota-store.ts";
 import { UsageScanner } from "./usage-scanner.ts";
 
@@ -153,4 +153,12 @@ test("limit names are stored as connections report them, and those that could ne
   assert.deepEqual(given.map(canonicalLimitName), stored);
   for (const name of ["", "cn:", "10.0.0.0/8", "10.0.0.1:2379", "[::1]:2379", "addr:example.com", "x".repeat(1025)])
     assert.throws(() => canonicalLimitName(name), { code: "invalidLimit" }, name);
+});
+
+test("a name of an unknown kind is rejected for a new limit, and still names a stored one", () => {
+  for (const name of ["role:app", "group:dev", "ip:10.0.0.1", "User:alice", "CN=web"]) {
+    assert.throws(() => newLimitName(name), { code: "invalidLimit" }, name);
+    assert.equal(canonicalLimitName(name), name);
+  }
+  for (const name of ["user:role:app", "cn:web", "system:node:a", "default"]) assert.equal(newLimitName(name), name);
 });

@@ -3,7 +3,7 @@ import { etcdError, quotapb, services } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import { encodeExtension } from "../../apply/index.ts";
 import { prefixRange } from "../../lib/prefix.ts";
-import { canonicalLimitName, checkQuotaChange } from "../../quota/index.ts";
+import { canonicalLimitName, checkQuotaChange, newLimitName } from "../../quota/index.ts";
 import { guard } from "./fail-call.ts";
 import { type Reply, serveUnary, type V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
@@ -42,7 +42,7 @@ export function registerQuota(router: V3Router, member: V3Member): void {
     whenCurrent(call, reply, () => reply(undefined, { header: header(), quotas: quotas.prefixes.list() })),
   );
   serveUnary(router, Quota.RateLimitSet, (request, reply, call) => {
-    const setRateLimit = { ...request, name: canonicalLimitName(request.name) };
+    const setRateLimit = { ...request, name: newLimitName(request.name) };
     change(call, { setRateLimit }, (error) => reply(error, { header: header(), limits: [setRateLimit] }));
   });
   serveUnary(router, Quota.RateLimitDelete, ({ name }, reply, call) =>

@@ -1,6 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { quotapb } from "@etcd-ts/proto";
+import {
+  DeleteRangeRequest,
+  DeleteRangeResponse,
+  PutRequest,
+  quotapb,
+  RangeRequest,
+  RequestOp,
+  services,
+  TxnRequest,
+} from "@etcd-ts/proto";
 import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
 import { type Client, type ClientRequest, clientAddressOf, type RequestKind } from "./admission.ts";
 import { ClientStats } from "./client-stats.ts";
@@ -125,4 +134,48 @@ test("statistics keep the busiest of very many addresses, and forget after ten s
 test("an address loses its port and brackets", () => {
   const remotes = ["10.0.0.1:5", "[::1]:5", "[::ffff:10.0.0.1]:5", "[fe80::1%eth0]:5", "", "/run/etcd.sock"];
   assert.deepEqual(remotes.map(clientAddressOf), ["10.0.0.1", "::1", "10.0.0.1", "fe80::1%eth0", "local", "local"]);
+});
+
+test("probes pass an exhausted limit, but are no way to read much", () => {
+  const { clock, limiter, set, passing } = fixture();
+  const get = (key: string, rangeEnd = "") => {
+    const encoder = new TextEncoder();
+    const range = RangeRequest.create({ key: encoder.encode(key), rangeEnd: encoder.encode(rangeEnd) });
+    return { ...requestOf("read", alice), method: services.KV.Range.path, message: RangeRequest.encode(range) };
+  };
+  set("alice", { reads: 1, readBytes: 1 });
+  passing("read", alice);
+  const gets = [get("health"), get("/registry/health"), get("unhealth"), get("health", "z")];
+  assert.deepEqual(
+    gets.map((one) => limiter.check(one) === undefined),
+    [true, true, false, false],
+  );
+  limiter.observe(get("health"), { code: 0, message: "", responseBytes: 1_000_000 });
+  clock.advance(1000);
+  assert.ok(limiter.check(get("health")));
+});
+
+test("releases pass an exhausted limit, unless many of them release nothing", () => {
+  const { limiter, set, passing } = fixture();
+  const { KV, Lease, Lock, Election } = services;
+  const call = ({ path }: { path: string }) => ({ ...requestOf("write", alice), method: path });
+  const txn = (...operations: Partial<RequestOp>[]) => {
+    const success = operations.map((operation) => RequestOp.create(operation));
+    return { ...call(KV.Txn), message: TxnRequest.encode(TxnRequest.create({ success })) };
+  };
+  const deletes = (deleted: number) =>
+    Array.from({ length: 200 }).filter(() => {
+      if (limiter.check(call(KV.DeleteRange)) !== undefined) return false;
+      const response = DeleteRangeResponse.encode(DeleteRangeResponse.create({ deleted }));
+      limiter.observe(call(KV.DeleteRange), { code: 0, message: "", responseBytes: response.length, response });
+      return true;
+    }).length;
+  set("alice", { writes: 1 });
+  passing("write", alice);
+  for (const method of [Lease.LeaseRevoke, Lock.Unlock, Election.Resign])
+    assert.equal(limiter.check(call(method)), undefined);
+  const deletion = { requestDeleteRange: DeleteRangeRequest.create() };
+  assert.equal(limiter.check(txn(deletion)), undefined);
+  assert.ok(limiter.check(txn(deletion, { requestPut: PutRequest.create() })));
+  assert.deepEqual([deletes(1), deletes(0)], [200, 50]);
 });

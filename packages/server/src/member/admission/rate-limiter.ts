@@ -3,13 +3,16 @@
  * client applies, with one budget for all clients that it matches. A client that none matches gets a budget of its own from the
  * default limit, unless it has the role root.
  *
- * Only reads, writes and watches are limited, so keep-alives, health checks, logins and administration always work.
+ * Only reads, writes and watches are limited, so keep-alives, health checks, logins and administration always work. Probes
+ * and releases (`exempt-requests.ts`) bypass the limit too. So that they are no way around it, probes and releases that release
+ * nothing draw on a fixed allowance, and are ordinary requests while that is used up.
  */
 import { grpcCodes, type quotapb, services, TxnRequest } from "@etcd-ts/proto";
 import type { Clock, Counter, Metrics } from "../../ports/index.ts";
 import { defaultLimitName, isBareName, type QuotaStore } from "../../quota/index.ts";
 import type { Client, ClientRequest, Refusal, RequestResult } from "./admission.ts";
 import { namesOf } from "./client-names.ts";
+import { type Exemption, exemptionOf, releasedNothing } from "./exempt-requests.ts";
 import { OpenWatches } from "./open-watches.ts";
 
 /** Dependencies of `RateLimiter`, including the configured rate limits. */
@@ -29,6 +32,10 @@ const budgetsMax = 50_000;
 const writeResponseBytesMin = 1024;
 /** The retry delay suggested after a rejected watch. It is fixed, because the time until a watch closes is unknown. */
 const watchRetryMs = 1_000;
+/** The allowance of a budget for probes, and separately for releases that release nothing. */
+const exemptPerSecond = 50;
+/** A response costs one more token of the allowance for each so many bytes. */
+const exemptResponseBytes = 1024;
 
 /** Token buckets that refill at the limit's rates and hold one second's worth. */
 class Budget {
@@ -37,6 +44,7 @@ class Budget {
   reads: number;
   /** The remaining read-byte tokens. Negative after a large response, whose size is known only afterwards. */
   readBytes: number;
+  readonly allowance: Record<Exemption, number> = { probe: exemptPerSecond, release: exemptPerSecond };
   #refilledMs: number;
 
   constructor(limit: quotapb.RateLimit, nowMs: number) {
@@ -54,6 +62,8 @@ class Budget {
     this.writes = Math.min(writes, this.writes + writes * seconds);
     this.reads = Math.min(reads, this.reads + reads * seconds);
     this.readBytes = Math.min(readBytes, this.readBytes + readBytes * seconds);
+    this.allowance.probe = Math.min(exemptPerSecond, this.allowance.probe + exemptPerSecond * seconds);
+    this.allowance.release = Math.min(exemptPerSecond, this.allowance.release + exemptPerSecond * seconds);
   }
 
   take(isWrite: boolean): void {
@@ -114,19 +124,27 @@ export class RateLimiter {
     const matches = this.#limitsOf(client);
     if (matches.length === 0) return undefined;
     const nowMs = this.#parts.clock.nowMs();
-    for (const match of matches) {
-      const budget = this.#budgetOf(match);
-      budget.refill(nowMs);
+    const budgets = matches.map((match) => this.#budgetOf(match));
+    for (const budget of budgets) budget.refill(nowMs);
+    const exemption = exemptionOf(request);
+    if (exemption !== undefined && budgets.every(({ allowance }) => allowance[exemption] >= 1)) {
+      // Whether a release costs anything is known only from its result.
+      if (exemption === "probe") for (const { allowance } of budgets) allowance.probe--;
+      return undefined;
+    }
+    for (const budget of budgets) {
       const rate = budget.exhaustedFor(request);
       if (rate !== undefined) return this.#refusal(budget, rate);
     }
-    for (const match of matches) this.#budgetOf(match).take(kind === "write");
+    for (const budget of budgets) budget.take(kind === "write");
     return undefined;
   };
 
-  /** A `RequestObserver`: charges the size of a response. */
-  readonly observe = (request: ClientRequest, { code, responseBytes }: RequestResult): void => {
+  /** A `RequestObserver`: charges the size of a response, and a release that released nothing. */
+  readonly observe = (request: ClientRequest, result: RequestResult): void => {
+    const { code, responseBytes } = result;
     if (this.#parts.rules.rateLimits.size === 0 || code === grpcCodes.resourceExhausted) return;
+    this.#chargeAllowance(request, result);
     const isCharged = isRead(request) || (request.kind === "write" && responseBytes >= writeResponseBytesMin);
     if (isCharged && !request.isNested) this.chargeBytes(request, responseBytes);
   };
@@ -150,6 +168,15 @@ export class RateLimiter {
       return refusalOf(limit, `${limit.watches} open watches`, watchRetryMs);
     }
     return undefined;
+  }
+
+  #chargeAllowance(request: ClientRequest, result: RequestResult): void {
+    if (request.kind === "read" && result.responseBytes < exemptResponseBytes) return;
+    const matches = this.#limitsOf(request.client);
+    const exemption = matches.length === 0 ? undefined : exemptionOf(request);
+    if (exemption === undefined || (exemption === "release" && !releasedNothing(request, result))) return;
+    const cost = Math.floor(result.responseBytes / exemptResponseBytes) + (exemption === "release" ? 1 : 0);
+    for (const match of matches) this.#budgetOf(match).allowance[exemption] -= cost;
   }
 
   #refusal(budget: Budget, rate: Rate): Refusal {
