@@ -157,3 +157,22 @@ test("servers show the password nowhere", async (t) => {
   assert.match(refused[1]!, /percent-encode/);
   for (const text of [server.output, ...texts, ...refused]) assert.doesNotMatch(text, /hunter2/);
 });
+
+test("a stopped server's data directory is enough to restore a lost journal", async (t) => {
+  const dataDir = join(scratch(t), "data");
+  const old = await serve(t, { url: await newJournal(), name: "a", dataDir });
+  await old.put("precious", "data");
+  await old.server.stop();
+  await run("etcdutl", "export", "--data-dir", dataDir);
+  const url = await newJournal();
+  await run(
+    "etcdutl",
+    "snapshot",
+    "restore",
+    join(dataDir, "member/snap/db"),
+    "--skip-hash-check",
+    "--journal-url",
+    url,
+  );
+  assert.equal(await (await serve(t, { url, name: "b" })).get("precious"), "data");
+});

@@ -45,6 +45,8 @@ export interface Exported {
     readonly quotas: readonly { readonly prefix: Uint8Array }[];
     readonly rateLimits: readonly { readonly name: string }[];
   };
+  /** Whether the file is a snapshot of a journal server, to be restored. */
+  readonly isSnapshot?: boolean;
 }
 
 /** Reads database files, and makes and tidies data directories. */

@@ -212,11 +212,15 @@ Quotas and rate limits are dropped, and listed.`,
     const dataDir = flags.text("data-dir");
     await checkDirectory(session, dataDir);
     const exporting = { dataDir, walDir: flags.text("wal-dir") || undefined, dropsV2: flags.isOn("drop-v2") };
-    const { path, clusterVersion, dropped } = await files
+    const { path, clusterVersion, dropped, isSnapshot } = await files
       .exportStore(exporting, flags.durationMs("timeout"))
       .catch((error) => {
         throw failed(error);
       });
+    if (isSnapshot)
+      return shell.err(
+        `wrote a snapshot of a journal server: run "etcdutl snapshot restore ${path} --skip-hash-check"\n`,
+      );
     const release = clusterVersion === undefined ? "etcd" : `etcd ${clusterVersion.replace(/\.0$/, "")}`;
     shell.err(`exported the store to ${path}, for ${release}\n`);
     shell.err(describeDropped(dropped));

@@ -40,6 +40,8 @@ export interface AppenderParts {
   sendsHint(): boolean;
   /** Called when an append has ended: with the batch if this attempt stored it, otherwise only the journal knows the outcome. */
   onAppended(batch: (StoredBatch & { readonly digest: Uint8Array }) | undefined, tookMs: number): void;
+  /** Called when a batch is known to be committed, or has been abandoned with an unknown outcome. */
+  onOutcome(isCommitted: boolean): void;
   onUnavailable(error: JournalUnavailableError): void;
   onFatal(error: Error): void;
 }
@@ -107,11 +109,12 @@ export class Appender {
       return;
     }
     this.#isBusy = true;
-    const { clock, onAppended, onFatal } = this.#parts;
+    const { clock, onAppended, onOutcome, onFatal } = this.#parts;
     const startedMs = clock.nowMs();
     this.#append(request)
       .then((result) => {
         if (this.#isStopped) return;
+        if (result !== "refused") onOutcome(result !== "unknown");
         // The database works on the next batch while this one is applied.
         this.#sendNext();
         const { data, digest } = request;

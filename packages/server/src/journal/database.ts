@@ -121,7 +121,11 @@ export interface JournalDatabase {
   /** Creates an empty journal unless there is one. Concurrent calls are safe: the first one decides. */
   create(initial: Pick<JournalHead, "clusterId" | "hash" | "stopReason">): Promise<void>;
   append(request: AppendRequest): Promise<AppendResult>;
+  /** Commits a write that changes nothing, over the connection and with the durability of an append. */
+  probeWrite(): Promise<void>;
   read(afterIndex: number): Promise<JournalReading>;
+  /** Identifies the tables. It survives a failover, and differs in a database loaded from a dump. Undefined if it cannot be told. */
+  readOrigin(): Promise<string | undefined>;
   /** Sets the stop reason, unless there is one. */
   stopJournal(clusterId: bigint, reason: string): Promise<void>;
   /** Writes this server's row. Returns the rows of all other live servers, or "taken" if another session owns the ID. */

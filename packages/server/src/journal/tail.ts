@@ -2,14 +2,16 @@
  * Follows the journal: reads the batches after this server's position, verifies their hash chain, and delivers them in order,
  * each once. At most one read is in flight, and it serves everybody who asked before it was sent.
  *
- * Invariant: a batch is delivered only if its hash continues the chain of everything delivered before. If the journal no longer
- * contains that history, the tail sets the journal's stop reason, so that servers that never saw the lost entries stop too.
+ * Invariant: a batch is delivered only if its hash continues the chain of everything delivered before. If the journal does not
+ * contain that history, this server stops. If the history came from this very journal, the tail also sets the stop reason, so that
+ * servers that never saw the lost entries stop too.
  */
 import { equalBytes } from "../lib/bytes.ts";
 import type { Counter, OpenDigest } from "../ports/index.ts";
 import { decodeBatch, type JournalRecord, sha256 } from "./batch.ts";
 import {
   type JournalDatabase,
+  JournalError,
   type JournalHead,
   type JournalPosition,
   type JournalReading,
@@ -35,6 +37,8 @@ export interface TailParts {
   readonly readBytes: Counter;
   /** Returns whether reading must wait, because the local store has not kept up. */
   isPaused(): boolean;
+  /** Resolves with whether the last applied batch is known to come from this database, and not from a copy of it. */
+  isOrigin(): Promise<boolean>;
   deliver(batches: readonly VerifiedBatch[]): void;
   /** Replaces the state with the head's checkpoint and returns its position. A `JournalUnavailableError` causes a retry. */
   loadCheckpoint(head: JournalHead): Promise<JournalPosition>;
@@ -185,10 +189,17 @@ export class Tail {
   }
 
   async #report(error: Error): Promise<void> {
-    const { database, clusterId, serverName, onUnavailable, onFatal } = this.#parts;
+    const { database, clusterId, serverName, isOrigin, onUnavailable, onFatal } = this.#parts;
     if (error instanceof JournalUnavailableError) return onUnavailable(error);
     this.#isStopped = true;
     if (!(error instanceof HistoryLostError)) return onFatal(error);
+    if (!(await isOrigin().catch(() => false))) {
+      const message =
+        `this server ${error.message}. Its data directory may come from another copy of the database than ${database.location}, ` +
+        "so only this server stops. Check --journal-url. If this database was restored, keep the directory, which has newer data, " +
+        'and follow "Recover from lost entries" in docs/journal.md';
+      return onFatal(new JournalError(message));
+    }
     const reason = `entries were lost or replaced, probably by a database failover or restore: server ${serverName} ${error.message}`;
     // If this fails, the reason is set when this server is restarted.
     await database.stopJournal(clusterId, reason).catch(() => {});

@@ -22,6 +22,7 @@ import type { OpenConnection } from "./connect.ts";
 import { Connection, type Primary, type Statement, StatementError } from "./connection.ts";
 import { readConnectionSettings } from "./connection-settings.ts";
 import { type BatchRow, batchOf, type HeadRow, headOf, type ReadRow, signed, unsigned } from "./rows.ts";
+import { checkSchemas, type Schemas } from "./schema-check.ts";
 import { createTables, hintChannel, lockTimeoutMs, optional, statementsFor, tables, trimStep } from "./statements.ts";
 
 const sqlStates = {
@@ -34,6 +35,7 @@ const sqlStates = {
 const silenceMs = lockTimeoutMs + 1_000;
 const bulkSilenceMs = 120_000;
 const bulkIdleMs = 2_000;
+const standbyCheckPauseMs = 5_000;
 
 function hasState(error: unknown, state: string): error is StatementError {
   return error instanceof StatementError && error.state === state;
@@ -47,6 +49,8 @@ export class PostgresJournal implements JournalDatabase {
   readonly #reader: Connection;
   readonly #control: Connection;
   readonly #bulk: Connection;
+  readonly #options: string | undefined;
+  #standbyCheckMs = Number.NEGATIVE_INFINITY;
   #bulkTimer: NodeJS.Timeout | undefined;
   #sql = statementsFor({ isPostgres: false });
   #isPostgres = false;
@@ -58,6 +62,7 @@ export class PostgresJournal implements JournalDatabase {
   constructor(url: string, { log, env = process.env }: { readonly log: Logger; readonly env?: NodeJS.ProcessEnv }) {
     const primary: Primary = { settings: readConnectionSettings(url, env), host: undefined };
     this.location = primary.settings.location;
+    this.#options = primary.settings.given.options;
     this.#log = log;
     this.#writer = new Connection(primary, { silenceMs });
     this.#reader = new Connection(primary, { silenceMs, onOpen: (open) => this.#listen(open) });
@@ -76,6 +81,8 @@ export class PostgresJournal implements JournalDatabase {
   async open(): Promise<JournalHead | undefined> {
     this.#isPostgres = (await this.#tryOptional(optional.probe)) !== undefined;
     this.#sql = statementsFor({ isPostgres: this.#isPostgres });
+    const [schemas] = (await this.#tryOptional<Schemas>(optional.schemas)) ?? [];
+    if (schemas !== undefined) checkSchemas(schemas, { location: this.location, options: this.#options });
     const [row] = await this.#control.query<HeadRow>(this.#sql.head).catch((error) => {
       if (hasState(error, sqlStates.noTable)) return [];
       throw hasState(error, sqlStates.noPrivilege) ? this.#noPrivilege(error.message) : error;
@@ -117,8 +124,18 @@ export class PostgresJournal implements JournalDatabase {
       return row === undefined ? "refused" : batchOf(row);
     } catch (error) {
       if (hasState(error, sqlStates.uniqueViolation)) return "duplicate";
-      throw await this.#afterEviction(error);
+      throw await this.#afterFailedWrite(error);
     }
+  }
+
+  async probeWrite(): Promise<void> {
+    await this.#writer
+      .query(this.#sql.probeWrite)
+      .catch(async (error) => Promise.reject(await this.#afterFailedWrite(error)));
+  }
+
+  async readOrigin(): Promise<string | undefined> {
+    return (await this.#tryOptional<{ origin: string }>(optional.origin))?.[0]?.origin;
   }
 
   async read(afterIndex: number): Promise<JournalReading> {
@@ -216,6 +233,23 @@ export class PostgresJournal implements JournalDatabase {
       if (error instanceof StatementError && error.state !== undefined) return undefined;
       throw error;
     });
+  }
+
+  /** Logs a missing synchronous standby, which the error of a write does not name. Returns the error. */
+  async #afterFailedWrite(error: unknown): Promise<unknown> {
+    if (error instanceof StatementError && performance.now() - this.#standbyCheckMs > standbyCheckPauseMs) {
+      this.#standbyCheckMs = performance.now();
+      void this.#control.query<{ names: string }>(optional.awaitedStandbys).then(
+        ([row]) => {
+          if (row === undefined) return;
+          this.#log.warn("commits are waiting for a synchronous standby; check that one is connected", {
+            synchronous_standby_names: row.names,
+          });
+        },
+        () => {},
+      );
+    }
+    return this.#afterEviction(error);
   }
 
   /** After a lock timeout, ends the session of a frozen server that may hold the lock. Returns the error. */

@@ -63,6 +63,7 @@ export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) 
       SELECT last_index, hash, term, holder, $2::bigint, $3::bigint, $11::bigint, $5::bytea FROM head
       RETURNING last_index, hash, term, holder, ${isPostgres ? hint : "$10::boolean"} AS hint`,
     },
+    probeWrite: { name: "etcd_probe", text: `UPDATE etcd_head SET format = format WHERE id = 1 AND ${bounded}` },
     head: { text: "SELECT *, current_setting('transaction_read_only') AS read_only FROM etcd_head WHERE id = 1" },
     read: {
       name: "etcd_read",
@@ -132,6 +133,19 @@ function checkpointStatements(bounded: string) {
 export const optional = {
   /** Succeeds on an engine that has the functions that `isPostgres` stands for. */
   probe: { text: `SELECT ${withoutWaiting}, 'pg_notify(text, text)'::regprocedure` },
+  /** The first schema of the `search_path` that exists, and the one in which the journal's statements find their tables. */
+  schemas: {
+    text: `SELECT current_schema() AS first,
+      (SELECT nspname FROM pg_class JOIN pg_namespace space ON space.oid = relnamespace WHERE pg_class.oid = to_regclass('etcd_head')) AS found`,
+  },
+  /** Physical replication keeps all three numbers. Loading a dump, or copying a template database, changes at least one. */
+  origin: {
+    text: `SELECT concat_ws('/', system_identifier, pg_database.oid, 'etcd_head'::regclass::oid) AS origin
+      FROM pg_control_system(), pg_database WHERE datname = current_database()`,
+  },
+  awaitedStandbys: {
+    text: "SELECT current_setting('synchronous_standby_names') AS names FROM pg_stat_activity WHERE wait_event = 'SyncRep' LIMIT 1",
+  },
   durability: {
     text: "SELECT current_setting('fsync') AS fsync, current_setting('synchronous_commit') AS synchronous_commit",
   },

@@ -42,6 +42,8 @@ export interface JournalTables {
 export class MemoryJournal {
   /** Assign an earlier `structuredClone` of it to lose the tail, as a failover to an asynchronous standby does. */
   tables: JournalTables = { head: undefined, draftId: 0, batches: [], chunks: [], servers: [] };
+  /** Change it together with `tables` to put a copy of the database in its place. */
+  origin = "original";
   readonly #clock: { nowMs(): number };
   readonly #openDigest: OpenDigest;
   readonly #listeners = new Set<(hint: Hint) => void>();
@@ -65,6 +67,8 @@ export class MemoryJournal {
       create: (initial) => carry(() => this.#create(initial)),
       append: (request) => carry(() => this.#append(request)),
       read: (afterIndex) => carry(() => this.#read(afterIndex)),
+      probeWrite: () => carry(() => {}),
+      readOrigin: () => carry(() => this.origin),
       stopJournal: (clusterId, reason) => carry(() => this.#stop(clusterId, reason)),
       heartbeat: (heartbeat) => carry(() => this.#heartbeat(heartbeat)),
       removeServers: (self) => carry(() => this.#removeServers(self)),

@@ -16,12 +16,17 @@ function pathOf(options: Directory): string {
   return `${memberPaths(options).member}/journal`;
 }
 
+/** Returns whether the directory belongs to a journal server. */
+export async function isJournalDirectory(disk: Disk, options: Directory): Promise<boolean> {
+  return (await disk.stat(pathOf(options))) !== undefined;
+}
+
 /** Throws if the directory is the cache of a journal, which cannot be used without that journal. */
 export async function refuseJournalDirectory(disk: Disk, options: Directory): Promise<void> {
-  if ((await disk.stat(pathOf(options))) === undefined) return;
+  if (!(await isJournalDirectory(disk, options))) return;
   throw new Error(
     `the data directory ${options.dataDir} is the cache of a journal: start with --journal-url. To move the data to Raft, ` +
-      'run "etcdctl snapshot save" on a journal server and restore that snapshot to a new directory',
+      'run "etcdctl snapshot save" on a journal server, or "etcdutl export" on this directory, and restore that snapshot to a new directory',
   );
 }
 

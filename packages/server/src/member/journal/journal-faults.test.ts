@@ -1,6 +1,7 @@
 /** Faults of single journal servers, inside whole members on fakes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { JournalUnavailableError } from "../../journal/index.ts";
 import { MemoryBackend } from "../../testing/index.ts";
 import { EntryApplier } from "../requests/entry-applier.ts";
 import { FakeJournalCluster } from "../testing/fake-journal-cluster.ts";
@@ -40,4 +41,56 @@ test("the leader writes another checkpoint after a failover has lost its last on
   journal.tables.head = { ...journal.tables.head!, checkpoint: undefined };
   for (let i = 0; i < 700 && journal.tables.head!.checkpoint === undefined; i++) await cluster.pass(100);
   assert.notEqual(journal.tables.head!.checkpoint, undefined);
+});
+
+test("an idle leader that cannot write is replaced, and has no leader until it can write again", async (t) => {
+  const cluster = new FakeJournalCluster();
+  const connect = t.mock.method(cluster.journal, "connect");
+  const leader = await cluster.run(cluster.add("a"));
+  await cluster.until(() => leader.isLeader);
+  const other = await cluster.run(cluster.add("b"));
+  await cluster.finish(other.published());
+  const fail = () => Promise.reject(new JournalUnavailableError("password authentication failed"));
+  const database = connect.mock.calls[0]!.result!;
+  const { append, probeWrite } = database;
+  Object.assign(database, { append: fail, probeWrite: fail });
+  await cluster.until(() => other.isLeader);
+  await cluster.pass(10_000);
+  assert.equal(leader.leaderId, 0n);
+  Object.assign(database, { append, probeWrite });
+  await cluster.until(() => leader.leaderId === other.memberId);
+});
+
+test("a server of an existing cluster creates no journal", async () => {
+  const cluster = new FakeJournalCluster({ initialClusterState: "existing" });
+  await assert.rejects(cluster.run(cluster.add("a")), /there is no journal/);
+  assert.equal(cluster.journal.tables.head, undefined);
+});
+
+for (const [origin, isStopped] of [
+  ["original", true],
+  ["copy", false],
+] as const) {
+  test(`a server that is ahead of the ${origin} database stops ${isStopped ? "the journal" : "only itself"}`, async () => {
+    const cluster = new FakeJournalCluster();
+    const { journal } = cluster;
+    const host = cluster.add("a");
+    const member = await cluster.run(host);
+    await cluster.finish(member.published());
+    const dump = structuredClone(journal.tables);
+    member.proposeWhileLeading("leaseCheckpoint", new Uint8Array(0), () => {});
+    await cluster.until(() => member.appliedIndex > dump.head!.index);
+    Object.assign(journal, { tables: dump, origin });
+    await cluster.until(() => host.ends.length > 0);
+    assert.equal(journal.tables.head!.stopReason !== undefined, isStopped);
+  });
+}
+
+test("a new server knows no token of a login from before its start", async () => {
+  const cluster = new FakeJournalCluster();
+  await cluster.finish((await cluster.run(cluster.add("a"))).published());
+  const member = await cluster.run(cluster.add("b"));
+  member.auth.tokens.assign("replayed.1", "root");
+  await cluster.finish(member.published());
+  assert.equal(member.auth.tokens.use("replayed.1"), undefined);
 });

@@ -23,6 +23,7 @@ import type { LogConsumer, ReplicatedLog } from "../replicated-log.ts";
 import type { JournalLeader } from "./journal-leader.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
 import { PollSchedule } from "./poll-schedule.ts";
+import { WriteMonitor } from "./write-monitor.ts";
 
 const warningPauseMs = 5_000;
 
@@ -46,11 +47,15 @@ export interface JournalLogParts {
   readonly serverName: string;
   /** A random ID of this process. */
   readonly writer: bigint;
-  /** Without a successful read for this long, the server has no leader. */
+  /** Without a successful read, or without a commit, for this long, the server has no leader. */
   readonly contactTimeoutMs: number;
   readonly requestTimeoutMs: number;
   /** Returns whether the local store is too far behind to take more entries. */
   isPaused(): boolean;
+  /** Resolves with whether the last applied batch is known to come from this database. */
+  isOrigin(): Promise<boolean>;
+  /** Called after entries that were committed before this server started have been applied. */
+  onReplayed(): void;
   /** Returns the number of live servers, including this one. */
   serverCount(): number;
   /** Receives a message from a server, after the entries before it have been applied. */
@@ -67,6 +72,7 @@ export class JournalLog implements ReplicatedLog {
   readonly #appender: Appender;
   readonly #tail: Tail;
   readonly #polls: PollSchedule;
+  readonly #writes: WriteMonitor;
   #attached: LogConsumer | undefined;
   #head: JournalHead;
   /** The server has caught up once it has applied this index: the head of its first read after it lost contact. */
@@ -89,18 +95,24 @@ export class JournalLog implements ReplicatedLog {
     this.#tail = new Tail(
       {
         ...shared,
-        deliver: (batches) => this.#deliver(batches),
+        deliver: (batches) => this.#deliverInParts(batches),
         loadCheckpoint: (head) => this.#loadCheckpoint(head),
         onHead: (head) => this.#onHead(head),
         readBytes: metrics.readBytes,
       },
       parts.position.read(),
     );
+    this.#writes = new WriteMonitor({
+      ...shared,
+      timeoutMs: parts.contactTimeoutMs,
+      appendEmptyEntry: () => this.propose([noBytes]),
+    });
     this.#appender = new Appender({
       ...shared,
       giveUpMs: parts.requestTimeoutMs,
       readIndex: () => this.#tail.knownIndex,
       sendsHint: () => this.#polls.sendsHint,
+      onOutcome: (isCommitted) => this.#writes.onAppend(isCommitted),
       onAppended: (batch, tookMs) => {
         parts.onReady();
         if (batch === undefined) return this.#tail.poll();
@@ -131,6 +143,11 @@ export class JournalLog implements ReplicatedLog {
   /** Whether everything that was proposed or sent has been appended or abandoned. */
   get isFlushed(): boolean {
     return this.#appender.isIdle;
+  }
+
+  /** Whether this server has committed recently. If not, it has no leader and does not lead. */
+  get isWritable(): boolean {
+    return this.#writes.isWritable;
   }
 
   get #consumer(): LogConsumer {
@@ -167,6 +184,8 @@ export class JournalLog implements ReplicatedLog {
   }
 
   requestReadIndex(context: Uint8Array): void {
+    // Like a Raft member without a quorum, a server that cannot write serves no linearizable reads, so /readyz fails.
+    if (!this.isWritable) return;
     this.#tail.readHead((index) => this.#consumer.confirmReads([{ index, context }]));
   }
 
@@ -177,6 +196,7 @@ export class JournalLog implements ReplicatedLog {
   tick(): void {
     if (this.#isStopped) return;
     this.#checkContact();
+    if (this.#appender.isIdle) this.#writes.probe();
     this.#tail.poll();
   }
 
@@ -207,6 +227,7 @@ export class JournalLog implements ReplicatedLog {
   /** Counts a failed database operation, and logs it unless another was logged recently. */
   reportUnavailable(error: JournalUnavailableError): void {
     const { clock, log, metrics, database } = this.#parts;
+    if (this.#isStopped) return;
     metrics.failures.inc();
     if (this.#warnedMs !== undefined && clock.nowMs() - this.#warnedMs < warningPauseMs) return;
     this.#warnedMs = clock.nowMs();
@@ -215,7 +236,8 @@ export class JournalLog implements ReplicatedLog {
 
   #checkContact(): void {
     const { clock, contactTimeoutMs } = this.#parts;
-    if (this.leader.isCurrent && clock.nowMs() - this.#contactMs > contactTimeoutMs) this.#lose();
+    const hasContact = clock.nowMs() - this.#contactMs <= contactTimeoutMs && this.isWritable;
+    if (this.leader.isCurrent && !hasContact) this.#lose();
   }
 
   #lose(): void {
@@ -232,8 +254,18 @@ export class JournalLog implements ReplicatedLog {
     const { index } = this.#tail.position;
     if (index >= head.index) this.leader.observe(head);
     this.#catchUpIndex ??= head.index;
-    if (index >= this.#catchUpIndex) this.leader.caughtUp();
+    if (index >= this.#catchUpIndex && this.isWritable) this.leader.caughtUp();
     this.#polls.onRead();
+  }
+
+  /** Delivers the batches from before this server's start separately from the later ones. */
+  #deliverInParts(batches: readonly VerifiedBatch[]): void {
+    const replayedCount = batches.findLastIndex(({ index }) => index <= this.#parts.head.index) + 1;
+    if (replayedCount > 0) {
+      this.#deliver(batches.slice(0, replayedCount));
+      this.#parts.onReplayed();
+    }
+    if (replayedCount < batches.length && !this.#isStopped) this.#deliver(batches.slice(replayedCount));
   }
 
   #deliver(batches: readonly VerifiedBatch[]): void {

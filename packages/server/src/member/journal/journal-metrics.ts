@@ -27,9 +27,13 @@ export function declareJournalMetrics(metrics: Metrics) {
 }
 
 /** Declares the gauges that are read at scrape time. */
-export function declareJournalGauges(metrics: Metrics, read: { head(): JournalHead; serverCount(): number }): void {
+export function declareJournalGauges(
+  metrics: Metrics,
+  read: { head(): JournalHead; serverCount(): number; isWritable(): boolean },
+): void {
   const gauge = (name: string, help: string, value: () => number) =>
     metrics.gaugeOf({ name: `etcd_journal_${name}`, help }, value);
+  gauge("writable", "Whether this server has recently committed to the journal.", () => Number(read.isWritable()));
   gauge("servers", "The number of live servers.", read.serverCount);
   gauge("checkpoint_index", "The log index of the newest checkpoint.", () => read.head().checkpoint?.index ?? 0);
   gauge("checkpoint_bytes", "The size of the newest checkpoint.", () => read.head().checkpoint?.sizeBytes ?? 0);

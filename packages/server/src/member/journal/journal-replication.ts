@@ -20,7 +20,7 @@ import { declareJournalGauges, declareJournalMetrics, type JournalMetrics } from
 import type { LiveMembership } from "./live-membership.ts";
 import { LiveServers } from "./live-servers.ts";
 import { Mailbox } from "./mailbox.ts";
-import { readPosition, writePosition } from "./position-record.ts";
+import { readOrigin, readPosition, writeOrigin, writePosition } from "./position-record.ts";
 
 const startPollMs = 5;
 
@@ -30,6 +30,8 @@ export interface JournalResources {
   readonly openDigest: OpenDigest;
   /** The journal head as it was read at startup. */
   readonly head: JournalHead;
+  /** The database's origin as it was read at startup. */
+  readonly origin: string | undefined;
   readonly membership: LiveMembership;
   /** The minimum time between two checkpoints. */
   readonly checkpointIntervalMs: number;
@@ -91,8 +93,14 @@ function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
     leader: new JournalLeader({ memberId, clock, log, changes: counters.leaderChanges, ...callbacks }, head),
     position: {
       read: () => readPosition(state.backend) ?? start,
-      write: (position) => writePosition(state.backend, position),
+      write: (position) => {
+        writePosition(state.backend, position);
+        writeOrigin(state.backend, inputs.origin);
+      },
     },
+    isOrigin: async () => (await database.readOrigin()) === readOrigin(state.backend),
+    // A login carries no time, so the token of an earlier one may have expired long ago.
+    onReplayed: () => state.auth.tokens.clear(),
     serverName: `${options.name} (${memberId.toString(16)})`,
     writer: random.uint64(),
     contactTimeoutMs: livenessMs(options),
@@ -158,6 +166,7 @@ function connect(member: Member, parts: JournalParts & Peers): Replication {
   });
   declareJournalGauges(ports.metrics, {
     head: () => journal.head,
+    isWritable: () => journal.isWritable,
     serverCount: () => member.membership.members.length,
   });
   events.leaderChanged.subscribe(() => mailbox.failAll("the leader has changed"));

@@ -6,6 +6,7 @@ import type { JournalPosition } from "../../journal/index.ts";
 import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
 
 const key = new TextEncoder().encode("journalPosition");
+const originKey = new TextEncoder().encode("journalOrigin");
 
 /** Encodes a journal position as a backend key-value pair, in new buffers. */
 export function positionPair({ index, hash }: JournalPosition): BackendPair {
@@ -27,4 +28,14 @@ export function readPosition(backend: Pick<Backend, "get">): JournalPosition | u
   if (value === undefined) return undefined;
   const index = Number(new DataView(value.buffer, value.byteOffset, 8).getBigUint64(0));
   return { index, hash: new Uint8Array(value.subarray(8)) };
+}
+
+/** Stages a write of the origin (see `JournalDatabase.readOrigin`) of the batches being applied, unless it is stored already. */
+export function writeOrigin(backend: Pick<Backend, "get" | "put">, origin = ""): void {
+  if (readOrigin(backend) !== origin) backend.put(buckets.meta, originKey.slice(), new TextEncoder().encode(origin));
+}
+
+/** Returns the origin of the last applied batch. It is empty if unknown. */
+export function readOrigin(backend: Pick<Backend, "get">): string {
+  return new TextDecoder().decode(backend.get(buckets.meta, originKey));
 }

@@ -58,6 +58,7 @@ export async function startJournalMember(
   try {
     const kept = await readIdentity(disk, options);
     const head = await whenAvailable(starting, () => openJournal(starting, kept));
+    const origin = await whenAvailable(starting, () => database.readOrigin());
     const identity = kept ?? { clusterId: head.clusterId, memberId: randomId(random) };
     if (kept === undefined) await writeIdentity(disk, { ...options, ...identity });
     let member: Member | undefined;
@@ -74,7 +75,7 @@ export async function startJournalMember(
     const ids = new RequestIds({ memberId: random.uint64(), wallMs: clock.wallMs() + random.below(2 ** 32) * 128 });
     member = createMember(
       { ports, options, identity, lock, state, ids, onFatal, onRemoved: () => {} },
-      journalReplication({ ...start, head, membership }),
+      journalReplication({ ...start, head, origin, membership }),
     );
     member.run();
     return member;
@@ -103,12 +104,18 @@ async function whenAvailable<T>({ ports: { clock, log }, options, database }: St
   }
 }
 
-/** Returns the journal's head. Only a server with an empty data directory creates a journal. */
+/** Returns the journal's head. Only a server of a new cluster, with an empty data directory, creates a journal. */
 async function openJournal(starting: Starting, kept: Identity | undefined): Promise<JournalHead> {
   const { database, openDigest, ports, options } = starting;
   const { location } = database;
   let head = await database.open();
   if (head === undefined && kept === undefined) {
+    if (options.initialClusterState === "existing") {
+      throw new JournalError(
+        `there is no journal at ${location}, but --initial-cluster-state is "existing". ` +
+          'Check --journal-url, or restore the database. To bootstrap a new cluster there, use "new"',
+      );
+    }
     const clusterId = randomId(ports.random);
     await database.create({ clusterId, hash: initialHash(openDigest, clusterId), stopReason: undefined });
     head = await database.open();
@@ -117,7 +124,7 @@ async function openJournal(starting: Starting, kept: Identity | undefined): Prom
   if (head === undefined) {
     throw new JournalError(
       `there is no journal at ${location}, but the data directory ${options.dataDir} has been used with one. ` +
-        "Check --journal-url. To bootstrap a new cluster there, start with an empty data directory",
+        "Check --journal-url. If the database is lost, keep this directory: it may be the only copy of the data",
     );
   }
   checkHead(head, { clusterId: kept?.clusterId ?? head.clusterId, location });

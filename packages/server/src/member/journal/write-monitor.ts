@@ -1,0 +1,62 @@
+/**
+ * Tracks whether this server can commit to the journal. Reads and heartbeats prove nothing about that: they use other connections,
+ * and wait for no standby. The evidence is a recent append or, on an idle server, a probe that adds no entry.
+ */
+import { type JournalDatabase, JournalUnavailableError } from "../../journal/index.ts";
+import type { Clock } from "../../ports/index.ts";
+
+/** The number of probes that an idle server sends per timeout. */
+const probesPerTimeout = 4;
+
+/** Dependencies and callbacks of `WriteMonitor`. */
+export interface WriteMonitorParts {
+  readonly database: JournalDatabase;
+  readonly clock: Clock;
+  /** Without a commit for this long, the server counts as unable to write. */
+  readonly timeoutMs: number;
+  appendEmptyEntry(): void;
+  onUnavailable(error: JournalUnavailableError): void;
+  onFatal(error: Error): void;
+}
+
+/** Knows when this server last committed, and probes when that is too long ago. */
+export class WriteMonitor {
+  readonly #parts: WriteMonitorParts;
+  #committedMs: number;
+  #hasAppendFailed = false;
+  #isProbing = false;
+
+  constructor(parts: WriteMonitorParts) {
+    this.#parts = parts;
+    this.#committedMs = parts.clock.nowMs();
+  }
+
+  /** Whether this server has committed within the timeout. */
+  get isWritable(): boolean {
+    return this.#parts.clock.nowMs() - this.#committedMs <= this.#parts.timeoutMs;
+  }
+
+  /** Records that an append has been committed or abandoned. */
+  onAppend(isCommitted: boolean): void {
+    this.#hasAppendFailed = !isCommitted;
+    if (isCommitted) this.#committedMs = this.#parts.clock.nowMs();
+  }
+
+  /** Sends a probe if one is due. Call it periodically while no append is in flight. */
+  probe(): void {
+    const { database, clock, timeoutMs, appendEmptyEntry, onUnavailable, onFatal } = this.#parts;
+    if (this.#isProbing || clock.nowMs() - this.#committedMs < timeoutMs / probesPerTimeout) return;
+    // A probe inserts no row, so it can succeed while appends still fail.
+    if (this.#hasAppendFailed) return appendEmptyEntry();
+    this.#isProbing = true;
+    void database
+      .probeWrite()
+      .then(
+        () => this.onAppend(true),
+        (error) => (error instanceof JournalUnavailableError ? onUnavailable(error) : onFatal(error)),
+      )
+      .finally(() => {
+        this.#isProbing = false;
+      });
+  }
+}
