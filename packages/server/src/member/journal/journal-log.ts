@@ -56,6 +56,8 @@ export interface JournalLogParts {
   isOrigin(): Promise<boolean>;
   /** Called after entries that were committed before this server started have been applied. */
   onReplayed(): void;
+  /** Called when this server has not committed for a while. The promise resolves when it has. */
+  onCommitDue(committed: Promise<void>): void;
   /** Returns the number of live servers, including this one. */
   serverCount(): number;
   /** Receives a message from a server, after the entries before it have been applied. */
@@ -105,6 +107,7 @@ export class JournalLog implements ReplicatedLog {
     this.#writes = new WriteMonitor({
       ...shared,
       timeoutMs: parts.contactTimeoutMs,
+      isAppending: () => !this.#appender.isIdle,
       appendEmptyEntry: () => this.propose([noBytes]),
     });
     this.#appender = new Appender({
@@ -196,7 +199,7 @@ export class JournalLog implements ReplicatedLog {
   tick(): void {
     if (this.#isStopped) return;
     this.#checkContact();
-    if (this.#appender.isIdle) this.#writes.probe();
+    this.#writes.probe();
     this.#tail.poll();
   }
 

@@ -105,6 +105,8 @@ function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
     writer: random.uint64(),
     contactTimeoutMs: livenessMs(options),
     requestTimeoutMs: requestTimeoutMs(options),
+    // Keep-alives of other servers need commits, so time without any must not count against a lease.
+    onCommitDue: (committed) => void state.lessor.clock.during(committed),
     isPaused: () => inputs.commitScheduler.overloaded,
     serverCount: () => peers().servers.others.size + 1,
     onMessage: (data) => peers().mailbox.receive(data),

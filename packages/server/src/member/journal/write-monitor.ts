@@ -14,7 +14,10 @@ export interface WriteMonitorParts {
   readonly clock: Clock;
   /** Without a commit for this long, the server counts as unable to write. */
   readonly timeoutMs: number;
+  isAppending(): boolean;
   appendEmptyEntry(): void;
+  /** Called when a commit is due. The promise resolves at the next one. */
+  onCommitDue(committed: Promise<void>): void;
   onUnavailable(error: JournalUnavailableError): void;
   onFatal(error: Error): void;
 }
@@ -25,6 +28,7 @@ export class WriteMonitor {
   #committedMs: number;
   #hasAppendFailed = false;
   #isProbing = false;
+  #onCommit: (() => void) | undefined;
 
   constructor(parts: WriteMonitorParts) {
     this.#parts = parts;
@@ -39,13 +43,24 @@ export class WriteMonitor {
   /** Records that an append has been committed or abandoned. */
   onAppend(isCommitted: boolean): void {
     this.#hasAppendFailed = !isCommitted;
-    if (isCommitted) this.#committedMs = this.#parts.clock.nowMs();
+    if (!isCommitted) return;
+    this.#committedMs = this.#parts.clock.nowMs();
+    this.#onCommit?.();
+    this.#onCommit = undefined;
   }
 
-  /** Sends a probe if one is due. Call it periodically while no append is in flight. */
+  /** Sends a probe if one is due. Call it periodically. */
   probe(): void {
-    const { database, clock, timeoutMs, appendEmptyEntry, onUnavailable, onFatal } = this.#parts;
-    if (this.#isProbing || clock.nowMs() - this.#committedMs < timeoutMs / probesPerTimeout) return;
+    const { database, clock, timeoutMs, isAppending, appendEmptyEntry, onCommitDue, onUnavailable, onFatal } =
+      this.#parts;
+    if (clock.nowMs() - this.#committedMs < timeoutMs / probesPerTimeout) return;
+    if (this.#onCommit === undefined)
+      onCommitDue(
+        new Promise((resolve) => {
+          this.#onCommit = resolve;
+        }),
+      );
+    if (this.#isProbing || isAppending()) return;
     // A probe inserts no row, so it can succeed while appends still fail.
     if (this.#hasAppendFailed) return appendEmptyEntry();
     this.#isProbing = true;
