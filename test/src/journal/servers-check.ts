@@ -176,3 +176,26 @@ test("a stopped server's data directory is enough to restore a lost journal", as
   );
   assert.equal(await (await serve(t, { url, name: "b" })).get("precious"), "data");
 });
+
+test("without its synchronous standby a server is unhealthy, names the cause, and keeps its leases", async (t) => {
+  const database = await PostgresProcess.start({ fsync: "off" });
+  const { server, client } = await serve(t, {
+    url: database.url(await database.createDatabase()),
+    name: "a",
+    flags: ["--log-level=warn"],
+  });
+  t.after(() => database.stop());
+  const requireStandby = async (names: string) => {
+    await database.query(`ALTER SYSTEM SET synchronous_standby_names = '${names}'`);
+    await database.query("SELECT pg_reload_conf()");
+  };
+  const statusOf = async (path: string) => (await fetch(`http://${server.endpoint}/${path}`)).status;
+  const { ID } = await client.call("Lease.LeaseGrant", { TTL: 5 });
+  await requireStandby("absent");
+  await eventually("/health fails", async () => (await statusOf("health")) === 503 || undefined);
+  assert.equal(await statusOf("readyz"), 503);
+  await eventually("the log names it", async () => /absent.*synchronous standby/.test(server.output) || undefined);
+  await requireStandby("");
+  await eventually("/health passes", async () => (await statusOf("health")) === 200 || undefined);
+  assert.ok(Number((await client.call("Lease.LeaseTimeToLive", { ID })).TTL) > 0);
+});
