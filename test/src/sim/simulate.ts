@@ -378,6 +378,7 @@ export function memberOptions(
     maxLearners: 1,
     watchProgressNotifyIntervalMs: 1000,
     compactionBatchLimit: 1000,
+    applySliceKeys: 1,
     compactionSleepMs: 2,
     maxWals: 2,
     autoCompaction: { mode: "off" },

@@ -11,6 +11,7 @@ export {
 export { type ExtensionApplier, type ExtensionKind, encodeExtension, extensionKinds } from "./extension.ts";
 export { readLogRequest } from "./log-request.ts";
 export { type CommittedChange, decodeCommittedChange } from "./membership-change.ts";
+export type { AppliedRequest } from "./state-machine.ts";
 export { StateMachine, type StateMachineParts } from "./state-machine.ts";
 export { UnknownRequestError } from "./unknown-request.ts";
 export { isV2Change } from "./v2-change.ts";

@@ -31,9 +31,18 @@ import type { Entry } from "@etcd-ts/raft";
 import { type Alarms, alarmName } from "../alarm/index.ts";
 import type { Auth, AuthRefusal } from "../auth/index.ts";
 import type { Lessor } from "../lease/index.ts";
+import { keyBytes, keyString } from "../lib/key-string.ts";
+import { atOnce, type Slices } from "../lib/slices.ts";
 import { formatId, type Membership, refusalForClients } from "../membership/index.ts";
-import type { Applied, Failure, MvccStore } from "../mvcc/index.ts";
-import { applyDeleteRange, applyPut, applyTxn, intervalOf, isFailure } from "../mvcc/index.ts";
+import type { Applied, AppliedEvents, Failure, MvccStore } from "../mvcc/index.ts";
+import {
+  applyDeleteRangeInSlices,
+  applyPut,
+  applyTxnInSlices,
+  intervalOf,
+  isFailure,
+  sortInSlices,
+} from "../mvcc/index.ts";
 import type { WatchHub } from "../mvcc/watch/index.ts";
 import type { Logger } from "../ports/index.ts";
 import type { QuotaStore } from "../quota/index.ts";
@@ -59,17 +68,25 @@ export interface StateMachineParts {
   readonly quotas: QuotaStore;
   readonly log: Logger;
   /** Receives the events of every write, in order, before the next entry is applied. */
-  readonly watchHub: Pick<WatchHub, "notify">;
+  readonly watchHub: Pick<WatchHub, "notify" | "watched">;
   /** Returns the error for requests that change data, while the cluster is a read-only replica. */
   readonly readOnlyRefusal?: () => EtcdError | undefined;
 }
 
 /** The apply function for each v3 request, by InternalRaftRequest field. */
 type Appliers = {
-  [Field in Exclude<RequestField, "v2" | "extension">]: (raw: Uint8Array, from: EntryOrigin) => AppliedResponses[Field];
+  [Field in Exclude<RequestField, "v2" | "extension" | SlicedField>]: (
+    raw: Uint8Array,
+    from: EntryOrigin,
+  ) => AppliedResponses[Field];
 };
 
-type KeyField = "put" | "deleteRange" | "txn" | "compaction" | "leaseGrant" | "leaseRevoke" | "leaseCheckpoint";
+/** An applied entry: its request ID, its outcome, and its request type (the v3 field or v2 method). */
+export type AppliedRequest = [id: bigint, outcome: Outcome, request: string];
+
+/** The requests that can delete any number of keys. */
+type SlicedField = "deleteRange" | "txn" | "leaseRevoke";
+type KeyField = "put" | "compaction" | "leaseGrant" | "leaseCheckpoint";
 type ClusterField = "alarm" | "clusterVersionSet" | "clusterMemberAttrSet" | "downgradeInfoSet";
 
 /** The remaining request types that etcd defines. Applying them is a no-op. */
@@ -104,14 +121,20 @@ export class StateMachine {
     this.#extensions.set(kind, applier);
   }
 
+  /** Applies a normal entry without a pause. Throws as `begin` does. */
+  apply(entry: Pick<Entry, "data" | "index">, known?: KnownRequests): AppliedRequest {
+    const begun = this.begin(entry, known);
+    return Array.isArray(begun) ? begun : atOnce(begun);
+  }
+
   /**
-   * Applies a normal entry. Returns its request ID, its outcome, and its request type (the v3 field or v2 method). Throws
+   * Applies a normal entry, or the first slice of a large one. The caller must run the remaining slices before the next entry. Throws
    * `UnknownRequestError`, without changing anything, if the request has no apply function and is not in `withoutEffect`.
    */
-  apply(
+  begin(
     { data, index }: Pick<Entry, "data" | "index">,
     known?: KnownRequests,
-  ): [id: bigint, outcome: Outcome, request: string] {
+  ): AppliedRequest | Slices<AppliedRequest> {
     const read = readOrRefuse(data, known);
     if ("request" in read) return [read.id, this.#applyV2(read.request, index), read.request.method];
     const { id, field, raw, username, authRevision } = read;
@@ -121,6 +144,18 @@ export class StateMachine {
       const readOnly = this.#parts.readOnlyRefusal?.();
       if (readOnly !== undefined && !isAllowedWhenReadOnly(field, raw)) throw readOnly;
       const from = { username, authRevision, index };
+      if (field === "deleteRange" || field === "txn" || field === "leaseRevoke") {
+        const slices =
+          field === "txn"
+            ? this.#txn(raw, from)
+            : field === "deleteRange"
+              ? this.#deleteRange(raw, from)
+              : this.#revoke(raw, from);
+        const step = slices.next();
+        return step.done === true
+          ? [id, { error: undefined, response: step.value }, field]
+          : rest(slices, { id, field });
+      }
       const response =
         field === "extension"
           ? this.#applyExtension(raw, from, data)
@@ -129,6 +164,40 @@ export class StateMachine {
     } catch (error) {
       return [id, refused(error), field];
     }
+  }
+
+  *#deleteRange(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["deleteRange"]> {
+    const { store, lessor, auth } = this.#parts;
+    const request = DeleteRangeRequest.decode(raw);
+    this.#mustBeAllowed("shrinks", auth.authoriser.refusalOfDeleteRange(by, request));
+    return this.#written(yield* applyDeleteRangeInSlices(store, request, { leases: lessor }));
+  }
+
+  *#txn(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["txn"]> {
+    const { store, lessor, auth, quotas } = this.#parts;
+    const request = TxnRequest.decode(raw);
+    this.#mustBeAllowed(txnGrowth(request), auth.authoriser.refusalOfTxn(by, request));
+    const checkOperations = quotas.prefixes.size > 0 ? this.#checkQuotas : undefined;
+    return this.#written(
+      yield* applyTxnInSlices(store, request, { leases: lessor, defersRanges: true, checkOperations }),
+    );
+  }
+
+  readonly #checkQuotas = (operations: readonly RequestOp[]) =>
+    reject(this.#parts.quotas.prefixes.refusalOfOperations(operations));
+
+  *#revoke(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["leaseRevoke"]> {
+    const { store, lessor, auth } = this.#parts;
+    const { id } = LeaseRevokeRequest.decode(raw);
+    this.#mustBeAllowed("shrinks", auth.authoriser.refusalOfLeaseUse(by, id));
+    const keys = lessor.end(id);
+    if (keys === undefined) throw etcdError("leaseNotFound");
+    const changes = yield* store.writeInSlices(lessor, function* (txn) {
+      // Moving a key costs a small part of deleting it.
+      const sorted = yield* sortInSlices(keys, (a, b) => (a < b ? -1 : 1), { keysMax: 8 * store.sliceKeys });
+      for (const key of sorted) yield* txn.deleteInSlices(intervalOf(keyBytes(key), EMPTY_BYTES));
+    });
+    return this.#written({ response: { header: this.#header() }, changes });
   }
 
   #applyExtension(raw: Uint8Array, from: EntryOrigin, data: Uint8Array): unknown {
@@ -167,28 +236,15 @@ export class StateMachine {
 
   /** Creates the appliers of requests for keys and leases. */
   #createKeyAppliers(): Pick<Appliers, KeyField> {
-    const { store, lessor, auth, quotas, watchHub } = this.#parts;
+    const { store, lessor, auth, quotas } = this.#parts;
     const { authoriser } = auth;
-    const leases = { leases: lessor, defersRanges: true };
-    const checkOperations = (operations: readonly RequestOp[]) =>
-      reject(quotas.prefixes.refusalOfOperations(operations));
-    const withQuotas = { ...leases, checkOperations };
+    const leases = { leases: lessor };
     return {
       put: (raw, by) => {
         const request = PutRequest.decode(raw);
         this.#mustBeAllowed("grows", authoriser.refusalOfPut(by, request));
         reject(quotas.prefixes.refusalOfPut(request));
         return this.#written(applyPut(store, request, leases));
-      },
-      deleteRange: (raw, by) => {
-        const request = DeleteRangeRequest.decode(raw);
-        this.#mustBeAllowed("shrinks", authoriser.refusalOfDeleteRange(by, request));
-        return this.#written(applyDeleteRange(store, request, leases));
-      },
-      txn: (raw, by) => {
-        const request = TxnRequest.decode(raw);
-        this.#mustBeAllowed(txnGrowth(request), authoriser.refusalOfTxn(by, request));
-        return this.#written(applyTxn(store, request, quotas.prefixes.size > 0 ? withQuotas : leases));
       },
       compaction: (raw) => {
         const { revision } = CompactionRequest.decode(raw);
@@ -203,17 +259,6 @@ export class StateMachine {
         const granted = lessor.grant(id, ttl);
         if (granted.outcome !== "granted") throw etcdError(grantErrors[granted.outcome]);
         return { header: this.#header(), id, ttl: granted.ttl, error: "" };
-      },
-      leaseRevoke: (raw, by) => {
-        const { id } = LeaseRevokeRequest.decode(raw);
-        this.#mustBeAllowed("shrinks", authoriser.refusalOfLeaseUse(by, id));
-        const keys = lessor.revoke(id);
-        if (keys === undefined) throw etcdError("leaseNotFound");
-        const changes = store.write(lessor, (txn) => {
-          for (const key of keys) txn.deleteRange(intervalOf(key, EMPTY_BYTES));
-        });
-        if (changes !== undefined) watchHub.notify(changes.revision, changes.events);
-        return { header: this.#header() };
       },
       leaseCheckpoint: (raw) => {
         const { checkpoints } = LeaseCheckpointRequest.decode(raw);
@@ -258,8 +303,18 @@ export class StateMachine {
   #written<Response>(outcome: Applied<Response> | Failure): Response {
     if (isFailure(outcome)) throw etcdError(outcome.error);
     const { changes } = outcome;
-    if (changes !== undefined) this.#parts.watchHub.notify(changes.revision, changes.events);
+    if (changes !== undefined)
+      this.#parts.watchHub.notify(changes.revision, this.#isWatched(changes) ? changes.events : []);
     return outcome.response;
+  }
+
+  /** Returns false if no watcher wants any of the events of a very large write, which then need not be read. */
+  #isWatched({ span }: AppliedEvents): boolean {
+    if (span === undefined) return true;
+    const [first, last] = [keyString(span.first), keyString(span.last)];
+    for (const { start, end } of this.#parts.watchHub.watched())
+      if (start <= last && (end === undefined || end >= first)) return true;
+    return false;
   }
 
   /** Throws if an active alarm forbids the request, or if `refusal` reports that authorization failed. */
@@ -271,6 +326,11 @@ export class StateMachine {
   #header(): ResponseHeader {
     return { clusterId: 0n, memberId: 0n, revision: this.#parts.store.currentRevision, raftTerm: 0 };
   }
+}
+
+/** Runs the remaining slices of a request. Nothing can reject it any more, so every error is fatal. */
+function* rest(slices: Slices<unknown>, { id, field }: { id: bigint; field: SlicedField }): Slices<AppliedRequest> {
+  return [id, { error: undefined, response: yield* slices }, field];
 }
 
 function reject(error: EtcdError | undefined): void {

@@ -54,10 +54,14 @@ export class CommitQueue {
   }
 }
 
-/** Calls every pre-commit hook to stage a batch of its pending writes. Returns true if none has writes left. */
-export function stageLast(stagers: readonly (() => boolean)[]): boolean {
+/** Calls every pre-commit hook to stage a batch of its pending writes. Returns true if none has writes left, or else what to wait for, if anything. */
+export function stageLast(stagers: readonly (() => boolean | Promise<void>)[]): boolean | Promise<void> {
   let isAll = true;
-  for (const stage of stagers) isAll = stage() && isAll;
+  for (const stage of stagers) {
+    const staged = stage();
+    if (typeof staged !== "boolean") return staged;
+    isAll &&= staged;
+  }
   return isAll;
 }
 

@@ -42,10 +42,9 @@ export class HeldKeys {
     return [...(this.#keysOf.get(id) ?? [])].sort();
   }
 
-  /** Takes all keys from a lease, and returns them sorted by their bytes. */
+  /** Forgets a lease and returns its keys, in no order. Each must then be detached. */
   release(id: bigint): string[] {
-    const keys = this.sorted(id);
-    for (const key of keys) this.#leaseOf.delete(key);
+    const keys = [...(this.#keysOf.get(id) ?? [])];
     this.#keysOf.delete(id);
     return keys;
   }

@@ -152,6 +152,13 @@ export class Lessor {
    * deletes the keys, all in one revision.
    */
   revoke(id: bigint): Uint8Array[] | undefined {
+    const keys = this.end(id)?.sort();
+    for (const key of keys ?? []) this.#held.detach(key);
+    return keys?.map(keyBytes);
+  }
+
+  /** Like `revoke`, but leaves the work for each key to the caller: they are unsorted `keyString`s, and attached until they are deleted. */
+  end(id: bigint): string[] | undefined {
     const lease = this.#leases.get(id);
     if (lease === undefined) return undefined;
     this.#leases.delete(id);
@@ -160,7 +167,7 @@ export class Lessor {
     this.#backend.delete(buckets.lease, leaseKey(id));
     this.#metrics.revoked.inc();
     if (lease.offered) this.#metrics.expired.inc();
-    return this.#held.release(id).map(keyBytes);
+    return this.#held.release(id);
   }
 
   /** Attaches a key to a lease, taking it from another; returns false when there is no such lease. */
@@ -239,6 +246,12 @@ export class Lessor {
       lease.offered = false;
       lease.checkpoint = undefined;
     }
+  }
+
+  /** Returns whether a lease exists and is too short for checkpoints, so that its renewal does not depend on unapplied ones. */
+  isShort(id: bigint): boolean {
+    const lease = this.#leases.get(id);
+    return lease !== undefined && lease.checkpoint === undefined && lease.remainingTtl === 0;
   }
 
   /** Renews a lease for its full TTL. */

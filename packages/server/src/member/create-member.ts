@@ -6,6 +6,7 @@
  * does, and `consumerOf` where the output of the log goes. Nothing runs before `Member.run`.
  */
 import { CompactionRequest } from "@etcd-ts/proto";
+import type { Entry } from "@etcd-ts/raft";
 import { createBackup } from "./backup/create-backup.ts";
 import { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
 import { AutoCompactor } from "./leader/auto-compactor.ts";
@@ -75,12 +76,18 @@ export function createMember(given: MemberParts, createReplication: CreateReplic
 }
 
 /** Routes the output of the replicated log to the components that handle it. */
-function consumerOf({ applier, reads, proposer }: InnerParts, { replication, backup }: OuterParts): LogConsumer {
+function consumerOf({ applier, reads, proposer, state }: InnerParts, { replication, backup }: OuterParts): LogConsumer {
   return {
     appliedIndex: () => applier.appliedIndex,
     apply: (entries) => {
       applier.apply(entries);
-      backup?.applied(entries);
+      // The log reports a rejection.
+      if (state.store.isWriteSuspended)
+        applier.paused?.then(
+          () => backup?.applied(entries),
+          () => {},
+        );
+      else backup?.applied(entries);
     },
     paused: () => applier.paused,
     confirmReads: (states) => {
@@ -175,6 +182,11 @@ function createRequests(parts: Omit<InnerParts, keyof RequestParts>): RequestPar
     { ...limits, entryBytesMax: options.maxRequestBytes },
   );
   const reads = new ReadRounds({ clock, replicatedLog, lifetime, counters, nonce: random.uint64() }, limits);
+  const slicing = {
+    // Behind an entry of an earlier term, the previous leader's revocations may still be waiting.
+    afterSlice: ({ term }: Entry) => (term === leader.term ? reads.releaseUrgent() : undefined),
+    isOver: () => lifetime.isOver,
+  };
   const applier: EntryApplier = new EntryApplier({
     machine,
     store,
@@ -193,6 +205,7 @@ function createRequests(parts: Omit<InnerParts, keyof RequestParts>): RequestPar
     slowApplies: counters.slowApplies,
     applyTimes: declareApplyTimes(ports.metrics),
     answerTimes,
+    ...(replicatedLog.waitsForConsumer === true && { slicing }),
     beforeEntry: () => (state.replica.record?.isInstallDue === true ? installCheckpoint(parts) : undefined),
     onEmptyEntry: events.emptyEntryApplied.emit,
     onMembersChanged: events.membersChanged.emit,

@@ -85,6 +85,8 @@ export interface MemberOptions {
   readonly maxLearners: number;
   readonly watchProgressNotifyIntervalMs: number;
   readonly compactionBatchLimit: number;
+  /** Keys that one slice of a large entry deletes. Only tests set it. */
+  readonly applySliceKeys?: number;
   readonly compactionSleepMs: number;
   readonly autoCompaction: AutoCompactionPolicy;
   /** Whether the member defragments its store when that is worthwhile. */

@@ -234,6 +234,11 @@ export class Member {
     this.#parts.reads.add(done);
   }
 
+  /** Like `linearizableRead`, but does not wait for a large entry of this term that is being applied. For renewals and probes. */
+  confirmQuorum(done: ReadDone): void {
+    this.#parts.reads.addUrgent(done);
+  }
+
   /** Returns a random lease ID that is not in use. */
   chooseLeaseId(): bigint {
     return chooseLeaseId(this.#parts.ports.random, (id) => this.lessor.exists(id));
@@ -313,6 +318,7 @@ export class Member {
     for (const part of [autoCompactor, corruptionMonitor, leaderTasks, this.space, this.overload.memory]) part.stop();
     this.replica.leaderChanged();
     await replication.stop();
+    if (state.store.isWriteSuspended) await this.#parts.applier.paused?.catch((error: Error) => this.fail(error));
     this.#failWaiting();
     await this.#outer().backup?.stop();
     state.watchHub.close();
@@ -350,7 +356,7 @@ export class Member {
       replicatedLog.tick();
       reads.tick();
       leaders.tick();
-      this.applyMonitor.tick(this.appliedIndex, replicatedLog.applyLag);
+      this.applyMonitor.tick(this.appliedIndex, this.store.isWriteSuspended ? 0 : replicatedLog.applyLag);
       replication.tick();
       if (this.leaderId !== 0n) this.#shareIndexMarker();
       this.#proposer.schedule();

@@ -39,6 +39,8 @@ export interface ReplicatedLog {
   readonly applyLag: number;
   /** Whether this member stores entries that it has not applied yet, committed or not. Absent if it stores no log. */
   readonly hasUnapplied?: boolean;
+  /** Whether the log honours `LogConsumer.paused`, and confirms read indexes meanwhile. */
+  readonly waitsForConsumer?: boolean;
   /** Sets the consumer. Call it once, before the log is used. */
   attach(consumer: LogConsumer): void;
   /**

@@ -15,9 +15,9 @@ export {
 } from "./records/meta-bucket.ts";
 export { decodeRevisionKey, encodeRevisionKey, type RevisionKey } from "./records/revision-key.ts";
 export { type Applied, type ApplyContext, revisionHeader } from "./request/applied.ts";
-export { applyDeleteRange } from "./request/apply-delete-range.ts";
+export { applyDeleteRange, applyDeleteRangeInSlices } from "./request/apply-delete-range.ts";
 export { applyPut } from "./request/apply-put.ts";
-export { applyTxn, isReadOnly } from "./request/apply-txn.ts";
+export { applyTxn, applyTxnInSlices, isReadOnly } from "./request/apply-txn.ts";
 export { type CheckOptions, checkDeleteRange, checkPut, checkRange } from "./request/check-request.ts";
 export { checkTxn } from "./request/check-txn.ts";
 export { IntervalSet } from "./request/interval-set.ts";
@@ -25,6 +25,12 @@ export { rangeResponse } from "./request/range-response.ts";
 export { type AppliedTxn, type DeferredRange, deferReads, type TxnParts } from "./request/txn-parts.ts";
 export { TxnReading } from "./request/txn-reading.ts";
 export { bumpedRevisionMax, MvccStore, type RangeResult, type StoreOptions, type StoreParts } from "./store.ts";
-export { type EventType, eventTypes, type RevisionEvents, type StoredEvent } from "./stored-event.ts";
+export {
+  type AppliedEvents,
+  type EventType,
+  eventTypes,
+  type RevisionEvents,
+  type StoredEvent,
+} from "./stored-event.ts";
 export type { LeaseAttachments } from "./write-txn.ts";
 export { WriteTxn } from "./write-txn.ts";

@@ -4,13 +4,15 @@
  *
  * Parts: the key index (what changed when), the records (what it became), write transactions, ranges, history for
  * watchers, compaction and hashes. Everything is synchronous and single-threaded: a write transaction is atomic because
- * nothing can run in between. Long work (large ranges, compaction, hashes) proceeds in slices.
+ * nothing can run in between or, if it runs in slices, because reads stay at the revision before it and the backend does not commit.
+ * Other long work (large ranges, compaction, hashes) proceeds in slices too.
  */
-import { etcdError, type RangeRequest } from "@etcd-ts/proto";
+import { etcdError, KeyValue, type RangeRequest } from "@etcd-ts/proto";
 import { assert } from "../lib/assert.ts";
 import { compareBytes } from "../lib/bytes.ts";
 import { SampledTimer } from "../lib/sampled-timer.ts";
 import { Semaphore } from "../lib/semaphore.ts";
+import type { Slices } from "../lib/slices.ts";
 import type { Backend, BackendView, Clock, Histogram, Logger, Metrics } from "../ports/index.ts";
 import { type Failure, failure, isFailure } from "./failure.ts";
 import { readHistory } from "./history.ts";
@@ -58,6 +60,8 @@ export interface StoreOptions {
   readonly compactionBatchMax?: number;
   /** Whether compactions are only recorded, until `runDeferredCompaction` or the next start. For stores that serve no requests. */
   readonly defersCompaction?: boolean;
+  /** Keys that a write transaction reads or deletes between two pauses. Default 2048. */
+  readonly sliceKeys?: number | undefined;
   /** The index of the backend's records, if the caller has built it. Default: the records are scanned. */
   readonly restored?: RestoredIndex;
 }
@@ -88,6 +92,10 @@ export class MvccStore {
   #compactor!: Compactor;
   #revision!: number;
   #isWriting = false;
+  /** Set between two slices of a write transaction. Settles when that ends. */
+  #suspension: Promise<void> | undefined;
+  /** Keys that a write transaction handles between two pauses. */
+  readonly sliceKeys: number;
   /** The index that `prepareReload` has built for the next `reload`. */
   #prepared: RestoredIndex | undefined;
   readonly #eventsOf = (revision: number) =>
@@ -105,6 +113,8 @@ export class MvccStore {
     this.#parts = parts;
     const { restored, ...settings } = options;
     this.#options = settings;
+    this.sliceKeys = options.sliceKeys ?? 2048;
+    backend.beforeCommit(() => this.#suspension ?? true);
     this.#prepared = restored;
     this.#rangeTimer = new SampledTimer(() => parts.clock.nowMs());
     this.#hashes = new CompactionHashes(parts.log);
@@ -160,6 +170,11 @@ export class MvccStore {
     return this.#compactor.compactRevision;
   }
 
+  /** Whether a write transaction is between two slices. Key and byte counts then include its changes so far; reads do not. */
+  get isWriteSuspended(): boolean {
+    return this.#suspension !== undefined;
+  }
+
   /** Number of keys that exist now. */
   get keyCount(): number {
     return this.#index.liveCount;
@@ -195,7 +210,7 @@ export class MvccStore {
 
   /** Reads a range as part of a transaction, which sees `current` as the present revision and counts the range itself. */
   rangeAt(current: number, request: RangeRequest): RangeResult | Failure {
-    const plan = planRange(request, { current, compacted: this.compactRevision });
+    const plan = planRange(request, { current, compacted: this.compactRevision, isIndexAhead: this.isWriteSuspended });
     if (isFailure(plan)) return plan;
     if (isSingleKey(request.rangeEnd) && !plan.countOnly && !plan.keysOnly && plan.keep === undefined) {
       const found = this.#index.get(request.key, plan.revision);
@@ -206,6 +221,16 @@ export class MvccStore {
     const kvs: Uint8Array[] = [];
     while (!cursor.done) for (const kv of cursor.next(wholeRange)) kvs.push(kv);
     return { revision: current, kvs, more: cursor.more, count: cursor.count };
+  }
+
+  /** Returns the records of an interval as a write transaction at `revision` sees them. */
+  *recordsInSlices({ start, end }: KeyInterval, revision: number): Slices<Uint8Array[]> {
+    const records: Uint8Array[] = [];
+    const add = (main: number, sub: number) => records.push(this.#records.oneOfMany({ main, sub })) > 0;
+    for (let from: Uint8Array | undefined = start; ; yield) {
+      from = this.#index.scan({ start: from, end }, { revision, keysMax: this.sliceKeys }, add);
+      if (from === undefined) return records;
+    }
   }
 
   /** Opens a range that is read in slices; the caller reads it to its end or closes it. */
@@ -226,7 +251,11 @@ export class MvccStore {
   }
 
   #openCursor(request: RangeRequest, onClose: () => void): RangeCursor | Failure {
-    const plan = planRange(request, { current: this.#revision, compacted: this.compactRevision });
+    const plan = planRange(request, {
+      current: this.#revision,
+      compacted: this.compactRevision,
+      isIndexAhead: this.isWriteSuspended,
+    });
     if (isFailure(plan)) return plan;
     const unpin = this.#pins.pin(plan.revision);
     return new RangeCursor({ index: this.#index, records: this.#records, clock: this.#parts.clock }, plan, () => {
@@ -244,7 +273,18 @@ export class MvccStore {
   /** Returns the newest state of a key, `undefined` when it does not exist. */
   newest(key: Uint8Array): KeyState | undefined {
     const state = this.#index.newest(key);
+    if (this.isWriteSuspended && state !== undefined && state.modRevision > this.#revision)
+      return this.#storedState(key);
     return state?.dead === false ? state : undefined;
+  }
+
+  /** Returns the state of a key at the current revision from its record, when the index is ahead. */
+  #storedState(key: Uint8Array): KeyState | undefined {
+    const found = this.#index.get(key, this.#revision);
+    if (found === undefined) return undefined;
+    const { createRevision, modRevision, version, value, lease } = KeyValue.decode(this.#records.at(found));
+    const bytes = key.length + value.length;
+    return { createRevision, modRevision, version, sub: found.sub, dead: false, leased: lease !== 0n, bytes };
   }
 
   /** Returns how many keys an interval has now, without looking at them. */
@@ -280,7 +320,7 @@ export class MvccStore {
   every(interval: KeyInterval, test: (record: Uint8Array) => boolean): { holds: boolean; count: number } {
     let holds = true;
     let count = 0;
-    this.#index.scan(interval, { revision: Number.MAX_SAFE_INTEGER }, (main, sub) => {
+    this.#index.scan(interval, { revision: this.#revision }, (main, sub) => {
       count++;
       holds = test(this.#records.oneOfMany({ main, sub }));
       return holds;
@@ -290,21 +330,57 @@ export class MvccStore {
 
   /** Runs a write transaction and returns its revision and events, `undefined` when it changed nothing. */
   write(leases: LeaseAttachments, change: (txn: WriteTxn) => void): AppliedEvents | undefined {
+    const txn = this.#begin(leases);
+    change(txn);
+    return this.#end(txn);
+  }
+
+  /**
+   * Like `write`, but yields when `change` does. Run it to its end: until then no other write may begin, and backend commits wait. If it
+   * throws after a pause, they fail.
+   */
+  *writeInSlices(leases: LeaseAttachments, change: (txn: WriteTxn) => Slices<void>): Slices<AppliedEvents | undefined> {
+    const txn = this.#begin(leases);
+    const slices = change(txn);
+    if (slices.next().done === true) return this.#end(txn);
+    let settle!: { resolve(): void; reject(error: unknown): void };
+    const suspension = new Promise<void>((resolve, reject) => {
+      settle = { resolve, reject };
+    });
+    suspension.catch(() => {});
+    try {
+      do {
+        this.#suspension = suspension;
+        yield;
+        this.#suspension = undefined;
+      } while (slices.next().done !== true);
+    } catch (error) {
+      this.#suspension = suspension;
+      settle.reject(error);
+      throw error;
+    }
+    settle.resolve();
+    return this.#end(txn);
+  }
+
+  #begin(leases: LeaseAttachments): WriteTxn {
     assert(!this.#isWriting, "a write transaction is begun inside another");
     this.#isWriting = true;
-    const tally = this.tally();
-    const txn = new WriteTxn({
+    return new WriteTxn({
       index: this.#index,
       records: this.#records,
       leases,
       revision: this.#revision,
-      tally,
+      tally: this.tally(),
+      sliceKeys: this.sliceKeys,
       onResize: this.onResize,
       eventsOf: this.#eventsOf,
     });
-    change(txn);
+  }
+
+  #end(txn: WriteTxn): AppliedEvents | undefined {
     this.#isWriting = false;
-    tally.end();
+    txn.tally.end();
     const applied = txn.end();
     if (applied !== undefined) this.#revision = applied.revision;
     return applied;

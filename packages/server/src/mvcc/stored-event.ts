@@ -31,4 +31,6 @@ export interface RevisionEvents {
 export interface AppliedEvents {
   readonly revision: number;
   readonly events: Iterable<StoredEvent>;
+  /** The lowest and the highest changed key; only for a very large transaction. */
+  readonly span?: { readonly first: Uint8Array; readonly last: Uint8Array };
 }

@@ -7,14 +7,15 @@
  * comes before the index.
  */
 import { assert } from "../lib/assert.ts";
-import { successor } from "../lib/bytes.ts";
+import { compareBytes, successor } from "../lib/bytes.ts";
+import { atOnce, type Slices } from "../lib/slices.ts";
 import type { KeyIndex, Revision } from "./key-index/key-index.ts";
 import type { KeyInterval } from "./key-interval.ts";
 import type { OperationTally } from "./operation-tally.ts";
 import type { Records } from "./records/records.ts";
 import { type AppliedEvents, eventTypes, type StoredEvent } from "./stored-event.ts";
 
-/** Events that a transaction keeps in memory, and keys that a deletion looks up at once. */
+/** Events that a transaction keeps in memory. */
 const batchChanges = 4096;
 
 /** The leases of a member, as far as keys are attached to them. */
@@ -36,6 +37,8 @@ export interface WriteParts {
   /** The store's revision before the transaction. */
   readonly revision: number;
   readonly tally: OperationTally;
+  /** Keys that one slice of a deletion removes. */
+  readonly sliceKeys: number;
   /** Reads the events of a revision back from its records. */
   eventsOf(revision: number): Iterable<StoredEvent>;
   readonly onResize: ResizeListener | undefined;
@@ -46,6 +49,9 @@ export class WriteTxn {
   readonly #parts: WriteParts;
   readonly #events: StoredEvent[] = [];
   #changeCount = 0;
+  #changesAtSlice = 0;
+  /** Covers the changed keys that are not in `#events`. */
+  #span: { first: Uint8Array; last: Uint8Array } | undefined;
   #ended = false;
 
   constructor(parts: WriteParts) {
@@ -80,13 +86,22 @@ export class WriteTxn {
 
   /** Deletes every key of an interval, in key order, and returns how many there were. */
   deleteRange(interval: KeyInterval): number {
-    const { index, tally } = this.#parts;
+    return atOnce(this.deleteInSlices(interval));
+  }
+
+  /** Like `deleteRange`, but yields whenever the transaction has made a slice of changes. */
+  *deleteInSlices(interval: KeyInterval): Slices<number> {
+    const { index, tally, sliceKeys } = this.#parts;
     tally.delete();
     const before = this.#changeCount;
     for (let rest = interval; ; ) {
-      const keys = index.liveKeys(rest, batchChanges);
+      if (this.#changeCount - this.#changesAtSlice >= sliceKeys) {
+        this.#changesAtSlice = this.#changeCount;
+        yield;
+      }
+      const keys = index.liveKeys(rest, sliceKeys);
       for (const key of keys) this.#delete(key);
-      if (keys.length < batchChanges) return this.#changeCount - before;
+      if (keys.length < sliceKeys) return this.#changeCount - before;
       rest = { ...interval, start: successor(keys.at(-1)!) };
     }
   }
@@ -97,7 +112,9 @@ export class WriteTxn {
     this.#ended = true;
     if (this.#changeCount === 0) return undefined;
     const { revision } = this;
-    return { revision, events: this.#changeCount > batchChanges ? this.#parts.eventsOf(revision) : this.#events };
+    if (this.#span === undefined) return { revision, events: this.#events };
+    for (const { key } of this.#events) this.#widenSpan(key);
+    return { revision, events: this.#parts.eventsOf(revision), span: this.#span };
   }
 
   #delete(key: Uint8Array): void {
@@ -107,13 +124,23 @@ export class WriteTxn {
     const { wasLeased, bytesBefore } = index.bury(key, revision);
     if (wasLeased) leases.detach(key);
     onResize?.(key, bytesBefore, 0);
-    if (this.#changeCount >= batchChanges) return void this.#changeCount++;
+    if (this.#changeCount >= batchChanges) {
+      this.#changeCount++;
+      return this.#widenSpan(key);
+    }
     const kvRaw = records.deletionOf(key, revision.main);
     this.#changed({ type: eventTypes.delete, key, kvRaw, modRevision: revision.main, createRevision: 0, version: 0 });
   }
 
   #changed(event: StoredEvent): void {
     if (++this.#changeCount <= batchChanges) this.#events.push(event);
+    else this.#widenSpan(event.key);
+  }
+
+  #widenSpan(key: Uint8Array): void {
+    this.#span ??= { first: key, last: key };
+    if (compareBytes(key, this.#span.last) > 0) this.#span.last = key;
+    else if (compareBytes(key, this.#span.first) < 0) this.#span.first = key;
   }
 
   #next(): Revision {

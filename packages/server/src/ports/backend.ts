@@ -137,10 +137,10 @@ export interface Backend {
   /**
    * Registers a hook that runs just before each commit; writes that it stages are part of that commit. Use it for state
    * that changes too often to stage on every change. While `run` returns false, the commit waits a turn and calls it
-   * again, so that a large amount can be staged without blocking the event loop. Nothing runs between the last call and
-   * the commit.
+   * again, so that a large amount can be staged without blocking the event loop. If it returns a promise, the commit
+   * waits for that instead of a turn. Nothing runs between the last call and the commit.
    */
-  beforeCommit(run: () => boolean): void;
+  beforeCommit(run: () => boolean | Promise<void>): void;
   /**
    * Atomically persists everything staged so far; writes staged meanwhile belong to the next commit. At most one commit
    * runs at a time: a second call waits for the first and then covers what was staged since. A failure is permanent:

@@ -73,7 +73,7 @@ export class MemoryBackend implements Backend {
   readonly #disk: MemoryDisk;
   readonly #beforeCommit: BeforeCommit | undefined;
   #overlay = new BackendOverlay();
-  readonly #lastStagers: (() => boolean)[] = [];
+  readonly #lastStagers: (() => boolean | Promise<void>)[] = [];
   readonly #commits = new CommitQueue(() => this.#flush());
   #closed = false;
   /** The layer of the running commit. */
@@ -132,7 +132,7 @@ export class MemoryBackend implements Backend {
     this.#overlay.stage(bucket, key, null);
   }
 
-  beforeCommit(run: () => boolean): void {
+  beforeCommit(run: () => boolean | Promise<void>): void {
     this.#lastStagers.push(run);
   }
 
@@ -171,7 +171,8 @@ export class MemoryBackend implements Backend {
   }
 
   async #flush(): Promise<void> {
-    while (!stageLast(this.#lastStagers)) await undefined;
+    for (let staged = stageLast(this.#lastStagers); staged !== true; staged = stageLast(this.#lastStagers))
+      await staged;
     const layer = this.#overlay.freeze();
     this.#flushing = layer;
     await this.#beforeCommit?.();

@@ -70,7 +70,7 @@ export class LmdbBackend implements Backend {
   readonly #views = new Set<Promise<void>>();
   /** Replaced environments that wait for their views. */
   readonly #retired = new Set<Promise<void>>();
-  readonly #beforeCommit: (() => boolean)[] = [];
+  readonly #beforeCommit: (() => boolean | Promise<void>)[] = [];
   readonly #onCorruption: ((error: StoreCorruptionError) => void)[] = [];
   readonly #commits = new CommitQueue(() => this.#flush());
   #generation: number;
@@ -197,7 +197,7 @@ export class LmdbBackend implements Backend {
     this.#overlay.stage(bucket, key, null);
   }
 
-  beforeCommit(run: () => boolean): void {
+  beforeCommit(run: () => boolean | Promise<void>): void {
     this.#beforeCommit.push(run);
   }
 
@@ -410,7 +410,8 @@ export class LmdbBackend implements Backend {
   async #flush(): Promise<void> {
     this.#assertReadable();
     if (this.#failure !== undefined) throw this.#failure;
-    while (!stageLast(this.#beforeCommit)) await nextTurn();
+    for (let staged = stageLast(this.#beforeCommit); staged !== true; staged = stageLast(this.#beforeCommit))
+      await (staged === false ? nextTurn() : staged);
     // An entry whose application ran into the damage may be staged in part.
     if (this.#corruption !== undefined) throw this.#corruption;
     const layer = this.#overlay.freeze();

@@ -85,7 +85,7 @@ export class RamBackend implements Backend {
   #durable: RamContent;
   #stagedBytes = 0;
   #isClosed = false;
-  readonly #lastStagers: (() => boolean)[] = [];
+  readonly #lastStagers: (() => boolean | Promise<void>)[] = [];
   readonly #commits = new CommitQueue(() => this.#flush());
 
   /** Starts from a copy of `content`, which is not modified. */
@@ -140,7 +140,7 @@ export class RamBackend implements Backend {
     this.#stagedBytes += key.length;
   }
 
-  beforeCommit(run: () => boolean): void {
+  beforeCommit(run: () => boolean | Promise<void>): void {
     this.#lastStagers.push(run);
   }
 
@@ -172,7 +172,8 @@ export class RamBackend implements Backend {
   }
 
   async #flush(): Promise<void> {
-    while (!stageLast(this.#lastStagers)) await undefined;
+    for (let staged = stageLast(this.#lastStagers); staged !== true; staged = stageLast(this.#lastStagers))
+      await staged;
     this.#durable = this.#live.copy();
     this.#stagedBytes = 0;
   }

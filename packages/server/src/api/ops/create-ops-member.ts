@@ -25,12 +25,14 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
         // A probe would time out before the read does.
         if (member.cluster.isolation.isActive) return etcdError("noLeader").text;
         if (member.applyMonitor.isStalled) return "this member cannot apply committed entries; check its disk";
-        const error = await new Promise<Error | undefined>((resolve) => member.linearizableRead(resolve));
+        const error = await new Promise<Error | undefined>((resolve) => member.confirmQuorum(resolve));
         if (error !== undefined) return error.message;
       }
       if (member.failure !== undefined) return member.failure.message;
       try {
-        const oneKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), limit: 1 };
+        // During a sliced write, the count of a range would visit all of its keys.
+        const rangeEnd = member.store.isWriteSuspended ? new Uint8Array(0) : Uint8Array.of(0);
+        const oneKey = { key: Uint8Array.of(0), rangeEnd, limit: 1 };
         member.store.range(RangeRequest.create(oneKey));
         return undefined;
       } catch (error) {

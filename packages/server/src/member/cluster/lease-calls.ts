@@ -29,6 +29,8 @@ export interface LeaseCallsParts {
   isLeader(): boolean;
   /** Resolves to true if a quorum confirms that this member is still the leader, so that its lease state is authoritative. */
   confirmLeadership(): Promise<boolean>;
+  /** Like `confirmLeadership`, but does not wait for a large entry that is being applied. Absent if the log has no such shortcut. */
+  confirmQuorum?(): Promise<boolean>;
   proposeCheckpoint(request: Uint8Array, done: (error: Error | undefined) => void): void;
 }
 
@@ -60,7 +62,10 @@ export class LeaseCalls {
    */
   async renewHere(id: bigint): Promise<RenewedHere> {
     const { lessor } = this.#parts;
-    if (!(await lessor.clock.during(this.#parts.confirmLeadership()))) return "notLeader";
+    // An unknown lease may be granted by an entry that is not applied yet.
+    const confirmed =
+      (lessor.isShort(id) ? this.#parts.confirmQuorum?.() : undefined) ?? this.#parts.confirmLeadership();
+    if (!(await lessor.clock.during(confirmed))) return "notLeader";
     const renewal = lessor.keepAlive(id);
     if (renewal.outcome !== "renewed") return renewal.outcome;
     const { ttl, withdrawCheckpoint } = renewal;

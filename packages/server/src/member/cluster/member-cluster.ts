@@ -58,6 +58,7 @@ export interface ClusterMember {
   readonly propose: Propose;
   readonly space: { readonly report: SpaceReport };
   linearizableRead(done: ReadDone): void;
+  confirmQuorum(done: ReadDone): void;
 }
 
 /** Dependencies of `MemberCluster`: the member, the peer network, and Raft. */
@@ -138,6 +139,7 @@ export class MemberCluster {
       ...shared,
       lessor: member.lessor,
       confirmLeadership: () => this.#leadershipConfirmed(),
+      confirmQuorum: () => this.#quorumConfirmed(),
       proposeCheckpoint: (request, done) => member.propose("leaseCheckpoint", request, done),
     });
     this.downgrades = new Downgrades({
@@ -273,6 +275,12 @@ export class MemberCluster {
   async #leadershipConfirmed(): Promise<boolean> {
     const { member } = this.#parts;
     return member.isLeader && (await catchUp(member)) === undefined && member.isLeader;
+  }
+
+  async #quorumConfirmed(): Promise<boolean> {
+    const { member } = this.#parts;
+    if (!member.isLeader) return false;
+    return (await new Promise((resolve) => member.confirmQuorum(resolve))) === undefined && member.isLeader;
   }
 
   #leaveIfRemoved(): void {

@@ -15,8 +15,16 @@ import {
   EntryType,
   emptyConfState,
 } from "@etcd-ts/raft";
-import { decodeCommittedChange, describeEntry, type StateMachine, UnknownRequestError } from "../../apply/index.ts";
+import {
+  type AppliedRequest,
+  decodeCommittedChange,
+  describeEntry,
+  type StateMachine,
+  UnknownRequestError,
+} from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
+import type { Slices } from "../../lib/slices.ts";
+import { waitMs } from "../../lib/wait.ts";
 import type { Membership, ReadonlyMember } from "../../membership/index.ts";
 import type { MvccStore } from "../../mvcc/index.ts";
 import type { WatchHub } from "../../mvcc/watch/index.ts";
@@ -55,21 +63,19 @@ export interface EntryApplierParts {
   readonly snapshotter: Pick<Snapshotter, "applied">;
   /** Starts work that must finish before the next entry is applied; returns undefined if there is none. */
   beforeEntry?(): Promise<void> | undefined;
+  /** Present if the log lets a large entry be applied in slices, with other work between them. */
+  readonly slicing?: {
+    /** Called after each slice but the last. */
+    afterSlice(entry: Entry): void;
+    /** Returns whether the member is stopping, so that the entries after a sliced one are left to the next start. */
+    isOver(): boolean;
+  };
   /** Called after entries changed the membership; `before` is the previous member list. */
   onMembersChanged(before: readonly ReadonlyMember[]): void;
   /** Called after an empty entry is applied. Any earlier proposal that has not been applied by then is lost. */
   onEmptyEntry(): void;
   /** Called when an entry cannot be applied, which also blocks all later entries. */
   onFatal(error: Error): void;
-}
-
-/** The outcome of an entry with a request, for the metrics. */
-interface AppliedEntry {
-  /** The request's field name (v3) or method (v2). */
-  readonly request: string;
-  readonly isOk: boolean;
-  /** The time of the proposal, if this member proposed it. */
-  readonly proposedMs: number | undefined;
 }
 
 /** Applies committed entries and completes the matching local proposals. */
@@ -88,7 +94,7 @@ export class EntryApplier {
     return this.#appliedIndex;
   }
 
-  /** Set while `beforeEntry` delays the rest of a batch. Resolves when the batch is applied; `apply` must not be called until then. */
+  /** Set while `beforeEntry` or a large entry delays the rest of a batch. Resolves when the batch is applied; `apply` must not be called until then. */
   get paused(): Promise<void> | undefined {
     return this.#paused;
   }
@@ -132,56 +138,68 @@ export class EntryApplier {
   }
 
   #applyAll(entries: readonly Entry[]): void {
-    const { clock, log, slowApplies, applyTimes, answerTimes, warningApplyMs } = this.#parts;
+    const { clock, machine, store, pending, slicing, onEmptyEntry } = this.#parts;
     let startMs = clock.nowMs();
     for (const entry of entries) {
       assert(entry.index === this.#appliedIndex + 1 || this.#appliedIndex === 0, "entries are applied in order");
       const work = this.#parts.beforeEntry?.();
       if (work !== undefined) return this.#pause(work, entries.slice(entries.indexOf(entry)));
-      const applied = this.#applyOne(entry);
-      this.#appliedIndex = entry.index;
-      const endMs = clock.nowMs();
-      if (applied !== undefined) {
-        const { request, isOk, proposedMs } = applied;
-        applyTimes.observe(request, isOk, endMs - startMs);
-        if (proposedMs !== undefined) answerTimes.observe(request, true, endMs - proposedMs);
+      const held = entry.index <= store.appliedIndex;
+      let applied: AppliedRequest | undefined;
+      if (entry.type !== EntryType.normal) this.#changeMembership(entry, held);
+      else if (entry.data.length === 0) onEmptyEntry();
+      else if (!held) {
+        const begun = slicing === undefined ? machine.apply(entry, pending) : machine.begin(entry, pending);
+        if (!Array.isArray(begun))
+          return this.#pause(this.#applySlices(entry, begun, startMs), entries.slice(entries.indexOf(entry) + 1));
+        applied = begun;
       }
-      if (endMs - startMs > warningApplyMs) {
-        slowApplies.inc();
-        log.warn("apply request took too long", {
-          took: `${(endMs - startMs).toFixed(3)}ms`,
-          "expected-duration": `${warningApplyMs}ms`,
-          prefix: "",
-          request: entry.type === EntryType.normal ? describeEntry(entry.data) : "conf_change",
-          "raft-index": entry.index,
-        });
-      }
-      startMs = endMs;
+      startMs = this.#complete(entry, applied, startMs);
     }
+  }
+
+  /** Runs one slice per timer. The entry is completed in the turn of its last slice, so that one commit holds both. */
+  async #applySlices(entry: Entry, slices: Slices<AppliedRequest>, startMs: number): Promise<void> {
+    const { clock, slicing } = this.#parts;
+    for (;;) {
+      await waitMs(clock, 0);
+      const step = slices.next();
+      if (step.done === true) return void this.#complete(entry, step.value, startMs);
+      slicing?.afterSlice(entry);
+    }
+  }
+
+  /** Settles the entry's proposal, advances the applied index and records the metrics. Returns the time. */
+  #complete(entry: Entry, applied: AppliedRequest | undefined, startMs: number): number {
+    const { clock, log, store, pending, slowApplies, applyTimes, answerTimes, warningApplyMs } = this.#parts;
+    const proposedMs = applied && pending.settle(applied[0], applied[1]);
+    if (entry.index > store.appliedIndex) store.setApplied(entry.index, entry.term);
+    this.#appliedIndex = entry.index;
+    const endMs = clock.nowMs();
+    if (applied !== undefined) {
+      const [, { error }, request] = applied;
+      applyTimes.observe(request, error === undefined || isCompacted(error), endMs - startMs);
+      if (proposedMs !== undefined) answerTimes.observe(request, true, endMs - proposedMs);
+    }
+    if (endMs - startMs > warningApplyMs) {
+      slowApplies.inc();
+      log.warn("apply request took too long", {
+        took: `${(endMs - startMs).toFixed(3)}ms`,
+        "expected-duration": `${warningApplyMs}ms`,
+        prefix: "",
+        request: entry.type === EntryType.normal ? describeEntry(entry.data) : "conf_change",
+        "raft-index": entry.index,
+      });
+    }
+    return endMs;
   }
 
   #pause(work: Promise<void>, rest: readonly Entry[]): void {
     this.#paused = work.then(() => {
       this.#paused = undefined;
-      this.apply(rest);
+      if (this.#parts.slicing?.isOver() !== true) this.apply(rest);
       return this.paused;
     });
-  }
-
-  #applyOne(entry: Entry): AppliedEntry | undefined {
-    const { machine, store, pending, onEmptyEntry } = this.#parts;
-    const { type, data, index, term } = entry;
-    const held = index <= store.appliedIndex;
-    let applied: AppliedEntry | undefined;
-    if (type !== EntryType.normal) this.#changeMembership(entry, held);
-    else if (data.length === 0) onEmptyEntry();
-    else if (!held) {
-      const [id, outcome, request] = machine.apply(entry, pending);
-      const isOk = outcome.error === undefined || isCompacted(outcome.error);
-      applied = { request, isOk, proposedMs: pending.settle(id, outcome) };
-    }
-    if (!held) store.setApplied(index, term);
-    return applied;
   }
 
   #changeMembership(entry: Entry, held: boolean): void {

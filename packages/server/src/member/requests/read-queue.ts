@@ -12,7 +12,9 @@ export type ReadDone = (error: Error | undefined) => void;
 
 interface Round {
   readonly number: number;
-  readonly reads: ReadDone[];
+  reads: ReadDone[];
+  /** Whether `releaseConfirmed` has looked at its reads. */
+  isSifted?: boolean;
   readonly deadlineMs: number;
   index: number | undefined;
 }
@@ -82,6 +84,16 @@ export class ReadQueue {
       }
       this.#rounds.splice(i, 1);
       this.#answer(round.reads, undefined);
+    }
+  }
+
+  /** Completes those reads of confirmed rounds that need not wait for their index. */
+  releaseConfirmed(isUrgent: (done: ReadDone) => boolean): void {
+    for (const round of this.#rounds.filter(({ index, isSifted }) => index !== undefined && isSifted !== true)) {
+      const urgent = round.reads.filter(isUrgent);
+      round.reads = round.reads.filter((done) => !isUrgent(done));
+      round.isSifted = true;
+      this.#answer(urgent, undefined);
     }
   }
 

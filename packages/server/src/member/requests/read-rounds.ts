@@ -39,6 +39,7 @@ export interface ReadRoundsParts {
 export class ReadRounds {
   readonly #parts: ReadRoundsParts;
   readonly #queue: ReadQueue;
+  readonly #urgent = new WeakSet<ReadDone>();
   #scheduled = false;
   #lastAskMs = 0;
   /** Arrival time of the oldest read that is not in a round yet. */
@@ -61,6 +62,17 @@ export class ReadRounds {
       this.#scheduled = false;
       this.#begin();
     });
+  }
+
+  /** Like `add`, but `releaseUrgent` also completes it. */
+  addUrgent(done: ReadDone): void {
+    this.#urgent.add(done);
+    this.add(done);
+  }
+
+  /** Completes the urgent reads that a quorum has confirmed, although their index is not applied. */
+  releaseUrgent(): void {
+    this.#queue.releaseConfirmed((done) => this.#urgent.has(done));
   }
 
   /** Starts a round for the collected reads, unless an unconfirmed request was sent less than `holdMsMax` ago. */

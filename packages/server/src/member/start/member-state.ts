@@ -63,6 +63,7 @@ export type StateOptions = Pick<
   | "maxLearners"
   | "compactionSleepMs"
   | "compactionBatchLimit"
+  | "applySliceKeys"
   | "maxRequestBytes"
   | "watchProgressNotifyIntervalMs"
   | "authTokenTtlSeconds"
@@ -78,6 +79,7 @@ export function openState(ports: StatePorts, options: StateOptions, source: Stat
     {
       compactionPauseMs: options.compactionSleepMs,
       compactionBatchMax: options.compactionBatchLimit,
+      sliceKeys: options.applySliceKeys,
       ...source.storeOptions,
     },
   );

@@ -24,7 +24,7 @@ export class KeyScan {
     this.#index = index;
     this.#plan = plan;
     // At the current revision the index counts without looking; it must be asked now, before the store moves on.
-    if (plan.revision === plan.current) this.#count = index.count(plan.interval);
+    if (plan.isIndexed) this.#count = index.count(plan.interval);
     const page = this.#startOfPage();
     this.skipsKeys = page !== undefined;
     this.#start = page ?? plan.interval.start;

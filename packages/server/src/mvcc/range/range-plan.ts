@@ -20,6 +20,8 @@ export interface ReadRevisions {
   readonly current: number;
   /** Below it nothing can be read; 0 before the first compaction. */
   readonly compacted: number;
+  /** Whether the index already holds part of the revision after `current`. */
+  readonly isIndexAhead?: boolean;
 }
 
 /** A range request after it was judged. */
@@ -29,6 +31,8 @@ export interface RangePlan {
   readonly revision: number;
   /** The store's revision, for the header. */
   readonly current: number;
+  /** Whether the counts of the index are those of `revision`. */
+  readonly isIndexed: boolean;
   readonly countOnly: boolean;
   readonly keysOnly: boolean;
   /** Most key-values that the range may give. */
@@ -43,7 +47,10 @@ export interface RangePlan {
 }
 
 /** Returns the plan of a request, or why it cannot be read. */
-export function planRange(request: RangeRequest, { current, compacted }: ReadRevisions): RangePlan | Failure {
+export function planRange(
+  request: RangeRequest,
+  { current, compacted, isIndexAhead }: ReadRevisions,
+): RangePlan | Failure {
   if (request.revision > current) return failure("futureRevision");
   if (request.revision > 0 && request.revision < compacted) return failure("compacted");
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
@@ -54,6 +61,7 @@ export function planRange(request: RangeRequest, { current, compacted }: ReadRev
     interval: intervalOf(request.key, request.rangeEnd),
     revision: request.revision > 0 ? request.revision : current,
     current,
+    isIndexed: isIndexAhead !== true && (request.revision <= 0 || request.revision === current),
     countOnly: request.countOnly,
     keysOnly: request.keysOnly,
     limit,

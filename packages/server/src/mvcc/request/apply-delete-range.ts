@@ -1,7 +1,6 @@
 /** DeleteRange: a tombstone for every key of an interval. */
-import { type DeleteRangeRequest, RangeRequest, type raw } from "@etcd-ts/proto";
-import { assert } from "../../lib/assert.ts";
-import { isFailure } from "../failure.ts";
+import type { DeleteRangeRequest, raw } from "@etcd-ts/proto";
+import { atOnce, type Slices } from "../../lib/slices.ts";
 import { intervalOf } from "../key-interval.ts";
 import type { MvccStore } from "../store.ts";
 import type { WriteTxn } from "../write-txn.ts";
@@ -13,23 +12,31 @@ export function applyDeleteRange(
   request: DeleteRangeRequest,
   ctx: ApplyContext,
 ): Applied<raw.DeleteRangeResponseRaw> {
+  return atOnce(applyDeleteRangeInSlices(store, request, ctx));
+}
+
+/** Like `applyDeleteRange`, with the contract of `MvccStore.writeInSlices`. */
+export function* applyDeleteRangeInSlices(
+  store: MvccStore,
+  request: DeleteRangeRequest,
+  ctx: ApplyContext,
+): Slices<Applied<raw.DeleteRangeResponseRaw>> {
   let response: raw.DeleteRangeResponseRaw = { header: undefined, deleted: 0, prevKvs: [] };
-  const changes = store.write(ctx.leases, (txn) => {
-    response = writeDeleteRange(store, txn, request);
+  const changes = yield* store.writeInSlices(ctx.leases, function* (txn) {
+    response = yield* writeDeleteRange(store, txn, request);
   });
   return { response: { ...response, header: revisionHeader(store.currentRevision) }, changes };
 }
 
 /** Deletes the keys of a request inside a transaction and returns the response. */
-export function writeDeleteRange(
+export function* writeDeleteRange(
   store: MvccStore,
   txn: WriteTxn,
-  request: DeleteRangeRequest,
-): raw.DeleteRangeResponseRaw {
-  const { key, rangeEnd, prevKv } = request;
+  { key, rangeEnd, prevKv }: DeleteRangeRequest,
+): Slices<raw.DeleteRangeResponseRaw> {
+  const interval = intervalOf(key, rangeEnd);
   if (prevKv) txn.tally.range();
-  const previous = prevKv ? store.rangeAt(txn.revision, RangeRequest.create({ key, rangeEnd })) : { kvs: [] };
-  assert(!isFailure(previous), "the current revision cannot be read");
-  const deleted = txn.deleteRange(intervalOf(key, rangeEnd));
-  return { header: revisionHeader(txn.revision), deleted, prevKvs: previous.kvs };
+  const prevKvs = prevKv ? yield* store.recordsInSlices(interval, txn.revision) : [];
+  const deleted = yield* txn.deleteInSlices(interval);
+  return { header: revisionHeader(txn.revision), deleted, prevKvs };
 }

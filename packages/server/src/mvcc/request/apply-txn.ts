@@ -5,6 +5,7 @@
  */
 import { type RangeRequest, type RequestOp, ResponseHeader, raw, type TxnRequest } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
+import { atOnce, type Slices } from "../../lib/slices.ts";
 import { type Failure, isFailure } from "../failure.ts";
 import { isSingleKey } from "../key-interval.ts";
 import type { MvccStore } from "../store.ts";
@@ -17,6 +18,8 @@ import { type AppliedTxn, RangeDeferral, type TxnParts } from "./txn-parts.ts";
 import { findOnPath, operationsOn, refusedRange, type TxnPath, takePath } from "./txn-path.ts";
 import { answerBytesMax } from "./txn-reading.ts";
 
+type Part = TxnParts["parts"][number];
+
 const inlineBytesMax = 256 * 1024;
 
 /** The context of a transaction. */
@@ -24,11 +27,20 @@ export interface TxnContext extends ApplyContext {
   /** Whether ranges may be left unread in the response: see `txn-parts.ts`. */
   readonly defersRanges?: boolean;
   /** Called before a valid transaction changes anything, with the operations that it will run, in order. Throws to reject it. */
-  readonly checkOperations?: (operations: readonly RequestOp[]) => void;
+  readonly checkOperations?: ((operations: readonly RequestOp[]) => void) | undefined;
 }
 
 /** Applies a transaction, or returns why it cannot be done. */
 export function applyTxn(store: MvccStore, request: TxnRequest, ctx: TxnContext): Applied<AppliedTxn> | Failure {
+  return atOnce(applyTxnInSlices(store, request, ctx));
+}
+
+/** Like `applyTxn`, with the contract of `MvccStore.writeInSlices`. Only deletions yield. */
+export function* applyTxnInSlices(
+  store: MvccStore,
+  request: TxnRequest,
+  ctx: TxnContext,
+): Slices<Applied<AppliedTxn> | Failure> {
   const tally = store.tally();
   const path = takePath(store, request, tally);
   const refused =
@@ -44,10 +56,8 @@ export function applyTxn(store: MvccStore, request: TxnRequest, ctx: TxnContext)
     ctx.answerBytesMax ?? answerBytesMax,
     ctx.defersRanges === true ? path : undefined,
   );
-  let parts: TxnParts["parts"] = [];
-  const changes = store.write(ctx.leases, (txn) => {
-    parts = answer.run(txn, path);
-  });
+  const parts: Part[] = [];
+  const changes = yield* store.writeInSlices(ctx.leases, (txn) => answer.run(txn, path, parts));
   const header = revisionHeader(store.currentRevision);
   const { succeeded } = path;
   const response: AppliedTxn = isEncoded(parts)
@@ -93,17 +103,18 @@ class TxnAnswer {
     return this.#bytes > this.#bytesMax;
   }
 
-  /** Does the operations along a path and returns their responses. */
-  run(txn: WriteTxn, path: TxnPath): TxnParts["parts"] {
+  /** Does the operations along a path and adds their responses to `responses`. */
+  *run(txn: WriteTxn, path: TxnPath, responses: Part[]): Slices<void> {
     const store = this.#store;
-    const responses: TxnParts["parts"][number][] = [];
     let depth = 0;
     for (const { requestRange, requestPut, requestDeleteRange, requestTxn } of path.operations) {
       const response = raw.ResponseOpRaw.create();
       if (requestTxn !== undefined) {
         const nested = path.nested[depth++]!;
         // etcd leaves the header of a nested transaction empty.
-        const [header, ran] = [ResponseHeader.create(), this.run(txn, nested)];
+        const header = ResponseHeader.create();
+        const ran: Part[] = [];
+        yield* this.run(txn, nested, ran);
         if (!isEncoded(ran)) {
           responses.push({ succeeded: nested.succeeded, parts: ran });
           continue;
@@ -122,7 +133,7 @@ class TxnAnswer {
         const prevKv = this.isTooLarge ? undefined : previous;
         response.responsePut = raw.PutResponseRaw.encode({ header: revisionHeader(txn.revision), prevKv });
       } else if (requestDeleteRange !== undefined) {
-        const deleted = writeDeleteRange(store, txn, requestDeleteRange);
+        const deleted = yield* writeDeleteRange(store, txn, requestDeleteRange);
         if (this.#isBeyond(deleted.prevKvs)) deleted.prevKvs = [];
         response.responseDeleteRange = raw.DeleteRangeResponseRaw.encode(deleted);
       }
@@ -130,7 +141,6 @@ class TxnAnswer {
       if (requestTxn === undefined) this.#bytes += encoded.length;
       responses.push(encoded);
     }
-    return responses;
   }
 
   /** Returns the encoded response of a range; undefined once the transaction's response is too large. */

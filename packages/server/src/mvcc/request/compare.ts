@@ -22,7 +22,7 @@ export function holds(store: MvccStore, compare: Compare): boolean {
   }
   // The numbers are in the index: no record is read for the compares that locks and leases are made of.
   if (target !== CompareTarget.VALUE && target !== CompareTarget.LEASE) return holdsFor(store.newest(key), compare);
-  const record = store.get(key, Number.MAX_SAFE_INTEGER);
+  const record = store.get(key);
   return holdsFor(record && KeyValue.decode(record), compare);
 }
 

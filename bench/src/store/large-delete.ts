@@ -1,0 +1,118 @@
+/**
+ * Three members revoke a large lease and delete a large prefix, while a client of each renews a short lease. Then all are killed during
+ * a delete. It fails if a lease is lost, the term changes, a renewal takes 250 ms, or the members differ after the kill.
+ */
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { LeaseGrantRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
+import type { ServerProcess } from "@etcd-ts/test";
+import { LargeCluster } from "./large-cluster.ts";
+
+const renewalMsMax = 250;
+const putsPerTxn = 125;
+const largeLease = 99n;
+const prefix = { key: btoa("/big/"), range_end: btoa("/big0") };
+
+/** Runs the benchmark against a server program, and returns the exit code. */
+export async function main(args: string[], binary: string): Promise<number> {
+  const options = {
+    keys: { type: "string", default: "3000000" },
+    leased: { type: "string", default: "300000" },
+  } as const;
+  const { values } = parseArgs({ args, options });
+  const keys = Number(values.keys);
+  const root = await mkdtemp(join(tmpdir(), "etcd-ts-delete-"));
+  const cluster = new LargeCluster({ binary, root, members: 3 });
+  try {
+    await cluster.start();
+    const first = cluster.members[0]!;
+    await cluster.request("Lease/LeaseGrant", LeaseGrantRequest, { id: largeLease, ttl: 3600 });
+    await fill(cluster, { count: Number(values.leased), lease: largeLease });
+    const passed = [await observe(cluster, "revoke", () => post(first, "lease/revoke", { ID: String(largeLease) }))];
+    await fill(cluster, { count: keys, lease: 0n });
+    passed.push(await observe(cluster, "delete", () => post(first, "kv/deleterange", prefix)));
+    await fill(cluster, { count: keys, lease: 0n });
+    passed.push(await killDuringDelete(cluster, keys));
+    return passed.includes(false) ? 1 : 0;
+  } finally {
+    await cluster.stop();
+    await rm(root, { recursive: true, force: true });
+  }
+}
+
+async function post({ endpoint }: ServerProcess, path: string, body: object): Promise<Record<string, unknown>> {
+  const response = await fetch(`http://${endpoint}/v3/${path}`, { method: "POST", body: JSON.stringify(body) });
+  return (await response.json()) as Record<string, unknown>;
+}
+
+async function fill(cluster: LargeCluster, { count, lease }: { count: number; lease: bigint }): Promise<void> {
+  let next = 0;
+  const put = () => RequestOp.create({ requestPut: PutRequest.create({ key: Buffer.from(`/big/${next++}`), lease }) });
+  const write = async () => {
+    while (next < count) {
+      const success = Array.from({ length: Math.min(putsPerTxn, count - next) }, put);
+      await cluster.request("KV/Txn", TxnRequest, { success });
+    }
+  };
+  await Promise.all(Array.from({ length: 16 }, write));
+}
+
+/** Resolves with the number of keys under the prefix, once a member can serve a linearizable read. */
+async function countAt(member: ServerProcess): Promise<number> {
+  for (let attempt = 0; attempt < 100; attempt++, await sleep(100)) {
+    const { header, count = 0 } = await post(member, "kv/range", { ...prefix, count_only: true });
+    if (header !== undefined) return Number(count);
+  }
+  throw new Error(`${member.endpoint} serves no reads`);
+}
+
+async function observe(cluster: LargeCluster, name: string, operation: () => Promise<unknown>): Promise<boolean> {
+  const { raftTerm } = await cluster.status();
+  let [isRunning, slowestMs, failures] = [true, 0, 0];
+  const renewing = cluster.members.map(async (member) => {
+    const { ID } = await post(member, "lease/grant", { TTL: 2 });
+    for (; isRunning; await sleep(100)) {
+      const sentMs = performance.now();
+      const { result } = await post(member, "lease/keepalive", { ID });
+      slowestMs = Math.max(slowestMs, performance.now() - sentMs);
+      if ((result as { TTL?: string } | undefined)?.TTL === undefined) failures++;
+    }
+  });
+  await sleep(1000);
+  const beganMs = performance.now();
+  await operation();
+  const left = Math.max(...(await Promise.all(cluster.members.map(countAt))));
+  const tookMs = Math.round(performance.now() - beganMs);
+  await sleep(3000);
+  isRunning = false;
+  await Promise.all(renewing);
+  const elections = (await cluster.status()).raftTerm - raftTerm;
+  console.log(name, { tookMs, left, slowestRenewalMs: Math.round(slowestMs), failedRenewals: failures, elections });
+  return left + failures + elections === 0 && slowestMs < renewalMsMax;
+}
+
+async function killDuringDelete(cluster: LargeCluster, keys: number): Promise<boolean> {
+  const deleting = post(cluster.members[0]!, "kv/deleterange", prefix).then(
+    () => false,
+    () => true,
+  );
+  // A member deletes fewer than 1,000 keys per millisecond.
+  await sleep(keys / 1000);
+  await Promise.all(cluster.members.map((member) => member.kill("SIGKILL")));
+  const wasInterrupted = await deleting;
+  await cluster.stop();
+  await cluster.restart();
+  const counts = await Promise.all(cluster.members.map(countAt));
+  const hashes = await Promise.all(cluster.members.map(hashAt));
+  console.log("kill", { wasInterrupted, counts, hashes });
+  const isWhole = counts.every((count) => count === 0) || counts.every((count) => count === keys);
+  return wasInterrupted && isWhole && hashes.every((hash) => hash !== undefined && hash === hashes[0]);
+}
+
+async function hashAt(member: ServerProcess): Promise<unknown> {
+  const { hash } = await post(member, "maintenance/hashkv", {});
+  return hash;
+}
