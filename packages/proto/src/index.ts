@@ -45,6 +45,7 @@ export {
   wireErrors,
 } from "./errors/index.ts";
 export * from "./generated/index.ts";
+export { type MethodRules, methodRulesOf } from "./method-table.ts";
 export {
   type InternalRequestField,
   type InternalRequestParts,

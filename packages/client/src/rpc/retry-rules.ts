@@ -2,25 +2,10 @@
  * The retry policy, which follows etcd's Go client. A failed call is retried if no member processed it, or if it is
  * read-only or idempotent and the member was unavailable. Any other retry could apply a request twice.
  */
-import { grpcCodes, services } from "@etcd-ts/proto";
+import { grpcCodes, methodRulesOf, services } from "@etcd-ts/proto";
 import type { ErrorCode, EtcdError } from "./etcd-error.ts";
 
-const { KV, Lease, Cluster, Maintenance, Auth, Health, Election, Lock, Watch } = services;
-
-const repeatablePaths: ReadonlySet<string> = new Set(
-  [
-    [KV.Range, Lease.LeaseTimeToLive, Lease.LeaseLeases, Lease.LeaseGrant, Lease.LeaseRevoke, Cluster.MemberList],
-    [Maintenance.Alarm, Maintenance.Status, Maintenance.Hash, Maintenance.HashKV, Maintenance.MoveLeader],
-    [Auth.UserList, Auth.UserGet, Auth.RoleGet, Auth.RoleList, Auth.AuthStatus, Auth.Authenticate],
-    [Health.Check, Health.List, Election.Leader],
-  ]
-    .flat()
-    .map(({ path }) => path),
-);
-
-const resumablePaths: ReadonlySet<string> = new Set(
-  [Watch.Watch, Lease.LeaseKeepAlive, Election.Observe].map(({ path }) => path),
-);
+const { Election, Lock } = services;
 
 const staleTokenCodes: ReadonlySet<ErrorCode> = new Set([
   ...(["invalidAuthToken", "userEmpty", "authOldRevision"] as const),
@@ -48,7 +33,7 @@ export function isTransient({ code, grpc }: EtcdError): boolean {
 
 /** Whether a call may be abandoned at an unresponsive member, because it can be repeated or resumed at another. */
 export function isMovable(path: string): boolean {
-  return repeatablePaths.has(path) || resumablePaths.has(path);
+  return methodRulesOf(path).retry !== "never";
 }
 
 /** Whether a call blocks until another client releases a lock or resigns, and so may outlive its token. */
@@ -77,5 +62,5 @@ export function remedyFor({ path, error, isUnprocessed, hasOtherMembers, hasPass
   // Users or roles changed concurrently. The member rejected the request, so a retry cannot apply it twice.
   if (code === "authOldRevision") return "retry";
   if (code === "notSupportedForLearner") return hasOtherMembers ? "retry" : "fail";
-  return grpc === grpcCodes.unavailable && repeatablePaths.has(path) ? "retry" : "fail";
+  return grpc === grpcCodes.unavailable && methodRulesOf(path).retry === "repeat" ? "retry" : "fail";
 }

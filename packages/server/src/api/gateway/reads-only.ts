@@ -1,19 +1,14 @@
 /** Tells requests to the gateway that only look from those that may change something. */
-import { AlarmAction, AlarmRequest, services, TxnRequest } from "@etcd-ts/proto";
+import { AlarmAction, AlarmRequest, methodRulesOf, services, TxnRequest } from "@etcd-ts/proto";
 import { isReadOnly } from "../../mvcc/index.ts";
 import type { HttpRequest } from "../../ports/index.ts";
 import { messageFromJson } from "./json-reader.ts";
 import { jsonValues } from "./json-values.ts";
 
-const { Auth, Cluster, Election, Health, KV, Lease, Maintenance, Quota, Watch } = services;
-/** Methods that change nothing, whatever is asked; a login makes a token and nothing else. */
-const readers: readonly { readonly gatewayPaths: readonly string[] }[] = [
-  ...[KV.Range, KV.RangeStream, Watch.Watch, Lease.LeaseTimeToLive, Lease.LeaseLeases, Cluster.MemberList],
-  ...[Maintenance.Status, Maintenance.Hash, Maintenance.HashKV, Maintenance.Snapshot],
-  ...[Auth.Authenticate, Auth.AuthStatus, Auth.UserGet, Auth.UserList, Auth.RoleGet, Auth.RoleList],
-  ...[Quota.Usage, Quota.Clients, Quota.QuotaList, Quota.RateLimitList],
-  ...[Election.Leader, Election.Observe, ...Object.values(Health)],
-];
+const { KV, Maintenance } = services;
+const readers = Object.values(services)
+  .flatMap((service) => Object.values<{ path: string; gatewayPaths: readonly string[] }>(service))
+  .filter(({ path }) => methodRulesOf(path).isReadOnly);
 const readerPaths = new Set(readers.flatMap(({ gatewayPaths }) => gatewayPaths));
 const transactions: readonly string[] = KV.Txn.gatewayPaths;
 const alarms: readonly string[] = Maintenance.Alarm.gatewayPaths;

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type MethodInfo, services, type WatchResponse } from "@etcd-ts/proto";
-import { ruleOf } from "./method-rules.ts";
+import { type MethodInfo, methodRulesOf, services, type WatchResponse } from "@etcd-ts/proto";
 import {
   type AccessCaller,
   type AccessCase,
@@ -58,8 +57,8 @@ test("every method of the API is in the table", () => {
 });
 
 test("a method without a rule needs the role root", () => {
-  assert.equal(ruleOf("/etcdserverpb.KV/Later"), "root");
+  assert.equal(methodRulesOf("/etcdserverpb.KV/Later").permission, "root");
   for (const { path } of [services.Maintenance.Snapshot, services.Maintenance.Downgrade]) {
-    assert.equal(ruleOf(path), "root");
+    assert.equal(methodRulesOf(path).permission, "root");
   }
 });

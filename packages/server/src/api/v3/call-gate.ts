@@ -5,7 +5,7 @@
  * - With `hasleader: true` metadata, a unary call is rejected while there is no leader, and a stream is ended after
  *   three election timeouts without one.
  * - While the member cannot apply committed entries, watches are ended and new ones are rejected.
- * - method-rules.ts defines the authorization that each method requires.
+ * - The method table of `@etcd-ts/proto` defines the authorization that each method requires.
  * - The checks of `Admission` (rate limits, load shedding) run last, and its observers see the result of every call.
  *
  * There are two differences from etcd. A stream that is opened during an election waits, where etcd rejects it:
@@ -14,7 +14,15 @@
  *
  * Accepted calls go to the handler that the service's file registered, for example `kv.ts` for Put.
  */
-import { type EtcdError, etcdError, grpcCodes, RangeRequest, services } from "@etcd-ts/proto";
+import {
+  type EtcdError,
+  etcdError,
+  grpcCodes,
+  type MethodRules,
+  methodRulesOf,
+  RangeRequest,
+  services,
+} from "@etcd-ts/proto";
 import type { GrpcServer, ServerCall, StreamCall, UnaryCall } from "@etcd-ts/wire";
 import { PlacedList } from "../../lib/placed-list.ts";
 import type { Admission } from "../../member/index.ts";
@@ -23,8 +31,7 @@ import { type AdmittedCallParts, AdmittedStream, AdmittedUnary } from "./admitte
 import type { Callers } from "./callers.ts";
 import { EndableStream } from "./endable-stream.ts";
 import { failCall, statusOf, statusOfRefusal } from "./fail-call.ts";
-import { isProposedWithoutUser, type MethodRule, ruleOf } from "./method-rules.ts";
-import { kindOf, kindOfTxn } from "./request-kinds.ts";
+import { kindOfTxn } from "./request-kinds.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** The part of a gRPC server that registers method handlers. */
@@ -110,9 +117,9 @@ export class CallGate implements V3Methods {
       }
     };
     const refuse = (call: UnaryCall, status: { code: number; message: string }) => call.fail(status);
-    const route: Route<AdmittedUnary> = { rule: ruleOf(path), handler: guarded, refuse };
-    const isUnnamed = isProposedWithoutUser(path);
-    const [kind, isTxn] = [kindOf(path), path === services.KV.Txn.path];
+    const route: Route<AdmittedUnary> = { rule: methodRulesOf(path).permission, handler: guarded, refuse };
+    const isUnnamed = methodRulesOf(path).isProposedWithoutUser;
+    const [kind, isTxn] = [methodRulesOf(path).kind, path === services.KV.Txn.path];
     const checked = (received: UnaryCall) => {
       const call = new AdmittedUnary(received, isTxn ? kindOfTxn(received.message) : kind, this.#reporting);
       const isLeaderless = this.#member.leaderId === 0n;
@@ -134,12 +141,12 @@ export class CallGate implements V3Methods {
       else call.end(statusOfRefusal(refusal));
     };
     const route: Route<AdmittedStream> = {
-      rule: ruleOf(path),
+      rule: methodRulesOf(path).permission,
       handler: tracked,
       refuse: (call, status) => call.end(status),
     };
     const checked = (received: StreamCall) => {
-      const call = new AdmittedStream(received, kindOf(path), this.#reporting);
+      const call = new AdmittedStream(received, methodRulesOf(path).kind, this.#reporting);
       const isLeaderless = this.#member.cluster.leaders.isMissing;
       const isForLearner = () => path === services.Maintenance.Snapshot.path;
       const refusal = this.#refusalOf(call, { isLeaderless, isForLearner });
@@ -208,7 +215,7 @@ export class CallGate implements V3Methods {
 
 /** A method's handler and its authorization rule. */
 interface Route<Call> {
-  readonly rule: MethodRule;
+  readonly rule: MethodRules["permission"];
   handler(call: Call): void;
   refuse(call: Call, status: { code: number; message: string }): void;
 }

@@ -3,17 +3,11 @@
  * local data that may be stale, so the token can only read that same data: it is valid on this member only, for reads,
  * status and snapshots, and only while there is no leader and the users and roles are unchanged.
  */
-import { etcdError, services } from "@etcd-ts/proto";
+import { etcdError, methodRulesOf } from "@etcd-ts/proto";
 import { type Requester, SimpleTokens } from "../../auth/index.ts";
 import type { Clock, Random } from "../../ports/index.ts";
 import type { V3Member } from "./v3-member.ts";
 
-const { Cluster, KV, Maintenance } = services;
-const allowedPaths: ReadonlySet<string> = new Set(
-  [KV.Range, KV.RangeStream, Cluster.MemberList, Maintenance.Status, Maintenance.HashKV, Maintenance.Snapshot].map(
-    ({ path }) => path,
-  ),
-);
 const tokenPrefix = "local-";
 const ttlSecondsDefault = 300;
 
@@ -60,7 +54,7 @@ export class LocalLogins {
   requesterOf(token: string, path: string | undefined): Requester | undefined {
     const username = this.userOf(token);
     if (username === undefined) return undefined;
-    if (path === undefined || !allowedPaths.has(path)) throw etcdError("noLeader");
+    if (path === undefined || !methodRulesOf(path).allowsLocalLogin) throw etcdError("noLeader");
     return { username, authRevision: this.#authRevision };
   }
 }
