@@ -24,3 +24,4 @@ export { figuresAvailable, type ProcessFigures, processFigures } from "./process
 export { SeededRandom } from "./seeded-random.ts";
 export { type ServerExit, type ServerOptions, ServerProcess } from "./server-process.ts";
 export { makeSmallDisk, type SmallDisk } from "./small-disk.ts";
+export { usedBytesBelow } from "./used-bytes.ts";

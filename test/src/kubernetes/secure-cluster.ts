@@ -16,6 +16,11 @@ export interface SecureMember {
   process: ServerProcess | undefined;
 }
 
+/** The flags that one start adds to the usual ones. */
+export interface StartOptions {
+  readonly moreFlags?: readonly string[];
+}
+
 /** Starts and administers the members; `dir` holds the certificates `ca`, `member` and `root`, and the data directories. */
 export class SecureCluster {
   readonly members: readonly SecureMember[];
@@ -35,8 +40,8 @@ export class SecureCluster {
     return new SecureCluster(dir, members);
   }
 
-  /** Starts a member from the installation at `root`, always with the same flags, without waiting for it. */
-  async spawn(member: SecureMember, root: string): Promise<ServerProcess> {
+  /** Starts a member from the installation at `root`, without waiting for it. */
+  async spawn(member: SecureMember, root: string, { moreFlags = [] }: StartOptions = {}): Promise<ServerProcess> {
     const { name, clientUrl, peerUrl, dataDir } = member;
     const tls = (prefix: string) => [
       ...[`${prefix}cert-file`, join(this.#dir, "member.pem"), `${prefix}key-file`, join(this.#dir, "member-key.pem")],
@@ -49,14 +54,15 @@ export class SecureCluster {
       ...["--initial-cluster", this.members.map((one) => `${one.name}=${one.peerUrl}`).join(",")],
       // A truncated WAL makes the rebuilt member fetch its state from a peer.
       ...["--snapshot-count", "200", "--snapshot-catchup-entries", "100"],
+      ...moreFlags,
     ];
     member.process = await ServerProcess.spawn({ binary: join(root, "bin/etcd"), dataDir, flags });
     return member.process;
   }
 
   /** Starts a member, and resolves when it serves a linearizable read. */
-  async start(member: SecureMember, root: string): Promise<void> {
-    const process = await this.spawn(member, root);
+  async start(member: SecureMember, root: string, options: StartOptions = {}): Promise<void> {
+    const process = await this.spawn(member, root, options);
     const isServing = await eventually(
       `${member.name} is healthy`,
       async () => process.alive && Boolean(await this.etcdctl(member, ["endpoint", "health"]).then(() => true)),

@@ -1,0 +1,166 @@
+/**
+ * The release gate: three members with mTLS, authentication, continuous backup and an audit log, under churn. It passes if no request
+ * fails and memory, descriptors and disk use level off. Retention periods are short, so that everything is pruned many times in a run.
+ */
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { numberOption, parseOptions, processFigures, usedBytesBelow } from "../harness/index.ts";
+import { SecureCluster, type SecureMember } from "../kubernetes/index.ts";
+import { makeCa, makeCert } from "../process/index.ts";
+import { workingTree } from "../upgrade/index.ts";
+import { appPrefix, churns, type Identity } from "./churn.ts";
+import { trendOf } from "./leveling.ts";
+
+const mebibyte = 1024 * 1024;
+const sampleIntervalMs = 5_000;
+const maxWals = 2;
+const failuresShown = 20;
+
+/** A resource, the growth that counts as noise, and its samples. */
+interface Gauge {
+  readonly name: string;
+  readonly noise: number;
+  readonly read: () => number;
+  readonly samples: number[];
+}
+
+/** Runs the soak for `--minutes` (60), with `--rate` (1) rounds of each kind per second; returns the exit code. */
+export async function main(args: readonly string[]): Promise<number> {
+  const options = parseOptions(args, ["minutes", "rate"]);
+  const [minutes, rate] = [numberOption(options, "minutes", 60), numberOption(options, "rate", 1)];
+  assert.ok(minutes > 0 && rate > 0, "--minutes and --rate must be at least 1");
+  const dir = mkdtempSync(join(tmpdir(), "etcd-soak-"));
+  const cluster = await SecureCluster.plan(dir);
+  try {
+    const password = await startCluster(cluster, dir);
+    const gauges = gaugesOf(cluster, dir);
+    const endMs = performance.now() + minutes * 60_000;
+    const [failed] = await Promise.all([runLoad(cluster, { dir, password, rate, endMs }), sample(gauges, endMs)]);
+    const growing = gauges.filter((gauge) => !reportTrend(gauge)).length;
+    await checkFinalState(cluster, dir);
+    const isOk = failed === 0 && growing === 0;
+    console.log(
+      `${isOk ? "ok" : "FAILED"}: ${failed} rounds failed, ${growing} resources still grow after ${minutes} minutes`,
+    );
+    return isOk ? 0 : 1;
+  } catch (error) {
+    for (const { name, process } of cluster.members) console.error(`${name}: ${process?.output.slice(-3_000)}`);
+    console.error(error);
+    return 1;
+  } finally {
+    await Promise.all(cluster.members.map(async ({ process }) => process?.stop()));
+    rmSync(dir, { recursive: true, force: true });
+  }
+}
+
+/** Starts the members and enables authentication; returns the password of the user `app`. */
+async function startCluster(cluster: SecureCluster, dir: string): Promise<string> {
+  await makeCa(dir, "ca");
+  for (const name of ["member", "root", "app"]) await makeCert(dir, name, "ca");
+  for (const name of ["backup", "audit"]) mkdirSync(join(dir, name));
+  const flagsOf = ({ name }: SecureMember) => [
+    ...["--backup-url", `file://${dir}/backup`, "--backup-snapshot-interval", "1m", "--backup-retention", "2m"],
+    ...["--audit-log", join(dir, "audit", `${name}.log`), "--audit-log-max-size", "1", "--audit-log-max-backups", "1"],
+    ...[
+      "--auto-compaction-retention",
+      "1m",
+      "--max-wals",
+      String(maxWals),
+      "--auth-token-ttl",
+      "60",
+      "--bcrypt-cost",
+      "4",
+    ],
+    // A busy machine must not cause an election, which fails the writes in flight.
+    ...["--election-timeout", "5000"],
+  ];
+  await Promise.all(
+    cluster.members.map((member) => cluster.start(member, workingTree, { moreFlags: flagsOf(member) })),
+  );
+  const password = randomUUID();
+  for (const line of [
+    "user add root --no-password",
+    "user grant-role root root",
+    `user add app:${password}`,
+    "role add app",
+    `role grant-permission app readwrite ${appPrefix} --prefix`,
+    "user grant-role app app",
+    "auth enable",
+  ])
+    await cluster.etcdctl(cluster.members[0]!, line.split(" "));
+  return password;
+}
+
+function gaugesOf(cluster: SecureCluster, dir: string): Gauge[] {
+  const disk = (name: string, path: string) => ({
+    name: `${name}, MiB`,
+    noise: 2,
+    read: () => usedBytesBelow(path) / mebibyte,
+  });
+  const ofMembers = cluster.members.flatMap(({ name, dataDir, process }) => [
+    { name: `${name} memory, MiB`, noise: 8, read: () => processFigures(process!.pid).ownBytes / mebibyte },
+    { name: `${name} descriptors`, noise: 4, read: () => processFigures(process!.pid).descriptors },
+    disk(`${name} store`, join(dataDir, "member/store")),
+    disk(`${name} snapshots`, join(dataDir, "member/snap")),
+  ]);
+  const all = [...ofMembers, disk("backup", join(dir, "backup")), disk("audit logs", join(dir, "audit"))];
+  return all.map((gauge) => ({ ...gauge, samples: [] }));
+}
+
+async function sample(gauges: readonly Gauge[], endMs: number): Promise<void> {
+  console.log(`every minute: ${gauges.map(({ name }) => name).join("; ")}`);
+  for (let count = 0; performance.now() < endMs; count++) {
+    for (const { read, samples } of gauges) samples.push(read());
+    if ((count * sampleIntervalMs) % 60_000 === 0)
+      console.log(gauges.map(({ samples }) => samples.at(-1)!.toFixed(0)).join("\t"));
+    await sleep(sampleIntervalMs);
+  }
+}
+
+/** Runs every kind of round until `endMs`, against each member in turn; returns how many rounds failed. */
+async function runLoad(
+  cluster: SecureCluster,
+  load: { dir: string; password: string; rate: number; endMs: number },
+): Promise<number> {
+  const { dir, password, rate, endMs } = load;
+  const pem = (name: string) => readFileSync(join(dir, `${name}.pem`), "utf8");
+  const identityOf = (user: string): Identity => ({ ca: pem("ca"), cert: pem(user), key: pem(`${user}-key`) });
+  const users = { app: identityOf("app"), root: identityOf("root"), password };
+  let failed = 0;
+  const loops = Object.entries(churns).map(async ([kind, churn]) => {
+    let number = 0;
+    for (; performance.now() < endMs; number++) {
+      const { name, clientUrl } = cluster.members[number % cluster.members.length]!;
+      const round = churn({ number, url: clientUrl, ...users }).catch((error: unknown) => {
+        if (++failed <= failuresShown) console.error(`${kind}: round ${number} failed on ${name}:`, error);
+      });
+      await Promise.all([round, sleep(1000 / rate)]);
+    }
+    console.log(`${kind}: ${number} rounds`);
+  });
+  await Promise.all(loops);
+  return failed;
+}
+
+function reportTrend({ name, noise, samples }: Gauge): boolean {
+  const { middle, last, isLevel } = trendOf(samples, noise);
+  console.log(
+    `${isLevel ? "level  " : "GROWING"} ${name}: ${middle.toFixed(1)} in the middle third, ${last.toFixed(1)} in the last`,
+  );
+  return isLevel;
+}
+
+/** Checks that backup and audit log were at work, and that the WAL, which grows in steps too large for a trend, is within its bound. */
+async function checkFinalState(cluster: SecureCluster, dir: string): Promise<void> {
+  for (const { name, dataDir, process } of cluster.members) {
+    assert.ok(process?.alive, `${name} has exited`);
+    const segments = readdirSync(join(dataDir, "member/wal")).filter((file) => file.endsWith(".wal"));
+    assert.ok(segments.length <= maxWals + 1, `${name} has ${segments.length} WAL segments`);
+  }
+  for (const name of ["backup", "audit"]) assert.ok(usedBytesBelow(join(dir, name)) > 0, `${name} is empty`);
+  console.log(await cluster.etcdctl(cluster.members[0]!, ["snapshot", "backup-status", "--cluster"]));
+}
