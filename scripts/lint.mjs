@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { build, install, root, run } from "./setup.mjs";
 
 install();
+run(process.execPath, [join(root, "scripts/version.mjs"), "--check"]);
 run(process.execPath, [join(root, "node_modules/@biomejs/biome/bin/biome"), "check", "--error-on-warnings", "."]);
 build();
 run(process.execPath, [join(root, "node_modules/eslint/bin/eslint.js"), "--max-warnings=0", "."]);

@@ -43,6 +43,20 @@ export function build() {
   run(process.execPath, [compiler, "-b"]);
   buildPage();
   bundle();
+  const [file, text] = [join(root, "dist/build.json"), `${JSON.stringify(describeBuild())}\n`];
+  if (!existsSync(file) || readFileSync(file, "utf8") !== text) writeFileSync(file, text);
+}
+
+/** Returns the version and commit of these sources. The commit ends in `-dirty` if tracked files have changed since. */
+export function describeBuild() {
+  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+  // `git archive` fills in this file. npm installs from GitHub through such an archive, which has no `.git`.
+  const archived = readFileSync(join(root, "scripts/commit.txt"), "utf8").trim();
+  if (/^[0-9a-f]+$/.test(archived)) return { version, commit: archived };
+  const describe = ["describe", "--always", "--dirty", "--abbrev=40", "--exclude=*"];
+  const described =
+    existsSync(join(root, ".git")) && spawnSync("git", describe, { cwd: root, encoding: "utf8" }).stdout?.trim();
+  return { version, commit: described || "unknown" };
 }
 
 /** Lists the compiled test files below the given folders; a test whose source is gone does not count. */

@@ -3,7 +3,7 @@
  * stop, 1 when it could not start or go on, 2 for a mistyped command line.
  */
 import type { EventEmitter } from "node:events";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import {
   defaultHost,
   NodeClock,
@@ -37,8 +37,15 @@ const failGraceMs = 500;
 const settledMs = 1_000;
 const releaseVersion = "3.7.1";
 
+/** Returns the version and commit that the build wrote next to this program's bundle. */
+function readBuild(): { readonly version: string; readonly commit: string } {
+  const file = new URL("build.json", import.meta.url);
+  return existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { version: "unknown", commit: "unknown" };
+}
+
 async function main(): Promise<void> {
   if (process.argv[2] === "gateway") return runGateway(process.argv.slice(3));
+  const { version, commit } = readBuild();
   const parsed = parseConfig({
     argv: process.argv.slice(2),
     env: process.env,
@@ -47,7 +54,8 @@ async function main(): Promise<void> {
     defaultHost: defaultHost(),
     build: {
       version: releaseVersion,
-      gitSha: "unknown",
+      ownVersion: version,
+      gitSha: commit,
       nodeVersion: process.version,
       os: process.platform,
       arch: process.arch,
@@ -68,6 +76,8 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
   logConfiguration(log, config, { runtime: process.version, os: process.platform, arch: process.arch });
   switchLevelOnSignal(log, config.log.level);
   const metrics = new PromMetrics({ process: true, olderNames: olderMetricNames(config) });
+  const help = "The version and commit of etcd-ts, as labels. Always 1.";
+  metrics.gauge({ name: "etcd_ts_build_info", help, labels: readBuild() }).set(1);
   const clock = new NodeClock();
   const disk = new NodeDisk({ syncs: !config.unsafeNoFsync });
   const ports = {

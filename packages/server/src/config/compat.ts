@@ -11,9 +11,6 @@ export function isLegacy(compat: Compat): compat is LegacyCompat {
   return compat.startsWith("0.");
 }
 
-/** The release of this program; that of etcd whose answers it gives is another matter. */
-export const ownVersion = "0.1.0";
-
 /** The versions told to clients: of those releases whose answers were recorded. */
 export const reportedVersions: Readonly<Record<Compat, string>> = {
   "0.2": "0.2.0-rc1",

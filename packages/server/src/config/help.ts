@@ -1,5 +1,5 @@
 /** The texts of `etcd --help` and `etcd --version`, made from the table of flags. */
-import { type Compat, ownVersion } from "./compat.ts";
+import type { Compat } from "./compat.ts";
 import { flagGroups } from "./flag-table.ts";
 import { defaultText } from "./settings.ts";
 
@@ -45,6 +45,8 @@ const marks = { ready: "", inert: " [no effect in this server]", later: " [not a
 /** Facts of the running program for `--version`. */
 export interface BuildInfo {
   readonly version: string;
+  /** The version of etcd-ts, where `version` is that of the etcd release whose API it serves. */
+  readonly ownVersion?: string;
   readonly gitSha: string;
   /** In the form of `process.version`. */
   readonly nodeVersion: string;
@@ -53,7 +55,7 @@ export interface BuildInfo {
 }
 
 /** Four lines in etcd's form, of which scripts read the first, and our own release. */
-export function versionText({ version, gitSha, nodeVersion, os, arch }: BuildInfo): string {
+export function versionText({ version, ownVersion = "unknown", gitSha, nodeVersion, os, arch }: BuildInfo): string {
   const asInEtcd = [
     `etcd Version: ${version}`,
     `Git SHA: ${gitSha}`,

@@ -73,7 +73,7 @@ export class GrpcClient implements ConnectionRole, MessageIntake {
     this.writer = new RequestWriter(this.connection, {
       authority: options.authority,
       scheme: options.scheme ?? "http",
-      userAgent: options.userAgent ?? "etcd-ts-wire/0.1.0",
+      userAgent: options.userAgent ?? "etcd-ts-wire",
       acceptEncoding: this.codecs.map((codec) => codec.name).join(","),
     });
     this.connection.start();

@@ -7,6 +7,7 @@
  * file (stale after SIGKILL, meaningless across PID namespaces), and LMDB's lock (designed for sharing, so it cannot
  * exclude a second process).
  */
+import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
 interface NativeFileExtensions {
@@ -14,6 +15,16 @@ interface NativeFileExtensions {
 }
 
 let native: NativeFileExtensions | undefined;
+
+/** Throws on Alpine and other systems with musl, for which the addon has no binary. */
+export function checkLockSupport(): void {
+  if (native !== undefined || process.platform !== "linux") return;
+  const maps = "/proc/self/maps";
+  if (existsSync("/etc/alpine-release") || (existsSync(maps) && readFileSync(maps, "utf8").includes("/ld-musl-")))
+    throw new Error(
+      "a data directory needs Linux with glibc; Alpine and other systems with musl are not supported: use an image based on Debian, such as node:slim",
+    );
+}
 
 /** Tries to lock an open file exclusively. Returns false if another descriptor of the same file holds the lock. */
 export function tryLockDescriptor(descriptor: number): boolean {

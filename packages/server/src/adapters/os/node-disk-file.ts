@@ -7,7 +7,7 @@ import * as fs from "node:fs";
 import type { FileHandle } from "node:fs/promises";
 import { assert } from "../../lib/assert.ts";
 import { type DiskDone, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
-import { tryLockDescriptor } from "./file-lock.ts";
+import { checkLockSupport, tryLockDescriptor } from "./file-lock.ts";
 import { nodeDiskError } from "./node-disk-error.ts";
 
 /**
@@ -34,6 +34,7 @@ export class NodeDiskFile implements DiskFile {
   }
 
   tryLock(): boolean {
+    checkLockSupport();
     try {
       return tryLockDescriptor(this.#descriptor());
     } catch (error) {

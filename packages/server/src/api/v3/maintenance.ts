@@ -1,11 +1,12 @@
 /**
  * The Maintenance service, except Snapshot (`snapshot.ts`): Status, Alarm, Defragment, Hash, HashKV, MoveLeader and
- * Downgrade. As in etcd, Defragment and MoveLeader responses have no header. A member that reports version 3.4 also
- * omits Alarm's header and the fields that were added later.
+ * Downgrade. As in etcd, the MoveLeader response has no header. A member that reports version 3.4 also
+ * omits the headers of Alarm and Defragment, and the fields that were added later.
  */
 import {
   AlarmAction,
   AlarmType,
+  type DefragmentResponse,
   DowngradeAction,
   type DowngradeRequest,
   type DowngradeResponse,
@@ -74,8 +75,9 @@ function statusErrors(member: V3Member): string[] {
   return [...noLeader, ...alarms.map((one) => `memberID:${one.memberId} alarm:${alarmName(one.alarm)}${end}`)];
 }
 
-function defragment(member: V3Member, reply: Reply<{ header: undefined }>): void {
-  member.defragment().then(() => reply(undefined, { header: undefined }), reply);
+function defragment(member: V3Member, reply: Reply<DefragmentResponse>): void {
+  const header = () => (isOf34(member) ? undefined : member.header(member.store.currentRevision));
+  member.defragment().then(() => reply(undefined, { header: header() }), reply);
 }
 
 function hash(member: V3Member, isWanted: () => boolean, reply: Reply<HashResponse>): void {

@@ -1,0 +1,72 @@
+// `npm run release [-- FOLDER]`: writes the files of a release for this platform into FOLDER (default `release/`), and publishes nothing.
+// Two builds of a commit with the same Node and npm are identical. docs/install.md lists the files.
+import { createHash } from "node:crypto";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join, resolve } from "node:path";
+import { dashboardPackages, licensesOf, runtimePackages, sbomOf } from "./release-dependencies.mjs";
+import { writeTarball } from "./release-tar.mjs";
+import { build, describeBuild, install, root, run } from "./setup.mjs";
+
+const out = resolve(process.argv[2] ?? join(root, "release"));
+const { version, commit } = describeBuild();
+const name = `etcd-ts-v${version}-${process.platform}-${process.arch === "x64" ? "amd64" : process.arch}`;
+
+if (Object.entries(process.config.variables).some(([key, value]) => key.startsWith("node_shared") && value === true))
+  fail(`${process.execPath} needs shared libraries that the archive would lack; use a build from nodejs.org`);
+mkdirSync(out, { recursive: true });
+if (readdirSync(out).length > 0) fail(`${out} is not empty; delete it or name another folder`);
+if (!/^[0-9a-f]+$/.test(commit)) console.warn(`warning: these sources are not those of a commit (${commit})`);
+
+run(process.execPath, [join(root, "scripts/version.mjs"), "--check"]);
+install();
+build();
+const work = mkdtempSync(join(tmpdir(), "etcd-ts-release-"));
+process.on("exit", () => rmSync(work, { recursive: true, force: true }));
+run("npm", ["pack", "--silent", "--ignore-scripts", "--pack-destination", out, ".", "./packages/client"]);
+writeTarball(join(out, `etcd-ts-chart-${version}.tgz`), { parent: join(root, "deploy/helm"), name: "etcd-ts" });
+writeArchive();
+const sums = readdirSync(out)
+  .sort()
+  .map(
+    (file) =>
+      `${createHash("sha256")
+        .update(readFileSync(join(out, file)))
+        .digest("hex")}  ${file}\n`,
+  );
+writeFileSync(join(out, "SHA256SUMS"), sums.join(""));
+process.stdout.write(sums.join(""));
+
+/** Writes the self-contained archive: the npm package, its dependencies, this Node, and a launcher for each command. */
+function writeArchive() {
+  const folder = join(work, name);
+  run("tar", ["-xzf", join(out, `etcd-ts-${version}.tgz`), "-C", work]);
+  renameSync(join(work, "package"), folder);
+  const packages = runtimePackages();
+  for (const path of packages)
+    cpSync(join(root, path), join(folder, path), {
+      recursive: true,
+      filter: (source) => basename(source) !== "node_modules",
+    });
+  cpSync(process.execPath, join(folder, "runtime/node"));
+  // As in bin/etcd, whose shell line would run the `node` on the PATH.
+  const options = { etcd: "--max-semi-space-size=32 ", etcdctl: "", etcdutl: "" };
+  for (const [command, option] of Object.entries(options)) {
+    const script = `#!/bin/sh\nself=$(readlink -f -- "$0") || exit\nexec "\${self%/*}/runtime/node" ${option}"\${self%/*}/bin/${command}" "$@"\n`;
+    writeFileSync(join(folder, command), script, { mode: 0o755 });
+  }
+  const shipped = [...packages, ...dashboardPackages];
+  for (const [file, text] of [
+    ["third-party-licenses.txt", licensesOf(shipped)],
+    ["sbom.cdx.json", sbomOf(shipped, { version, commit })],
+  ]) {
+    writeFileSync(join(folder, file), text);
+    writeFileSync(join(out, `${name}.${file}`), text);
+  }
+  writeTarball(join(out, `${name}.tar.gz`), { parent: work, name });
+}
+
+function fail(message) {
+  console.error(message);
+  process.exit(1);
+}

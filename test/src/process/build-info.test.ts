@@ -1,0 +1,38 @@
+/** What a built server says about itself and its platform, and the header of its Defragment response. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { ServerProcess } from "../harness/index.ts";
+import { freshDirectory, runProgram } from "./etcd-process.ts";
+
+const root = fileURLToPath(new URL("../../..", import.meta.url));
+const binary = join(root, "bin/etcd");
+
+test("--version and a metric report the package's version and the commit, and /version the etcd release", async (t) => {
+  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+  const { stdout } = await runProgram(binary, ["--version"]);
+  assert.ok(stdout.endsWith(`etcd-ts Version: ${version}\n`), stdout);
+  const commit = /^Git SHA: ([0-9a-f]{40}(-dirty)?)$/m.exec(stdout)?.[1];
+  assert.ok(commit, stdout);
+  const server = await ServerProcess.start({ binary });
+  t.after(() => server.stop());
+  const text = async (path: string, init?: RequestInit) =>
+    (await fetch(`http://${server.endpoint}${path}`, init)).text();
+  const line = /^etcd_ts_build_info\{(.*)\} 1$/m.exec(await text("/metrics"))?.[1];
+  assert.deepEqual(line?.split(",").sort(), [`commit="${commit}"`, `version="${version}"`]);
+  assert.match(await text("/version"), /"etcdserver":"3\.7\./);
+  assert.match(await text("/v3/maintenance/defragment", { method: "POST", body: "{}" }), /"header":.*"revision":"1"/);
+});
+
+test("on Alpine the server says that it needs glibc", async (t) => {
+  const preload = join(freshDirectory(t), "alpine.cjs");
+  const code =
+    'const fs = require("fs"), { existsSync } = fs; fs.existsSync = (path) => path === "/etc/alpine-release" || existsSync(path);';
+  writeFileSync(preload, code);
+  await assert.rejects(
+    ServerProcess.start({ binary, env: { NODE_OPTIONS: `--require ${preload}`, LIBC: "glibc" } }),
+    /needs Linux with glibc/,
+  );
+});
