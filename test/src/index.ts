@@ -1,4 +1,7 @@
 export {
+  Bystander,
+  type BystanderReport,
+  describeBystander,
   EtcdClient,
   encodeNodeLease,
   encodePod,

@@ -27,7 +27,7 @@ const definitions = loadSync(join(protoFolder, "rpc.proto"), {
 /** One connection to one server. */
 export class EtcdClient {
   readonly #client: grpc.Client;
-  /** Goes with every unary call while it is set. */
+  /** Goes with every call and new stream while it is set. */
   token: string | undefined;
 
   constructor(endpoint: string) {
@@ -44,8 +44,7 @@ export class EtcdClient {
   call(method: string, request: Message, timeoutMs = 10_000): Promise<Message> {
     const { path, requestSerialize, responseDeserialize } = methodOf(method);
     const deadline = Date.now() + timeoutMs;
-    const metadata = new grpc.Metadata();
-    if (this.token !== undefined) metadata.set("token", this.token);
+    const metadata = this.#metadataOf({});
     return new Promise((resolve, reject) => {
       this.#client.makeUnaryRequest(
         path,
@@ -60,13 +59,21 @@ export class EtcdClient {
   }
 
   /** Opens a stream of `Watch.Watch` or `Lease.LeaseKeepAlive`. */
-  stream(method: string): Stream {
+  stream(method: string, metadata: Readonly<Record<string, string>> = {}): Stream {
     const { path, requestSerialize, responseDeserialize } = methodOf(method);
     return this.#client.makeBidiStreamRequest(
       path,
       (message: Message) => requestSerialize(message),
       responseDeserialize,
+      this.#metadataOf(metadata),
     );
+  }
+
+  #metadataOf(entries: Readonly<Record<string, string>>): grpc.Metadata {
+    const metadata = new grpc.Metadata();
+    for (const [name, value] of Object.entries(entries)) metadata.set(name, value);
+    if (this.token !== undefined) metadata.set("token", this.token);
+    return metadata;
   }
 
   /** Closes the connection; calls under way fail. */

@@ -1,3 +1,4 @@
+export { Bystander, type BystanderOptions, type BystanderReport, describeBystander } from "./bystander.ts";
 export { EtcdClient, type Message, type Stream } from "./etcd-client.ts";
 export { freePorts } from "./free-ports.ts";
 export { type JournalServerOptions, journalServerOptions, startJournalServer } from "./journal-server.ts";

@@ -1,0 +1,101 @@
+/** The bystander's view of a cluster: a connection to each member, a clock that omits its own pauses, and the record of problems. */
+import { status } from "@grpc/grpc-js";
+import type { BystanderOptions } from "./bystander.ts";
+import { EtcdClient, type Message } from "./etcd-client.ts";
+
+/** Interval at which the bystander does whatever is due. */
+export const tickMs = 50;
+const callTimeoutMs = 5_000;
+const linesMax = 100;
+const outageCodes: readonly number[] = [status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED];
+/** Outages that etcd reports with the status Unknown or Internal, and grpc-js's text for a connection that was reset. */
+const outageTexts = /deadline exceeded|context canceled|stopped|proposal dropped|not (a primary|leader)|RST_STREAM/;
+
+/** One member, and the result of its last health probe. */
+export interface Contact {
+  readonly endpoint: string;
+  readonly client: EtcdClient;
+  health: "healthy" | "unhealthy" | "unreachable";
+}
+
+/** The state that the bystander's lease, watches and probes share. */
+export class BystanderView {
+  readonly options: BystanderOptions;
+  readonly problems: string[] = [];
+  readonly excused: string[] = [];
+  /** The current members; the list is never empty. */
+  contacts: readonly Contact[] = [];
+  #tickedMs = performance.now();
+  #ranMs = 0;
+
+  constructor(options: BystanderOptions) {
+    this.options = options;
+    this.follow(options.endpoints);
+  }
+
+  /** Time for which the bystander has run. A pause of its thread counts as two ticks at most. */
+  get nowMs(): number {
+    return this.#ranMs + Math.min(performance.now() - this.#tickedMs, 2 * tickMs);
+  }
+
+  /** Keeps `nowMs` running; to be called every `tickMs`. */
+  tick(): void {
+    this.#ranMs = this.nowMs;
+    this.#tickedMs = performance.now();
+  }
+
+  /** Returns one of the bystander's keys. */
+  key(name: string): Buffer {
+    return Buffer.from(`${this.options.prefix ?? "bystander/"}${name}`);
+  }
+
+  /** Replaces the members. Streams to a former member stay open until it ends them. */
+  follow(endpoints: readonly string[]): void {
+    this.contacts = endpoints.map((endpoint) => {
+      const known = this.contacts.find((contact) => contact.endpoint === endpoint);
+      if (known !== undefined) return known;
+      const client = new EtcdClient(endpoint);
+      client.token = this.options.token;
+      return { endpoint, client, health: "healthy" };
+    });
+  }
+
+  /** Returns the member after this one, in a circle. */
+  after(contact: Contact | undefined): Contact {
+    const index = contact === undefined ? -1 : this.contacts.indexOf(contact);
+    return this.contacts[(index + 1) % this.contacts.length]!;
+  }
+
+  /** Calls a method at a healthy member if there is one. Resolves to undefined if that fails, and records a refusal. */
+  async call(method: string, request: Message): Promise<Message> {
+    const healthy = this.contacts.filter(({ health }) => health === "healthy");
+    const choice = healthy.length > 0 ? healthy : this.contacts;
+    const contact = choice[Math.floor(this.nowMs / tickMs) % choice.length]!;
+    try {
+      return await contact.client.call(method, request, callTimeoutMs);
+    } catch (error) {
+      this.failed(`${method} at ${contact.endpoint}`, error);
+      return undefined;
+    }
+  }
+
+  /** Records a failed request as a refusal, unless it shows an outage and faults are expected. */
+  failed(what: string, error: Message): void {
+    const isOutage = outageCodes.includes(error.code) || outageTexts.test(String(error));
+    if (!isOutage || this.options.expectsFaults !== true) this.complain(`refusal: ${what}: ${String(error)}`);
+  }
+
+  /** Records a problem, with the time of day. */
+  complain(text: string): void {
+    record(this.problems, text);
+  }
+
+  /** Records a loss that is not the cluster's fault. */
+  excuse(text: string): void {
+    record(this.excused, text);
+  }
+}
+
+function record(lines: string[], text: string): void {
+  if (lines.length < linesMax) lines.push(`${new Date().toISOString().slice(11, 23)} ${text}`);
+}

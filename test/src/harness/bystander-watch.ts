@@ -1,0 +1,97 @@
+/**
+ * One watch of the bystander's counter. Every event must carry the key's next version. The watch prefers one member, moves on as a
+ * client would when its stream ends or the member is unreachable, and returns when that member is healthy again.
+ */
+import type { BystanderView, Contact } from "./bystander-view.ts";
+import type { Message, Stream } from "./etcd-client.ts";
+
+/** How long a reachable member may keep a watch open without delivering an acknowledged write. */
+const silenceMs = 10_000;
+/** Least time on a member before the watch returns to the one it prefers. */
+const stayMs = 2_000;
+
+/** Follows the counter from a revision on, across members. */
+export class BystanderWatch {
+  eventCount = 0;
+  /** The revision of the last event. */
+  revision: number;
+  readonly #view: BystanderView;
+  readonly #index: number;
+  /** The counter's version in the last event; undefined at first and after a compaction. */
+  #version: number | undefined;
+  #contact: Contact | undefined;
+  #stream: Stream | undefined;
+  #openedMs = 0;
+  /** When the watch last had an event, or nothing to wait for. */
+  #currentMs = 0;
+
+  /** `index` selects the preferred member. */
+  constructor(view: BystanderView, { index, revision }: { index: number; revision: number }) {
+    this.#view = view;
+    this.#index = index;
+    this.revision = revision;
+  }
+
+  /** Opens or moves the watch as needed. `written` is the revision of the last acknowledged write. */
+  tick(written: number): void {
+    const view = this.#view;
+    const contact = this.#contact;
+    const home = view.contacts[this.#index % view.contacts.length]!;
+    if (contact === undefined) return this.#open(home);
+    if (this.#stream === undefined) return this.#open(view.after(contact));
+    const maySwitch = view.nowMs - this.#openedMs > stayMs;
+    if (maySwitch && contact.health === "unreachable") return this.#open(view.after(contact));
+    if (this.revision >= written) {
+      this.#currentMs = view.nowMs;
+      if (maySwitch && contact !== home && home.health === "healthy") this.#open(home);
+    } else if (view.nowMs - this.#currentMs > silenceMs) {
+      view.complain(`silent watch: ${contact.endpoint} has not delivered revision ${written} for ${silenceMs} ms`);
+      this.#open(view.after(contact));
+    }
+  }
+
+  #open(contact: Contact): void {
+    const before = this.#stream;
+    const stream = contact.client.stream("Watch.Watch", { hasleader: "true" });
+    this.#stream = stream;
+    this.#contact = contact;
+    this.#openedMs = this.#view.nowMs;
+    this.#currentMs = this.#view.nowMs;
+    before?.cancel();
+    stream.on("data", (response: Message) => {
+      if (this.#stream === stream) this.#receive(contact, response);
+    });
+    stream.on("error", (error) => {
+      if (this.#stream !== stream) return;
+      this.#stream = undefined;
+      this.#view.failed(`watch at ${contact.endpoint}`, error);
+    });
+    stream.on("end", () => {
+      if (this.#stream === stream) this.#stream = undefined;
+    });
+    stream.write({ createRequest: { key: this.#view.key("counter"), startRevision: this.revision + 1 } });
+  }
+
+  #receive({ endpoint }: Contact, { events, canceled, cancelReason, compactRevision }: Message): void {
+    const view = this.#view;
+    for (const { kv } of events) {
+      const due = this.#version === undefined ? Number(kv.version) : this.#version + 1;
+      if (Number(kv.version) !== due)
+        view.complain(`missed event: ${endpoint} delivered version ${kv.version} instead of ${due}`);
+      this.#version = Number(kv.version);
+      this.revision = Number(kv.modRevision);
+      this.#currentMs = view.nowMs;
+      this.eventCount++;
+    }
+    if (!canceled) return;
+    const stream = this.#stream;
+    this.#stream = undefined;
+    stream?.cancel();
+    if (Number(compactRevision) === 0) return view.failed(`watch at ${endpoint}`, cancelReason);
+    const text = `missed event: ${endpoint} has compacted at ${compactRevision}, and the watch was at ${this.revision}`;
+    if (view.options.expectsFaults === true && Number(compactRevision) > this.revision) view.excuse(text);
+    else view.complain(text);
+    this.revision = Math.max(this.revision, Number(compactRevision) - 1);
+    this.#version = undefined;
+  }
+}

@@ -1,0 +1,27 @@
+/** The bystander reports what is done to it, and nothing else. */
+import assert from "node:assert/strict";
+import { after, describe, it } from "node:test";
+import { Bystander } from "./bystander.ts";
+import { ProcessCluster } from "./process-cluster.ts";
+
+const cluster = await ProcessCluster.start(1);
+const { client } = cluster.members[0]!;
+const start = (prefix: string) => Bystander.start({ endpoints: [cluster.endpoints], prefix, ttlSeconds: 10 });
+
+describe("Bystander", { concurrency: true }, () => {
+  after(() => cluster.stop());
+
+  it("has no problem with a cluster that is left alone", async () => {
+    const { problems, renewalCount, eventCount } = await (await start("a/")).stop();
+    assert.deepEqual(problems, []);
+    assert.ok(renewalCount > 0 && eventCount > 0);
+  });
+
+  it("reports a lost lock, and a gap in its events", async () => {
+    const bystander = await start("b/");
+    await client.call("KV.DeleteRange", { key: Buffer.from("b/"), rangeEnd: Buffer.from("b0") });
+    const { problems, excused } = await bystander.stop();
+    assert.match([...problems, ...excused].join("\n"), /lost lock/);
+    assert.match(problems.join("\n"), /missed event/);
+  });
+});

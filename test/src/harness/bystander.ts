@@ -1,0 +1,87 @@
+/**
+ * A well-behaved client that takes no part in what a suite does to a cluster, and must not suffer from it. It renews a short lease on
+ * time, holds a lock on that lease, writes a counter, watches the counter on every member, and probes their health.
+ *
+ * It runs in a thread of its own, so that the suite's load does not delay it. If the machine delays it anyway, a lost lease is not
+ * held against the cluster.
+ */
+import { once } from "node:events";
+import { Worker } from "node:worker_threads";
+
+/** Settings of a bystander; only `endpoints` is required. */
+export interface BystanderOptions {
+  /** `host:port` of every member, without TLS. */
+  readonly endpoints: readonly string[];
+  /** TTL of the lease, which is renewed four times per TTL. Default: 2 s, the least that etcd grants. */
+  readonly ttlSeconds?: number;
+  /** Prefix of its two keys. Default: `bystander/`. */
+  readonly prefix?: string;
+  /** An auth token with read and write permission for the prefix. */
+  readonly token?: string;
+  /**
+   * Whether members may stop or be cut off. Then a member may be unavailable or unhealthy, and a watch that has to move may find its
+   * revision compacted. Default: false, so that every failed request is a problem.
+   */
+  readonly expectsFaults?: boolean;
+}
+
+/** Everything that a bystander has experienced. */
+export interface BystanderReport {
+  /** One line for each lost lease or lock, missed event, silent watch and refusal. Empty if the cluster did right. */
+  readonly problems: readonly string[];
+  /** Losses that are not held against the cluster, with the reason. */
+  readonly excused: readonly string[];
+  /** Longest time from a renewal to its acknowledgement by any member, without the time in which the bystander did not run. */
+  readonly slowestRenewalMs: number;
+  readonly renewalCount: number;
+  readonly eventCount: number;
+}
+
+/** A message to the bystander's thread: the members' new endpoints, or the request for the report. */
+export type BystanderCommand = readonly string[] | "stop";
+
+/** The handle of a running bystander. It sends about 4 writes a second, and 2 health probes to each member. */
+export class Bystander {
+  readonly #worker: Worker;
+  readonly #failed: Promise<never>;
+
+  private constructor(options: BystanderOptions) {
+    this.#worker = new Worker(new URL("./bystander-thread.js", import.meta.url), { workerData: options });
+    this.#failed = new Promise((_, reject) => this.#worker.once("error", reject));
+    this.#failed.catch(() => {});
+  }
+
+  /** Resolves once the bystander holds its lock and watches. The cluster must be serving. */
+  static async start(options: BystanderOptions): Promise<Bystander> {
+    const bystander = new Bystander(options);
+    await bystander.#nextMessage();
+    return bystander;
+  }
+
+  /** Replaces the endpoints, after a member was added or before one is removed. */
+  follow(endpoints: readonly string[]): void {
+    this.#worker.postMessage(endpoints satisfies BystanderCommand);
+  }
+
+  /** Checks the lock and waits for the last events, so the cluster must be serving. Then revokes the lease and ends the thread. */
+  async stop(): Promise<BystanderReport> {
+    this.#worker.postMessage("stop" satisfies BystanderCommand);
+    try {
+      return (await this.#nextMessage()) as BystanderReport;
+    } finally {
+      await this.#worker.terminate();
+    }
+  }
+
+  async #nextMessage(): Promise<unknown> {
+    const [message] = await Promise.race([once(this.#worker, "message"), this.#failed]);
+    return message;
+  }
+}
+
+/** Returns the figures of a report as one line of text. */
+export function describeBystander(report: BystanderReport): string {
+  const { problems, excused, slowestRenewalMs, renewalCount, eventCount } = report;
+  const renewals = `${renewalCount} renewals, the slowest ${slowestRenewalMs.toFixed(0)} ms`;
+  return `bystander: ${problems.length} problems, ${excused.length} excused, ${renewals}, ${eventCount} events`;
+}
