@@ -44,7 +44,7 @@ export {
   type TransactionResult,
 } from "./kv/index.ts";
 export type { Lease, LeaseOptions } from "./lease/index.ts";
-export type { Election, Leadership, Lock, TurnOptions } from "./lock/index.ts";
+export type { Election, Leadership, Lock, LockOptions, TurnOptions } from "./lock/index.ts";
 export type { ClientPorts, ClockJumps, Target, Transport } from "./ports/index.ts";
 export type { Mirror, MirrorChange, MirrorOptions, Registration, RegistrationOptions } from "./recipes/index.ts";
 export {

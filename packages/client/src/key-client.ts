@@ -6,7 +6,7 @@ import { checkFunction, copyBytes } from "./arguments/index.ts";
 import { checkSchema, JsonValues, type StandardSchema } from "./json/index.ts";
 import { type Bytes, type Entry, type KeyRange, type KeySpace, type KeyTarget, KeyValues } from "./kv/index.ts";
 import type { Lease, LeaseKeeper, LeaseOptions } from "./lease/index.ts";
-import { Election, Lock, type QueueParts, type TurnOptions, takeTurn } from "./lock/index.ts";
+import { Election, Lock, type LockOptions, type QueueParts, takeTurn } from "./lock/index.ts";
 import { Mirror, type MirrorOptions, Registration, type RegistrationOptions } from "./recipes/index.ts";
 import type { Caller } from "./rpc/index.ts";
 import { Watcher, type WatchHub, type WatchOptions } from "./watch/index.ts";
@@ -68,18 +68,18 @@ export class KeyClient extends KeyValues {
   }
 
   /** Acquires a lock, waiting for earlier holders. The lock is held until it is released or its lease is lost. */
-  async lock(name: string, options: TurnOptions = {}): Promise<Lock> {
+  async lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return new Lock((await takeTurn(this.#queue, { name, value: "", waits: true, options }))!);
   }
 
   /** Acquires a lock without waiting. Resolves to undefined if the lock is already held. */
-  async tryLock(name: string, options: TurnOptions = {}): Promise<Lock | undefined> {
+  async tryLock(name: string, options: LockOptions = {}): Promise<Lock | undefined> {
     const turn = await takeTurn(this.#queue, { name, value: "", waits: false, options });
     return turn === undefined ? undefined : new Lock(turn);
   }
 
   /** Runs code while holding a lock, and releases it afterwards. */
-  async withLock<Result>(name: string, run: (lock: Lock) => Promise<Result>, options?: TurnOptions): Promise<Result> {
+  async withLock<Result>(name: string, run: (lock: Lock) => Promise<Result>, options?: LockOptions): Promise<Result> {
     checkFunction(run, "run");
     const lock = await this.lock(name, options);
     try {

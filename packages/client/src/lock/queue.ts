@@ -6,8 +6,8 @@
  * Waiters and holders watch their own key. If it is deleted, the lease is marked as lost, which aborts the turn's
  * signal.
  */
-import { borrowBytes, checkCount, copyBytes, optionsCheck } from "../arguments/index.ts";
-import { type Condition, type KeyTarget, type KeyValues, op } from "../kv/index.ts";
+import { borrowBytes, checkBoolean, checkCount, copyBytes, optionsCheck } from "../arguments/index.ts";
+import { type Bytes, type Condition, type KeyTarget, type KeyValues, op } from "../kv/index.ts";
 import type { Lease, LeaseKeeper } from "../lease/index.ts";
 import { Backoff, type Caller, type CallOptions, checkCallOptions, EtcdError, throwAtCaller } from "../rpc/index.ts";
 import type { Watcher, WatchOptions } from "../watch/index.ts";
@@ -19,7 +19,7 @@ const ttlSecondsDefault = 10;
 const cleanupMs = 1_000;
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const checkTurnOptions = optionsCheck(
-  { ttlSeconds: checkCount },
+  { ttlSeconds: checkCount, excludesEtcd3: checkBoolean },
   { ttl: "use ttlSeconds", lease: "every lock and campaign gets a lease of its own" },
 );
 
@@ -37,6 +37,12 @@ export interface TurnOptions extends CallOptions {
   readonly ttlSeconds?: number;
 }
 
+/** Options for acquiring a lock. */
+export interface LockOptions extends TurnOptions {
+  /** Also holds the key that a lock of npm's `etcd3` with this name uses, so that the two exclude each other. */
+  readonly excludesEtcd3?: boolean;
+}
+
 /** Ownership of a lock or an election, valid until its lease ends. */
 export interface Turn {
   readonly lease: Lease;
@@ -48,12 +54,12 @@ export interface Turn {
 /** Joins the queue and resolves on reaching its front. If `waits` is false, resolves to undefined instead of waiting. */
 export async function takeTurn(
   parts: QueueParts,
-  request: { readonly name: string; readonly value: string; readonly waits: boolean; readonly options: TurnOptions },
+  request: { readonly name: string; readonly value: string; readonly waits: boolean; readonly options: LockOptions },
 ): Promise<Turn | undefined> {
   const { waits, options } = request;
   const name = checkName(request.name);
   const value = copyBytes(request.value, "value");
-  const { ttlSeconds = ttlSecondsDefault } = checkTurnOptions(options);
+  const { ttlSeconds = ttlSecondsDefault, excludesEtcd3 = false } = checkTurnOptions(options);
   const deadline = new Deadline(parts.caller.ports.clock, checkCallOptions(options));
   let lease: Lease | undefined;
   try {
@@ -67,6 +73,10 @@ export async function takeTurn(
     const turn = { lease, key: place.key, revision: place.revision };
     void watchOwnKey(parts, turn);
     if (!place.isFirst) await waitForEarlier(parts, { name, turn, deadline });
+    if (excludesEtcd3 && !(await takeEtcd3Lock(parts, { name, lease, waits, deadline }))) {
+      await lease.revoke();
+      return undefined;
+    }
     if (!lease.isHeld) throw errorOf("mutexSessionExpired");
     deadline.check();
     return turn;
@@ -119,9 +129,10 @@ async function enter(
 
 /** Resolves when no earlier key is left, in a revision in which our own key still exists. */
 async function waitForEarlier(
-  { values, watch, caller }: QueueParts,
+  parts: QueueParts,
   { name, turn, deadline }: { name: string; turn: Turn; deadline: Deadline },
 ): Promise<void> {
+  const { values, caller } = parts;
   const earlier = {
     sortBy: "createRevision",
     descending: true,
@@ -137,17 +148,52 @@ async function waitForEarlier(
     if (!done.succeeded) throw errorOf("mutexSessionExpired");
     const last = done.results[0].entries[0];
     if (last === undefined) return;
-    const watcher = watch(last.keyBytes, { startRevision: done.revision + 1, only: "delete", signal: deadline.signal });
-    try {
-      await watcher.next();
-    } catch (error) {
-      // The start revision was compacted: read the queue again.
-      if (!(error instanceof EtcdError && error.code === "compacted")) throw error;
-    } finally {
-      watcher.cancel();
-    }
-    deadline.check();
+    await waitForDelete(parts, { key: last.keyBytes, after: done.revision, deadline });
   }
+}
+
+/**
+ * Takes a lock as npm's `etcd3` does: by creating the key `name` on a lease. Resolves to false if another client holds it and
+ * `waits` is false.
+ */
+async function takeEtcd3Lock(
+  parts: QueueParts,
+  { name, lease, waits, deadline }: { name: string; lease: Lease; waits: boolean; deadline: Deadline },
+): Promise<boolean> {
+  const take = parts.values
+    .if({ key: name, exists: false })
+    .do(op.put(name, "", { lease }))
+    .else(op.get(name));
+  for (;;) {
+    const done = await retryUnavailable(parts.caller, {
+      run: () => take.commit(deadline.callOptions),
+      signal: deadline.signal,
+    });
+    // An attempt whose response was lost may have created the key.
+    if (done.succeeded || done.results[0]?.lease === lease.id) {
+      const revision = done.succeeded ? done.revision : done.results[0]!.createRevision;
+      void watchOwnKey(parts, { lease, key: name, revision });
+      return true;
+    }
+    if (!waits) return false;
+    await waitForDelete(parts, { key: name, after: done.revision, deadline });
+  }
+}
+
+/** Resolves when a key is deleted after a revision, or may have been: the caller must read again. */
+async function waitForDelete(
+  { watch }: QueueParts,
+  { key, after, deadline }: { key: Bytes; after: number; deadline: Deadline },
+): Promise<void> {
+  const watcher = watch(key, { startRevision: after + 1, only: "delete", signal: deadline.signal });
+  try {
+    await watcher.next();
+  } catch (error) {
+    if (!(error instanceof EtcdError && error.code === "compacted")) throw error;
+  } finally {
+    watcher.cancel();
+  }
+  deadline.check();
 }
 
 /** Ends a turn when its key is deleted, by `Unlock`, `etcdctl del` or a revocation. Runs until the lease is lost, and never rejects. */
