@@ -1,19 +1,19 @@
-# Builds the etcd-ts image. The context is a clone, or the directory of the installed package:
+# Builds the etcd-ts image from the release archive. The context is a clone, or the unpacked archive for the image's platform:
 #
 #   docker build -f deploy/docker/Dockerfile -t etcd-ts .
-FROM node:22-bookworm-slim AS build
+FROM node:26-bookworm AS build
 WORKDIR /build
-COPY . .
-# A clone is compiled here. The installed package already has dist/.
-RUN test ! -d packages || npm ci --no-audit --no-fund
-RUN mkdir package && cp -R bin dist package.json package && tar -czf etcd-ts.tgz package
-RUN npm install --global --prefix /opt/etcd-ts --no-audit --no-fund ./etcd-ts.tgz
+COPY . source
+RUN test -d source/runtime || (cd source && rm -rf node_modules && npm run release -- ../release)
+RUN if test -d source/runtime; then mv source etcd-ts; else mkdir etcd-ts && tar -xzf release/*.tar.gz -C etcd-ts --strip-components=1; fi
 
-FROM node:22-bookworm-slim
-COPY --from=build /opt/etcd-ts /opt/etcd-ts
-RUN install -d -o 1000 -g 1000 -m 700 /var/lib/etcd
+# This base has the system libraries that Node needs.
+FROM node:26-bookworm-slim
+COPY --from=build /build/etcd-ts /opt/etcd-ts
+# Any uid can create its data directory here, which etcd makes private.
+RUN install -d -m 1777 /var/lib/etcd
 # No ETCD_ variable is set here: it would conflict with the flag of the same name.
-ENV PATH=/opt/etcd-ts/bin:$PATH
+ENV PATH=/opt/etcd-ts:$PATH
 # A numeric user lets Kubernetes verify runAsNonRoot.
 USER 1000:1000
 WORKDIR /var/lib/etcd

@@ -1,6 +1,15 @@
 # The number of members. Use an odd number. Changing it restarts no pod.
 replicas: 3
 
+# The name of the StatefulSet, and the prefix of the other objects. Defaults to the release name. Set it only at installation.
+fullnameOverride: ""
+
+# Replaces the pods' default: uid, gid and fsGroup 1000, runAsNonRoot and the RuntimeDefault seccomp profile.
+# On OpenShift, which assigns the ids: { runAsNonRoot: true, seccompProfile: { type: RuntimeDefault } }.
+podSecurityContext: {}
+# Replaces the container's default: a read-only root file system, no capabilities and no privilege escalation.
+securityContext: {}
+
 # Build the image from deploy/docker/Dockerfile, and push it to a registry of yours.
 image:
   repository: etcd-ts
@@ -37,6 +46,7 @@ backup:
   keySecret: ""
 
 # Bootstraps a new cluster from a backup. Ignored when any member has data.
+# The revision is bumped by 1,000,000,000 and marked compacted, unless extraArgs has --bump-revision.
 restore:
   url: ""
   # For example [--to-time=2026-01-31T12:00:00Z].

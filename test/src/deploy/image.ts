@@ -1,12 +1,14 @@
 /** Runs the Dockerfile's instructions and entry point without a container engine. Each stage is a directory that stands for its root. */
 import assert from "node:assert/strict";
-import { chmodSync, cpSync, mkdirSync, readFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { eventually, freePorts } from "../harness/index.ts";
 import { workingTree } from "../upgrade/index.ts";
 import { deployDir, output, Service } from "./programs.ts";
 
 const isRoot = process.getuid?.() === 0;
+/** OpenShift ignores the image's user, and assigns a uid like this one. */
+const arbitraryUid = 1_000_650_000;
 
 /** The result of a stage: its root directory and the settings for running it. */
 interface Stage {
@@ -17,13 +19,15 @@ interface Stage {
   command: string[];
 }
 
-/** Builds from a clone of the working tree's HEAD, or from the files of the package, then serves a put as the image's user. */
+/** Builds from a clone of the working tree's HEAD, or from the release archive, then serves a put as an arbitrary user. */
 export async function checkImage(dir: string, { fromClone }: { readonly fromClone: boolean }): Promise<void> {
   const context = join(dir, "context");
   if (fromClone) await output(["git", "clone", "--quiet", workingTree, context]);
-  else
-    for (const name of ["bin", "dist", "package.json"])
-      cpSync(join(workingTree, name), join(context, name), { recursive: true });
+  else {
+    await output(["npm", "run", "release", "--", join(dir, "release")], { cwd: workingTree });
+    mkdirSync(context);
+    await output(["sh", "-c", "tar -xzf release/*.tar.gz -C context --strip-components=1"], { cwd: dir });
+  }
   chmodSync(dir, 0o755);
   const { command, path, uid } = await build(dir, context);
   assert.notEqual(uid, 0);
@@ -32,7 +36,7 @@ export async function checkImage(dir: string, { fromClone }: { readonly fromClon
   const env = { PATH: path };
   const server = new Service(
     [...local, `--listen-peer-urls=http://127.0.0.1:${peer}`],
-    isRoot ? { env, uid } : { env },
+    isRoot ? { env, uid: arbitraryUid } : { env },
   );
   try {
     const put = () => output(["etcdctl", `--endpoints=127.0.0.1:${client}`, "put", "key", "value"], { env });
@@ -69,8 +73,7 @@ async function build(dir: string, context: string): Promise<Stage> {
 
 async function execute(stage: Stage, instruction: string, rest: string): Promise<void> {
   if (instruction === "RUN") {
-    // Only root can give a directory away.
-    await output(["sh", "-c", isRoot ? rest : rest.replace(/-o \d+ -g \d+/, "")], { cwd: stage.cwd });
+    await output(["sh", "-c", rest], { cwd: stage.cwd });
   } else if (instruction === "WORKDIR") {
     mkdirSync(rest, { recursive: true });
     stage.cwd = rest;

@@ -1,6 +1,6 @@
 /**
  * Checks the files in `deploy/`. Needs helm, kube-apiserver, prometheus, promtool, docker-compose, rclone and systemd-analyze on PATH,
- * PostgreSQL, and no container engine. `--only WORD` selects checks; `--clone` builds the image from a clone instead of the package's files.
+ * PostgreSQL, and no container engine. `--only WORD` selects checks; `--clone` builds the image from a clone instead of the release archive.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,6 +1,6 @@
 {{/* A StatefulSet's name has at most 52 characters. */}}
 {{- define "etcd-ts.name" -}}
-{{- .Release.Name | trunc 52 | trimSuffix "-" -}}
+{{- .Values.fullnameOverride | default .Release.Name | trunc 52 | trimSuffix "-" -}}
 {{- end }}
 
 {{- define "etcd-ts.selector" -}}

@@ -45,13 +45,9 @@ spec:
                   matchLabels: {{- include "etcd-ts.selector" $ | nindent 20 }}
             {{- end }}
         {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+      {{- /* The defaults are here, because `helm upgrade --reuse-values` does not read new ones from values.yaml. */}}
+      {{- $podDefault := dict "runAsNonRoot" true "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000 "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+      securityContext: {{- .Values.podSecurityContext | default $podDefault | toYaml | nindent 8 }}
       containers:
         - name: etcd
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
@@ -110,7 +106,10 @@ spec:
             {{- end }}
             {{- if .Values.restore.url }}
             {{- $key := ternary (list) (list "--backup-key-file=/etc/etcd/backup-key/key") (empty .Values.backup.keySecret) }}
-            - { name: RESTORE_ARGS, value: {{ concat (list .Values.restore.url) $key .Values.restore.extraArgs | toJson | quote }} }
+            {{- /* A restore from an archive bumps the revision by itself. */}}
+            {{- $isBumped := or (contains "://" .Values.restore.url) (contains "--bump-revision" (join " " .Values.restore.extraArgs)) }}
+            {{- $bump := ternary (list) (list "--bump-revision=1000000000" "--mark-compacted") $isBumped }}
+            - { name: RESTORE_ARGS, value: {{ concat (list .Values.restore.url) $key $bump .Values.restore.extraArgs | toJson | quote }} }
             {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
@@ -143,10 +142,8 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+          {{- $containerDefault := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
+          securityContext: {{- .Values.securityContext | default $containerDefault | toYaml | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/etcd }
             - { name: scripts, mountPath: /etc/etcd/scripts }
