@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate as nextRound } from "node:timers/promises";
-import { EtcdClient } from "@etcd-ts/client";
+import { EtcdClient, services } from "@etcd-ts/client";
 import { EtcdServer } from "./index.ts";
 
 async function valueAt(client: EtcdClient, key: string): Promise<string | undefined> {
@@ -123,4 +123,17 @@ test("a server changes nothing of its process, and leaves nothing behind", async
   await Promise.all(servers.map((server) => server.stop()));
   await nextRound();
   assert.deepEqual(traces(), before);
+});
+
+test("advance expires leases on a cluster, without a change of leader", async () => {
+  await using cluster = await EtcdServer.startCluster(3);
+  const client = cluster.client();
+  const termOf = async () => (await client.call(services.KV.Range, { key: Uint8Array.of(1) })).header?.raftTerm;
+  const term = await termOf();
+  for (const byMs of [61_000, 3_600_000, 61_000, 3_600_000]) {
+    const lock = await client.lock("job", { ttlSeconds: 60 });
+    await cluster.advance(byMs);
+    assert.deepEqual([lock.signal.aborted, await client.count({ prefix: "job" })], [true, 0]);
+  }
+  assert.equal(await termOf(), term);
 });

@@ -15,7 +15,7 @@ const massDeletionKeys = 20_000;
 
 /** Dependencies of `StallGuard`: a clock, the leadership state and the transfer operation. */
 export interface StallGuardParts {
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly clock: Pick<Clock, "nowMs" | "leaptMs">;
   readonly log: Logger;
   readonly electionMs: number;
   isLeader(): boolean;
@@ -42,43 +42,43 @@ export class StallGuard {
 
   constructor(parts: StallGuardParts) {
     this.#parts = parts;
-    this.#lastTickMs = parts.clock.nowMs();
+    this.#lastTickMs = this.#nowMs;
   }
 
   /** Whether the peers may still be applying a mass deletion, so that their silence is no failure. */
   get arePeersBusy(): boolean {
-    return this.#parts.clock.nowMs() < this.#peersBusyUntilMs;
+    return this.#nowMs < this.#peersBusyUntilMs;
   }
 
   /** Records that committed entries are about to be applied. */
   applyBegan(): void {
-    this.#applyBeganMs = this.#parts.clock.nowMs();
+    this.#applyBeganMs = this.#nowMs;
     this.#keysBeforeApply = this.#parts.keyCount();
   }
 
   /** Records that the entries have been applied. */
   applyEnded(): void {
     if (this.#keysBeforeApply - this.#parts.keyCount() < massDeletionKeys) return;
-    const nowMs = this.#parts.clock.nowMs();
+    const nowMs = this.#nowMs;
     this.#peersBusyUntilMs = Math.max(this.#peersBusyUntilMs, nowMs + 2 * (nowMs - this.#applyBeganMs));
     this.#lastTickMs = this.#appendsSinceMs = nowMs;
   }
 
   /** Records the start of a WAL append. */
   appendBegan(): void {
-    if (this.#appends++ === 0) this.#appendsSinceMs = this.#parts.clock.nowMs();
+    if (this.#appends++ === 0) this.#appendsSinceMs = this.#nowMs;
   }
 
   /** Records the completion of a WAL append, successful or not. */
   appendEnded(): void {
     this.#appends--;
-    this.#appendsSinceMs = this.#parts.clock.nowMs();
+    this.#appendsSinceMs = this.#nowMs;
   }
 
   /** Checks for a stall. Call it on every tick. */
   tick(): void {
-    const { clock, electionMs } = this.#parts;
-    const nowMs = clock.nowMs();
+    const { electionMs } = this.#parts;
+    const nowMs = this.#nowMs;
     const pausedMs = nowMs - this.#lastTickMs;
     this.#lastTickMs = nowMs;
     if (pausedMs > electionMs) {
@@ -91,6 +91,12 @@ export class StallGuard {
     if (this.#loopStalled) this.#giveAway("the event loop stalled", nowMs);
     else if (isStuck) this.#giveAway("a WAL write stalled", nowMs);
     this.#loopStalled = false;
+  }
+
+  /** Real time. A leap of an embedded member's clock is no stall, and a new leader would extend the leases that it expires. */
+  get #nowMs(): number {
+    const { clock } = this.#parts;
+    return clock.nowMs() - (clock.leaptMs ?? 0);
   }
 
   #giveAway(reason: string, nowMs: number): void {
