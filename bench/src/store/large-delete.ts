@@ -12,6 +12,7 @@ import type { ServerProcess } from "@etcd-ts/test";
 import { LargeCluster } from "./large-cluster.ts";
 
 const renewalMsMax = 250;
+const retriesMax = 8;
 const putsPerTxn = 125;
 const largeLease = 99n;
 const prefix = { key: btoa("/big/"), range_end: btoa("/big0") };
@@ -54,7 +55,11 @@ async function fill(cluster: LargeCluster, { count, lease }: { count: number; le
   const write = async () => {
     while (next < count) {
       const success = Array.from({ length: Math.min(putsPerTxn, count - next) }, put);
-      await cluster.request("KV/Txn", TxnRequest, { success });
+      // Writes can time out while the members commit an earlier delete.
+      const send = () => cluster.request("KV/Txn", TxnRequest, { success });
+      let sent = send();
+      for (let retry = 0; retry < retriesMax; retry++) sent = sent.catch(send);
+      await sent;
     }
   };
   await Promise.all(Array.from({ length: 16 }, write));
