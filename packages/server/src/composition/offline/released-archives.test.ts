@@ -1,0 +1,78 @@
+/** Archives that earlier releases wrote open whole. The expected hashes are those that the release's server reported. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { isFailure } from "../../mvcc/index.ts";
+import { type Backend, type Bucket, buckets } from "../../ports/index.ts";
+import { type ArchiveSource, listArchive, verifyArchive, withArchivePoint } from "./archive-tools.ts";
+
+const testdata = fileURLToPath(new URL("../../../src/composition/offline/testdata", import.meta.url));
+
+const archives = [
+  {
+    name: "5e95a8c7-plain",
+    keyFile: undefined,
+    snapshotCounts: [3, 2],
+    hashes: { early: 2681156942, parent: 2232548467, child: 1645625877 },
+  },
+  {
+    name: "5e95a8c7-encrypted",
+    keyFile: `${testdata}/5e95a8c7.key`,
+    snapshotCounts: [4, 2],
+    hashes: { early: 515561143, parent: 1264394432, child: 2153526663 },
+  },
+];
+
+function keysOf(backend: Backend, bucket: Bucket): string[] {
+  return backend.slice(bucket, { start: new Uint8Array(0), limit: 100 }).map(({ key }) => Buffer.from(key).toString());
+}
+
+function contentOf(source: ArchiveSource) {
+  return withArchivePoint(source, async ({ store, backend, auth, quotas, v2 }, { revision }) => {
+    const hashed = await store.hashKv(0);
+    assert.ok(!isFailure(hashed));
+    return {
+      revision,
+      hash: hashed.hash,
+      isAuthEnabled: auth.store.isEnabled,
+      users: keysOf(backend, buckets.authUsers),
+      roles: keysOf(backend, buckets.authRoles),
+      leaseCount: keysOf(backend, buckets.lease).length,
+      hasQuota: !quotas.isEmpty,
+      v2: ["/1/early", "/1/late"].map((path) => v2.peek(path)?.value),
+    };
+  });
+}
+
+for (const { name, keyFile, snapshotCounts, hashes } of archives) {
+  const source = { url: `file://${testdata}/${name}`, keyFile };
+
+  test(`${name}: the child timeline is the default, and both timelines verify`, async () => {
+    const [parent, child] = await listArchive(source);
+    assert.deepEqual([parent!.isDefault, child!.isDefault, child!.parent?.timeline], [false, true, parent!.timeline]);
+    for (const [at, { timeline }] of [parent!, child!].entries()) {
+      const { hash, snapshotCount, comparedCount } = await verifyArchive({ ...source, timeline, warn: assert.fail });
+      assert.deepEqual(
+        [hash, snapshotCount, comparedCount],
+        [[hashes.parent, hashes.child][at], snapshotCounts[at], snapshotCounts[at]! - 1],
+      );
+    }
+  });
+
+  test(`${name}: keys, users, leases, quotas and v2 keys are restored from both timelines`, async () => {
+    const rest = {
+      isAuthEnabled: true,
+      users: ["ann", "root"],
+      roles: ["reader"],
+      leaseCount: 1,
+      hasQuota: true,
+      v2: ["one", "two"],
+    };
+    assert.deepEqual(await contentOf(source), { revision: 1_000_000_010, hash: hashes.child, ...rest });
+    const [parent] = await listArchive(source);
+    const atEnd = await contentOf({ ...source, timeline: parent!.timeline });
+    assert.deepEqual(atEnd, { revision: 8, hash: hashes.parent, ...rest });
+    const early = await contentOf({ ...source, toTimeMs: parent!.ranges[1]!.checkpoint.timeMs });
+    assert.deepEqual([early.hash, early.isAuthEnabled, early.v2], [hashes.early, false, ["one", undefined]]);
+  });
+}
