@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { type AddressInfo, connect as connectTcp, createServer } from "node:net";
+import { type AddressInfo, connect as connectTcp, createServer, Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, afterEach, before, test } from "node:test";
-import type { ConnectionOptions, PeerCertificate } from "node:tls";
+import { after, afterEach, before, type TestContext, test } from "node:test";
+import { type ConnectionOptions, type PeerCertificate, TLSSocket } from "node:tls";
 import type { CertificateNames } from "../../peer/index.ts";
 import type { TlsConfig } from "../../ports/index.ts";
 import { Authority, type Issued } from "../testing/authority.ts";
@@ -210,4 +210,42 @@ test("a look-up of names that takes too long ends the connection", async () => {
   assert.equal(await greeting, "");
   while (acceptor.pendingCount > 0) await turn();
   assert.equal(admitted.length, 0);
+});
+
+/** Replaces Node's internal `verifyError` for one test, as another release of Node might. */
+function replaceVerifyError(t: TestContext, replacement: () => unknown): void {
+  const socket = new TLSSocket(new Socket());
+  t.mock.method(
+    Object.getPrototypeOf((socket as unknown as { _handle: object })._handle),
+    "verifyError",
+    function (this: object) {
+      // Node's own client calls it too.
+      const owner = Object.getOwnPropertySymbols(this).find(({ description }) => description === "owner_symbol");
+      const isServer = (this as Record<symbol, { _tlsOptions: { isServer: boolean } }>)[owner!]!._tlsOptions.isServer;
+      return isServer ? replacement() : null;
+    },
+  );
+  socket.destroy();
+}
+
+const missing = () => {
+  throw new TypeError("verifyError is not a function");
+};
+
+test("a listener that requires client certificates does not start unless they can be verified", async (t) => {
+  for (const broken of [() => null, () => undefined, () => 0, missing]) {
+    replaceVerifyError(t, broken);
+    await assert.rejects(start(mutual), /cannot verify client certificates on Node/);
+    await start(plain);
+    t.mock.restoreAll();
+  }
+});
+
+test("a verification that throws rejects the connection", async (t) => {
+  const lookup = await start(mutual, { checkAddress: () => Promise.reject(new Error("resolver failed")) });
+  assert.notEqual(await said(lookup.port, alice), "hello");
+  const { port, admitted } = await start(mutual);
+  replaceVerifyError(t, missing);
+  assert.notEqual(await said(port, alice), "hello");
+  assert.deepEqual([...lookup.admitted, ...admitted], []);
 });

@@ -8,6 +8,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { CertificateNames } from "../../peer/index.ts";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
+import { verificationErrorOf } from "./client-verification.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import { tlsFailure } from "./tls-failure.ts";
 import { alternativeNamesOf, commonNameIn, verifiedCertificate } from "./tls-identity.ts";
@@ -39,11 +40,6 @@ interface Arrival {
   readonly raw: Socket;
   readonly address: string;
   readonly port: number;
-}
-
-/** Node's internal handle with OpenSSL's verification result, which only Node's own TLS server exposes. */
-interface Verified {
-  readonly _handle: { verifyError(): NodeJS.ErrnoException | null | undefined };
 }
 
 export class TlsAcceptor {
@@ -98,20 +94,22 @@ export class TlsAcceptor {
   }
 
   /**
-   * Verifies the client, then passes the connection on or rejects it. The handshake timeout also covers the DNS
-   * lookups.
+   * Verifies the client, then passes the connection on or rejects it. A check that throws rejects the connection. The
+   * handshake timeout also covers the DNS lookups.
    */
   async #admit(arrival: Arrival): Promise<void> {
     const { socket, raw, address } = arrival;
     const { material, checkAddress } = this.#options;
     let refusal: string | undefined;
-    if (material.requiresClientCertificate) {
-      const error = (socket as unknown as Verified)._handle.verifyError();
-      refusal = material.refuse(socket, { error, purpose: "client" });
+    try {
+      if (material.requiresClientCertificate)
+        refusal = material.refuse(socket, { error: verificationErrorOf(socket), purpose: "client" });
+      const certificate = checkAddress && address !== "" ? verifiedCertificate(socket) : undefined;
+      if (refusal === undefined && certificate !== undefined)
+        refusal = await checkAddress?.(alternativeNamesOf(certificate), address);
+    } catch (error) {
+      refusal = `tls: failed to verify certificate: ${(error as Error).message}`;
     }
-    const certificate = checkAddress && address !== "" ? verifiedCertificate(socket) : undefined;
-    if (refusal === undefined && certificate !== undefined)
-      refusal = await checkAddress?.(alternativeNamesOf(certificate), address);
     if (socket.destroyed) return;
     this.#settle(raw);
     if (refusal === undefined) this.#options.onConnection(socket, raw);

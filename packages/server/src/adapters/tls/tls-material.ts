@@ -5,6 +5,7 @@
 import { constants, type X509Certificate } from "node:crypto";
 import { checkServerIdentity, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
 import type { Clock, Logger, TlsConfig } from "../../ports/index.ts";
+import { checkClientVerification } from "./client-verification.ts";
 import { type CertificatePurpose, isDirectlyIssued } from "./go-compatible-verification.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import { readRevokedSerials, serialOf } from "./revocation-list.ts";
@@ -92,6 +93,11 @@ export class TlsMaterial {
   get requiresClientCertificate(): boolean {
     const { clientCertAuth, trustedCaFile } = this.#options.config;
     return clientCertAuth || trustedCaFile !== "";
+  }
+
+  /** The current certificate chain and key. */
+  get keyPair(): KeyPair {
+    return this.#own.value;
   }
 
   /** The context for incoming and outgoing connections. It is replaced, never mutated, when the files change. */
@@ -228,9 +234,18 @@ function cipherList(names: readonly string[]): string {
 
 /**
  * Loads the configured certificate, or a self-signed one with `--auto-tls`. Resolves to undefined if TLS is off.
- * `hosts` are the listen hosts, without ports. Throws as the `TlsMaterial` constructor does.
+ * `hosts` are the listen hosts, without ports. Throws as the `TlsMaterial` constructor does, and if client certificates
+ * are required but cannot be verified.
  */
 export async function openTlsMaterial(
+  options: TlsMaterialOptions & { readonly hosts: readonly string[] },
+): Promise<TlsMaterial | undefined> {
+  const material = await loadMaterial(options);
+  if (material?.requiresClientCertificate === true) await checkClientVerification(material.keyPair);
+  return material;
+}
+
+async function loadMaterial(
   options: TlsMaterialOptions & { readonly hosts: readonly string[] },
 ): Promise<TlsMaterial | undefined> {
   const { config, hosts, clock, log } = options;

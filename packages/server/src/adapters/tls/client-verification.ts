@@ -1,0 +1,41 @@
+/**
+ * Reads OpenSSL's verdict on a client certificate. Outside of its own TLS server, Node offers it only through an internal handle, which
+ * any release may change. A listener therefore starts only after a handshake has shown that the handle reports an untrusted certificate.
+ */
+import { once } from "node:events";
+import type { Socket } from "node:net";
+import { duplexPair } from "node:stream";
+import { connect, createSecureContext, TLSSocket } from "node:tls";
+import type { KeyPair } from "./tls-files.ts";
+
+const handshakeTimeoutMs = 30_000;
+
+interface Verified {
+  readonly _handle: { verifyError(): NodeJS.ErrnoException | null | undefined };
+}
+
+/** Returns the verification error of a server socket after its handshake, if any. Throws if Node does not offer it. */
+export function verificationErrorOf(socket: TLSSocket): NodeJS.ErrnoException | undefined {
+  return (socket as unknown as Verified)._handle.verifyError() ?? undefined;
+}
+
+/** Presents a certificate to a server in memory that trusts no CA, and throws unless that is reported as an error. */
+export async function checkClientVerification({ chain, key }: KeyPair): Promise<void> {
+  const identity = { cert: chain.join(""), key: key.export({ type: "pkcs8", format: "pem" }) };
+  const secureContext = createSecureContext({ ...identity, ca: [], ciphers: "DEFAULT:@SECLEVEL=1" });
+  const [near, far] = duplexPair();
+  const server = new TLSSocket(near as Socket, { isServer: true, secureContext, requestCert: true });
+  const client = connect({ socket: far, secureContext, rejectUnauthorized: false });
+  server.on("error", () => {});
+  client.on("error", (error: Error) => server.destroy(error));
+  try {
+    await once(server, "secure", { signal: AbortSignal.timeout(handshakeTimeoutMs) });
+    if (typeof verificationErrorOf(server)?.code !== "string") throw new Error("an untrusted certificate was accepted");
+  } catch (error) {
+    const problem = `cannot verify client certificates on Node ${process.version} (${(error as Error).message})`;
+    throw new Error(`${problem}: use another release of Node, or upgrade etcd-ts`, { cause: error });
+  } finally {
+    client.destroy();
+    server.destroy();
+  }
+}
