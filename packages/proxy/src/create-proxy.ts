@@ -4,6 +4,7 @@
 import type { EtcdClient } from "@etcd-ts/client";
 import { services } from "@etcd-ts/proto";
 import type { GrpcServer, WireClock } from "@etcd-ts/wire";
+import { serveAudit } from "./audit-proxy.ts";
 import type { SharingCounts } from "./broadcast.ts";
 import { type Registration, serveCluster } from "./cluster-proxy.ts";
 import { forwardStream, forwardUnary } from "./forward.ts";
@@ -44,6 +45,7 @@ export function createProxy({ server, client, clock, namespace, registration }: 
   new LeaseProxy(parts);
   serveLocks(parts);
   serveQuotas(parts);
+  serveAudit(parts);
   serveCluster({ ...parts, client }, registration);
   const { Maintenance, Auth, Health } = services;
   for (const service of [Maintenance, Auth, Health]) {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { EtcdClient, ServerProcess } from "../harness/index.ts";
-import { closePage, openPage } from "./browser.ts";
+import { closePage, goTo, openPage, rowWith } from "./browser.ts";
 import type { Scenario } from "./scenario.ts";
 
 const password = "a long secret";
@@ -10,13 +10,17 @@ const v2Login = { Authorization: `Basic ${btoa(`root:${password}`)}` };
 
 export const usersScenario: Scenario = {
   title: "with users the page asks for a login, and shows and does what this user may",
-  run: async ({ browser, binary }) => {
+  run: async ({ browser, binary, shoot }) => {
     const server = await ServerProcess.start({ binary, flags: ["--bcrypt-cost", "4"] });
     const client = new EtcdClient(server.endpoint);
     const call = (method: string, request: object) => client.call(method, request);
     try {
       for (const key of ["mine/1", "theirs/1"])
         await call("KV.Put", { key: Buffer.from(key), value: Buffer.from(key) });
+      for (const prefix of ["mine/", "theirs/"]) {
+        const body = JSON.stringify({ prefix: btoa(prefix), max_keys: 1 });
+        await fetch(`http://${server.endpoint}/v3/quota/set`, { method: "POST", body });
+      }
       await call("Auth.UserAdd", { name: "root", password });
       await call("Auth.RoleAdd", { name: "root" });
       await call("Auth.UserGrantRole", { user: "root", role: "root" });
@@ -33,6 +37,13 @@ export const usersScenario: Scenario = {
       await reader.page.getByRole("treeitem", { name: "1" }).click();
       await reader.page.locator("pre", { hasText: "mine/1" }).waitFor();
       await reader.page.getByText("You have read-only access to this key").waitFor();
+      assert.equal(await reader.page.getByText("theirs").count(), 0);
+      await goTo(reader.page, "cluster");
+      await reader.page.getByRole("heading", { name: /^Prefix mine\/ uses 100.% of its quota/ }).waitFor();
+      await shoot(reader.page, "tenant-headline");
+      await goTo(reader.page, "operations/limits");
+      await rowWith(reader.page, "mine/", "1 of 1").waitFor();
+      await shoot(reader.page, "tenant-limits");
       assert.equal(await reader.page.getByText("theirs").count(), 0);
       await reader.page.getByRole("button", { name: /Log out/ }).click();
       await reader.page.getByRole("heading", { name: "Log in" }).waitFor();

@@ -1,13 +1,17 @@
 /** The audit log of real processes. `AUDIT_KILLS=20` makes the run with leader changes longer. */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { execFile } from "node:child_process";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { gunzipSync } from "node:zlib";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import { RangeRequest, WatchCreateRequest } from "@etcd-ts/proto";
 import { type ClusterMember, eventually, ProcessCluster, ServerProcess } from "../harness/index.ts";
+import { startProxy } from "../proxy/index.ts";
 import { freshDirectory } from "./etcd-process.ts";
 import { runPage } from "./run-page.ts";
 
@@ -20,7 +24,7 @@ interface Line extends Record<"user" | "api" | "method" | "result", string> {
 
 const textIn = (folder: string) =>
   readdirSync(folder)
-    .map((name) => readFileSync(join(folder, name), "utf8"))
+    .map((name) => (name.endsWith(".gz") ? gunzipSync : String)(readFileSync(join(folder, name))))
     .join("");
 const linesOf = (text: string) =>
   text
@@ -178,8 +182,45 @@ test("every acknowledged write has exactly one line, while leaders are killed an
   assert.ok(readdirSync(folder).length > 3, "files were rotated");
   for (const key of [...acknowledged.keys()].slice(0, 6))
     assert.match(await ctl(cluster.endpoints.split(",")[0]!, `history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/);
+  // The proxy searches all members, whichever one it is connected to.
+  const proxy = await startProxy(["--endpoints", cluster.endpoints.split(",")[0]!, "--namespace", "tenant/"]);
+  t.after(() => proxy.stop());
+  for (const { client } of cluster.members)
+    await eventually("a member responds", () => client.call("KV.Put", { key: Buffer.from("tenant/k") }));
+  assert.match(await ctl(proxy.endpoint, "history k --who"), /^(.*Z\t-\t-\t127\.0\.0\.1\n){3,}$/);
+  await cluster.members[2]!.process?.kill("SIGKILL");
+  await cluster.leader();
+  assert.match(await ctl(proxy.endpoint, "history k --who"), /Warning: failed to search the audit log of member m3/);
   t.diagnostic(`${acknowledged.size} acknowledged writes`);
 });
+
+const logrotate = "/usr/sbin/logrotate";
+const withLogrotate = {
+  skip: existsSync(logrotate) || process.env["CI"] === "true" ? false : "logrotate is not installed",
+};
+for (const recipe of ["create", "nocreate", "copytruncate"])
+  test(`logrotate with compress and ${recipe} loses no line, and its files are searched`, withLogrotate, async (t) => {
+    const [folder, settings] = [freshDirectory(t), freshDirectory(t)];
+    const [path, config] = [join(folder, "audit.log"), join(settings, "config")];
+    writeFileSync(config, `${path} {\n rotate 20\n compress\n ${recipe}\n}\n`, { mode: 0o600 });
+    const server = await start(t, ["--audit-log", path, "--audit-log-max-size", "0"]);
+    using client = new EtcdClient({ endpoints: server.endpoint });
+    let [count, isDone] = [0, false];
+    const writers = Array.from({ length: 4 }, async () => {
+      while (!isDone) await client.put(`k${count++}`, "v");
+    });
+    for (let round = 0; round < 3; round++) {
+      const wanted = count + 200;
+      await eventually("writes are acknowledged", async () => count >= wanted || undefined);
+      await promisify(execFile)(logrotate, ["--force", "--state", join(settings, "state"), config]);
+    }
+    isDone = true;
+    await Promise.all(writers);
+    assert.match(await ctl(server.endpoint, "history k0 --who"), /Z\t-\t-\t127\.0\.0\.1\n$/);
+    await server.stop();
+    const keys = linesOf(textIn(folder)).flatMap((line) => line.keys?.map(({ key }) => key) ?? []);
+    assert.deepEqual([keys.length, new Set(keys).size], [count, count]);
+  });
 
 const withFullDevice = { skip: existsSync("/dev/full") ? false : "there is no /dev/full" };
 test("on a full disk no write is acknowledged, on any API, and reads continue", withFullDevice, async (t) => {
@@ -189,4 +230,8 @@ test("on a full disk no write is acknowledged, on any API, and reads continue", 
     assert.match(output, /cannot write its audit log/);
   assert.match(await ctl(endpoint, "put second 1 --command-timeout=1s"), /request refused because/);
   assert.equal(await ctl(endpoint, "get second"), "");
+  const get = (path: string) => fetch(`http://${endpoint}${path}`);
+  const paths = ["/readyz", "/health", "/readyz?exclude=audit_log", "/livez", "/health?serializable=true"];
+  assert.deepEqual(await Promise.all(paths.map(async (path) => (await get(path)).status)), [503, 503, 200, 200, 200]);
+  assert.match(await (await get("/dashboard/api/cluster")).text(), /"errors":\["cannot write the audit log"\]/);
 });

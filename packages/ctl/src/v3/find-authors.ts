@@ -31,6 +31,9 @@ async function askMembers(session: Session, request: inspectpb.FindChangesReques
   const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : searchTimeoutMs;
   const complaint = "failed to search the audit log";
   const first = await session.call(services.Audit.FindChanges, request, { timeoutMs, complaint });
+  for (const warning of first.warnings) session.shell.err(`Warning: ${warning}\n`);
+  if (first.coversCluster && first.searched) return first.changes;
+  if (first.coversCluster) throw noAuditLog();
   const { members } = await session.call(services.Cluster.MemberList, {});
   const client = await session.client();
   const ask = async (endpoint: string) => {
@@ -51,5 +54,9 @@ async function askMembers(session: Session, request: inspectpb.FindChangesReques
   });
   const found = (await Promise.all(searches)).filter((changes) => changes !== undefined);
   if (found.length > 0) return found.flat();
-  throw new ExitError(exitCodes.error, "--who needs an audit log: start the members with --audit-log FILE");
+  throw noAuditLog();
+}
+
+function noAuditLog(): ExitError {
+  return new ExitError(exitCodes.error, "--who needs an audit log: start the members with --audit-log FILE");
 }

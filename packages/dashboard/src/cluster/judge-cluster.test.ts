@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
+import { formatShare } from "../lib/format.ts";
 import { judgeCluster } from "./judge-cluster.ts";
 
 const now = 1_000_000;
@@ -29,6 +30,18 @@ const [a, b, c] = ["a", "b", "c"].map((name) => memberNamed(name)) as [MemberAns
 const away = (name: string) => memberNamed(name, { isReachable: false, since: now - 12_000 });
 
 const cases: readonly (readonly [cluster: ClusterAnswer, state: string, title: string, detail: RegExp])[] = [
+  [
+    clusterOf([a], { fullestQuota: { prefix: btoa("t/"), unit: "keys", used: 7, limit: 10 } }),
+    "good",
+    "a is healthy",
+    /./,
+  ],
+  [
+    clusterOf([a], { fullestQuota: { prefix: btoa("t\n"), unit: "keys", used: 9, limit: 10 } }),
+    "warn",
+    `Prefix t\\n uses ${formatShare(0.9)} of its quota`,
+    /9 of 10 keys/,
+  ],
   [clusterOf([a]), "good", "a is healthy", /not replicated/],
   [clusterOf([a, b, c]), "good", "All 3 members are healthy", /^a is the leader/],
   [clusterOf([a, b, away("c")]), "warn", "c is unreachable", /for 12 s\. .* One more failure causes quorum loss/],

@@ -3,7 +3,8 @@
  * by severity; the first match wins.
  */
 import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
-import { counted, formatCount, formatShare, formatSpan, listed } from "../lib/format.ts";
+import { counted, formatBytes, formatCount, formatShare, formatSpan, listed } from "../lib/format.ts";
+import { shownText } from "../lib/shown-text.ts";
 
 /** A health summary: a headline and a line of detail. */
 export interface Judgement {
@@ -12,7 +13,7 @@ export interface Judgement {
   readonly detail: string;
 }
 
-/** Fraction of the storage quota at which the page warns. */
+/** Fraction of a quota at which the page warns. */
 const fullShare = 0.8;
 /** Entries that a healthy member may be behind for a moment. */
 const lagMax = 5_000;
@@ -65,6 +66,7 @@ const rules: readonly Rule[] = [
   ofAbsence,
   ofMembers,
   ofQuota,
+  ofPrefixQuota,
   ofBackup,
 ];
 
@@ -149,6 +151,21 @@ function* ofQuota({ members, quotaBytes }: ClusterAnswer): Iterable<Judgement> {
     state: "warn",
     title: `The database uses ${formatShare(share)} of its quota`,
     detail: "Writes are rejected at 100 %. Compact and defragment before then.",
+  };
+}
+
+function* ofPrefixQuota({ fullestQuota }: ClusterAnswer): Iterable<Judgement> {
+  if (fullestQuota === undefined) return;
+  const { prefix, unit, used, limit } = fullestQuota;
+  if (used / limit < fullShare) return;
+  const amount =
+    unit === "keys"
+      ? `${formatCount(used)} of ${counted(limit, "key")}`
+      : `${formatBytes(used)} of ${formatBytes(limit)}`;
+  yield {
+    state: "warn",
+    title: `${prefix === "" ? "The key space" : `Prefix ${shownText(atob(prefix))}`} uses ${formatShare(used / limit)} of its quota`,
+    detail: `It holds ${amount}. Writes beyond the quota are rejected: delete keys, or raise it. Operations > Limits lists the quotas.`,
   };
 }
 

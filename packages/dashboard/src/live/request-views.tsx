@@ -14,9 +14,23 @@ const slowColumns: readonly Column<OfMember<SlowRequest>>[] = [
   { name: "Request", show: ({ kind }) => kind },
   { name: "Key", isWide: true, show: ({ key, rangeEnd }) => <Keys from={key} to={rangeEnd} /> },
   { name: "Finished", show: ({ at }) => <time>{formatTime(at)}</time> },
-  { name: "Request size", isFigure: true, show: ({ requestBytes }) => formatBytes(requestBytes) },
+  {
+    name: "Request size",
+    isFigure: true,
+    show: ({ requestBytes }) => (requestBytes === 0 ? "–" : formatBytes(requestBytes)),
+  },
   { name: "Response size", isFigure: true, show: ({ answerBytes }) => formatBytes(answerBytes) },
-  { name: "Client", show: ({ from }) => from },
+  {
+    name: "Client",
+    show: ({ from, user }) =>
+      user ? (
+        <>
+          <bdi>{user}</bdi>, {from}
+        </>
+      ) : (
+        from
+      ),
+  },
 ];
 
 /** Shows the slowest requests, slowest first. */
@@ -27,10 +41,15 @@ export function SlowView({ cluster }: { readonly cluster: ClusterAnswer }) {
         const rows = rowsOf(reports)
           .sort((left, right) => right.ms - left.ms)
           .slice(0, slowMax);
-        if (rows.length === 0) return <p class="empty">No request took 1 ms or more in the last 15 minutes.</p>;
+        if (rows.length === 0)
+          return (
+            <p class="empty">No slow requests in the last 15 minutes. Without the role root, you see only your own.</p>
+          );
         return (
           <>
-            <p class="hint">The slowest requests of the last 15 minutes, on all members.</p>
+            <p class="hint">
+              The slowest requests of the last 15 minutes, on all members. Without the role root, you see only your own.
+            </p>
             <Table
               name="Slow requests"
               columns={slowColumns}

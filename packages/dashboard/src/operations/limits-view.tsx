@@ -52,7 +52,7 @@ export function LimitsView({ cluster }: { readonly cluster: ClusterAnswer }) {
       <h2>Disk and memory</h2>
       <Table name="Disk and memory" columns={resourceColumns(cluster)} rows={cluster.members} keyOf={({ id }) => id} />
       <h2>Prefix quotas</h2>
-      <Awaited asked={quotas} empty="There are no prefix quotas.">
+      <Awaited asked={quotas} empty="There are no quotas on prefixes that you may read.">
         {(rows) => <Table name="Prefix quotas" columns={quotaColumns} rows={rows} keyOf={(one) => one.prefix ?? ""} />}
       </Awaited>
       <h2>Rate limits, per member</h2>

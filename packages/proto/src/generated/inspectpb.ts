@@ -168,6 +168,8 @@ export interface FindChangesResponse {
   searched: boolean;
   changes: AuditedChange[];
   memberId: bigint;
+  coversCluster: boolean;
+  warnings: string[];
 }
 
 export function createFindChangesResponse(init: Partial<FindChangesResponse> = {}): FindChangesResponse {
@@ -175,6 +177,8 @@ export function createFindChangesResponse(init: Partial<FindChangesResponse> = {
     searched: init.searched ?? false,
     changes: init.changes ?? [],
     memberId: init.memberId ?? 0n,
+    coversCluster: init.coversCluster ?? false,
+    warnings: init.warnings ?? [],
   };
 }
 
@@ -183,11 +187,15 @@ export function sizeFindChangesResponse(message: FindChangesResponse): number {
   { const v = message.searched; if (v) { size += 1 + 1; } }
   for (const v of message.changes) { const n = sizeAuditedChange(v); size += 1 + sizeOfVarint32(n) + n; }
   { const v = message.memberId; if (v !== 0n) { size += 1 + sizeOfVarintBig(v); } }
+  { const v = message.coversCluster; if (v) { size += 1 + 1; } }
+  for (const v of message.warnings) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; }
   return size;
 }
 
 export function writeFindChangesResponse(message: FindChangesResponse, bytes: Uint8Array, end: number): number {
   let p = end;
+  for (let i = message.warnings.length - 1; i >= 0; i--) { const v = message.warnings[i]!; const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 42; }
+  { const v = message.coversCluster; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 32; } }
   { const v = message.memberId; if (v !== 0n) { p = writeVarintBig(bytes, p, v); bytes[--p] = 24; } }
   for (let i = message.changes.length - 1; i >= 0; i--) { const v = message.changes[i]!; const q = p; p = writeAuditedChange(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; }
   { const v = message.searched; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 8; } }
@@ -198,16 +206,20 @@ export function readFindChangesResponse(r: Reader, end: number): FindChangesResp
   let searched: boolean = false;
   const changes: AuditedChange[] = [];
   let memberId: bigint = 0n;
+  let coversCluster: boolean = false;
+  const warnings: string[] = [];
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
       case 8: searched = readBool(r, end); break;
       case 18: changes.push(readAuditedChange(r, enter(r, end))); leave(r); break;
       case 24: memberId = readUid64(r, end); break;
+      case 32: coversCluster = readBool(r, end); break;
+      case 42: warnings.push(readString(r, end)); break;
       default: skipField(r, tag, { end, type: FindChangesResponse });
     }
   }
-  return { searched, changes, memberId, };
+  return { searched, changes, memberId, coversCluster, warnings, };
 }
 
 /** Codec of etcdts.FindChangesResponse. */
@@ -215,6 +227,8 @@ export const FindChangesResponse: Codec<FindChangesResponse> = defineMessage<Fin
   { number: 1, protoName: "searched", localName: "searched", goName: "Searched", type: "bool", repeated: false, packed: false, presence: "implicit" },
   { number: 2, protoName: "changes", localName: "changes", goName: "Changes", type: "message", repeated: true, packed: false, presence: "implicit", message: () => AuditedChange },
   { number: 3, protoName: "member_id", localName: "memberId", goName: "MemberId", type: "uint64", repeated: false, packed: false, presence: "implicit", integer64: "bigint" },
+  { number: 4, protoName: "covers_cluster", localName: "coversCluster", goName: "CoversCluster", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 5, protoName: "warnings", localName: "warnings", goName: "Warnings", type: "string", repeated: true, packed: false, presence: "implicit" },
 ], { create: createFindChangesResponse, size: sizeFindChangesResponse, write: writeFindChangesResponse, read: readFindChangesResponse });
 
 /** Message etcdts.WatchedKeysRequest. */

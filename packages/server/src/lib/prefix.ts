@@ -30,3 +30,9 @@ export function quoteKey(key: Uint8Array): string {
     return `"${Array.from(key, (byte) => (isPlain(byte) ? String.fromCharCode(byte) : escaped(byte))).join("")}"`;
   }
 }
+
+/** Returns all keys that have a prefix, as a request names them. */
+export function keysBelow(prefix: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
+  const { start, end = Uint8Array.of(0) } = prefixRange(prefix);
+  return { key: start, rangeEnd: end };
+}

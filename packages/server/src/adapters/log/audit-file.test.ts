@@ -1,11 +1,26 @@
 import assert from "node:assert/strict";
-import fs, { mkdtempSync, rmSync, statSync } from "node:fs";
+import fs, {
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { gzipSync } from "node:zlib";
 import { AuditFile } from "./audit-file.ts";
+
+const restoreMocks = (t: TestContext) => () => {
+  t.mock.restoreAll();
+  syncBuiltinESMExports();
+};
 
 test("the file is fsynced a second after a write, at rotation, and when it is closed", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "audit-file-"));
@@ -18,6 +33,7 @@ test("the file is fsynced a second after a write, at rotation, and when it is cl
   t.mock.method(fs, "fsync", sync);
   t.mock.method(fs, "fsyncSync", sync);
   syncBuiltinESMExports();
+  t.after(restoreMocks(t));
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const path = join(folder, "audit.log");
   const rotation = { sizeBytesMax: 13, backupsMax: 0, ageDaysMax: 0, compresses: false, usesLocalTime: false };
@@ -34,4 +50,112 @@ test("the file is fsynced a second after a write, at rotation, and when it is cl
   file.append("end\n");
   file.close();
   assert.deepEqual(syncedSizes, [8, 12, statSync(path).size]);
+});
+
+function openLog(t: TestContext) {
+  const folder = mkdtempSync(join(tmpdir(), "audit-file-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const path = join(folder, "audit.log");
+  const rotation = { sizeBytesMax: Infinity, backupsMax: 0, ageDaysMax: 0, compresses: false, usesLocalTime: false };
+  const lost: number[] = [];
+  const file = new AuditFile({ path, rotation, onLost: (count) => lost.push(count) });
+  const compress = () => {
+    writeFileSync(`${path}.1.gz`, gzipSync(readFileSync(path)));
+    rmSync(path);
+  };
+  /** Runs a rotation between the check of the path and the next write. */
+  const beforeNextWrite = (rotate: () => void) => {
+    t.mock.method(fs, "writeSync", (descriptor: number, bytes: Buffer) => {
+      restoreMocks(t)();
+      rotate();
+      return fs.writeSync(descriptor, bytes);
+    });
+    syncBuiltinESMExports();
+  };
+  /** Closes the log, and returns the text of each of its files, newest first. */
+  const finish = async () => {
+    await file.settle();
+    file.close();
+    const texts: string[] = [];
+    for await (const pieces of file.files()!) {
+      texts.push("");
+      for await (const piece of pieces) texts[texts.length - 1] += piece;
+    }
+    return texts;
+  };
+  return { folder, path, file, lost, compress, beforeNextWrite, finish };
+}
+
+test("the first line after a rename goes to the new file", async (t) => {
+  const { path, file, finish } = openLog(t);
+  file.append("one\n");
+  renameSync(path, `${path}.1`);
+  writeFileSync(path, "");
+  file.append("two\n");
+  assert.deepEqual(await finish(), ["two\n", "one\n"]);
+});
+
+test("lines stay queued while the file is missing, until it is created", async (t) => {
+  const { file, compress, finish } = openLog(t);
+  file.append("one\n");
+  compress();
+  file.append("two\n");
+  assert.equal(file.queuedBytes, 4);
+  while (file.queuedBytes > 0) file.retry();
+  assert.deepEqual(await finish(), ["two\n", "one\n"]);
+});
+
+test("a line that is written after the compressor has read the file is written again", async (t) => {
+  const { file, lost, compress, beforeNextWrite, finish } = openLog(t);
+  file.append("one\n");
+  beforeNextWrite(compress);
+  file.append("two\n");
+  assert.deepEqual([await finish(), lost], [["two\n", "one\n"], []]);
+});
+
+for (const isDuringWrite of [false, true])
+  test(`copytruncate loses and repeats no line, ${isDuringWrite ? "during a write" : "between writes"}`, async (t) => {
+    const { path, file, lost, beforeNextWrite, finish } = openLog(t);
+    file.append("één\ntwo\nsix\n");
+    writeFileSync(`${path}.1`, "één\ntw");
+    if (isDuringWrite) beforeNextWrite(() => truncateSync(path));
+    else truncateSync(path);
+    file.append("ten\n");
+    assert.deepEqual([await finish(), lost], [["ten\ntwo\nsix\n", "één\n"], []]);
+  });
+
+test("lines are counted if a truncated file has no copy", async (t) => {
+  const { path, file, lost, finish } = openLog(t);
+  file.append("one\ntwo\n");
+  writeFileSync(`${path}.1`, "an earlier file\n");
+  truncateSync(path);
+  await finish();
+  assert.deepEqual(lost, [2]);
+});
+
+test("lines are counted if the copy lacks more than is remembered", async (t) => {
+  const { path, file, lost, finish } = openLog(t);
+  const line = `${"x".repeat(999)}\n`;
+  for (let batch = 0; batch < 60; batch++) file.append(line.repeat(100));
+  writeFileSync(`${path}.1`, line);
+  truncateSync(path);
+  const lineCount = (await finish()).join("").length / line.length;
+  assert.ok(lineCount > 2_000 && lineCount < 6_000);
+  assert.deepEqual(lost, [6_000 - lineCount]);
+});
+
+test("rotated files are read newest first under all usual names, and other files are not", async (t) => {
+  const { folder, finish } = openLog(t);
+  const rotated = [
+    "audit.log.2",
+    "audit.log.10.gz",
+    "audit.log-20260131.gz",
+    "audit.3.log",
+    "audit-2026-01-30T12-00-00.000.log.gz",
+  ];
+  for (const [at, name] of [...rotated, "audit.log.2.gz", "audit-2.log", "audit.log.4.xz", "other.log.1"].entries()) {
+    writeFileSync(join(folder, name), name.endsWith(".gz") ? gzipSync(`${name}\n`) : `${name}\n`);
+    utimesSync(join(folder, name), 1_000 - at, 1_000 - at);
+  }
+  assert.deepEqual(await finish(), ["", ...rotated.map((name) => `${name}\n`)]);
 });

@@ -1,11 +1,12 @@
 /**
- * The audit log's destination. A regular file is rotated by size, and is opened again within a second if another program moves or
- * deletes it. It is fsynced in the background a second after a write, and when it is rotated or closed. Anything else (standard
- * output, a pipe, a device) is only written to.
+ * The audit log's destination. A regular file is rotated by size, and fsynced in the background a second after a write, and when it
+ * is rotated or closed. Anything else (standard output, a pipe, a device) is only written to.
+ *
+ * Another program may move, delete or truncate the file at any time. The path is checked before each write, so that lines go to the
+ * current file, and after it: lines that a rotation may have missed are looked up in the rotated copy, and written again or counted.
  */
 import {
   closeSync,
-  createReadStream,
   fstatSync,
   fsync,
   fsyncSync,
@@ -15,22 +16,27 @@ import {
   statSync,
   writeSync,
 } from "node:fs";
-import { readdir } from "node:fs/promises";
-import { basename, dirname, extname, join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { AuditSink, LogRotation } from "../../ports/index.ts";
+import { piecesOf, rotatedFilesOf } from "./rotated-files.ts";
 import { RotatingFile, type RotatingFileOptions } from "./rotating-file.ts";
+import { WrittenTail } from "./written-tail.ts";
 
 const standardOutput = 1;
 const newline = 0x0a;
-const pathCheckIntervalMs = 1_000;
 const syncDelayMs = 1_000;
-const readBytes = 256 * 1024;
+/** logrotate's `create` follows its rename at once, and moves a file that is already there out of the way. */
+const creationDelayMs = 50;
+/** The time in which a compressor that has read a whole file deletes it. */
+const deletionDelayMs = 2_000;
 
 /** The path (or `stdout`), the rotation limits, and a callback for failures of rotation and fsync. */
 export interface AuditFileOptions extends Pick<RotatingFileOptions, "onFailure"> {
   readonly path: string;
   readonly rotation: LogRotation;
+  /** Called with the number of lines that a rotation by another program has, or may have, destroyed. */
+  readonly onLost?: (count: number) => void;
 }
 
 /** Writes audit lines with blocking system calls. */
@@ -40,22 +46,29 @@ export class AuditFile implements AuditSink {
   /** Undefined unless the destination is a regular file that was given by path. */
   readonly #rotating: RotatingFile | undefined;
   readonly #onFailure: (error: unknown) => void;
+  readonly #onLost: (count: number) => void;
   #descriptor: number | undefined;
+  #inode = 0;
+  /** What was written to the current file; undefined unless that is a regular file. */
+  #tail: WrittenTail | undefined;
+  #missingSinceMs: number | undefined;
+  #isClosing = false;
   /** Set from a write until its fsync starts. */
   #syncTimer: NodeJS.Timeout | undefined;
-  /** Serializes the fsyncs and the closing of descriptors, so that none is closed while it is in use. */
+  /** Serializes the fsyncs, the recoveries and the closing of descriptors, so that none is closed while it is in use. */
   #syncing: Promise<void> = Promise.resolve();
   #queue: Buffer[] = [];
   #queuedBytes = 0;
-  #pathCheckedMs = 0;
 
   /** Opens or creates the file, readable only by its owner. Throws if that fails. */
   constructor(options: AuditFileOptions) {
     this.#path = options.path;
     this.#onFailure = options.onFailure ?? (() => {});
+    this.#onLost = options.onLost ?? (() => {});
     this.#descriptor = options.path === "stdout" ? standardOutput : openForLines(options.path);
     if (options.path === "stdout" || options.path.startsWith("/dev/std") || !fstatSync(this.#descriptor).isFile())
       return;
+    this.#track(this.#descriptor);
     const file = { write: (text: string) => this.#enqueue(text), reopen: () => this.#reopen(), end() {} };
     this.#rotating = new RotatingFile(file, options);
   }
@@ -74,8 +87,10 @@ export class AuditFile implements AuditSink {
   retry(): void {
     try {
       if (this.#descriptor === undefined) throw new Error("the file is closed");
-      if (this.#rotating !== undefined) this.#followPath(this.#descriptor);
-      while (this.#queue.length > 0) this.#writeFirst(this.#descriptor);
+      do {
+        if (this.#rotating !== undefined) this.#followPath();
+        if (this.#queue.length > 0) this.#writeFirst(this.#descriptor);
+      } while (this.#queue.length > 0);
       this.failure = undefined;
     } catch (error) {
       this.failure = (error as Error).message;
@@ -86,7 +101,15 @@ export class AuditFile implements AuditSink {
     return this.#rotating === undefined ? undefined : filesOf(this.#path);
   }
 
+  /** Prepares for `close`: resolves when the lines that a rotation has missed are written again. */
+  async settle(): Promise<void> {
+    this.#isClosing = true;
+    this.retry();
+    await this.#syncing;
+  }
+
   close(): void {
+    this.#isClosing = true;
     this.retry();
     const descriptor = this.#descriptor;
     this.#descriptor = undefined;
@@ -108,6 +131,8 @@ export class AuditFile implements AuditSink {
   #scheduleSync(): void {
     const sync = () => {
       this.#syncTimer = undefined;
+      // Notices a truncation that no write has followed, and writes what a recovery has left queued.
+      this.retry();
       return this.#descriptor === undefined ? undefined : promisify(fsync)(this.#descriptor);
     };
     this.#syncTimer ??= setTimeout(() => this.#inBackground(sync), syncDelayMs).unref();
@@ -130,60 +155,82 @@ export class AuditFile implements AuditSink {
     this.#queuedBytes -= kept;
     if (kept === bytes.length) this.#queue.shift();
     else this.#queue[0] = bytes.subarray(kept);
+    if (this.#rotating !== undefined && kept > 0) this.#confirm(descriptor, bytes.subarray(0, kept));
     if (isCut) throw new Error("no space left for the file");
   }
 
-  #followPath(descriptor: number): void {
-    if (performance.now() - this.#pathCheckedMs < pathCheckIntervalMs) return;
-    this.#pathCheckedMs = performance.now();
-    try {
-      if (statSync(this.#path, { throwIfNoEntry: false })?.ino !== fstatSync(descriptor).ino) this.#reopen();
-    } catch (error) {
-      // A moved file still takes lines, but those written to a deleted one would be lost.
-      if (fstatSync(descriptor).nlink > 0) return;
-      this.#pathCheckedMs = 0;
-      throw error;
+  /** Switches to the file that is at the path now, and notices if ours was truncated. Throws while there is none to write to. */
+  #followPath(): void {
+    const found = statSync(this.#path, { throwIfNoEntry: false });
+    if (found === undefined) {
+      this.#missingSinceMs ??= performance.now();
+      if (!this.#isClosing && performance.now() - this.#missingSinceMs < creationDelayMs)
+        throw new Error("the file is being rotated");
     }
+    if (found?.ino !== this.#inode) this.#reopen();
+    else if (found.size < this.#tail!.sizeBytes) this.#recoverTruncated();
+  }
+
+  /** Records lines that were just written, and checks whether a rotation has overlapped with the write. */
+  #confirm(descriptor: number, lines: Buffer): void {
+    const tail = this.#tail!;
+    const safeBytes = tail.sizeBytes;
+    const found = statSync(this.#path, { throwIfNoEntry: false });
+    // If the file was truncated just before the write, the lines are its new content.
+    if (found?.ino === this.#inode && safeBytes > 0 && found.size === lines.length) return this.#recoverTruncated();
+    tail.add(lines);
+    if (found?.ino === this.#inode) return;
+    // This also keeps the descriptor open: it is closed in the background, after the wait.
+    this.#inBackground(async () => {
+      await delay(deletionDelayMs);
+      if (fstatSync(descriptor).nlink === 0) await this.#recover(tail, safeBytes);
+    });
+  }
+
+  #recoverTruncated(): void {
+    const tail = this.#tail!;
+    this.#track(this.#descriptor!);
+    this.#inBackground(() => this.#recover(tail, 0));
+  }
+
+  async #recover(tail: WrittenTail, safeBytes: number): Promise<void> {
+    const { lines, lostCount } = await tail.lossIn(this.#path, safeBytes);
+    if (lostCount > 0) this.#onLost(lostCount);
+    if (lines.length === 0) return;
+    this.#enqueue(lines.toString());
+    this.#scheduleSync();
+    this.retry();
+  }
+
+  #track(descriptor: number): void {
+    const { ino, size } = fstatSync(descriptor);
+    this.#inode = ino;
+    this.#tail = new WrittenTail(descriptor, size);
+    this.#missingSinceMs = undefined;
   }
 
   #reopen(): void {
     const old = this.#descriptor;
     if (old === undefined) return;
     this.#descriptor = openForLines(this.#path);
+    this.#track(this.#descriptor);
     this.#inBackground(() => promisify(fsync)(old).finally(() => closeSync(old)));
   }
 }
 
-/** Opens a file for appending, and ends a last line that a power failure has cut off. */
+/** Opens a file for appending, and ends a last line that a power failure has cut off. A regular file is also readable. */
 function openForLines(path: string): number {
   const found = statSync(path, { throwIfNoEntry: false });
-  if (found === undefined || !found.isFile() || found.size === 0) return openSync(path, "a", 0o600);
-  const descriptor = openSync(path, "a+");
+  if (found?.isFile() === false) return openSync(path, "a");
+  const descriptor = openSync(path, "a+", 0o600);
+  const { size } = fstatSync(descriptor);
   const last = Buffer.alloc(1);
-  if (readSync(descriptor, last, 0, 1, found.size - 1) === 1 && last[0] !== newline) writeSync(descriptor, "\n");
+  if (size > 0 && readSync(descriptor, last, 0, 1, size - 1) === 1 && last[0] !== newline) writeSync(descriptor, "\n");
   return descriptor;
 }
 
 async function* filesOf(path: string): AsyncGenerator<AsyncIterable<string>> {
   yield piecesOf(path);
   // Listed afterwards, so that a rotation meanwhile hides no file.
-  const stem = `${basename(path, extname(path))}-`;
-  const isRotated = (name: string) =>
-    name.startsWith(stem) && name.endsWith(extname(path)) && /^\d{4}-\d\d-\d\dT/.test(name.slice(stem.length));
-  const names = (await readdir(dirname(path))).filter(isRotated).sort().reverse();
-  for (const name of names) yield piecesOf(join(dirname(path), name));
-}
-
-async function* piecesOf(path: string): AsyncGenerator<string> {
-  let rest = "";
-  try {
-    for await (const chunk of createReadStream(path, { encoding: "utf8", highWaterMark: readBytes })) {
-      const text = rest + (chunk as string);
-      const end = text.lastIndexOf("\n") + 1;
-      rest = text.slice(end);
-      yield text.slice(0, end);
-    }
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-  }
+  for (const file of await rotatedFilesOf(path)) yield piecesOf(file);
 }

@@ -60,7 +60,7 @@ export class AuditWriter {
     });
     this.#dropped = metrics.counter({
       name: "etcd_audit_lines_dropped_total",
-      help: "Audit lines that were lost because the log could not be written and its queue was full.",
+      help: "Audit lines that were lost, because the queue was full or another program rotated the file unsafely.",
     });
     const failing = { name: "etcd_audit_log_failing", help: "1 while the audit log cannot be written, otherwise 0." };
     metrics.gaugeOf(failing, () => Number(this.#isFailing));
@@ -77,6 +77,13 @@ export class AuditWriter {
     this.#count++;
     this.#batch ??= Promise.resolve().then(() => this.#write());
     return this.#batch;
+  }
+
+  /** Counts lines that the destination lost after they were written. */
+  countLost(count: number): void {
+    this.#dropped.inc(count);
+    const advice = "rotate it by renaming, or keep the rotated files in its directory, plain or compressed with gzip";
+    this.#parts.log.error(`a rotation of the audit log may have lost lines; ${advice}`, { lines: count });
   }
 
   /** Stops retrying and closes the destination. */

@@ -21,6 +21,8 @@ export interface ClusterAnswer {
   readonly isReadOnly: boolean;
   /** Security warnings: APIs that are open without a login although authentication is enabled. */
   readonly warnings?: readonly string[];
+  /** The fullest prefix quota of those whose keys the caller may read; absent if there is none. */
+  readonly fullestQuota?: QuotaAnswer | undefined;
   /** The response of the Replica.Status RPC. */
   readonly replica?: {
     readonly state: string;
@@ -35,6 +37,14 @@ export interface ClusterAnswer {
   readonly alarms: readonly AlarmAnswer[];
   /** Changes since this member started, the latest first. */
   readonly events: readonly ClusterEvent[];
+}
+
+/** The use of a prefix quota, by the limit that is closest to being reached. */
+export interface QuotaAnswer {
+  readonly prefix: string;
+  readonly unit: "bytes" | "keys";
+  readonly used: number;
+  readonly limit: number;
 }
 
 /** One member of the cluster. */
@@ -145,10 +155,13 @@ export interface SlowRequest {
   readonly ms: number;
   /** Moment at which it ended. */
   readonly at: number;
+  /** 0 for a request that carries a password. */
   readonly requestBytes: number;
   readonly answerBytes: number;
   /** Address of the client, and the common name of its certificate if it showed one. */
   readonly from: string;
+  /** The authenticated user, or an empty string. Absent from the reports of earlier releases. */
+  readonly user?: string;
 }
 
 /** Keys that begin alike, in `api/children`. */
@@ -175,7 +188,7 @@ export interface LockKey {
   readonly lease: string;
   /** Revision of the key's creation: the lowest holds the lock. */
   readonly createRevision: number;
-  /** The start of the key's value: in an election, what the candidate proclaims. `null` without read permission. */
+  /** The start of the key's value: in an election, what the candidate proclaims. `null` if the key is gone. */
   readonly value: string | null;
 }
 

@@ -15,13 +15,14 @@ export interface ClusterAnswerParts {
   readonly watch: Pick<ClusterWatch, "contactWith" | "events">;
   readonly now: number;
   readonly isReadOnly: boolean;
+  readonly auditFailure?: string | undefined;
 }
 
 /** Puts together the answer of `api/cluster`. */
 export function clusterAnswer(parts: ClusterAnswerParts): ClusterAnswer {
   const { member, reports, watch, now, isReadOnly } = parts;
   const { memberId, leaderId, membership, quota } = member;
-  const own = reportOf(member);
+  const own = reportOf(member, parts.auditFailure);
   const reportBy = (id: bigint) => (id === memberId ? own : reports.reportOf(id));
   const all = membership.members.flatMap(({ id }) => reportBy(id) ?? []);
   const view: View = {

@@ -1,38 +1,32 @@
 /** The answers below `api/` that the page asks for, but for those of v3 and v2. With `member=ID`, some are forwarded to another member. */
 import { grpcCodes, KeyValue } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
-import { prefixRange } from "../../lib/prefix.ts";
+import { keysBelow } from "../../lib/prefix.ts";
 import { formatId, parseId } from "../../membership/index.ts";
 import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
-import type { ChildAnswer, ClusterAnswer, LockAnswer, SlowRequest } from "./answers.ts";
+import type { ChildAnswer, ClusterAnswer, LockAnswer, QuotaAnswer, SlowRequest } from "./answers.ts";
 import { bytesFromBase64, bytesToBase64 } from "./base64.ts";
 import type { ChangeStreams } from "./change-stream.ts";
 import { childrenOf } from "./children.ts";
 import { clusterAnswer } from "./cluster-answer.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
-import type { DashboardMember } from "./dashboard-member.ts";
 import type { FigureHistory } from "./figure-history.ts";
 import { errorAnswer, jsonAnswer, jsonLines } from "./json-answers.ts";
 import { searchKeys } from "./key-search.ts";
-import type { LeaseOwners } from "./lease-owners.ts";
 import { type Lock, locksMax, locksOf, type QueuedKey } from "./locks.ts";
-import { type Activity, type ActivityTopic, activityReports } from "./member-activity.ts";
+import { type Activity, type ActivitySources, type ActivityTopic, activityReports } from "./member-activity.ts";
 import { activityPath, historyPath } from "./peer-pages.ts";
 import type { DashboardPeers, ReportCollector } from "./report-collector.ts";
 import type { KeyRange, RequestGuard } from "./request-guard.ts";
-import type { SlowRequests } from "./slow-requests.ts";
 
 /** The member, and what was noted about it. */
-export interface DashboardApiParts {
-  readonly member: DashboardMember;
+export interface DashboardApiParts extends ActivitySources {
   readonly clock: Pick<Clock, "wallMs">;
   readonly peers: DashboardPeers;
   readonly guard: RequestGuard;
   readonly history: FigureHistory;
   readonly watch: ClusterWatch;
   readonly reports: ReportCollector;
-  readonly slow: SlowRequests;
-  readonly owners: LeaseOwners;
   readonly changes: ChangeStreams;
   readonly isReadOnly: boolean;
   /** Returns the warnings about APIs that are open without a login. */
@@ -49,7 +43,7 @@ const noBytes = new Uint8Array(0);
 export class DashboardApi {
   readonly #parts: DashboardApiParts;
   readonly #answers = new Map<string, (request: HttpRequest, query: URLSearchParams) => Promise<HttpResponse>>([
-    ["cluster", () => this.#cluster()],
+    ["cluster", (request) => this.#cluster(request)],
     ["history", (_request, query) => this.#history(query)],
     ["slow", (request, query) => this.#slow(request, query)],
     ["clients", (request, query) => this.#forRoot("clients", request, query)],
@@ -82,13 +76,36 @@ export class DashboardApi {
     return (await this.#parts.guard.refusalOf(request)) ?? give(request, new URLSearchParams(request.query));
   }
 
-  async #cluster(): Promise<HttpResponse> {
-    const { member, clock, reports, watch, isReadOnly } = this.#parts;
+  async #cluster(request: HttpRequest): Promise<HttpResponse> {
+    const { member, clock, reports, watch, isReadOnly, auditFailure } = this.#parts;
     const others = member.membership.members.filter(({ id }) => id !== member.memberId);
     await reports.refresh(others);
     watch.look();
-    const answer = clusterAnswer({ member, reports, watch, now: clock.wallMs(), isReadOnly });
-    return jsonAnswer({ ...answer, warnings: this.#parts.warnings() } satisfies ClusterAnswer);
+    const answer = clusterAnswer({
+      member,
+      reports,
+      watch,
+      now: clock.wallMs(),
+      isReadOnly,
+      auditFailure: auditFailure?.(),
+    });
+    const fullestQuota = this.#fullestQuota(request);
+    return jsonAnswer({ ...answer, warnings: this.#parts.warnings(), fullestQuota } satisfies ClusterAnswer);
+  }
+
+  #fullestQuota(request: HttpRequest): QuotaAnswer | undefined {
+    const { member, guard } = this.#parts;
+    let fullest: QuotaAnswer | undefined;
+    for (const { prefix, usedBytes, maxBytes, usedKeys, maxKeys } of member.quotas.prefixes.list())
+      for (const [unit, used, limit] of [
+        ["bytes", usedBytes, maxBytes],
+        ["keys", usedKeys, maxKeys],
+      ] as const) {
+        const isFuller = limit > 0 && used / limit > (fullest === undefined ? 0 : fullest.used / fullest.limit);
+        if (isFuller && guard.mayRead(request, keysBelow(prefix)))
+          fullest = { prefix: bytesToBase64(prefix), unit, used, limit };
+      }
+    return fullest;
   }
 
   async #history(query: URLSearchParams): Promise<HttpResponse> {
@@ -141,14 +158,16 @@ export class DashboardApi {
     const { guard } = this.#parts;
     const redacted = (one: SlowRequest): SlowRequest =>
       one.key !== null && guard.mayRead(request, rangeOf(one)) ? one : { ...one, key: null, rangeEnd: null };
-    return this.#activity("slow", query, (all) => all.map(redacted));
+    return this.#activity("slow", query, (all) =>
+      all.filter(({ user }) => guard.maySeeRequestsOf(request, user)).map(redacted),
+    );
   }
 
   async #search(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
     const [prefix, text, after] = ["prefix", "text", "after"].map((name) => bytesFromBase64(query.get(name) ?? ""));
     if (prefix === undefined || text === undefined || after === undefined)
       return invalid("prefix, text and after must be base64");
-    const refusal = await this.#parts.guard.refusalToRead(request, allFrom(prefix));
+    const refusal = await this.#parts.guard.refusalToRead(request, keysBelow(prefix));
     if (refusal !== undefined) return refusal;
     const search = { prefix, text, after: query.has("after") ? after : undefined };
     const { keys, next } = searchKeys(this.#parts.member.store, search);
@@ -162,7 +181,7 @@ export class DashboardApi {
     if (!(Number.isInteger(limit) && limit > 0 && limit <= childrenMax))
       return invalid(`limit must be a number from 1 to ${childrenMax}`);
     if (!(Number.isSafeInteger(offset) && offset >= 0)) return invalid("offset must be a non-negative integer");
-    const refusal = await this.#parts.guard.refusalToRead(request, allFrom(prefix));
+    const refusal = await this.#parts.guard.refusalToRead(request, keysBelow(prefix));
     if (refusal !== undefined) return refusal;
     const separator = new TextEncoder().encode(query.get("separator") ?? "/");
     const wanted = { prefix, separator, after: query.has("after") ? after : undefined, offset, limit };
@@ -175,7 +194,7 @@ export class DashboardApi {
     const fromRevision = Number(query.get("from") ?? 0);
     if (prefix === undefined) return invalid("prefix must be base64");
     if (!(Number.isSafeInteger(fromRevision) && fromRevision >= 0)) return invalid("from must be a revision");
-    const keys = allFrom(prefix);
+    const keys = keysBelow(prefix);
     const refusal = await this.#parts.guard.refusalToRead(request, keys);
     if (refusal !== undefined) return refusal;
     return jsonLines(this.#parts.changes.follow({ ...keys, fromRevision, signal: request.signal }));
@@ -189,11 +208,11 @@ export class DashboardApi {
   async #locks(request: HttpRequest): Promise<HttpResponse> {
     const { guard } = this.#parts;
     const answers: LockAnswer[] = [];
-    for (const lock of locksOf(this.#parts.member).slice(0, locksMax)) {
-      // The values belong to the keys below the name, so permission for the name alone does not reveal them.
-      const hasValues = guard.mayRead(request, allFrom(joined([lock.name, slash])));
-      if (hasValues || guard.mayRead(request, { key: lock.name, rangeEnd: noBytes }))
-        answers.push(lockAnswer(lock, (key) => (hasValues ? this.#valueExcerpt(key) : null)));
+    for (const lock of locksOf(this.#parts.member)) {
+      // The queue consists of the keys below the name, so permission for the name alone does not reveal it.
+      if (guard.mayRead(request, keysBelow(joined([lock.name, slash]))))
+        answers.push(lockAnswer(lock, (key) => this.#valueExcerpt(key)));
+      if (answers.length === locksMax) break;
     }
     return jsonAnswer(answers);
   }
@@ -202,12 +221,6 @@ export class DashboardApi {
     const record = this.#parts.member.store.get(key);
     return record === undefined ? null : bytesToBase64(KeyValue.decode(record).value.subarray(0, lockValueBytesMax));
   }
-}
-
-/** Names everything that begins with a prefix as requests of v3 do. */
-function allFrom(prefix: Uint8Array): KeyRange {
-  const { start, end = Uint8Array.of(0) } = prefixRange(prefix);
-  return { key: start, rangeEnd: end };
 }
 
 function rangeOf({ key, rangeEnd }: Pick<SlowRequest, "key" | "rangeEnd">): KeyRange {

@@ -17,6 +17,7 @@ export type DashboardMember = Pick<
   | "watchHub"
   | "alarms"
   | "quota"
+  | "quotas"
   | "sizes"
   | "traffic"
   | "backupStatus"

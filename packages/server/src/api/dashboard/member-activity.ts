@@ -21,6 +21,8 @@ export interface ActivitySources {
   readonly member: DashboardMember;
   readonly slow: SlowRequests;
   readonly owners: LeaseOwners;
+  /** Returns why the audit log makes the member refuse requests, if it does. */
+  readonly auditFailure?: (() => string | undefined) | undefined;
 }
 
 /** Builds this member's report on each topic, as a JSON value. */

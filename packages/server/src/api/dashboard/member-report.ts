@@ -22,8 +22,8 @@ export interface MemberReport {
   readonly heldIndexes: Readonly<Record<string, number>>;
 }
 
-/** Returns what a member says of itself now. */
-export function reportOf(member: DashboardMember): MemberReport {
+/** Returns what a member says of itself now. `auditFailure` is why its audit log makes it refuse requests. */
+export function reportOf(member: DashboardMember, auditFailure?: string): MemberReport {
   const { options, store, cluster, leaderId, membership, memberId } = member;
   const { commit, applied } = member.raftStatus();
   const { sizeBytes, sizeInUseBytes } = member.sizes;
@@ -38,7 +38,7 @@ export function reportOf(member: DashboardMember): MemberReport {
     revision: store.currentRevision,
     dbBytes: sizeBytes,
     dbInUseBytes: sizeInUseBytes,
-    errors: leaderId === 0n ? ["no leader"] : [],
+    errors: [...(leaderId === 0n ? ["no leader"] : []), ...(auditFailure === undefined ? [] : [auditFailure])],
     resources: resourcesOf(member),
     isBackupFailing: member.backupStatus()?.error !== undefined,
     latenciesMs: Object.fromEntries(latencies),

@@ -24,7 +24,7 @@ export function answerPeer(
   { path, method }: Pick<HttpRequest, "path" | "method">,
 ): HttpResponse | undefined {
   if (method !== "GET") return undefined;
-  if (path === reportPath) return jsonAnswer(reportOf(sources.member));
+  if (path === reportPath) return jsonAnswer(reportOf(sources.member, sources.auditFailure?.()));
   for (const [topic, report] of Object.entries(activityReports))
     if (path === activityPath(topic)) return jsonAnswer(report(sources));
   const since = path.startsWith(historyPrefix) ? path.slice(historyPrefix.length) : undefined;

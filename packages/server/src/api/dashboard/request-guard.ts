@@ -3,6 +3,7 @@
  * Each request is checked by the v3 call that would reveal the same data, so rate limits and the audit log apply to it too.
  */
 import { grpcCodes } from "@etcd-ts/proto";
+import type { Auth } from "../../auth/index.ts";
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";
 import { bytesToBase64 } from "./base64.ts";
 import { errorAnswer } from "./json-answers.ts";
@@ -17,7 +18,9 @@ export interface KeyRange {
 /** The JSON gateway and the authentication state. */
 export interface RequestGuardParts {
   readonly gateway: HttpRoute;
-  isAuthEnabled(): boolean;
+  readonly auth: Auth;
+  /** Returns the authenticated sender of a request, or an empty string. */
+  userOf(request: HttpRequest): string;
   /** Returns whether the sender of a request may read these keys, without making a call. */
   mayRead(request: HttpRequest, keys: KeyRange): boolean;
 }
@@ -34,7 +37,7 @@ export class RequestGuard {
 
   /** Returns the refusal for a caller who is no user; undefined lets the request in. */
   async refusalOf(request: HttpRequest): Promise<HttpResponse | undefined> {
-    if (!this.#parts.isAuthEnabled()) return undefined;
+    if (!this.#parts.auth.store.isEnabled) return undefined;
     const answer = await this.#ask(request, "/v3/maintenance/status", {});
     if (answer.status === 200) return undefined;
     // An empty request has nothing wrong in it but that nobody is named.
@@ -44,6 +47,14 @@ export class RequestGuard {
   /** Returns whether a row about these keys may be shown. The caller has not asked for them, so this is neither audited nor rate-limited. */
   mayRead(request: HttpRequest, keys: KeyRange): boolean {
     return this.#parts.mayRead(request, keys);
+  }
+
+  /** Returns whether the caller may see the requests of a user: its own, or anybody's with the role `root`. */
+  maySeeRequestsOf(request: HttpRequest, user: string | undefined): boolean {
+    const { store } = this.#parts.auth;
+    if (!store.isEnabled) return true;
+    const caller = this.#parts.userOf(request);
+    return caller !== "" && (caller === user || store.permissionsOf(caller)?.isRoot === true);
   }
 
   /** Returns the refusal for a caller who asks for these keys, and may not read them or has exceeded a rate limit. */
@@ -59,7 +70,7 @@ export class RequestGuard {
 
   /** Returns the refusal for a caller without the role `root`. */
   async refusalUnlessRoot(request: HttpRequest): Promise<HttpResponse | undefined> {
-    if (!this.#parts.isAuthEnabled()) return undefined;
+    if (!this.#parts.auth.store.isEnabled) return undefined;
     // This call requires root, and works without a quorum.
     const answer = await this.#ask(request, "/v3/usage/clients", {});
     return answer.status === 200 ? undefined : answer;

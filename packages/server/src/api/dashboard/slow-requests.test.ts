@@ -11,7 +11,7 @@ const put = (key: string) => PutRequest.encode(PutRequest.create({ key: keyBytes
 
 function start() {
   const clock = new FakeClock();
-  const slow = new SlowRequests(clock);
+  const slow = new SlowRequests(clock, () => "");
   const peer = { address: "10.0.0.1:9", tls: undefined };
   const add = (path: string, message: Uint8Array, tookMs: number) => {
     const call = { startedMs: 0, peer, metadata: new Metadata(), message, answerBytes: 3 };

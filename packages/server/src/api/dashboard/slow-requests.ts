@@ -24,6 +24,8 @@ export interface SlowEntry {
   readonly requestBytes: number;
   readonly answerBytes: number;
   readonly from: string;
+  /** The authenticated user, or an empty string. */
+  readonly user: string;
 }
 
 interface Minute {
@@ -31,24 +33,31 @@ interface Minute {
   readonly entries: SlowEntry[];
 }
 
-const { KV, Lock, Election } = services;
+const { Auth, KV, Lock, Election } = services;
 /** They wait for others by design. */
 const waiting: ReadonlySet<string> = new Set([Lock.Lock.path, Election.Campaign.path]);
+/** Their size would reveal the length of a password. */
+const withPassword: ReadonlySet<string> = new Set(
+  [Auth.Authenticate, Auth.UserAdd, Auth.UserChangePassword].map(({ path }) => path),
+);
 
 /** Keeps what is handed over; see the top of this file. */
 export class SlowRequests {
   /** Requests that took less are of no interest now. */
   floorMs = leastMs;
   readonly #clock: Pick<Clock, "wallMs">;
+  readonly #userOf: (call: HandledCall) => string;
   /** By their beginning, the present one last. */
   readonly #minutes: Minute[] = [];
 
-  constructor(clock: Pick<Clock, "wallMs">) {
+  constructor(clock: Pick<Clock, "wallMs">, userOf: (call: HandledCall) => string) {
+    this.#userOf = userOf;
     this.#clock = clock;
   }
 
   /** Takes a call of the v3 API that has ended; copies what it keeps. */
-  addCall(path: string, { message, answerBytes, peer }: HandledCall, tookMs: number): void {
+  addCall(path: string, call: HandledCall, tookMs: number): void {
+    const { message, answerBytes, peer } = call;
     if (waiting.has(path)) return;
     const name = peer.tls?.isVerified === true ? peer.tls.certificate?.commonName : undefined;
     this.#add({
@@ -56,9 +65,10 @@ export class SlowRequests {
       keys: message && copied(keysIn(path, message)),
       ms: tookMs,
       endedMs: this.#clock.wallMs(),
-      requestBytes: message?.length ?? 0,
+      requestBytes: withPassword.has(path) ? 0 : (message?.length ?? 0),
       answerBytes,
       from: name ? `${peer.address} (${name})` : peer.address,
+      user: this.#userOf(call),
     });
   }
 

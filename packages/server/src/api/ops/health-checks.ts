@@ -29,6 +29,7 @@ export function createHealthChecks({ member, metrics, log }: HealthCheckOptions)
         ["serializable_read", () => member.read({ serializable: true })],
         ["linearizable_read", () => member.read({ serializable: false })],
         ["non_learner", () => (member.isLearner() ? "not supported for learner" : undefined)],
+        ...(member.auditFailure === undefined ? [] : [["audit_log", member.auditFailure] as const]),
       ]),
     ],
   ]);

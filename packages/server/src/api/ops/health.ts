@@ -47,6 +47,9 @@ async function whyUnhealthy(
   const alarm = member.alarms().find((name) => !excluded.includes(name));
   if (alarm !== undefined) return `ALARM ${alarm}`;
   if (!serializable && !member.hasLeader()) return "RAFT NO LEADER";
+  // Liveness probes ask for a serializable check, and a restart does not repair the audit log.
+  const auditFailure = serializable ? undefined : member.auditFailure?.();
+  if (auditFailure !== undefined) return `AUDIT LOG ERROR:${auditFailure}`;
   const reason = await member.read({ serializable });
   return reason === undefined ? undefined : `RANGE ERROR:${reason}`;
 }

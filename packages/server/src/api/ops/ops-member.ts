@@ -9,6 +9,8 @@ export interface OpsMember {
   isLearner(): boolean;
   /** Reads one key as root, within the member's request timeout; the reason when it fails, else `undefined`. */
   read(options: { serializable: boolean }): Promise<string | undefined>;
+  /** Returns why the audit log makes the member refuse requests, if it does. Absent without an audit log. */
+  readonly auditFailure?: (() => string | undefined) | undefined;
   /** `major.minor.0` once the cluster has agreed on it. */
   clusterVersion(): string | undefined;
   /** Values for `/debug/vars`, by name; anything JSON can hold. */

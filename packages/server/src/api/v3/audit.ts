@@ -6,7 +6,7 @@ import type { V3Member } from "./v3-member.ts";
 /** Searches this member's audit log. `isWanted` returns false once the client has cancelled. */
 export type AuditSearch = (
   request: inspectpb.FindChangesRequest & { isWanted(): boolean },
-) => Promise<Omit<inspectpb.FindChangesResponse, "memberId">>;
+) => Promise<Pick<inspectpb.FindChangesResponse, "searched" | "changes">>;
 
 /** Registers the FindChanges call. `search` is undefined if the member has no audit log. */
 export function registerAudit(
@@ -14,10 +14,10 @@ export function registerAudit(
   { member, search }: { readonly member: Pick<V3Member, "header">; readonly search: AuditSearch | undefined },
 ): void {
   serveUnary(router, services.Audit.FindChanges, (request, reply, call) => {
-    const { memberId } = member.header(0);
-    if (search === undefined) return reply(undefined, { searched: false, changes: [], memberId });
+    const own = { memberId: member.header(0).memberId, coversCluster: false, warnings: [] };
+    if (search === undefined) return reply(undefined, { searched: false, changes: [], ...own });
     search({ ...request, isWanted: () => !call.cancelled }).then(
-      (response) => reply(undefined, { ...response, memberId }),
+      (response) => reply(undefined, { ...response, ...own }),
       reply,
     );
   });

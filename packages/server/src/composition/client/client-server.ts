@@ -43,6 +43,7 @@ export interface ClientServerParts {
   readonly member: Member;
   readonly login: LoginParts;
   readonly searchAudit?: AuditSearch | undefined;
+  readonly auditFailure?: OpsOptions["member"]["auditFailure"];
   readonly v2: { readonly member: V2Member; readonly auth: V2Auth };
   /** Returns the options of the operational endpoints for a release. */
   readonly opsFor: (dialect: Dialect) => OpsOptions;
@@ -72,7 +73,7 @@ export class ClientServer {
     const access = new HttpAccess({ config, member, v2Auth: v2.auth, login, tokens: callers.tokens, clock, log });
     this.access = access;
     const urls = this.#isSplit ? config.listenClientHttpUrls : config.listenClientUrls;
-    if (config.enableDashboard && urls.length > 0) this.dashboard = this.#createDashboard();
+    if (config.enableDashboard && urls.length > 0) this.dashboard = this.#createDashboard(callers);
     const counts = new GrpcServerMetrics(ports.metrics, {
       clock,
       extensive: config.metrics === "extensive",
@@ -116,6 +117,7 @@ export class ClientServer {
     const dashboard = this.dashboard?.pages({
       gateway: createGateway({ calls, log }),
       offered,
+      userOf: (request) => callers.clientOf(gatewayCallerOf(request)).user,
       mayRead: (request, keys) => callers.mayRead(gatewayCallerOf(request), keys),
     });
     const shared = { config, ...v2, gateway, refusesCommonNames, clock, log, meter, dashboard, access };
@@ -128,11 +130,20 @@ export class ClientServer {
     this.#metricsPages = new PageServer({ handler: metricsHandler, clock, log });
   }
 
-  #createDashboard(): Dashboard {
-    const { config, ports, member, peers } = this.#parts;
+  #createDashboard(callers: ReturnType<typeof createCallers>): Dashboard {
+    const { config, ports, member, peers, auditFailure } = this.#parts;
     const isReadOnly = config.dashboardReadOnly;
     const warnings = () => this.access.warnings();
-    return new Dashboard({ ...ports, member, peers, isReadOnly, warnings, clientCount: () => this.#limit.count });
+    return new Dashboard({
+      ...ports,
+      member,
+      peers,
+      isReadOnly,
+      warnings,
+      auditFailure,
+      userOf: (call) => callers.clientOf(call).user,
+      clientCount: () => this.#limit.count,
+    });
   }
 
   /** Whether HTTP has its own listeners, so that the client listeners serve only gRPC. */

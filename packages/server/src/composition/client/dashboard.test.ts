@@ -1,6 +1,7 @@
 /** The dashboard over real HTTP, on a member in this process. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import type { SlowRequest } from "../../api/dashboard/index.ts";
 import { EmbeddedWorld, startEmbedded } from "../embedded/start-embedded.ts";
 
 const pageHeaders = { "X-Etcd-Dashboard": "1", "Content-Type": "application/json" };
@@ -187,4 +188,75 @@ test("with users, everybody logs in, and sees the keys that they may read", asyn
     locks.map(({ name }) => atob(name)),
     ["mine/a", "mine/b"],
   );
+});
+
+/** Starts a member on which alice may use the keys below `t/a/`, and read the key `t/b/lock`. */
+async function serveTenants(t: TestContext) {
+  const { ask } = await serve(t, { "bcrypt-cost": "6" });
+  const callAs = (token?: string) => (path: string, body?: object) =>
+    ask(`/dashboard/api/${path}`, body, { ...pageHeaders, ...(token !== undefined && { Authorization: token }) });
+  const anybody = callAs();
+  for (const name of ["root", "alice"]) {
+    await anybody("v3/auth/user/add", { name, password: "secret" });
+    await anybody("v3/auth/role/add", { name });
+    await anybody("v3/auth/user/grant", { user: name, role: name });
+  }
+  for (const perm of [{ key: btoa("t/a/"), range_end: btoa("t/a0") }, { key: btoa("t/b/lock") }])
+    await anybody("v3/auth/role/grant", { name: "alice", perm: { permType: "READWRITE", ...perm } });
+  await anybody("v3/auth/enable", {});
+  const logIn = async (name: string) =>
+    callAs((await anybody("v3/auth/authenticate", { name, password: "secret" })).json.token);
+  return { root: await logIn("root"), alice: await logIn("alice") };
+}
+
+test("a tenant sees neither the requests nor the locks of other clients, and nobody the size of a password", async (t) => {
+  const { root, alice } = await serveTenants(t);
+  await root("v3/lease/grant", { ID: 7, TTL: 60 });
+  await root("v3/kv/put", { key: btoa("t/b/lock/7"), lease: 7 });
+  assert.deepEqual([(await alice("locks")).json.length, (await root("locks")).json.length], [0, 1]);
+  const slowOf = async (caller: typeof root): Promise<SlowRequest[]> => (await caller("slow")).json;
+  const withPassword = (await slowOf(root)).filter(({ kind }) => kind === "Authenticate" || kind === "UserAdd");
+  assert.deepEqual(new Set(withPassword.map(({ requestBytes }) => requestBytes)), new Set([0]));
+  for (let left = 20; left > 0 && (await slowOf(alice)).length === 0; left--)
+    for (const caller of [root, alice])
+      await caller("v3/kv/put", { key: btoa("t/a/k"), value: "AAAA".repeat(300_000) });
+  assert.deepEqual(new Set((await slowOf(alice)).map(({ user }) => user)), new Set(["alice"]));
+});
+
+test("a tenant sees the use of its own quota, and not that of a quota which it shares", async (t) => {
+  const { root, alice } = await serveTenants(t);
+  for (const [prefix, keys] of [
+    ["t/", 3],
+    ["t/a/", 2],
+    ["t/b/", 2],
+  ] as const)
+    await root("v3/quota/set", { prefix: btoa(prefix), max_keys: keys });
+  for (const key of ["t/a/1", "t/b/1", "t/b/2"]) await root("v3/kv/put", { key: btoa(key) });
+  const one = (key: string) => ({ request_put: { key: btoa(key) } });
+  const errorOf = async (answer: Promise<Answer>) =>
+    (await answer).json.message.replace("etcdserver: quota exceeded: ", "");
+  const errors = [
+    await errorOf(alice("v3/kv/put", one("t/a/2").request_put)),
+    await errorOf(alice("v3/kv/txn", { success: [one("t/a/2")] })),
+    await errorOf(alice("v3/kv/txn", { success: [one("t/a/2"), one("t/a/3")] })),
+    await errorOf(root("v3/kv/put", one("t/a/2").request_put)),
+  ];
+  assert.deepEqual(errors, [
+    'prefix "t/" has no room for this request',
+    'prefix "t/" has no room for this request',
+    'prefix "t/a/" uses 1 of 2 keys, and the request adds 2',
+    'prefix "t/" uses 3 of 3 keys, and the request adds 1',
+  ]);
+  assert.deepEqual(
+    (await alice("v3/quota/list", {})).json.quotas.map(({ prefix }: { prefix: string }) => atob(prefix)),
+    ["t/a/"],
+  );
+  assert.equal((await root("v3/quota/list", {})).json.quotas.length, 3);
+  assert.deepEqual((await alice("cluster")).json.fullestQuota, {
+    prefix: btoa("t/a/"),
+    unit: "keys",
+    used: 1,
+    limit: 2,
+  });
+  assert.equal((await root("cluster")).json.fullestQuota.prefix, btoa("t/"));
 });

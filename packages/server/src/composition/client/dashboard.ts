@@ -1,6 +1,7 @@
 /**
  * Assembles the dashboard: metric and event recording, routes for browsers, and routes for other members' dashboards.
  */
+import type { HandledCall } from "@etcd-ts/wire";
 import { BuiltPage, processLoad } from "../../adapters/index.ts";
 import {
   answerPeer,
@@ -29,12 +30,16 @@ export interface DashboardParts {
   readonly isReadOnly: boolean;
   /** Returns the warnings about APIs that are open without a login. */
   warnings(): readonly string[];
+  /** Returns why the audit log makes the member refuse requests, if it does. */
+  readonly auditFailure?: (() => string | undefined) | undefined;
+  /** Returns the authenticated user of a call, or an empty string. */
+  readonly userOf: (call: HandledCall) => string;
   /** Returns the number of open client connections. */
   clientCount(): number;
 }
 
 /** The APIs that the dashboard uses in addition to its own. */
-export interface DashboardApis extends Pick<RequestGuardParts, "gateway" | "mayRead"> {
+export interface DashboardApis extends Pick<RequestGuardParts, "gateway" | "mayRead" | "userOf"> {
   /** The APIs exposed to the dashboard page, by name: `v3`, `v2`. */
   readonly offered: Readonly<Record<string, HttpRoute | undefined>>;
 }
@@ -54,7 +59,7 @@ export class Dashboard {
   constructor(parts: DashboardParts) {
     const { member, clock, metrics, peers, clientCount } = parts;
     this.#parts = parts;
-    this.slow = new SlowRequests(clock);
+    this.slow = new SlowRequests(clock, parts.userOf);
     this.#owners = new LeaseOwners(member, clock);
     member.admission.addObserver(this.#owners.observe);
     this.#changes = new ChangeStreams({ hub: member.watchHub, clock });
@@ -80,9 +85,9 @@ export class Dashboard {
   }
 
   /** Returns the handler for all paths under the dashboard's mount point. */
-  pages({ gateway, mayRead, offered }: DashboardApis): DashboardPages {
+  pages({ offered, ...callers }: DashboardApis): DashboardPages {
     const { member } = this.#parts;
-    const guard = new RequestGuard({ gateway, mayRead, isAuthEnabled: () => member.auth.store.isEnabled });
+    const guard = new RequestGuard({ ...callers, auth: member.auth });
     const noted = {
       history: this.#history,
       watch: this.#watch,
@@ -97,10 +102,7 @@ export class Dashboard {
 
   /** Handles a request from another member's dashboard. Returns undefined for any other peer request. */
   answerPeer(request: Pick<HttpRequest, "path" | "method">): HttpResponse | undefined {
-    return answerPeer(
-      { member: this.#parts.member, slow: this.slow, owners: this.#owners, history: this.#history },
-      request,
-    );
+    return answerPeer({ ...this.#parts, slow: this.slow, owners: this.#owners, history: this.#history }, request);
   }
 
   /** Returns the way to other members: their peer ports, or the relay of a cluster that has none, which this then serves. */

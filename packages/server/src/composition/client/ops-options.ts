@@ -25,11 +25,12 @@ export interface OpsParts {
   readonly log: AdjustableLogger;
   /** Whether to serve profiles at `/debug/pprof`. */
   readonly enablePprof: boolean;
+  readonly auditFailure?: OpsOptions["member"]["auditFailure"];
 }
 
 /** Returns a function that gives the options of a release. */
 export function createOpsOptions(
-  { metrics, log, enablePprof }: OpsParts,
+  { metrics, log, enablePprof, auditFailure }: OpsParts,
   member: Member,
 ): (dialect: Dialect) => OpsOptions {
   const { membership } = member;
@@ -53,6 +54,14 @@ export function createOpsOptions(
       return dialect === "2.3" && version !== undefined ? serverVersion.replace(/\.\d+$/, ".0") : version;
     };
     const compat = dialect === "3.7" ? "3.7" : "3.4";
-    return { member: { ...view, clusterVersion }, serverVersion, compat, metrics, metricsText, log, profiler };
+    return {
+      member: { ...view, clusterVersion, auditFailure },
+      serverVersion,
+      compat,
+      metrics,
+      metricsText,
+      log,
+      profiler,
+    };
   };
 }

@@ -12,7 +12,9 @@ export interface Audit {
   /** Starts to record the member's requests. */
   observe(member: Member): void;
   readonly search: AuditSearch;
-  close(): void;
+  /** Returns why the member refuses requests, while it cannot write the log. */
+  readonly failure: () => string | undefined;
+  close(): Promise<void>;
 }
 
 const searchLimits = { runningMax: 1, waitingMax: 16, tooMany: () => etcdError("requestTooManyRequests") };
@@ -28,12 +30,12 @@ export function openAudit(
   try {
     const warn = (error: unknown) =>
       log.warn("failed to rotate or fsync the audit log", { path, error: String(error) });
-    sink = new AuditFile({ path, rotation, onFailure: warn });
+    sink = new AuditFile({ path, rotation, onFailure: warn, onLost: (count) => writer.countLost(count) });
   } catch (error) {
     const advice = "its directory must exist and be writable";
     throw new Error(`cannot open --audit-log ${path} (${(error as Error).message}): ${advice}`, { cause: error });
   }
-  const writer = new AuditWriter({ sink, onFailure, clock, log, metrics });
+  const writer: AuditWriter = new AuditWriter({ sink, onFailure, clock, log, metrics });
   const searches = new Semaphore(searchLimits);
   return {
     observe: (member) => void new AuditLog({ member, writer, clock, logsReads }),
@@ -42,6 +44,10 @@ export function openAudit(
       if (files === undefined) return { searched: false, changes: [] };
       return { searched: true, changes: await searches.run(() => findChanges(files, request)) };
     },
-    close: () => writer.close(),
+    failure: () => (writer.refusal === undefined ? undefined : "cannot write the audit log"),
+    async close() {
+      await sink.settle();
+      writer.close();
+    },
   };
 }

@@ -98,10 +98,13 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   const v2Member = createV2Member(member, { clock: ports.clock, stats: peers.stats });
   const v2Auth = createV2Auth(v2Member, { passwords: new PasswordChecks(passwords, v2Line), trustsCertificates });
   const v2 = { member: v2Member, auth: v2Auth };
-  const opsFor = createOpsOptions({ metrics, log, enablePprof: config.enablePprof }, member);
+  const opsFor = createOpsOptions(
+    { metrics, log, enablePprof: config.enablePprof, auditFailure: audit?.failure },
+    member,
+  );
   const login = { ...ports, passwords, signer, trustsCertificates };
   const clientPorts = { ...ports, metrics, clock: parts.place?.connectionClock ?? ports.clock };
-  const apis = { login, v2, opsFor, searchAudit: audit?.search };
+  const apis = { login, v2, opsFor, searchAudit: audit?.search, auditFailure: audit?.failure };
   const clients = new ClientServer({ config, ports: clientPorts, member, peers: peers.client, ...apis });
   const isReached = (id: bigint) => peers.reaches(id);
   const keeper = config.compat === "0.4" ? new MachineKeeper({ ...ports, member: v2Member, isReached }) : undefined;
@@ -113,7 +116,7 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
     await clients.close(graceMs);
     await member.stop();
     await peers.close();
-    audit?.close();
+    await audit?.close();
     log.info("closed etcd server", identity);
   };
   const listeners = new ListenerOpening(member, clients);

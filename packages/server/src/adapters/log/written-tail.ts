@@ -1,0 +1,86 @@
+/**
+ * Remembers the end of a log file, to find the lines that a copy of the file lacks. logrotate copies or compresses a file without a
+ * lock, and then truncates or deletes it, which destroys what was written in between.
+ */
+import { readSync } from "node:fs";
+import { piecesOf, rotatedFilesOf } from "./rotated-files.ts";
+
+const newline = 0x0a;
+const keptBytes = 2 * 1024 * 1024;
+/** Includes the time and the member of the first line, which identifies a copy. */
+const headBytes = 64;
+/** The copy is the newest rotated file, unless further rotations have followed. */
+const candidatesMax = 4;
+
+/** What a rotation has destroyed. */
+export interface Loss {
+  /** The lines that can be written again. */
+  readonly lines: Buffer;
+  /** The estimated number of lines that cannot. Without a copy to compare, it counts all that may be lost. */
+  readonly lostCount: number;
+}
+
+/** The size, the first bytes and at least the last 2 MiB that this process wrote of one file. */
+export class WrittenTail {
+  #sizeBytes: number;
+  #head: Buffer;
+  readonly #buffer = Buffer.allocUnsafeSlow(2 * keptBytes);
+  #length = 0;
+
+  /** `descriptor` is readable, unless the file is empty. */
+  constructor(descriptor: number, sizeBytes: number) {
+    this.#sizeBytes = sizeBytes;
+    const head = Buffer.alloc(headBytes);
+    this.#head = headOf(head.subarray(0, sizeBytes === 0 ? 0 : readSync(descriptor, head, 0, headBytes, 0)));
+  }
+
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  /** Records whole lines that were appended to the file; copies them. */
+  add(lines: Buffer): void {
+    if (this.#sizeBytes === 0) this.#head = headOf(lines);
+    this.#sizeBytes += lines.length;
+    if (lines.length > keptBytes) this.#length = 0;
+    const added = lastLines(lines);
+    if (this.#length + added.length > this.#buffer.length)
+      this.#length = lastLines(this.#buffer.subarray(0, this.#length)).copy(this.#buffer);
+    this.#length += added.copy(this.#buffer, this.#length);
+  }
+
+  /** Compares with the rotated copy of the log at `path`, of which the first `safeBytes` are known to be complete. */
+  async lossIn(path: string, safeBytes: number): Promise<Loss> {
+    const copiedBytes = await this.#sizeOfCopy(path).catch(() => undefined);
+    const start = this.#sizeBytes - this.#length;
+    const missing = this.#buffer.subarray(Math.max(0, (copiedBytes ?? safeBytes) - start), this.#length);
+    let count = 0;
+    for (let at = missing.indexOf(newline); at >= 0; at = missing.indexOf(newline, at + 1)) count++;
+    if (copiedBytes === undefined) return { lines: Buffer.alloc(0), lostCount: count };
+    const forgottenBytes = Math.max(0, start - copiedBytes);
+    return { lines: missing, lostCount: Math.ceil((forgottenBytes * (count || 1)) / (missing.length || headBytes)) };
+  }
+
+  /** Returns the bytes of whole lines in the copy, or undefined if there is none. */
+  async #sizeOfCopy(path: string): Promise<number | undefined> {
+    for (const file of (await rotatedFilesOf(path)).slice(0, candidatesMax)) {
+      let sizeBytes = 0;
+      for await (const piece of piecesOf(file)) {
+        if (sizeBytes === 0 && !Buffer.from(piece).subarray(0, this.#head.length).equals(this.#head)) break;
+        sizeBytes += Buffer.byteLength(piece);
+      }
+      if (sizeBytes > 0) return sizeBytes;
+    }
+    return undefined;
+  }
+}
+
+/** Returns the whole lines within the last `keptBytes`. */
+function lastLines(lines: Buffer): Buffer {
+  return lines.length <= keptBytes ? lines : lines.subarray(lines.indexOf(newline, lines.length - keptBytes - 1) + 1);
+}
+
+/** Returns a copy of the start of the first line. */
+function headOf(lines: Buffer): Buffer {
+  return Buffer.from(lines.subarray(0, Math.min(headBytes, lines.indexOf(newline) + 1 || headBytes)));
+}
