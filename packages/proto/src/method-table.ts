@@ -105,7 +105,7 @@ const table: { [Service in keyof Services]: Record<keyof Services[Service], Meth
     Clients: { permission: "root", kind: "admin", ...reads },
     QuotaSet: { permission: "root", kind: "admin", ...writes },
     QuotaDelete: { permission: "root", kind: "admin", ...writes },
-    QuotaList: { permission: "root", kind: "admin", ...reads },
+    QuotaList: { permission: "user", kind: "admin", ...reads },
     RateLimitSet: { permission: "root", kind: "admin", ...writes },
     RateLimitDelete: { permission: "root", kind: "admin", ...writes },
     RateLimitList: { permission: "root", kind: "admin", ...reads },

@@ -4,6 +4,7 @@
  * It is deterministic: the same entries produce the same state on every member, independent of time, randomness and member
  * identity. A rejected request (no space, unknown lease, …) is rejected on every member and changes nothing.
  */
+
 import {
   AlarmAction,
   AlarmRequest,
@@ -32,6 +33,7 @@ import { type Alarms, alarmName } from "../alarm/index.ts";
 import type { Auth, AuthRefusal } from "../auth/index.ts";
 import type { Lessor } from "../lease/index.ts";
 import { keyBytes, keyString } from "../lib/key-string.ts";
+import { keysBelow } from "../lib/prefix.ts";
 import { atOnce, type Slices } from "../lib/slices.ts";
 import { formatId, type Membership, refusalForClients } from "../membership/index.ts";
 import type { Applied, AppliedEvents, Failure, MvccStore } from "../mvcc/index.ts";
@@ -177,14 +179,18 @@ export class StateMachine {
     const { store, lessor, auth, quotas } = this.#parts;
     const request = TxnRequest.decode(raw);
     this.#mustBeAllowed(txnGrowth(request), auth.authoriser.refusalOfTxn(by, request));
-    const checkOperations = quotas.prefixes.size > 0 ? this.#checkQuotas : undefined;
+    const checkQuotas = (operations: readonly RequestOp[]) =>
+      reject(quotas.prefixes.refusalOfOperations(operations, this.#mayRead(by)));
+    const checkOperations = quotas.prefixes.size > 0 ? checkQuotas : undefined;
     return this.#written(
       yield* applyTxnInSlices(store, request, { leases: lessor, defersRanges: true, checkOperations }),
     );
   }
 
-  readonly #checkQuotas = (operations: readonly RequestOp[]) =>
-    reject(this.#parts.quotas.prefixes.refusalOfOperations(operations));
+  /** Returns a test of whether a requester may read all keys of a prefix. */
+  #mayRead(by: EntryOrigin): (prefix: Uint8Array) => boolean {
+    return (prefix) => this.#parts.auth.authoriser.refusalOfRead(by, keysBelow(prefix)) === undefined;
+  }
 
   *#revoke(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["leaseRevoke"]> {
     const { store, lessor, auth } = this.#parts;
@@ -243,7 +249,7 @@ export class StateMachine {
       put: (raw, by) => {
         const request = PutRequest.decode(raw);
         this.#mustBeAllowed("grows", authoriser.refusalOfPut(by, request));
-        reject(quotas.prefixes.refusalOfPut(request));
+        if (quotas.prefixes.size > 0) reject(quotas.prefixes.refusalOfPut(request, this.#mayRead(by)));
         return this.#written(applyPut(store, request, leases));
       },
       compaction: (raw) => {

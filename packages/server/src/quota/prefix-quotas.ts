@@ -26,6 +26,9 @@ interface Growth {
   bytes: number;
 }
 
+/** Returns whether the writer may read all keys of a prefix. It decides only the text of an error, never whether a write is applied. */
+type MayRead = (prefix: Uint8Array) => boolean;
+
 /** Holds the quotas in memory; `QuotaStore` persists them. */
 export class PrefixQuotas {
   /** Writes that this process has rejected. */
@@ -80,14 +83,14 @@ export class PrefixQuotas {
   }
 
   /** Returns the error for a put that would exceed a quota. */
-  refusalOfPut(put: PutRequest): EtcdError | undefined {
+  refusalOfPut(put: PutRequest, mayRead: MayRead): EtcdError | undefined {
     return this.#quotas.length === 0 || this.#fitsAsNew(put)
       ? undefined
-      : this.refusalOfOperations([{ requestPut: put }]);
+      : this.refusalOfOperations([{ requestPut: put }], mayRead);
   }
 
-  /** Returns the error for operations, in the order in which they run, that together would exceed a quota. */
-  refusalOfOperations(operations: readonly Partial<RequestOp>[]): EtcdError | undefined {
+  /** Returns the error for operations, in the order in which they run, that together would exceed a quota. It has figures only for a writer who may read all keys of the quota. */
+  refusalOfOperations(operations: readonly Partial<RequestOp>[], mayRead: MayRead): EtcdError | undefined {
     const { puts, deleted } = finalWrites(operations);
     const growths = new Map<Quota, Growth>();
     for (const { key, value, ignoreValue } of puts) {
@@ -108,7 +111,8 @@ export class PrefixQuotas {
       const excess = excessOf(quota, growth);
       if (excess === undefined) continue;
       this.rejectedCount++;
-      return etcdError("quotaExceeded", { detail: `prefix ${quoteKey(quota.prefix)} ${excess}` });
+      const reason = mayRead(quota.prefix) ? excess : "has no room for this request";
+      return etcdError("quotaExceeded", { detail: `prefix ${quoteKey(quota.prefix)} ${reason}` });
     }
     return undefined;
   }

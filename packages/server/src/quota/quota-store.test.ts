@@ -25,7 +25,7 @@ function fixture() {
     );
   /** Runs the operations unless a quota rejects them, and returns the error's text. */
   const write = (...success: RequestOp[]) => {
-    const refusal = quotas.prefixes.refusalOfOperations(success);
+    const refusal = quotas.prefixes.refusalOfOperations(success, () => true);
     if (refusal === undefined) applyTxn(store, TxnRequest.create({ success }), { leases });
     return refusal?.text;
   };
@@ -111,8 +111,11 @@ test("a put that keeps its value fits into a full quota", () => {
   const { quotas, set, write } = fixture();
   set("k", { maxBytes: 11, maxKeys: 1 });
   write(put("k", 10));
-  assert.equal(quotas.prefixes.refusalOfPut(PutRequest.create({ key: keyBytes("k"), ignoreValue: true })), undefined);
-  assert.equal(quotas.prefixes.refusalOfPut(put("k", 11).requestPut!)?.code, "quotaExceeded");
+  assert.equal(
+    quotas.prefixes.refusalOfPut(PutRequest.create({ key: keyBytes("k"), ignoreValue: true }), () => true),
+    undefined,
+  );
+  assert.equal(quotas.prefixes.refusalOfPut(put("k", 11).requestPut!, () => true)?.code, "quotaExceeded");
 });
 
 test("usage adds up directories like du, with history until it is compacted, also after a restart", async () => {

@@ -1,9 +1,10 @@
 /** The Quota service, an extension to etcd's API: usage reports, client statistics, prefix quotas and rate limits. */
-import { etcdError, quotapb, services } from "@etcd-ts/proto";
+import { EtcdError, etcdError, quotapb, services } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import { encodeExtension } from "../../apply/index.ts";
-import { prefixRange } from "../../lib/prefix.ts";
+import { keysBelow } from "../../lib/prefix.ts";
 import { canonicalLimitName, checkQuotaChange, newLimitName } from "../../quota/index.ts";
+import { refusalIn } from "./callers.ts";
 import { guard } from "./fail-call.ts";
 import { type Reply, serveUnary, type V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
@@ -39,7 +40,9 @@ export function registerQuota(router: V3Router, member: V3Member): void {
     change(call, { deleteQuota }, (error) => reply(error, { header: header() })),
   );
   serveUnary(router, Quota.QuotaList, (_request, reply, call) =>
-    whenCurrent(call, reply, () => reply(undefined, { header: header(), quotas: quotas.prefixes.list() })),
+    whenCurrent(call, reply, () =>
+      reply(undefined, { header: header(), quotas: readableQuotas(member, { call, router }) }),
+    ),
   );
   serveUnary(router, Quota.RateLimitSet, (request, reply, call) => {
     const setRateLimit = { ...request, name: newLimitName(request.name) };
@@ -63,6 +66,16 @@ interface Asked {
   readonly call: UnaryCall;
 }
 
+/** Returns the quotas whose keys the caller may all read, and could therefore count. */
+function readableQuotas(member: V3Member, { call, router }: Asked): quotapb.PrefixQuota[] {
+  return member.quotas.prefixes.list().filter(({ prefix }) => {
+    const refusal = refusalIn(() => router.callers.mustRead(call, keysBelow(prefix)));
+    // An outdated token must make the client log in again, not hide the quotas.
+    if (refusal !== undefined && !(refusal instanceof EtcdError && refusal.code === "permissionDenied")) throw refusal;
+    return refusal === undefined;
+  });
+}
+
 function propose(
   member: V3Member,
   { change, call, router }: Asked & { readonly change: quotapb.QuotaChange },
@@ -84,8 +97,7 @@ function reportUsage(
 ): void {
   const { prefix, depth, separator, limit } = request;
   if (separator.length > 1) throw etcdError("invalidLimit", { detail: "the separator must be one byte" });
-  const { start, end } = prefixRange(prefix);
-  router.callers.mustRead(call, { key: start, rangeEnd: end ?? Uint8Array.of(0) });
+  router.callers.mustRead(call, keysBelow(prefix));
   const header = member.header(member.store.currentRevision);
   const bounded = { depth: Math.min(depth, usageDepthMax), limit: Math.min(limit, usageRowsMax) || undefined };
   member.usage

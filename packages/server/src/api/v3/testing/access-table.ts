@@ -156,7 +156,9 @@ const operations: readonly AccessCase[] = [
   row("-?xxx+", services.Audit.FindChanges),
   row("-?xxx+", services.Backup.Status),
   // Without a prefix, Usage reads the whole key space.
-  ...Object.values<MethodInfo<unknown, unknown>>(services.Quota).map((method) => row("-?xxx+", method)),
+  ...Object.values<MethodInfo<unknown, unknown>>(services.Quota).map((method) =>
+    row(method === services.Quota.QuotaList ? "-?++++" : "-?xxx+", method),
+  ),
   row("++++++", Health.Check),
   row("++++++", Health.List),
   row("++++++", Health.Watch),
