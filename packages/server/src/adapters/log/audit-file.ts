@@ -49,7 +49,7 @@ export class AuditFile implements AuditSink {
   readonly #onLost: (count: number) => void;
   #descriptor: number | undefined;
   #inode = 0;
-  /** What was written to the current file; undefined unless that is a regular file. */
+  /** Tracks the writes to the current file; undefined unless that is a regular file. */
   #tail: WrittenTail | undefined;
   #missingSinceMs: number | undefined;
   #isClosing = false;

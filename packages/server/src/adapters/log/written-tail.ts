@@ -12,7 +12,7 @@ const headBytes = 64;
 /** The copy is the newest rotated file, unless further rotations have followed. */
 const candidatesMax = 4;
 
-/** What a rotation has destroyed. */
+/** Describes the lines that a rotation has destroyed. */
 export interface Loss {
   /** The lines that can be written again. */
   readonly lines: Buffer;
