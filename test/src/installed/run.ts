@@ -83,7 +83,8 @@ async function checkContent({ folder }: Project, name: string): Promise<void> {
   const files = all.filter((file) => !file.startsWith("node_modules"));
   const strays = files.filter((file) => /\.test\.(js|ts|d\.ts)|\.node$|testdata|tsbuildinfo|(^|\/)src\//.test(file));
   assert.deepEqual(strays, []);
-  const wanted = name === "etcd-ts" ? ["LICENSE", "bin/etcd", "examples/README.md"] : ["dist/bundle/LICENSE"];
+  const wanted =
+    name === "etcd-ts" ? ["LICENSE", "bin/etcd", "docs/install.md", "examples/README.md"] : ["dist/bundle/LICENSE"];
   for (const file of ["README.md", ...wanted]) assert.ok(files.includes(file), `${file} is missing`);
   const installed = (await readdir(join(folder, "node_modules"))).filter((one) => !one.startsWith("."));
   if (name !== "etcd-ts") assert.deepEqual(installed, ["@etcd-ts"]);

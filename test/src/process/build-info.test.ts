@@ -1,6 +1,6 @@
 /** What a built server says about itself and its platform, and the header of its Defragment response. */
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -14,8 +14,8 @@ test("--version and a metric report the package's version and the commit, and /v
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const { stdout } = await runProgram(binary, ["--version"]);
   assert.ok(stdout.endsWith(`etcd-ts Version: ${version}\n`), stdout);
-  const commit = /^Git SHA: ([0-9a-f]{40}(-dirty)?)$/m.exec(stdout)?.[1];
-  assert.ok(commit, stdout);
+  const commit = /^Git SHA: (.*)$/m.exec(stdout)?.[1] ?? "";
+  assert.match(commit, existsSync(join(root, ".git")) ? /^[0-9a-f]{40}(-dirty)?$/ : /^([0-9a-f]{40}|unknown)$/);
   const server = await ServerProcess.start({ binary });
   t.after(() => server.stop());
   const text = async (path: string, init?: RequestInit) =>
@@ -26,7 +26,7 @@ test("--version and a metric report the package's version and the commit, and /v
   assert.match(await text("/v3/maintenance/defragment", { method: "POST", body: "{}" }), /"header":.*"revision":"1"/);
 });
 
-test("on Alpine the server says that it needs glibc", async (t) => {
+test("on Alpine the server and the embedded one say that they need glibc", async (t) => {
   const preload = join(freshDirectory(t), "alpine.cjs");
   const code =
     'const fs = require("fs"), { existsSync } = fs; fs.existsSync = (path) => path === "/etc/alpine-release" || existsSync(path);';
@@ -35,4 +35,15 @@ test("on Alpine the server says that it needs glibc", async (t) => {
     ServerProcess.start({ binary, env: { NODE_OPTIONS: `--require ${preload}`, LIBC: "glibc" } }),
     /needs Linux with glibc/,
   );
+  const start = `import(${JSON.stringify(join(root, "dist/embedded.js"))}).then((m) => m.EtcdServer.start({ dataDir: process.argv[1] }))`;
+  const embedded = await runProgram("env", [
+    "LIBC=glibc",
+    process.execPath,
+    "--require",
+    preload,
+    "--eval",
+    start,
+    freshDirectory(t),
+  ]);
+  assert.match(embedded.stderr, /needs Linux with glibc/);
 });
