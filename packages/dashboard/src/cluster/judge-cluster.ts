@@ -66,8 +66,9 @@ const rules: readonly Rule[] = [
   ofAbsence,
   ofMembers,
   ofQuota,
-  ofPrefixQuota,
   ofBackup,
+  // Last, because one tenant may stay at its quota for good.
+  ofPrefixQuota,
 ];
 
 function* ofCorruption({ alarms, members }: ClusterAnswer): Iterable<Judgement> {
