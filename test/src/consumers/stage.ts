@@ -1,0 +1,96 @@
+/** The surroundings of one consumer: a member with authentication, a client of it, a working directory, and the consumer's processes. */
+import { type ChildProcess, spawn } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { EtcdClient } from "@etcd-ts/client";
+import { ServerProcess } from "../harness/index.ts";
+
+/** The login that every consumer uses. */
+export const login = { username: "root", password: "consumer-secret" } as const;
+
+const outputKept = 4_000;
+const runTimeoutMs = 300_000;
+
+/** A process of the consumer. */
+export interface Started {
+  readonly child: ChildProcess;
+  /** Resolves to the exit code, or to null after a signal. */
+  readonly exited: Promise<number | null>;
+}
+
+/** Owns everything that one consumer's run creates, until `close`. */
+export class Stage {
+  readonly folder: string;
+  readonly client: EtcdClient;
+  /** The end of what the consumer's processes have printed. */
+  output = "";
+  readonly #binary: string;
+  readonly #started: Started[] = [];
+  #server: ServerProcess;
+
+  private constructor(server: ServerProcess, { binary, folder }: { binary: string; folder: string }) {
+    this.#server = server;
+    this.#binary = binary;
+    this.folder = folder;
+    this.client = new EtcdClient({ endpoints: server.endpoint, auth: login });
+  }
+
+  /** Starts a member on fresh data, and enables authentication. */
+  static async open(binary: string): Promise<Stage> {
+    const folder = mkdtempSync(join(tmpdir(), "etcd-consumer-"));
+    const server = await ServerProcess.start({ binary, dataDir: join(folder, "etcd") });
+    const { username: name, password } = login;
+    const steps = {
+      "user/add": { name, password },
+      "role/add": { name },
+      "user/grant": { user: name, role: name },
+      enable: {},
+    };
+    for (const [path, body] of Object.entries(steps)) {
+      const response = await fetch(`http://${server.endpoint}/v3/auth/${path}`, {
+        method: "POST",
+        body: JSON.stringify(body),
+      });
+      if (!response.ok) throw new Error(`auth/${path} failed: ${await response.text()}`);
+    }
+    return new Stage(server, { binary, folder });
+  }
+
+  get endpoint(): string {
+    return this.#server.endpoint;
+  }
+
+  /** Kills the member and starts it again, which also invalidates its tokens. */
+  async restart(): Promise<void> {
+    const { dataDir, ports } = this.#server;
+    await this.#server.kill();
+    this.#server = await ServerProcess.start({ binary: this.#binary, dataDir, ports });
+  }
+
+  /** Writes a file into the working directory, and returns its path. */
+  write(name: string, text: string): string {
+    writeFileSync(join(this.folder, name), text);
+    return join(this.folder, name);
+  }
+
+  /** Starts a program whose working and home directory is the stage's. */
+  start(program: string, args: readonly string[]): Started {
+    const env = { PATH: process.env["PATH"], HOME: this.folder };
+    const child = spawn(program, args, { cwd: this.folder, env, timeout: runTimeoutMs, killSignal: "SIGKILL" });
+    const keep = (chunk: unknown) => {
+      this.output = (this.output + String(chunk)).slice(-outputKept);
+    };
+    for (const stream of [child.stdout, child.stderr]) stream.on("data", keep);
+    const exited = new Promise<number | null>((resolve) => child.on("error", keep).once("close", resolve));
+    this.#started.push({ child, exited });
+    return { child, exited };
+  }
+
+  async close(): Promise<void> {
+    this.client.close();
+    for (const { child } of this.#started) child.kill("SIGKILL");
+    await Promise.all([this.#server.stop(), ...this.#started.map(({ exited }) => exited)]);
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,65 @@
+/** Installs the consumers into the cache: servers from conda-forge, Python clients from PyPI, and jetcd from Maven Central. */
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+
+/** The releases that the suite runs, and that docs/works-with.md lists. */
+export const versions = {
+  traefik: "3.7.1",
+  coredns: "1.8.4",
+  vault: "2.0.1",
+  seaweedfs: "4.18",
+  aetcd: "1.0.0",
+  etcd3gw: "2.8.0",
+  jetcd: "0.8.6",
+} as const;
+
+/** The name of a consumer, which is also that of its package. */
+export type ConsumerName = keyof typeof versions;
+
+const cache = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "etcd-ts", "consumers");
+
+const run = (program: string, ...args: string[]) =>
+  execFileSync(program, args, { stdio: ["ignore", "ignore", "inherit"] });
+
+/** Installs a consumer unless its version is there already, and returns its folder. Needs micromamba, python3 or mvn. */
+export function install(name: ConsumerName): string {
+  const [folder, version] = [join(cache, name), versions[name]];
+  const mark = join(folder, "installed-version");
+  if (existsSync(mark) && readFileSync(mark, "utf8") === version) return folder;
+  rmSync(folder, { recursive: true, force: true });
+  if (name === "jetcd") installJetcd(folder);
+  else if (name === "aetcd" || name === "etcd3gw") {
+    run("python3", "-m", "venv", folder);
+    run(join(folder, "bin", "pip"), "install", "--quiet", `${name}==${version}`);
+  } else
+    run(
+      "micromamba",
+      "create",
+      "--yes",
+      "--quiet",
+      "--prefix",
+      folder,
+      "--channel",
+      "conda-forge",
+      `${name}==${version}`,
+    );
+  writeFileSync(mark, version);
+  return folder;
+}
+
+function installJetcd(folder: string): void {
+  const pom = join(folder, "pom.xml");
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(
+    pom,
+    `<project>
+  <modelVersion>4.0.0</modelVersion><groupId>local</groupId><artifactId>consumer</artifactId><version>1</version>
+  <dependencies>
+    <dependency><groupId>io.etcd</groupId><artifactId>jetcd-core</artifactId><version>${versions.jetcd}</version></dependency>
+  </dependencies>
+</project>`,
+  );
+  run("mvn", "--quiet", "--batch-mode", "--file", pom, "dependency:copy-dependencies", "-DoutputDirectory=lib");
+}
