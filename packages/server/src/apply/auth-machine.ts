@@ -17,7 +17,7 @@ import {
   type MessageType,
   type ResponseHeader,
 } from "@etcd-ts/proto";
-import { type Auth, type AuthRefusal, type Requester, rootName, storedPassword } from "../auth/index.ts";
+import { type Auth, type AuthRefusal, digestPrefix, type Requester, rootName, storedPassword } from "../auth/index.ts";
 import type { Logger } from "../ports/index.ts";
 
 /** Requests that change users or roles, or enable or disable authentication. Their responses contain only a header. */
@@ -188,18 +188,19 @@ function change<Request>(
 /**
  * Issues a simple token for a user whose password was verified before the proposal. The token ends with the index of the previous
  * entry. Returns an empty string with signed tokens: the entry then has no random part, and a token without one would be
- * guessable.
+ * guessable. If `password` holds the digest of the random part, that takes its place; releases without digests assign no token then.
  */
 function authenticate(
   { store, tokens }: Auth,
-  { name, simpleToken }: etcdserverpb.InternalAuthenticateRequest,
+  { name, password, simpleToken }: etcdserverpb.InternalAuthenticateRequest,
   index: number,
 ): string {
   if (!store.isEnabled) throw etcdError("authNotEnabled");
   const user = store.user(name);
   if (user === undefined || user.options?.noPassword === true) throw etcdError("authFailed");
-  if (simpleToken === "") return "";
-  const token = `${simpleToken}.${index - 1}`;
+  const prefix = simpleToken === "" && password.startsWith(digestPrefix) ? password : simpleToken;
+  if (prefix === "") return "";
+  const token = `${prefix}.${index - 1}`;
   tokens.assign(token, name);
   return token;
 }

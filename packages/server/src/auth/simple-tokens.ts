@@ -13,6 +13,17 @@ export interface SimpleTokensOptions {
   readonly countMax?: number;
 }
 
+/** Begins the digest that is stored in place of a token's random part. A client's token never begins with it. */
+export const digestPrefix = "sha256:";
+
+/** Replaces the random part of tokens in a log that others can read. */
+export interface TokenDigests {
+  /** Returns whether new logins are recorded as digests. */
+  isInUse(): boolean;
+  /** Returns the digest of a token's random part, beginning with `digestPrefix`. */
+  of(secret: string): string;
+}
+
 const countMaxDefault = 1_000_000;
 /** Expired tokens dropped with each new one: more than come, and no work that anybody would notice. */
 const dropsMax = 100;
@@ -37,6 +48,7 @@ export class SimpleTokens {
   readonly #countMax: number;
   readonly #tokens = new Map<string, Token>();
   readonly #holders = new Map<string, Holder>();
+  #issuedMs: number | undefined;
 
   constructor(clock: Pick<Clock, "nowMs">, { ttlMs, countMax = countMaxDefault }: SimpleTokensOptions) {
     this.#clock = clock;
@@ -59,7 +71,17 @@ export class SimpleTokens {
     this.#dropExpired(nowMs);
     const holder = this.#holders.get(username) ?? { username, isGone: false };
     this.#holders.set(username, holder);
-    this.#tokens.set(token, { holder, usedMs: nowMs, placedMs: nowMs });
+    this.#tokens.set(token, { holder, usedMs: this.#issuedMs ?? nowMs, placedMs: nowMs });
+  }
+
+  /** Runs `apply`, and counts the TTL of the tokens that it assigns from `issuedMs`. For logins that are applied late. */
+  backdate(issuedMs: number, apply: () => void): void {
+    this.#issuedMs = issuedMs;
+    try {
+      apply();
+    } finally {
+      this.#issuedMs = undefined;
+    }
   }
 
   /** Returns whose token this is, which then lives on for its whole time; undefined for an unknown one. */

@@ -7,7 +7,7 @@
  * servers that never saw the lost entries stop too.
  */
 import { equalBytes } from "../lib/bytes.ts";
-import type { Counter, OpenDigest } from "../ports/index.ts";
+import type { Clock, Counter, OpenDigest } from "../ports/index.ts";
 import { decodeBatch, type JournalRecord, sha256 } from "./batch.ts";
 import {
   type JournalDatabase,
@@ -29,6 +29,7 @@ export interface VerifiedBatch extends JournalPosition, JournalTerm {
 /** Dependencies and callbacks of `Tail`. */
 export interface TailParts {
   readonly database: Pick<JournalDatabase, "read" | "stopJournal" | "location">;
+  readonly clock: Pick<Clock, "nowMs">;
   readonly openDigest: OpenDigest;
   readonly clusterId: bigint;
   /** Names this server in the stop reason. */
@@ -42,8 +43,8 @@ export interface TailParts {
   deliver(batches: readonly VerifiedBatch[]): void;
   /** Replaces the state with the head's checkpoint and returns its position. A `JournalUnavailableError` causes a retry. */
   loadCheckpoint(head: JournalHead): Promise<JournalPosition>;
-  /** Called after each successful read, when its batches have been delivered. */
-  onHead(head: JournalHead): void;
+  /** Called after each successful read, when its batches have been delivered. The read was sent at `askedMs`. */
+  onHead(head: JournalHead, askedMs: number): void;
   onUnavailable(error: JournalUnavailableError): void;
   onFatal(error: Error): void;
 }
@@ -122,10 +123,11 @@ export class Tail {
   }
 
   async #readOnce(): Promise<void> {
-    const { database, clusterId, readBytes, onHead } = this.#parts;
+    const { database, clusterId, clock, readBytes, onHead } = this.#parts;
     this.#isWanted = false;
     const waiting = this.#waiting.splice(0);
     const from = this.#position;
+    const askedMs = clock.nowMs();
     const reading = await database.read(from.index);
     if (this.#isStopped) return;
     const { head } = reading;
@@ -138,7 +140,7 @@ export class Tail {
     } else if (head.trimmedIndex > this.#position.index) await this.#load(head);
     if (this.#isStopped) return;
     if (this.#position.index < head.index) this.#isWanted = true;
-    onHead(head);
+    onHead(head, askedMs);
     for (const done of waiting) done(head.index);
   }
 

@@ -4,7 +4,9 @@
  *
  * Creation has two steps, because the request path needs the log, and the cluster operations need the request path.
  */
+
 import type { BasicStatus, ConfChangeV2, ConfState } from "@etcd-ts/raft";
+import type { TokenDigests } from "../auth/index.ts";
 import type { PeerAnswer, PeerNetwork, PeerRequest } from "../ports/index.ts";
 import type { WantedEntries } from "../wal/index.ts";
 import type { Downgrades } from "./cluster/downgrades.ts";
@@ -54,6 +56,8 @@ export interface ClusterOperations {
   heldIndexes(): ReadonlyMap<bigint, number>;
   /** Returns whether any member is known to run a Go etcd older than `release`. */
   hasEtcdBefore(release: string): boolean;
+  /** Present if the log is stored outside the members, and so must not contain usable tokens. */
+  readonly tokenDigests?: TokenDigests;
 }
 
 /** The running replication of one member. `Member` calls the lifecycle methods in the order in which they are listed. */

@@ -2,7 +2,7 @@
  * Issues and validates the two kinds of auth token. A simple token is known to every member that has applied the log
  * entry that created it. A JWT carries its user name, and its signature is verified once and cached.
  */
-import type { Auth, Requester } from "../../auth/index.ts";
+import { type Auth, digestPrefix, type Requester } from "../../auth/index.ts";
 import type { Clock, TokenSigner, VerifiedToken } from "../../ports/index.ts";
 import type { V3Member } from "./v3-member.ts";
 
@@ -14,12 +14,14 @@ export interface CallerTokens {
   learn(token: string): Promise<void> | undefined;
   /** Returns the random part of a new simple token, for the Authenticate log entry; empty for JWTs. */
   prefix(): string;
+  /** Returns the digest that the log entry must carry in place of `prefix`, or undefined if it carries the prefix itself. */
+  digestOf?(prefix: string): string | undefined;
   /** Returns the client's token once the login is applied. `kept` is the simple token that the members store. */
   issue(username: string, kept: string): Promise<string>;
 }
 
 type KeepingMember = Pick<V3Member, "auth" | "appliedIndex" | "linearizableRead"> & {
-  readonly cluster: Pick<V3Member["cluster"], "hasEtcdBefore">;
+  readonly cluster: Pick<V3Member["cluster"], "hasEtcdBefore" | "tokenDigests">;
 };
 
 const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
@@ -41,7 +43,8 @@ export class KeptTokens implements CallerTokens {
 
   requesterOf(token: string): Requester | undefined {
     const { tokens } = this.#member.auth;
-    const username = tokens.use(token) ?? tokens.use(renumbered(token, -1));
+    if (token.startsWith(digestPrefix)) return undefined;
+    const username = tokens.use(token) ?? this.#useByDigest(token) ?? tokens.use(renumbered(token, -1));
     return username === undefined ? undefined : { username, authRevision: this.#member.auth.store.revision };
   }
 
@@ -61,8 +64,19 @@ export class KeptTokens implements CallerTokens {
     return Array.from({ length: prefixLetters }, () => letters[this.#below(letters.length)]).join("");
   }
 
+  digestOf(prefix: string): string | undefined {
+    const digests = this.#member.cluster.tokenDigests;
+    return digests?.isInUse() === true ? digests.of(prefix) : undefined;
+  }
+
   issue(_username: string, kept: string): Promise<string> {
     return Promise.resolve(this.#member.cluster.hasEtcdBefore("3.5.0") ? renumbered(kept, 1) : kept);
+  }
+
+  #useByDigest(token: string): string | undefined {
+    const { auth, cluster } = this.#member;
+    if (cluster.tokenDigests === undefined || !form.test(token)) return undefined;
+    return auth.tokens.use(cluster.tokenDigests.of(token.slice(0, prefixLetters)) + token.slice(prefixLetters));
   }
 }
 

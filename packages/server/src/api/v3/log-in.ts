@@ -50,9 +50,12 @@ export async function logIn(parts: LogInParts, request: LogInRequest): Promise<A
       if (member.auth.store.revision === revision) return { header: undefined, token: local.issue(name) };
       continue;
     }
-    const response = await propose(parts, InternalAuthenticateRequest.create({ name, simpleToken: tokens.prefix() }));
-    if (member.auth.store.revision === revision)
-      return { ...response, token: await tokens.issue(name, response.token) };
+    const prefix = tokens.prefix();
+    const digest = tokens.digestOf?.(prefix);
+    const secret = digest === undefined ? { simpleToken: prefix } : { password: digest };
+    const response = await propose(parts, InternalAuthenticateRequest.create({ name, ...secret }));
+    const token = digest === undefined ? response.token : response.token.replace(digest, prefix);
+    if (member.auth.store.revision === revision) return { ...response, token: await tokens.issue(name, token) };
   }
   throw etcdError("authOldRevision");
 }

@@ -3,6 +3,7 @@
  * progress come from the servers' database rows. Operations that exist only under Raft fail with an error that says what to do instead.
  */
 import { type EtcdError, etcdError, membershippb } from "@etcd-ts/proto";
+import type { TokenDigests } from "../../auth/index.ts";
 import { ended } from "../../lib/ended.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type PeerAnswer, type PeerRelease, type PeerRequest, releaseHeader } from "../../ports/index.ts";
@@ -29,6 +30,7 @@ export interface JournalClusterParts {
   readonly journal: Pick<JournalLog, "claim">;
   readonly servers: Pick<LiveServers, "others">;
   readonly mailbox: Pick<Mailbox, "request">;
+  readonly tokenDigests: TokenDigests;
   readonly timeoutMs: number;
 }
 
@@ -60,6 +62,7 @@ export class JournalCluster implements ClusterOperations {
   readonly leadership: ClusterOperations["leadership"];
   readonly leaders: LeaderHistory;
   readonly peerHashes: PeerHashes;
+  readonly tokenDigests: TokenDigests;
   readonly relay: PeerRelay = {
     request: (id, request) => this.#parts.mailbox.request(id, request),
     serve: (handler) => {
@@ -73,6 +76,7 @@ export class JournalCluster implements ClusterOperations {
 
   constructor(parts: JournalClusterParts) {
     this.#parts = parts;
+    this.tokenDigests = parts.tokenDigests;
     const { member, ports, mailbox, timeoutMs } = parts;
     const { memberId, membership, options } = member;
     const shared = {

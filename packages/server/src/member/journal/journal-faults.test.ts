@@ -85,12 +85,3 @@ for (const [origin, isStopped] of [
     assert.equal(journal.tables.head!.stopReason !== undefined, isStopped);
   });
 }
-
-test("a new server knows no token of a login from before its start", async () => {
-  const cluster = new FakeJournalCluster();
-  await cluster.finish((await cluster.run(cluster.add("a"))).published());
-  const member = await cluster.run(cluster.add("b"));
-  member.auth.tokens.assign("replayed.1", "root");
-  await cluster.finish(member.published());
-  assert.equal(member.auth.tokens.use("replayed.1"), undefined);
-});

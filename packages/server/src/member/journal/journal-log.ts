@@ -54,8 +54,8 @@ export interface JournalLogParts {
   isPaused(): boolean;
   /** Resolves with whether the last applied batch is known to come from this database. */
   isOrigin(): Promise<boolean>;
-  /** Called after entries that were committed before this server started have been applied. */
-  onReplayed(): void;
+  /** Must run `apply`, which applies entries that were committed at some time after `timeMs`. */
+  asCommittedAfter(timeMs: number, apply: () => void): void;
   /** Called when this server has not committed for a while. The promise resolves when it has. */
   onCommitDue(committed: Promise<void>): void;
   /** Returns the number of live servers, including this one. */
@@ -79,6 +79,10 @@ export class JournalLog implements ReplicatedLog {
   #head: JournalHead;
   /** The server has caught up once it has applied this index: the head of its first read after it lost contact. */
   #catchUpIndex: number | undefined;
+  /** Every entry that has not been applied was committed after this time. */
+  #completeMs = Number.NEGATIVE_INFINITY;
+  /** A head that has not been reached yet: every entry after `index` was committed after `timeMs`. */
+  #milestone: { readonly index: number; readonly timeMs: number } | undefined;
   #contactMs = 0;
   #warnedMs: number | undefined;
   #isStopped = false;
@@ -87,6 +91,7 @@ export class JournalLog implements ReplicatedLog {
     this.#parts = parts;
     this.leader = parts.leader;
     this.#head = parts.head;
+    this.#milestone = { index: parts.head.index, timeMs: parts.clock.nowMs() };
     const { database, writer, metrics } = parts;
     const shared = {
       ...parts,
@@ -99,7 +104,7 @@ export class JournalLog implements ReplicatedLog {
         ...shared,
         deliver: (batches) => this.#deliverInParts(batches),
         loadCheckpoint: (head) => this.#loadCheckpoint(head),
-        onHead: (head) => this.#onHead(head),
+        onHead: (head, askedMs) => this.#onHead(head, askedMs),
         readBytes: metrics.readBytes,
       },
       parts.position.read(),
@@ -248,31 +253,40 @@ export class JournalLog implements ReplicatedLog {
     this.leader.lose();
   }
 
-  #onHead(head: JournalHead): void {
+  #onHead(head: JournalHead, askedMs: number): void {
     // After a pause of this process, a response can arrive before the tick that would notice the pause.
     this.#checkContact();
     this.#parts.metrics.reads.inc();
     this.#head = head;
     this.#contactMs = this.#parts.clock.nowMs();
     const { index } = this.#tail.position;
+    this.#passMilestone(index);
+    this.#milestone ??= { index: head.index, timeMs: askedMs };
+    this.#passMilestone(index);
     if (index >= head.index) this.leader.observe(head);
     this.#catchUpIndex ??= head.index;
     if (index >= this.#catchUpIndex && this.isWritable) this.leader.caughtUp();
     this.#polls.onRead();
   }
 
-  /** Delivers the batches from before this server's start separately from the later ones. */
+  #passMilestone(index: number): void {
+    if (this.#milestone === undefined || index < this.#milestone.index) return;
+    this.#completeMs = this.#milestone.timeMs;
+    this.#milestone = undefined;
+  }
+
+  /** Delivers the batches up to the milestone separately from the later ones, which are known to be more recent. */
   #deliverInParts(batches: readonly VerifiedBatch[]): void {
-    const replayedCount = batches.findLastIndex(({ index }) => index <= this.#parts.head.index) + 1;
-    if (replayedCount > 0) {
-      this.#deliver(batches.slice(0, replayedCount));
-      this.#parts.onReplayed();
-    }
-    if (replayedCount < batches.length && !this.#isStopped) this.#deliver(batches.slice(replayedCount));
+    const milestoneIndex = this.#milestone?.index ?? 0;
+    const earlier = batches.filter(({ index }) => index <= milestoneIndex);
+    if (earlier.length > 0) this.#deliver(earlier);
+    if (earlier.length === batches.length || this.#isStopped) return;
+    this.#passMilestone(milestoneIndex);
+    this.#deliver(batches.slice(earlier.length));
   }
 
   #deliver(batches: readonly VerifiedBatch[]): void {
-    const { position, head: headAtStart, onMessage } = this.#parts;
+    const { position, head: headAtStart, onMessage, asCommittedAfter } = this.#parts;
     const messages: Uint8Array[] = [];
     const entries = entriesOf(batches, (index, message) => {
       if (index > headAtStart.index) messages.push(message);
@@ -281,7 +295,7 @@ export class JournalLog implements ReplicatedLog {
     const before = position.read();
     position.write(last);
     try {
-      this.#consumer.apply(entries);
+      asCommittedAfter(this.#completeMs, () => this.#consumer.apply(entries));
     } finally {
       // An entry could not be applied. The next start must read its batch again.
       if (this.#consumer.appliedIndex() !== last.index) position.write(before);

@@ -21,6 +21,7 @@ import type { LiveMembership } from "./live-membership.ts";
 import { LiveServers } from "./live-servers.ts";
 import { Mailbox } from "./mailbox.ts";
 import { readOrigin, readPosition, writeOrigin, writePosition } from "./position-record.ts";
+import { createTokenDigests } from "./token-digests.ts";
 
 const startPollMs = 5;
 
@@ -99,8 +100,8 @@ function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
       },
     },
     isOrigin: async () => (await database.readOrigin()) === readOrigin(state.backend),
-    // A login carries no time, so the token of an earlier one may have expired long ago.
-    onReplayed: () => state.auth.tokens.clear(),
+    // A login carries no time, so its token's TTL counts from the earliest moment at which it can have been committed.
+    asCommittedAfter: (timeMs, apply) => state.auth.tokens.backdate(timeMs, apply),
     serverName: `${options.name} (${memberId.toString(16)})`,
     writer: random.uint64(),
     contactTimeoutMs: livenessMs(options),
@@ -141,6 +142,7 @@ function createPeers(member: Member, parts: JournalParts): Peers {
       name: options.name,
       version: options.version,
       extensions: extensionKinds,
+      knowsTokenDigests: true,
       appliedIndex: member.appliedIndex,
       revision: member.store.currentRevision,
       dbBytes: member.sizes.sizeBytes,
@@ -150,7 +152,8 @@ function createPeers(member: Member, parts: JournalParts): Peers {
     onFatal: events.failed.emit,
   });
   const timeoutMs = requestTimeoutMs(options);
-  const cluster = new JournalCluster({ member, ports, journal, servers, mailbox, timeoutMs });
+  const tokenDigests = createTokenDigests(parts.openDigest, servers);
+  const cluster = new JournalCluster({ member, ports, journal, servers, mailbox, tokenDigests, timeoutMs });
   return { mailbox, servers, cluster, onReady: () => proposer.schedule() };
 }
 

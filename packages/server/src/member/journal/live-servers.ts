@@ -24,6 +24,8 @@ export interface ServerInfo {
   readonly version: string;
   /** The kinds of extension entries that the server can apply. */
   readonly extensions: readonly string[];
+  /** Set by releases that accept a token whose login was recorded as a digest. */
+  readonly knowsTokenDigests?: boolean;
   readonly appliedIndex: number;
   readonly revision: number;
   readonly dbBytes: number;
