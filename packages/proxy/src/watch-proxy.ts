@@ -128,7 +128,7 @@ class ProxiedStream {
       },
       end: (error: EtcdError) => {
         if (isStaleToken(error)) return this.#askToReconnect(`the proxy cannot resume the watch: ${error.message}`);
-        this.#listeners.delete(watchId);
+        this.#drop(watchId);
         const { grpc, message, compactRevision = 0 } = error;
         const cancelReason = compactRevision > 0 ? message : formatStatus({ grpc: grpc as GrpcCode, text: message });
         this.#send({ header: about.header, watchId, canceled: true, compactRevision, cancelReason });
@@ -152,11 +152,17 @@ class ProxiedStream {
   }
 
   #cancel(watchId: number): void {
-    const listener = this.#listeners.get(watchId);
+    const listener = this.#drop(watchId);
     if (listener === undefined) return;
-    this.#listeners.delete(watchId);
-    this.#parts.broadcasts.remove(listener);
     this.#send({ header: { ...emptyHeader, revision: listener.nextRevision - 1 }, watchId, canceled: true });
+  }
+
+  /** Removes a watch from the stream and from its broadcast, and returns it if it existed. */
+  #drop(watchId: number): Listener | undefined {
+    const listener = this.#listeners.get(watchId);
+    this.#listeners.delete(watchId);
+    if (listener !== undefined) this.#parts.broadcasts.remove(listener);
+    return listener;
   }
 
   #freeId(): number {

@@ -1,9 +1,15 @@
 /** Leader election: candidates campaign, one at a time is the leader, and any client can observe it. */
+import { optionsCheck } from "../arguments/index.ts";
 import { type Condition, type Entry, Inspectable, op } from "../kv/index.ts";
-import { type CallOptions, checkCallOptions, EtcdError } from "../rpc/index.ts";
+import { type CallOptions, checkCallOptions, needsReload } from "../rpc/index.ts";
 import { errorOf } from "./deadline.ts";
 import { checkName, guardOf, type QueueParts, type Turn, type TurnOptions, takeTurn } from "./queue.ts";
 import { retryUnavailable } from "./retry-unavailable.ts";
+
+const checkCampaignOptions = optionsCheck(
+  {},
+  { excludesEtcd3: 'it is for locks; the election NAME of etcd3 is client.election("election/NAME")' },
+);
 
 /** A named leader election. The leader publishes a value, such as its address. */
 export class Election {
@@ -18,6 +24,7 @@ export class Election {
 
   /** Campaigns with `value` and resolves once elected. Candidates are elected in the order in which they campaigned. */
   async campaign(value: string, options: TurnOptions = {}): Promise<Leadership> {
+    checkCampaignOptions(options);
     const turn = await takeTurn(this.#parts, { name: this.name, value, waits: true, options });
     return new Leadership(turn!, this.#parts);
   }
@@ -57,7 +64,7 @@ export class Election {
           yield event.entry;
         }
       } catch (error) {
-        if (!(error instanceof EtcdError && error.code === "compacted")) throw error;
+        if (!needsReload(error)) throw error;
       } finally {
         watcher.cancel();
       }

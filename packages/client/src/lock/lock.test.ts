@@ -47,3 +47,11 @@ test("whoever waits for a lock with a deadline waits through an outage, until th
   failures = 3;
   await assert.rejects(client.lock("a"), { code: "noLeader" });
 });
+
+test("a campaign rejects the lock option excludesEtcd3 before it sends anything", async () => {
+  const members = new FakeMembers();
+  using client = new EtcdClient({ endpoints: "one", ports: members.ports });
+  const options = { ttlSeconds: 5, excludesEtcd3: true };
+  await assert.rejects(client.election("a").campaign("me", options), { name: "TypeError", message: /election\/NAME/ });
+  assert.deepEqual(members.asked, []);
+});

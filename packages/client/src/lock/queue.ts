@@ -9,7 +9,7 @@
 import { borrowBytes, checkBoolean, checkCount, copyBytes, optionsCheck } from "../arguments/index.ts";
 import { type Bytes, type Condition, type KeyTarget, type KeyValues, op } from "../kv/index.ts";
 import type { Lease, LeaseKeeper } from "../lease/index.ts";
-import { Backoff, type Caller, type CallOptions, checkCallOptions, EtcdError, throwAtCaller } from "../rpc/index.ts";
+import { Backoff, type Caller, type CallOptions, checkCallOptions, needsReload, throwAtCaller } from "../rpc/index.ts";
 import type { Watcher, WatchOptions } from "../watch/index.ts";
 import { Deadline, errorOf } from "./deadline.ts";
 import { retryUnavailable } from "./retry-unavailable.ts";
@@ -189,7 +189,7 @@ async function waitForDelete(
   try {
     await watcher.next();
   } catch (error) {
-    if (!(error instanceof EtcdError && error.code === "compacted")) throw error;
+    if (!needsReload(error)) throw error;
   } finally {
     watcher.cancel();
   }
@@ -213,7 +213,7 @@ async function watchOwnKey({ values, watch, caller }: QueueParts, { lease, key, 
       await watcher.next();
       break;
     } catch {
-      // The watch was compacted or refused: read the key, and watch again from there.
+      // The watch was compacted or refused, or the cluster was restored: read the key, and watch again from there.
       seenRevision = undefined;
     }
   }

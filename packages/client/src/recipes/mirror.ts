@@ -1,11 +1,21 @@
 /**
  * A live local copy of a range: loads it page by page at one revision, follows it with a watch from the next revision,
- * and loads it again if that watch falls behind a compaction.
+ * and loads it again if that watch falls behind a compaction, or the cluster was restored.
  */
 import { borrowBytes, checkFunction, checkMilliseconds, checkSignal, optionsCheck } from "../arguments/index.ts";
 import { type Bytes, checkRange, type Entry, Inspectable, type KeyRange } from "../kv/index.ts";
 import { Deadline, errorOf } from "../lock/index.ts";
-import { Backoff, type CallOptions, checkCallOptions, EtcdError, isTransient, throwAtCaller } from "../rpc/index.ts";
+import {
+  Backoff,
+  type CallOptions,
+  checkCallOptions,
+  EtcdError,
+  type HistoryPoint,
+  isOtherCluster,
+  isTransient,
+  needsReload,
+  throwAtCaller,
+} from "../rpc/index.ts";
 import type { WatchEvent, Watcher } from "../watch/index.ts";
 import { checkErrorCallback, lifetimeOf, notify, type RecipeParts } from "./recipe-parts.ts";
 
@@ -43,7 +53,7 @@ interface MirrorRequest<Item> {
 /** One stored key. Its item is undefined if its value is invalid. */
 interface Slot<Item> {
   readonly key: string;
-  readonly modRevision: number;
+  readonly stored: Entry;
   readonly item: Item | undefined;
 }
 
@@ -64,6 +74,9 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
   readonly #waiters = new Set<() => void>();
   #size = 0;
   #revision = 0;
+  /** The cluster and revision of the last load; a new object for each load. */
+  #loaded: HistoryPoint = { clusterId: 0n, revision: 0 };
+  #watcher: Watcher | undefined;
   #failure: Error | undefined;
 
   private constructor(parts: RecipeParts, { range, options, decode }: MirrorRequest<Item>) {
@@ -83,7 +96,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
       try {
         await mirror.#load();
       } catch (error) {
-        if (isCompacted(error) && count < loadAttemptsMax) continue;
+        if (needsReload(error) && count < loadAttemptsMax) continue;
         mirror.close();
         throw error;
       }
@@ -92,7 +105,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     return mirror;
   }
 
-  /** The revision of the store that the contents are from. */
+  /** The revision of the store that the contents are from. It decreases if the cluster is restored without a revision bump. */
   get revision(): number {
     return this.#revision;
   }
@@ -154,14 +167,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     const deadline = new Deadline(this.#parts.caller.ports.clock, checkCallOptions(options));
     deadline.endWith(this.signal, () => errorOf("contextCanceled", this.signal.reason));
     try {
-      const newest = { sortBy: "modRevision", descending: true, limit: 1, keysOnly: true } as const;
-      const page = await this.#parts.values.getAll(this.#request.range, { ...newest, ...deadline.callOptions });
-      const lastPut = page.entries[0]?.modRevision ?? 0;
-      // The store's revision may be that of a key outside the range, which the watch never reports. Once the last put
-      // has arrived only deletions can be missing, and then the mirror has too many keys.
-      const isCurrent = (): boolean =>
-        this.#revision >= page.revision || (this.#revision >= lastPut && this.#slots.size === page.count);
-      while (!isCurrent()) await this.#nextUpdate(deadline);
+      while (!(await this.#catchUp(deadline))) deadline.check();
     } catch (error) {
       throwAtCaller(this.#failure ?? (deadline.signal.aborted ? deadline.signal.reason : error));
     } finally {
@@ -180,6 +186,35 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
 
   #checkLive(): void {
     if (this.#failure !== undefined) throwAtCaller(this.#failure);
+  }
+
+  /** Waits until the mirror has the store's current state. Resolves to false after a reload, which may be from another history. */
+  async #catchUp(deadline: Deadline): Promise<boolean> {
+    const { values, caller } = this.#parts;
+    const [loaded, revisionBefore] = [this.#loaded, this.#revision];
+    const newest = { sortBy: "modRevision", descending: true, limit: 1, keysOnly: true } as const;
+    const page = await values.getAll(this.#request.range, { ...newest, ...deadline.callOptions });
+    const lastPut = page.entries[0]?.modRevision ?? 0;
+    // The read is linearizable, so a lower revision is not that of a lagging member.
+    const isRestored = page.revision < revisionBefore || isOtherCluster(loaded, caller.lastSeen);
+    if (isRestored && this.#loaded === loaded) this.#watcher?.cancel();
+    // The store's revision may be that of a key outside the range, which the watch never reports. Once the last put
+    // has arrived only deletions can be missing, and then the mirror has too many keys.
+    const isCurrent = (): boolean =>
+      this.#revision >= page.revision ||
+      (this.#revision >= lastPut && this.#slots.size === page.count && this.#lastPut() === lastPut);
+    while (this.#loaded === loaded) {
+      if (!isRestored && isCurrent()) return true;
+      await this.#nextUpdate(deadline);
+    }
+    return false;
+  }
+
+  /** Returns the highest revision among the keys. After a restore with a revision bump, it may be higher than the store's. */
+  #lastPut(): number {
+    let revision = 0;
+    for (const { stored } of this.#slots.values()) revision = Math.max(revision, stored.modRevision);
+    return revision;
   }
 
   async #nextUpdate(deadline: Deadline): Promise<void> {
@@ -206,9 +241,10 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
           await caller.pause(backoff.next(), signal);
           await this.#load();
         }
-        await this.#consume(watch(this.#request.range, { startRevision: this.#revision + 1, signal }), backoff);
+        this.#watcher = watch(this.#request.range, { startRevision: this.#revision + 1, signal });
+        await this.#consume(this.#watcher, backoff);
       } catch (error) {
-        if (signal.aborted || isCompacted(error)) continue;
+        if (signal.aborted || needsReload(error)) continue;
         if (!(error instanceof EtcdError && isTransient(error))) {
           this.#failure = error as Error;
           this.#lifetime.abort(error);
@@ -231,20 +267,23 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     const { range, options } = this.#request;
     const updates: Update<Item>[] = [];
     const missing = new Set(this.#slots.keys());
-    let revision = 0;
+    const { caller } = this.#parts;
+    let loaded: HistoryPoint | undefined;
     for await (const page of this.#parts.values.pages(range, { signal: this.signal, timeoutMs: options.timeoutMs })) {
       // Later pages are read at the revision of the first, but report the store's current one.
-      revision ||= page.revision;
+      loaded ??= { clusterId: caller.lastSeen.clusterId, revision: page.revision };
       for (const entry of page.entries) {
         const id = idOf(entry.keyBytes);
         missing.delete(id);
-        if (this.#slots.get(id)?.modRevision !== entry.modRevision) updates.push([id, await this.#slotOf(entry)]);
+        if (!isSameEntry(entry, this.#slots.get(id)?.stored)) updates.push([id, await this.#slotOf(entry)]);
       }
     }
     // The mirror may have been closed while a value was validated.
     if (this.signal.aborted) throwAtCaller(errorOf("contextCanceled", this.signal.reason));
+    if (isOtherCluster(loaded!, caller.lastSeen)) throwAtCaller(errorOf("historyChanged"));
     for (const id of missing) updates.push([id, undefined]);
-    this.#apply(updates, revision);
+    this.#loaded = loaded!;
+    this.#apply(updates, loaded!.revision);
   }
 
   async #updateOf({ type, entry }: WatchEvent): Promise<Update<Item>> {
@@ -252,12 +291,12 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
   }
 
   async #slotOf(entry: Entry): Promise<Slot<Item>> {
-    const { key, modRevision } = entry;
+    const { key } = entry;
     try {
-      return { key, modRevision, item: await this.#request.decode(entry) };
+      return { key, stored: entry, item: await this.#request.decode(entry) };
     } catch (error) {
       notify(this.#request.options.onError, error as Error);
-      return { key, modRevision, item: undefined };
+      return { key, stored: entry, item: undefined };
     }
   }
 
@@ -278,8 +317,12 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
   }
 }
 
-function isCompacted(error: unknown): boolean {
-  return error instanceof EtcdError && error.code === "compacted";
+/** Compares the contents as well, because a restored cluster uses the same revisions for other writes. */
+function isSameEntry(entry: Entry, known: Entry | undefined): boolean {
+  if (entry.modRevision !== known?.modRevision || entry.createRevision !== known.createRevision) return false;
+  if (entry.version !== known.version || entry.lease !== known.lease) return false;
+  const [value, knownValue] = [entry.valueBytes, known.valueBytes];
+  return value.length === knownValue.length && value.every((byte, index) => byte === knownValue[index]);
 }
 
 /** Returns a string that is unique to a key. Binary keys can decode to the same text, so they are spelled as numbers. */

@@ -3,7 +3,7 @@ import { checkCount, checkMilliseconds, checkSignal, copyBytes, optionsCheck } f
 import { type Bytes, Inspectable } from "../kv/index.ts";
 import type { Lease } from "../lease/index.ts";
 import { errorOf } from "../lock/index.ts";
-import { Backoff, EtcdError } from "../rpc/index.ts";
+import { Backoff, EtcdError, needsReload } from "../rpc/index.ts";
 import { checkErrorCallback, lifetimeOf, notify, type RecipeParts } from "./recipe-parts.ts";
 
 const ttlSecondsDefault = 10;
@@ -170,7 +170,7 @@ export class Registration<Value = Bytes> extends Inspectable {
     try {
       await watcher.next();
     } catch (error) {
-      if (error instanceof EtcdError && error.code === "compacted") return;
+      if (needsReload(error)) return;
       // The user may not read the key, so only the renewals can detect a loss.
       if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
     } finally {

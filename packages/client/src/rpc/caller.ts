@@ -6,6 +6,7 @@ import type { Connection, ConnectionSettings } from "./connection.ts";
 import { ConnectionPool } from "./connection-pool.ts";
 import { Credentials, type Identity } from "./credentials.ts";
 import { EtcdError, throwAtCaller } from "./etcd-error.ts";
+import type { HistoryPoint } from "./history-point.ts";
 import { MessageStream } from "./message-stream.ts";
 import { parseEndpoint } from "./parse-endpoint.ts";
 import { pause } from "./pause.ts";
@@ -42,7 +43,8 @@ export class Caller {
     this.#ownsPool = shared === undefined;
     const targets = options.endpoints.map((endpoint) => parseEndpoint(endpoint, options.isSecure));
     const pool = shared ?? new ConnectionPool(targets, { ports, settings: options });
-    const credentials = new Credentials(options.identity, (name, password) => this.#authenticate(name, password));
+    const authenticate = (name: string, password: string) => this.#authenticate(name, password);
+    const credentials = new Credentials(options.identity, { authenticate, pool });
     const { clock, random } = ports;
     this.#context = { clock, random, pool, credentials, retryTimeoutMs: options.retryTimeoutMs, underWay: new Set() };
   }
@@ -65,6 +67,11 @@ export class Caller {
   /** How long a call without a deadline is retried while no member is available. */
   get retryTimeoutMs(): number {
     return this.#options.retryTimeoutMs;
+  }
+
+  /** The cluster id and revision of the latest response, except to calls that named their endpoint. */
+  get lastSeen(): HistoryPoint {
+    return this.#context.pool.lastSeen;
   }
 
   /** The current endpoints, with the preferred one first. */
@@ -174,7 +181,8 @@ export class Caller {
    * cluster.
    */
   async #authenticate(name: string, password: string): Promise<string | undefined> {
-    const context = { ...this.#context, credentials: new Credentials(undefined, () => Promise.resolve(undefined)) };
+    const anonymous = { authenticate: () => Promise.resolve(undefined), pool: this.#context.pool };
+    const context = { ...this.#context, credentials: new Credentials(undefined, anonymous) };
     const method = services.Auth.Authenticate;
     const message = method.request.encode(method.request.create({ name, password }));
     try {

@@ -5,6 +5,7 @@
 import type { ClientPorts, Target } from "../ports/index.ts";
 import { Connection, type ConnectionSettings } from "./connection.ts";
 import { EtcdError } from "./etcd-error.ts";
+import type { HistoryPoint } from "./history-point.ts";
 import type { MemberLink } from "./member-link.ts";
 
 /** Delay after which the next member is tried in parallel with a pending connection attempt. */
@@ -24,6 +25,10 @@ export class ConnectionPool {
   readonly lastCalls = new Set<Promise<void>>();
   /** The last retryable error, cleared when a call succeeds. It is the `cause` for calls that time out before they are sent. */
   lastError: EtcdError | undefined;
+  /** The cluster id and revision of the latest response. A lagging member may have sent it, so the revision can decrease. */
+  lastSeen: HistoryPoint = { clusterId: 0n, revision: 0 };
+  /** Number of links that were lost so far. The cluster may have been restored since each loss. */
+  lossCount = 0;
 
   constructor(targets: readonly Target[], { ports, settings }: { ports: ClientPorts; settings: ConnectionSettings }) {
     this.#ports = ports;
@@ -80,6 +85,12 @@ export class ConnectionPool {
     if (this.#connections[0] === connection) this.#rotate(1);
   }
 
+  /** Records the header of a response in `lastSeen`, if it has one with a revision. */
+  observe(response: unknown): void {
+    const { header } = response as { readonly header?: HistoryPoint };
+    if (header !== undefined && header.revision > 0) this.lastSeen = header;
+  }
+
   /** Closes all connections, which fails their in-flight calls. */
   close(): void {
     this.#isClosed = true;
@@ -88,7 +99,8 @@ export class ConnectionPool {
 
   #connection(target: Target): Connection {
     const onUnresponsive = (link: MemberLink): void => this.#failOver(connection, link);
-    const connection = new Connection(target, { ports: this.#ports, settings: this.#settings, onUnresponsive });
+    const onLost = (): void => void this.lossCount++;
+    const connection = new Connection(target, { ports: this.#ports, settings: this.#settings, onUnresponsive, onLost });
     return connection;
   }
 

@@ -27,6 +27,8 @@ export interface ConnectionParts {
   readonly settings: ConnectionSettings;
   /** Called when the member stopped responding on a link. */
   readonly onUnresponsive: (link: MemberLink) => void;
+  /** Called when the current link stops taking calls. */
+  readonly onLost: () => void;
 }
 
 /** One member's endpoint and the HTTP/2 connections (links) to it. */
@@ -66,7 +68,9 @@ export class Connection {
     this.#client = undefined;
     for (const old of this.#draining) if (old.connection.streams.size === 0) old.close();
     this.#draining = this.#draining.filter((old) => !old.connection.isClosed);
-    if (client !== undefined) this.#draining.push(client);
+    if (client === undefined) return;
+    this.#draining.push(client);
+    this.#parts.onLost();
   }
 
   /** Closes the current link once its in-flight calls have ended. A later call opens a new one. */
@@ -127,7 +131,10 @@ export class Connection {
   }
 
   #forget(client: MemberLink): void {
-    if (this.#client === client) this.#client = undefined;
+    if (this.#client === client) {
+      this.#client = undefined;
+      this.#parts.onLost();
+    }
     this.#draining = this.#draining.filter((other) => !other.connection.isClosed);
     if (!client.connection.isClosed) this.#draining.push(client);
   }

@@ -1,9 +1,15 @@
 /**
  * The client's credentials: a fixed token, or a user name and password. A password is exchanged for a token on first
  * use, and again whenever a member rejects the token.
+ *
+ * A simple token ends in the Raft index of its login, and Go's etcd waits for that index before it checks the token. A restore resets
+ * the index, so requests with an older token hang instead of being rejected. `recheck` detects that.
  */
 import { Metadata } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
+import type { ConnectionPool } from "./connection-pool.ts";
+import type { EtcdError } from "./etcd-error.ts";
+import { isTransient } from "./retry-rules.ts";
 
 /** A user name and password, or an auth token that was obtained elsewhere. */
 export type Identity = { readonly username: string; readonly password: string } | { readonly token: string };
@@ -15,11 +21,18 @@ export type Authenticate = (username: string, password: string) => Promise<strin
 export class Credentials {
   readonly #identity: Identity | undefined;
   readonly #authenticate: Authenticate;
+  readonly #pool: ConnectionPool;
   #token: string | undefined;
   #needsToken: boolean;
   #renewing: Promise<void> | undefined;
+  /** The pool's `lossCount` at the end of the last successful login. */
+  #lossCount = 0;
 
-  constructor(identity: Identity | undefined, authenticate: Authenticate) {
+  constructor(
+    identity: Identity | undefined,
+    { authenticate, pool }: { authenticate: Authenticate; pool: ConnectionPool },
+  ) {
+    this.#pool = pool;
     this.#identity = identity;
     this.#authenticate = authenticate;
     this.#token = identity !== undefined && "token" in identity ? identity.token : undefined;
@@ -50,11 +63,32 @@ export class Credentials {
       .then((token) => {
         this.#token = token;
         this.#needsToken = false;
+        this.#lossCount = this.#pool.lossCount;
       })
       .finally(() => {
         this.#renewing = undefined;
       });
     return this.#renewing;
+  }
+
+  /**
+   * To be called after a request was sent. If a connection was lost since the last login, logs in again in the background, and calls
+   * `onVoid` if the request's token is from before a restore: no member will process that request. Requests do not wait for this
+   * login, which needs a quorum.
+   */
+  recheck(onVoid: () => void): void {
+    if (this.#lossCount === this.#pool.lossCount || !this.hasPassword) return;
+    const index = raftIndexOf(this.#token);
+    if (index === undefined) return;
+    this.renew(this.#token).then(
+      () => {
+        if ((raftIndexOf(this.#token) ?? index) < index) onVoid();
+      },
+      (error: EtcdError) => {
+        // After an outage the next request tries again; a refused login would only be refused again.
+        if (!isTransient(error)) this.#lossCount = this.#pool.lossCount;
+      },
+    );
   }
 
   /** Records that a member rejected the token `stale`, so that the next call logs in again. */
@@ -70,4 +104,10 @@ export class Credentials {
     if (requireLeader === true) entries.push(["hasleader", "true"]);
     return Metadata.of(entries);
   }
+}
+
+/** Returns the Raft index in a simple token, and undefined for a JWT. */
+function raftIndexOf(token: string | undefined): number | undefined {
+  const digits = /^[^.]+\.(\d+)$/.exec(token ?? "")?.[1];
+  return digits === undefined ? undefined : Number(digits);
 }

@@ -3,7 +3,7 @@
  * read-only or idempotent and the member was unavailable. Any other retry could apply a request twice.
  */
 import { grpcCodes, methodRulesOf, services } from "@etcd-ts/proto";
-import type { ErrorCode, EtcdError } from "./etcd-error.ts";
+import { type ErrorCode, EtcdError } from "./etcd-error.ts";
 
 const { Election, Lock } = services;
 
@@ -11,6 +11,8 @@ const staleTokenCodes: ReadonlySet<ErrorCode> = new Set([
   ...(["invalidAuthToken", "userEmpty", "authOldRevision"] as const),
   ...(["authStoreInvalidToken", "authStoreUserEmpty", "authStoreOldRevision"] as const),
 ]);
+
+const reloadCodes: ReadonlySet<ErrorCode> = new Set(["compacted", "futureRevision", "historyChanged"] as const);
 
 const transientStatuses: ReadonlySet<number> = new Set([
   grpcCodes.unavailable,
@@ -29,6 +31,11 @@ export function isStaleToken({ code }: EtcdError): boolean {
 /** Whether a stream failed because of its member or its connection, so that another stream may work. */
 export function isTransient({ code, grpc }: EtcdError): boolean {
   return code === "notSupportedForLearner" || transientStatuses.has(grpc);
+}
+
+/** Whether a watch or a paged read cannot continue from its revision, so that its owner must read the current state again. */
+export function needsReload(error: unknown): boolean {
+  return error instanceof EtcdError && reloadCodes.has(error.code);
 }
 
 /** Whether a call may be abandoned at an unresponsive member, because it can be repeated or resumed at another. */

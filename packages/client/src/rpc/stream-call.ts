@@ -4,7 +4,7 @@
  *
  * If a member rejects the stream's token, the next call or stream logs in again first.
  */
-import { grpcCodes, type MethodInfo, services, type WatchResponse } from "@etcd-ts/proto";
+import { grpcCodes, type MethodInfo, services, type WatchResponse, wireErrors } from "@etcd-ts/proto";
 import type { ClientStream } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
 import type { Connection } from "./connection.ts";
@@ -152,6 +152,7 @@ export class StreamCall<Request, Response> {
       },
     );
     this.#stream = stream;
+    credentials.recheck(() => this.cancel(new EtcdError(wireErrors.invalidAuthToken, { endpoint: target.url })));
     if (only === undefined && pool.size > 1) {
       this.#monitored = client;
       client.expectResponse();
@@ -170,6 +171,7 @@ export class StreamCall<Request, Response> {
     } catch (cause) {
       return this.cancel(new EtcdError({ grpc: grpcCodes.internal, text: "the answer cannot be decoded" }, { cause }));
     }
+    if (this.#request.only === undefined) this.#context.pool.observe(response);
     if (this.#request.method.path === services.Watch.Watch.path) this.#checkCancel(response as WatchResponse);
     this.#request.listener.onMessage(response);
   }

@@ -148,17 +148,20 @@ export class UnaryCall<Response> {
       const { isUnprocessed } = result;
       this.#fail(errorOf(result, target.url), { isUnprocessed, connection, token, sentMs: sent.atMs });
     });
+    if (token !== undefined) credentials.recheck(() => this.#sent === sent && this.#repeat());
     if (only !== undefined || pool.size === 1) return;
     client.expectResponse();
     // Move at most once: a request that is expensive enough to stall a member must not stall every member in turn.
     if (this.#hasMoved || !isMovable(method.path)) return;
-    this.#onMove = () => this.#move();
+    this.#onMove = () => {
+      this.#hasMoved = true;
+      this.#repeat();
+    };
     client.movable.add(this.#onMove);
   }
 
-  /** Abandons the attempt at an unresponsive member, and repeats it at another. */
-  #move(): void {
-    this.#hasMoved = true;
+  /** Abandons an attempt that will get no response, and makes another. */
+  #repeat(): void {
     this.#endAttempt();
     this.#wireCall?.cancel();
     this.#attempt();
@@ -171,10 +174,13 @@ export class UnaryCall<Response> {
 
   #succeed(message: Uint8Array): void {
     this.#settle();
-    this.#context.pool.lastError = undefined;
-    const { method, resolve, reject } = this.#request;
+    const { pool } = this.#context;
+    pool.lastError = undefined;
+    const { method, only, resolve, reject } = this.#request;
     try {
-      resolve(method.response.decode(message));
+      const response = method.response.decode(message);
+      if (only === undefined) pool.observe(response);
+      resolve(response);
     } catch (cause) {
       reject(new EtcdError({ grpc: grpcCodes.internal, text: "the answer cannot be decoded" }, { cause }));
     }

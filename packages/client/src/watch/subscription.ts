@@ -1,7 +1,7 @@
 /** One watch, independent of the stream that carries it at the moment. */
 import { type Event, WatchCreateRequest } from "@etcd-ts/proto";
 import { checkFunction, checkMessage, checkRecord } from "../arguments/index.ts";
-import type { EtcdError } from "../rpc/index.ts";
+import type { EtcdError, HistoryPoint } from "../rpc/index.ts";
 
 /** Callbacks of one watch. `onEnd` is called at most once, and last. */
 export interface WatchListener {
@@ -27,6 +27,10 @@ export class Subscription {
   /** Events of a revision whose last fragment has not arrived. */
   partial: Event[] = [];
   isCancelled = false;
+  /** The cluster that `nextRevision` refers to, and the highest revision that it is known to have reached. */
+  seen: HistoryPoint | undefined;
+  /** Whether a linearizable read has just shown that the cluster still has `reachedRevision`, so that a member below it only lags. */
+  isConfirmed = false;
 
   constructor(request: WatchCreateRequest, listener: WatchListener) {
     const checked = checkMessage(WatchCreateRequest, { value: request, name: "request" });
@@ -36,5 +40,17 @@ export class Subscription {
     this.request = { ...checked, key: new Uint8Array(checked.key), rangeEnd: new Uint8Array(checked.rangeEnd) };
     this.listener = listener;
     this.nextRevision = checked.startRevision;
+  }
+
+  /** The revision that the watch has passed and the cluster has reached; a watch may start in the future. */
+  get reachedRevision(): number {
+    return Math.min(this.nextRevision - 1, this.seen?.revision ?? 0);
+  }
+
+  /** Records the header of a response to this watch. */
+  observe(header: HistoryPoint | undefined): void {
+    if (header === undefined) return;
+    const { clusterId = 0n, revision = 0 } = this.seen ?? {};
+    this.seen = { clusterId: clusterId || header.clusterId, revision: Math.max(revision, header.revision) };
   }
 }

@@ -4,8 +4,12 @@
  *
  * Watches share one stream. A member checks the stream's token only when a watch is created, so a stream with a stale token still
  * serves the watches it has: they stay there, and new ones go to a new stream after a login. One watch's failure never disturbs another.
+ *
+ * A watch cannot resume in another history, and ends with `historyChanged`: if the cluster id differs, or if the cluster is below a
+ * revision that the watch has passed. Only a linearizable read proves the latter, because a member may lag.
  */
-import { Backoff, type Caller, type EtcdError, isStaleToken, isTransient } from "../rpc/index.ts";
+import { services, wireErrors } from "@etcd-ts/proto";
+import { Backoff, type Caller, EtcdError, isStaleToken, isTransient } from "../rpc/index.ts";
 import type { Subscription } from "./subscription.ts";
 import { WatchStream } from "./watch-stream.ts";
 
@@ -29,6 +33,8 @@ export class WatchHub {
   readonly #subscriptions = new Map<Subscription, number>();
   /** Watches that wait for the timer to put them on a stream. */
   readonly #waiting = new Set<Subscription>();
+  /** Watches that wait for a linearizable read, and the means to cancel it. */
+  readonly #confirming = new Map<Subscription, AbortController>();
   /** Open streams, the oldest first. */
   readonly #streams = new Set<WatchStream>();
   /** The stream that takes new watches. */
@@ -47,8 +53,10 @@ export class WatchHub {
   /** Establishes a watch, now and after every failure, until it ends or is removed. Throws when the client is closed. */
   add(subscription: Subscription): void {
     if (this.#subscriptions.has(subscription)) return;
-    if (this.#current === undefined && this.#timer !== undefined) this.#waiting.add(subscription);
-    else (this.#current ?? this.#open()).add(subscription);
+    // A start revision usually comes from the client's latest read.
+    if (subscription.nextRevision > 0) subscription.seen ??= this.#caller.lastSeen;
+    subscription.isConfirmed = false;
+    this.#place(subscription);
     subscription.isCancelled = false;
     this.#subscriptions.set(subscription, 0);
   }
@@ -58,6 +66,8 @@ export class WatchHub {
     if (!this.#subscriptions.delete(subscription)) return;
     subscription.isCancelled = true;
     this.#waiting.delete(subscription);
+    this.#confirming.get(subscription)?.abort();
+    this.#confirming.delete(subscription);
     for (const stream of this.#streams) {
       stream.remove(subscription);
       if (stream.size === 0) this.#close(stream);
@@ -67,9 +77,15 @@ export class WatchHub {
     this.#timer = undefined;
   }
 
+  #place(subscription: Subscription): void {
+    if (this.#current === undefined && this.#timer !== undefined) this.#waiting.add(subscription);
+    else (this.#current ?? this.#open()).add(subscription);
+  }
+
   #open(): WatchStream {
     const stream: WatchStream = new WatchStream(this.#caller, {
       onCancelled: (subscription, error) => this.#cancelled(stream, { subscription, error }),
+      onBehind: (subscription) => void this.#confirm(stream, subscription),
       onLost: (subscriptions, error) => this.#lost(stream, { subscriptions, error }),
     });
     const [oldest] = this.#streams;
@@ -95,6 +111,26 @@ export class WatchHub {
     this.#retry(subscription, error);
   }
 
+  /** Resumes a watch if its member only lags, and ends it if the cluster's revision went back. Never rejects. */
+  async #confirm(stream: WatchStream, subscription: Subscription): Promise<void> {
+    if (stream.size === 0) this.#close(stream);
+    const reading = new AbortController();
+    const { signal } = reading;
+    this.#confirming.set(subscription, reading);
+    // The user may read the first key of the watch. In a watch, the empty key stands for the lowest one.
+    const key = subscription.request.key.length > 0 ? subscription.request.key : Uint8Array.of(0);
+    const result = await this.#caller
+      .call(services.KV.Range, { key, countOnly: true }, { signal, requireLeader: true })
+      .catch((error: EtcdError) => error);
+    if (signal.aborted) return;
+    this.#confirming.delete(subscription);
+    if (result instanceof Error) return this.#recover(subscription, result);
+    if ((result.header?.revision ?? 0) < subscription.reachedRevision)
+      return this.#end(subscription, new EtcdError(wireErrors.historyChanged));
+    subscription.isConfirmed = true;
+    this.#place(subscription);
+  }
+
   #lost(
     stream: WatchStream,
     { subscriptions, error }: { subscriptions: readonly Subscription[]; error: EtcdError | undefined },
@@ -103,10 +139,13 @@ export class WatchHub {
     if (stream.hasDelivered) this.#backoff.reset();
     for (const subscription of subscriptions) {
       // The callback of an earlier one may have removed it.
-      if (!this.#subscriptions.has(subscription)) continue;
-      if (error === undefined || this.#canRetry(subscription, error)) this.#retry(subscription, error);
-      else this.#end(subscription, error);
+      if (this.#subscriptions.has(subscription)) this.#recover(subscription, error);
     }
+  }
+
+  #recover(subscription: Subscription, error: EtcdError | undefined): void {
+    if (error === undefined || this.#canRetry(subscription, error)) this.#retry(subscription, error);
+    else this.#end(subscription, error);
   }
 
   #canRetry(subscription: Subscription, error: EtcdError): boolean {
@@ -119,6 +158,7 @@ export class WatchHub {
 
   #retry(subscription: Subscription, error: EtcdError | undefined): void {
     const { clock } = this.#caller.ports;
+    subscription.isConfirmed = false;
     this.#waiting.add(subscription);
     if (this.#timer === undefined) {
       if (clock.nowMs() - this.#openedMs >= stableMs) this.#backoff.reset();

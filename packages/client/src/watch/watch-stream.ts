@@ -3,7 +3,7 @@
  * Only whole revisions are delivered, so a watch can always resume at the next one.
  */
 import { grpcCodes, services, type WatchRequest, type WatchResponse, wireErrors } from "@etcd-ts/proto";
-import { type Caller, EtcdError, errorOfCancel, type StreamCall } from "../rpc/index.ts";
+import { type Caller, EtcdError, errorOfCancel, isOtherCluster, type StreamCall } from "../rpc/index.ts";
 import { Bookmarks } from "./bookmarks.ts";
 import type { Subscription } from "./subscription.ts";
 
@@ -14,6 +14,8 @@ const everyWatch = -1;
 export interface WatchStreamListener {
   /** The member refused or cancelled one watch. */
   onCancelled(subscription: Subscription, error: EtcdError): void;
+  /** The member is below a revision that the watch has passed: it lags, or the cluster was restored. */
+  onBehind(subscription: Subscription): void;
   /** The stream ended, with these watches on it. */
   onLost(subscriptions: readonly Subscription[], error: EtcdError | undefined): void;
 }
@@ -103,7 +105,7 @@ export class WatchStream {
 
   #receive(response: WatchResponse): void {
     const { watchId, created, canceled, header } = response;
-    if (watchId === everyWatch && !created && !canceled) return this.#bookmark(header?.revision ?? 0);
+    if (watchId === everyWatch && !created && !canceled) return this.#bookmark(header);
     const placement = created ? this.#creating.shift() : this.#byId.get(watchId);
     if (placement === undefined) return;
     const { subscription } = placement;
@@ -113,21 +115,40 @@ export class WatchStream {
       this.#detach(subscription);
       this.#listener.onCancelled(subscription, errorOfCancel(response));
     } else if (created) {
-      subscription.watchId = watchId;
-      this.#byId.set(watchId, placement);
-      if (subscription.nextRevision === 0) subscription.nextRevision = (header?.revision ?? 0) + 1;
-      subscription.listener.onStart(subscription.nextRevision - 1);
+      this.#establish(placement, response);
     } else {
       this.hasDelivered = true;
+      subscription.observe(header);
       deliver(subscription, response);
     }
   }
 
-  #bookmark(revision: number): void {
+  /** Starts a watch that the member has created, unless the member's history may not be the one that the watch has followed. */
+  #establish(placement: Placement, { watchId, header }: WatchResponse): void {
+    const { subscription } = placement;
+    const { seen, isConfirmed } = subscription;
+    subscription.watchId = watchId;
+    subscription.isConfirmed = false;
+    this.#byId.set(watchId, placement);
+    if (header !== undefined && seen !== undefined && isOtherCluster(header, seen)) {
+      this.remove(subscription);
+      return this.#listener.onCancelled(subscription, new EtcdError(wireErrors.historyChanged));
+    }
+    if (header !== undefined && header.revision < subscription.reachedRevision && !isConfirmed) {
+      this.remove(subscription);
+      return this.#listener.onBehind(subscription);
+    }
+    subscription.observe(header);
+    if (subscription.nextRevision === 0) subscription.nextRevision = (header?.revision ?? 0) + 1;
+    subscription.listener.onStart(subscription.nextRevision - 1);
+  }
+
+  #bookmark(header: WatchResponse["header"]): void {
     for (const placement of this.#bookmarked.splice(0)) {
       const { subscription } = placement;
       if (!this.#isCurrent(placement) || subscription.partial.length > 0) continue;
-      subscription.nextRevision = Math.max(subscription.nextRevision, revision + 1);
+      subscription.observe(header);
+      subscription.nextRevision = Math.max(subscription.nextRevision, (header?.revision ?? 0) + 1);
     }
   }
 }

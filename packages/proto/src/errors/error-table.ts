@@ -180,6 +180,9 @@ export const wireErrors = {
   rateLimitNotFound: row(grpcCodes.notFound, "etcdserver: no rate limit has this name"),
   invalidLimit: row(grpcCodes.invalidArgument, "etcdserver: invalid argument"),
 
+  // Raised by the client library, and passed on by the gRPC proxy as the reason of a canceled watch.
+  historyChanged: row(grpcCodes.failedPrecondition, "etcdclient: the cluster was restored or replaced"),
+
   // Transport-level errors, whose messages do not depend on server state.
   healthUnknownService: row(grpcCodes.notFound, "unknown service"),
 } as const satisfies Record<string, WireError>;

@@ -1,0 +1,10 @@
+/** A position in the history of a cluster, by which a client detects a restore. */
+import type { ResponseHeader } from "@etcd-ts/proto";
+
+/** A revision that a cluster has reached. */
+export type HistoryPoint = Pick<ResponseHeader, "clusterId" | "revision">;
+
+/** Whether two points are from different clusters. The id 0 is unknown: proxies leave it out of some responses. */
+export function isOtherCluster(one: HistoryPoint, other: HistoryPoint): boolean {
+  return one.clusterId !== other.clusterId && one.clusterId !== 0n && other.clusterId !== 0n;
+}
