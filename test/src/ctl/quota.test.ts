@@ -70,11 +70,12 @@ test("rules need root, apply on every API, survive a crash and a restore, and ar
   const setUp = ["user add root:pw", "user add alice:pw", "role add a", "role grant-permission a readwrite a --prefix"];
   for (const line of [...setUp, "user grant-role root root", "user grant-role alice a", "auth enable"])
     assert.doesNotMatch(await etcdctl(server.endpoint, line), /Error/);
-  for (const line of ["quota set a --max-keys 9", "quota list", "rate-limit delete default", "usage"])
+  for (const line of ["quota set a --max-keys 9", "rate-limit list", "rate-limit delete default", "usage"])
     assert.equal(await as("alice", line), "Error: etcdserver: permission denied\n");
   assert.match(await as("alice", "usage a"), /total of a/);
 
   await as("root", "quota set a --max-bytes 2KiB");
+  assert.match(await as("alice", "quota list"), /2 KiB/);
   await as("root", "rate-limit set default --read-bytes 1 --watches 1");
   await as("root", `put a ${"x".repeat(2000)}`);
   await checkLimits(server.endpoint);
