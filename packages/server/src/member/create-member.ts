@@ -76,19 +76,10 @@ export function createMember(given: MemberParts, createReplication: CreateReplic
 }
 
 /** Routes the output of the replicated log to the components that handle it. */
-function consumerOf({ applier, reads, proposer, state }: InnerParts, { replication, backup }: OuterParts): LogConsumer {
+function consumerOf({ applier, reads, proposer }: InnerParts, { replication }: OuterParts): LogConsumer {
   return {
     appliedIndex: () => applier.appliedIndex,
-    apply: (entries) => {
-      applier.apply(entries);
-      // The log reports a rejection.
-      if (state.store.isWriteSuspended)
-        applier.paused?.then(
-          () => backup?.applied(entries),
-          () => {},
-        );
-      else backup?.applied(entries);
-    },
+    apply: (entries) => applier.apply(entries),
     paused: () => applier.paused,
     confirmReads: (states) => {
       reads.confirm(states);
@@ -100,7 +91,8 @@ function consumerOf({ applier, reads, proposer, state }: InnerParts, { replicati
 }
 
 /** Subscribes the components to the member's events. */
-function subscribe(member: Member, inner: InnerParts, { replication, leaderTasks, replica }: OuterParts): void {
+function subscribe(member: Member, inner: InnerParts, outer: OuterParts): void {
+  const { replication, leaderTasks, replica, backup } = outer;
   const { events, leader, proposer } = inner;
   events.leaderElected.subscribe(() => replication.cluster.leaders.elected());
   events.leaderChanged.subscribe(() => {
@@ -109,6 +101,7 @@ function subscribe(member: Member, inner: InnerParts, { replication, leaderTasks
     replica.leaderChanged();
     proposer.schedule();
   });
+  events.entriesApplied.subscribe((entries) => backup?.applied(entries));
   events.backendCommitted.subscribe(() => proposer.schedule());
   events.failed.subscribe((error) => member.fail(error));
 }
@@ -207,6 +200,7 @@ function createRequests(parts: Omit<InnerParts, keyof RequestParts>): RequestPar
     answerTimes,
     ...(replicatedLog.waitsForConsumer === true && { slicing }),
     beforeEntry: () => (state.replica.record?.isInstallDue === true ? installCheckpoint(parts) : undefined),
+    onApplied: events.entriesApplied.emit,
     onEmptyEntry: events.emptyEntryApplied.emit,
     onMembersChanged: events.membersChanged.emit,
   });

@@ -1,5 +1,5 @@
 /** The events by which a component notifies components that are created after it. `create-member.ts` subscribes all listeners. */
-import type { Message } from "@etcd-ts/raft";
+import type { Entry, Message } from "@etcd-ts/raft";
 import type { ReadonlyMember } from "../membership/index.ts";
 
 /** One kind of event. Listeners run synchronously, in the order in which they subscribed. */
@@ -29,6 +29,8 @@ export class MemberEvents {
   readonly snapshotNeeded = new MemberEvent<Message>();
   /** The backend has committed its staged writes. */
   readonly backendCommitted = new MemberEvent();
+  /** Entries were applied in this turn. The state is that after the last one. */
+  readonly entriesApplied = new MemberEvent<readonly Entry[]>();
   /** An empty entry was applied, so earlier proposals that have not been applied are lost. */
   readonly emptyEntryApplied = new MemberEvent();
   /** Entries or a snapshot have updated the membership. The value is the previous member list. */

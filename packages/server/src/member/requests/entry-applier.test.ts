@@ -45,6 +45,7 @@ function applier(backend: MemoryBackend, { held, refuses }: { held: number; refu
     commitScheduler: { staged: () => {} },
     reads: { release: () => {} },
     snapshotter: { applied: () => {} },
+    onApplied: () => {},
     onMembersChanged: () => {},
     onEmptyEntry: () => {},
     onFatal: () => {},

@@ -70,6 +70,8 @@ export interface EntryApplierParts {
     /** Returns whether the member is stopping, so that the entries after a sliced one are left to the next start. */
     isOver(): boolean;
   };
+  /** Receives every entry once, in the turn in which it was applied. The state is that after the last one. */
+  onApplied(entries: readonly Entry[]): void;
   /** Called after entries changed the membership; `before` is the previous member list. */
   onMembersChanged(before: readonly ReadonlyMember[]): void;
   /** Called after an empty entry is applied. Any earlier proposal that has not been applied by then is lost. */
@@ -115,10 +117,15 @@ export class EntryApplier {
    * these entries, and starts a Raft snapshot if one is due.
    */
   apply(entries: readonly Entry[]): void {
+    this.#applyFrom(entries, 0);
+  }
+
+  /** Like `apply`, where the entries before position `first` have just been completed. */
+  #applyFrom(entries: readonly Entry[], first: number): void {
     const { machine, membership, watchHub, commitScheduler, reads, snapshotter, onMembersChanged } = this.#parts;
     const before = membership.members;
     try {
-      this.#applyAll(entries);
+      this.#applyAll(entries, first);
     } catch (error) {
       if (!(error instanceof UnknownRequestError)) throw error;
       this.#parts.onFatal(
@@ -135,38 +142,51 @@ export class EntryApplier {
     commitScheduler.staged();
     reads.release(this.#appliedIndex);
     snapshotter.applied(this.#appliedIndex, () => this.#confState);
+    const isWhole = entries.at(-1)?.index === this.#appliedIndex;
+    this.#parts.onApplied(isWhole ? entries : entries.filter(({ index }) => index <= this.#appliedIndex));
   }
 
-  #applyAll(entries: readonly Entry[]): void {
+  #applyAll(entries: readonly Entry[], first: number): void {
     const { clock, machine, store, pending, slicing, onEmptyEntry } = this.#parts;
     let startMs = clock.nowMs();
-    for (const entry of entries) {
+    for (let at = first; at < entries.length; at++) {
+      const entry = entries[at]!;
       assert(entry.index === this.#appliedIndex + 1 || this.#appliedIndex === 0, "entries are applied in order");
       const work = this.#parts.beforeEntry?.();
-      if (work !== undefined) return this.#pause(work, entries.slice(entries.indexOf(entry)));
+      if (work !== undefined) return this.#pause(work, entries.slice(at));
       const held = entry.index <= store.appliedIndex;
       let applied: AppliedRequest | undefined;
       if (entry.type !== EntryType.normal) this.#changeMembership(entry, held);
       else if (entry.data.length === 0) onEmptyEntry();
       else if (!held) {
         const begun = slicing === undefined ? machine.apply(entry, pending) : machine.begin(entry, pending);
-        if (!Array.isArray(begun))
-          return this.#pause(this.#applySlices(entry, begun, startMs), entries.slice(entries.indexOf(entry) + 1));
+        if (!Array.isArray(begun)) {
+          this.#paused = this.#applySlices(entries.slice(at), begun, startMs);
+          return;
+        }
         applied = begun;
       }
       startMs = this.#complete(entry, applied, startMs);
     }
   }
 
-  /** Runs one slice per timer. The entry is completed in the turn of its last slice, so that one commit holds both. */
-  async #applySlices(entry: Entry, slices: Slices<AppliedRequest>, startMs: number): Promise<void> {
+  /**
+   * Runs one slice of the first entry per timer. That entry is completed, and the others are applied, in the turn of its last slice. So
+   * no backend commit falls between two entries of a batch.
+   */
+  async #applySlices(entries: readonly Entry[], slices: Slices<AppliedRequest>, startMs: number): Promise<void> {
     const { clock, slicing } = this.#parts;
-    for (;;) {
-      await waitMs(clock, 0);
-      const step = slices.next();
-      if (step.done === true) return void this.#complete(entry, step.value, startMs);
+    const entry = entries[0]!;
+    let step: IteratorResult<undefined, AppliedRequest>;
+    do {
       slicing?.afterSlice(entry);
-    }
+      await waitMs(clock, 0);
+      step = slices.next();
+    } while (step.done !== true);
+    this.#paused = undefined;
+    this.#complete(entry, step.value, startMs);
+    this.#applyFrom(slicing?.isOver() === true ? [entry] : entries, 1);
+    return this.paused;
   }
 
   /** Settles the entry's proposal, advances the applied index and records the metrics. Returns the time. */
