@@ -8,6 +8,8 @@
  */
 import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
 import { EMPTY_BYTES } from "@etcd-ts/proto";
+import { successor } from "../lib/bytes.ts";
+import { keyBytes } from "../lib/key-string.ts";
 import type { AuthRefusal, AuthStore } from "./auth-store.ts";
 import type { Access } from "./user-permissions.ts";
 
@@ -27,9 +29,9 @@ export interface NamedKeys {
   readonly rangeEnd: Uint8Array;
 }
 
-/** Which keys hang on a lease; none on an unknown one. */
+/** Which keys hang on a lease, as `keyString`s, and bounds that enclose them; undefined if there are none. */
 export interface LeasedKeys {
-  keys(id: bigint): readonly Uint8Array[];
+  held(id: bigint): { readonly keys: Iterable<string>; readonly first: string; readonly last: string } | undefined;
 }
 
 export class Authoriser {
@@ -122,8 +124,13 @@ export class Authoriser {
 
   #leased(access: Access, by: Requester, id: bigint): AuthRefusal {
     if (this.refusalUnlessRoot(by) === undefined) return undefined;
-    for (const key of this.#leases.keys(id)) {
-      const refusal = this.#access(access, by, { key, rangeEnd: EMPTY_BYTES });
+    const held = this.#leases.held(id);
+    if (held === undefined) return undefined;
+    // This runs for every renewal and every put with the lease. Usually one permission covers all keys, however many.
+    const span = { key: keyBytes(held.first), rangeEnd: successor(keyBytes(held.last)) };
+    if (this.#access(access, by, span) === undefined) return undefined;
+    for (const key of held.keys) {
+      const refusal = this.#access(access, by, { key: keyBytes(key), rangeEnd: EMPTY_BYTES });
       if (refusal !== undefined) return refusal;
     }
     return undefined;

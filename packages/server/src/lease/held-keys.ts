@@ -3,10 +3,17 @@
  * Replicated: every member holds the same pairs after the same log entry. Keys are `keyString`s.
  */
 
+/** The keys of one lease. All lie between `first` and `last`, which may have been detached since. */
+export interface KeysOfLease {
+  readonly keys: ReadonlySet<string>;
+  readonly first: string;
+  readonly last: string;
+}
+
 /** Finds the keys of a lease, and the lease of a key. */
 export class HeldKeys {
   readonly #leaseOf = new Map<string, bigint>();
-  readonly #keysOf = new Map<bigint, Set<string>>();
+  readonly #keysOf = new Map<bigint, { keys: Set<string>; first: string; last: string }>();
 
   /** Returns the lease that a key is attached to. */
   leaseOf(key: string): bigint | undefined {
@@ -24,9 +31,11 @@ export class HeldKeys {
     if (before === id) return;
     if (before !== undefined) this.#drop(before, key);
     this.#leaseOf.set(key, id);
-    const keys = this.#keysOf.get(id);
-    if (keys === undefined) this.#keysOf.set(id, new Set([key]));
-    else keys.add(key);
+    const held = this.#keysOf.get(id);
+    if (held === undefined) return void this.#keysOf.set(id, { keys: new Set([key]), first: key, last: key });
+    held.keys.add(key);
+    if (key < held.first) held.first = key;
+    else if (key > held.last) held.last = key;
   }
 
   /** Takes a key from its lease, if it has one. */
@@ -37,20 +46,25 @@ export class HeldKeys {
     this.#drop(id, key);
   }
 
+  /** Returns the keys of a lease without copying them; undefined if it has none. */
+  of(id: bigint): KeysOfLease | undefined {
+    return this.#keysOf.get(id);
+  }
+
   /** Returns the keys of a lease, sorted by their bytes. */
   sorted(id: bigint): string[] {
-    return [...(this.#keysOf.get(id) ?? [])].sort();
+    return [...(this.of(id)?.keys ?? [])].sort();
   }
 
   /** Forgets a lease and returns its keys, in no order. Each must then be detached. */
   release(id: bigint): string[] {
-    const keys = [...(this.#keysOf.get(id) ?? [])];
+    const keys = [...(this.of(id)?.keys ?? [])];
     this.#keysOf.delete(id);
     return keys;
   }
 
   #drop(id: bigint, key: string): void {
-    const keys = this.#keysOf.get(id);
+    const keys = this.#keysOf.get(id)?.keys;
     keys?.delete(key);
     if (keys?.size === 0) this.#keysOf.delete(id);
   }

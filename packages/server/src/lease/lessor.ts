@@ -12,7 +12,7 @@ import { assert } from "../lib/assert.ts";
 import { keyBytes, keyString } from "../lib/key-string.ts";
 import { type Backend, buckets, type Clock, type Logger, type Metrics } from "../ports/index.ts";
 import { type DueCheckpoint, ExpiryQueue } from "./expiry-queue.ts";
-import { HeldKeys } from "./held-keys.ts";
+import { HeldKeys, type KeysOfLease } from "./held-keys.ts";
 import { createLease, fullMs, type Lease } from "./lease.ts";
 import { LeaseClock } from "./lease-clock.ts";
 import { declareLeaseMetrics, type LeaseMetrics } from "./lease-metrics.ts";
@@ -195,6 +195,11 @@ export class Lessor {
   /** Returns the keys of a lease, sorted; none for an unknown one. */
   keys(id: bigint): Uint8Array[] {
     return this.#held.sorted(id).map(keyBytes);
+  }
+
+  /** Like `keys`, but takes constant time: the keys are unsorted `keyString`s, and valid until the next write. */
+  held(id: bigint): KeysOfLease | undefined {
+    return this.#held.of(id);
   }
 
   /** Returns the ids of all leases, those that run out first in front; off the leader all count as equal. */
