@@ -107,16 +107,35 @@ export class LeaseCalls {
     const { clock, timeoutMs, network } = this.#parts;
     const deadlineMs = clock.nowMs() + timeoutMs;
     while (clock.nowMs() < deadlineMs) {
-      const own = this.#parts.isLeader() ? await here() : undefined;
+      const own = this.#parts.isLeader() ? await this.#underThisLeader(here()) : undefined;
       if (own !== undefined) return own;
       const leader = this.#parts.leaderId();
       if (leader !== 0n && !this.#parts.isLeader()) {
-        const answer = await answerOrUndefined(network.request(leader, { method: "POST", ...request }), decode);
+        const forwarded = network.request(leader, { method: "POST", ...request });
+        const answer = await this.#underThisLeader(answerOrUndefined(forwarded, decode));
         if (answer !== undefined) return answer;
       }
       await waitMs(clock, retryMs);
     }
     return etcdError(this.#parts.leaderId() === 0n ? "noLeader" : "timeout");
+  }
+
+  /**
+   * Returns the result of an attempt, or undefined as soon as another member leads. A leader that is paused, or whose disk hangs, would
+   * hold the request until its timeout, and with it all later responses of the client's stream.
+   */
+  #underThisLeader<T>(attempt: Promise<T>): Promise<T | undefined> {
+    const { clock } = this.#parts;
+    const leader = this.#parts.leaderId();
+    return new Promise((resolve, reject) => {
+      const check = () => {
+        const current = this.#parts.leaderId();
+        if (current !== leader && current !== 0n) resolve(undefined);
+        else timer = clock.setTimer(retryMs, check);
+      };
+      let timer = clock.setTimer(retryMs, check);
+      void attempt.then(resolve, reject).then(() => timer.cancel());
+    });
   }
 }
 
