@@ -19,6 +19,8 @@ const append = { append: true };
 const appendBytesMin = 512;
 /** Appended records of one transaction: about 30 ms of the event loop. */
 const appendedMax = { entries: 16_384, bytes: 8 * 1024 * 1024 } as const;
+/** Those of each further one. They follow each other for seconds, and a lease renewal needs several turns between them. */
+const furtherEntriesMax = 4096;
 const loadSliceMs = 5;
 
 /** Settings of one commit of staged writes. */
@@ -43,7 +45,8 @@ export async function writeLayer(environment: Environment, layer: Layer, options
   const appendedFrom = firstAppendedKey(environment);
   if (keys !== undefined) await loadReplacedHeads(environment, keys, appendedFrom);
   let start = appendedFrom;
-  for (let end = keys && endOfBatch(keys, start); end !== undefined; end = endOfBatch(keys!, start)) {
+  let end = keys && endOfBatch(keys, start, appendedMax.entries);
+  for (; end !== undefined; end = endOfBatch(keys!, start, furtherEntriesMax)) {
     const range = { start, end };
     await commit((transaction) => transaction.write(buckets.key, keys!, range), appendedFrom);
     start = end;
@@ -116,11 +119,11 @@ async function loadReplacedHeads({ databases }: Environment, writes: Writes, end
 }
 
 /** Returns the first key that does not fit into a transaction that begins at `start`; undefined when all do. */
-function endOfBatch(writes: Writes, start: Uint8Array): Uint8Array | undefined {
+function endOfBatch(writes: Writes, start: Uint8Array, entriesMax: number): Uint8Array | undefined {
   let [entries, bytes] = [0, 0];
   let end: Uint8Array | undefined;
   writes.scan({ start }, (key, value) => {
-    if (entries++ >= appendedMax.entries || bytes >= appendedMax.bytes) end = key;
+    if (entries++ >= entriesMax || bytes >= appendedMax.bytes) end = key;
     bytes += value?.length ?? 0;
     return end === undefined;
   });

@@ -11,12 +11,13 @@ function viewOf(member: Partial<Record<keyof Member, unknown>>) {
 
 test("a serializable read reads: a store that cannot be read is told", async () => {
   const store = {
+    keyAt: () => undefined,
     range: () => {
       throw new Error("the disk has gone");
     },
   };
   assert.equal(await viewOf({ store, failure: undefined }).read({ serializable: true }), "the disk has gone");
-  const works = viewOf({ store: { range: () => ({}) }, failure: undefined });
+  const works = viewOf({ store: { ...store, range: () => ({}) }, failure: undefined });
   assert.equal(await works.read({ serializable: true }), undefined);
 });
 

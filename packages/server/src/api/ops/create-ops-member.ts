@@ -30,10 +30,9 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
       }
       if (member.failure !== undefined) return member.failure.message;
       try {
-        // During a sliced write, the count of a range would visit all of its keys.
-        const rangeEnd = member.store.isWriteSuspended ? new Uint8Array(0) : Uint8Array.of(0);
-        const oneKey = { key: Uint8Array.of(0), rangeEnd, limit: 1 };
-        member.store.range(RangeRequest.create(oneKey));
+        // A range would have to skip every deleted key before the first live one, which can be millions.
+        const key = member.store.keyAt({ start: Uint8Array.of(0) }, 0) ?? Uint8Array.of(0);
+        member.store.range(RangeRequest.create({ key }));
         return undefined;
       } catch (error) {
         return error instanceof Error ? error.message : String(error);
