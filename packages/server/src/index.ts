@@ -16,6 +16,7 @@ export type {
   SlowRequest,
   WatchedAnswer,
 } from "./api/dashboard/index.ts";
+export { createOpsMember } from "./api/ops/index.ts";
 export {
   createV2Member,
   createV2Routes,

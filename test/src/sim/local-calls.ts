@@ -79,6 +79,7 @@ export class LocalCalls {
   open<Request, Response>(
     method: MethodInfo<Request, Response>,
     receive: { message(response: Response): boolean; end?(text: string): void },
+    user?: string,
   ): LocalStream<Request> {
     const stream = new LocalStream<Request>(method, {
       message: (bytes) => {
@@ -88,7 +89,9 @@ export class LocalCalls {
       },
       end: (text) => receive.end?.(text),
     });
-    this.#streams.get(method.path)!(stream.serverSide);
+    this.#streams.get(method.path)!(
+      user === undefined ? stream.serverSide : { ...stream.serverSide, peer: peerNamed(user) },
+    );
     return stream;
   }
 }

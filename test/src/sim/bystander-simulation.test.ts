@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type BystanderPlan, simulateBystanders } from "./bystander-simulation.ts";
+
+test("a bystander keeps its lease, lock and events, and probes pass", async () => {
+  for (let seed = 1; seed <= 8; seed++)
+    assert.equal(await simulateBystanders({ seed }), undefined, `npm run sim -- --bystander --seed ${seed}`);
+});
+
+/** Faults that released versions had. */
+const mutants: readonly (Required<BystanderPlan> & { name: string; complaint: RegExp })[] = [
+  {
+    name: "a large entry is applied in one step",
+    seed: 1,
+    disturbances: ["delete"],
+    mutation: { member: ({ store }) => void Object.assign(store, { sliceKeys: 1_000_000 }) },
+    complaint: /probe of member \d failed/,
+  },
+  {
+    name: "renewals wait for a large entry",
+    seed: 1,
+    disturbances: ["revoke"],
+    mutation: { member: ({ lessor }) => void Object.assign(lessor, { isShort: () => false }) },
+    complaint: /no renewal was answered/,
+  },
+  {
+    name: "a pause counts against a TTL",
+    seed: 4,
+    disturbances: ["longPause"],
+    mutation: { member: ({ lessor }, { clock }) => void Object.assign(lessor.clock, { nowMs: () => clock.nowMs() }) },
+    complaint: /is lost/,
+  },
+  {
+    name: "a member that cannot apply keeps its watches",
+    seed: 2,
+    disturbances: ["hungDisk"],
+    mutation: { member: ({ applyMonitor }) => void Object.assign(applyMonitor, { tick() {} }) },
+    complaint: /the watch has 0 of 1 events/,
+  },
+];
+
+for (const { name, complaint, mutation, ...plan } of mutants) {
+  test(`the bystander notices that ${name}`, async () => {
+    assert.equal(await simulateBystanders(plan), undefined);
+    assert.match(String(await simulateBystanders({ ...plan, mutation })), complaint);
+  });
+}
+
+test("renewals move on from a leader that is paused or whose disk hangs", async () => {
+  for (const seed of [1, 2, 3])
+    assert.equal(await simulateBystanders({ seed, disturbances: ["longPause", "hungDisk", "longPause"] }), undefined);
+});

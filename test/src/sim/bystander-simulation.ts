@@ -1,0 +1,312 @@
+/**
+ * Bystanders (`bystander.ts`) under one disturbance after another: large deletes and revocations, pauses, slow and hung disks, restarts,
+ * leadership transfers and maintenance. Besides what they check, health probes must pass whenever no election is due.
+ *
+ * Deleting a key blocks its member for `deleteMs`, so that a few hundred keys stand for millions. Odd seeds have authentication on, and
+ * every fourth has a single member.
+ */
+import { authpb, type MethodInfo, PutRequest, RequestOp, services } from "@etcd-ts/proto";
+import { buckets, createOpsMember, type MemberPorts } from "@etcd-ts/server";
+import { SeededRandom } from "@etcd-ts/server/testing";
+import { bytesOf } from "./build-request.ts";
+import { Bystander, bystanderTtl, bystanderUser, watchedRange } from "./bystander.ts";
+import { forwarding, withFiles } from "./forwarding.ts";
+import { Network } from "./network.ts";
+import type { ProcessClock } from "./process-clock.ts";
+import { memberOptions } from "./simulate.ts";
+import { type Mutation, SimulatedHost } from "./simulated-host.ts";
+import { World } from "./world.ts";
+
+const { Auth, KV, Lease, Lock, Maintenance } = services;
+const tickMs = 100;
+const deleteMs = 10;
+const tombstoneKeyBytes = 18;
+const putsPerTxn = 100;
+/** Kubernetes' default. */
+const probeMsMax = 1_000;
+/** That of the real peer transport. */
+const peerTimeoutMs = 5_000;
+const calmMs = 4_000;
+const recoveryMs = 30_000;
+
+const disturbances = [
+  "delete",
+  "revoke",
+  "shortPause",
+  "longPause",
+  "slowDisk",
+  "hungDisk",
+  "restart",
+  "moveLeader",
+  "maintenance",
+] as const;
+type Disturbance = (typeof disturbances)[number];
+
+/** One run. By default the seed chooses eight disturbances. */
+export interface BystanderPlan {
+  readonly seed: number;
+  readonly disturbances?: readonly Disturbance[];
+  readonly mutation?: Mutation;
+}
+
+/** Runs a plan up to its first violation, and returns that. */
+export function simulateBystanders(plan: BystanderPlan): Promise<string | undefined> {
+  return new BystanderSimulation(plan).run();
+}
+
+/** Runs the schedules of `npm run sim -- --bystander`, and returns the exit code. */
+export async function runBystanderSeeds(
+  { seed: first, seeds }: { seed: number; seeds: number },
+  print: (line: string) => void,
+): Promise<number> {
+  let passed = 0;
+  for (let seed = first; seed < first + seeds; seed++) {
+    const complaint = await simulateBystanders({ seed });
+    if (complaint === undefined) passed++;
+    else print(`npm run sim -- --bystander --seed ${seed} failed ${complaint}`);
+  }
+  print(`${passed} of ${seeds} schedules passed`);
+  return passed === seeds ? 0 : 1;
+}
+
+class BystanderSimulation {
+  readonly #plan: BystanderPlan;
+  readonly #world = new World();
+  readonly #random: SeededRandom;
+  readonly #hosts: SimulatedHost[];
+  readonly #bystanders: Bystander[] = [];
+  /** Until when each host's fsyncs hang. */
+  readonly #hungUntilMs: number[] = [];
+  /** The hosts whose probes must pass now. */
+  #healthy: readonly SimulatedHost[] = [];
+  #phase = "the start";
+  #complaint: string | undefined;
+
+  constructor(plan: BystanderPlan) {
+    const { seed, mutation } = plan;
+    this.#plan = plan;
+    this.#random = new SeededRandom(seed);
+    const network = new Network(this.#world, seed, peerTimeoutMs);
+    const cluster = { bootstrapMembers: seed % 4 === 0 ? 1 : 3, snapshotCount: 50, tickAdvance: true, preVote: true };
+    this.#hosts = Array.from({ length: cluster.bootstrapMembers }, (_, index) => {
+      return new SimulatedHost({
+        world: this.#world,
+        network,
+        index,
+        seed: seed * 16 + index,
+        options: { ...memberOptions(cluster, index), walTuning: { segmentSizeBytes: 256 * 1024 } },
+        v2Dialect: "3.4",
+        mutation: { ...mutation, ports: (ports) => this.#withHangs(withCostlyDeletes(ports), index) },
+        onServing() {},
+        onEnd() {},
+        onRemoved: () => this.#complain(`member ${index} was removed`),
+        onComplaint: (text) => this.#complain(text),
+      });
+    });
+  }
+
+  async run(): Promise<string | undefined> {
+    for (const host of this.#hosts) host.start();
+    await this.#recover();
+    if (this.#plan.seed % 2 === 1) await this.#enableAuth();
+    for (const home of this.#hosts.keys()) await this.#addBystander(home);
+    for (const name of this.#plan.disturbances ?? Array.from({ length: 8 }, () => this.#pick(disturbances))) {
+      if (this.#complaint !== undefined) break;
+      this.#phase = name;
+      this.#healthy = this.#hosts;
+      await this.#disturb(name);
+      await this.#recover();
+    }
+    await this.#pass(2 * calmMs);
+    return this.#complaint;
+  }
+
+  async #disturb(name: Disturbance): Promise<void> {
+    const random = this.#random;
+    const leader = this.#leader;
+    const victim = random.below(2) === 0 ? leader : this.#pick(this.#hosts);
+    if (name === "delete" || name === "revoke") return this.#deleteMany(name);
+    if (name === "maintenance") return this.#maintain();
+    if (name === "shortPause") {
+      leader.pause(200 + random.below(500));
+      return this.#pass(1_000);
+    }
+    if (name === "slowDisk") {
+      for (const host of this.#hosts) host.slowDown({ delayMs: 20 + random.below(100), forMs: 5_000 });
+      return this.#pass(5_000);
+    }
+    if (name === "moveLeader") {
+      this.#healthy = [];
+      const targetId = this.#pick(this.#hosts).life?.member?.memberId ?? 0n;
+      return void (await this.#call(Maintenance.MoveLeader, { targetId }, { host: leader }));
+    }
+    const forMs = name === "hungDisk" ? 9_000 : name === "restart" ? random.below(3_000) : 5_000 + random.below(1_500);
+    this.#healthy = victim === leader ? [] : this.#hosts.filter((host) => host !== victim);
+    if (this.#hosts.length === 1) {
+      // Nobody serves a renewal or a watch meanwhile, and clients' timeouts would expire.
+      if (name === "hungDisk") return;
+      for (const bystander of this.#bystanders) bystander.excuse(forMs);
+    }
+    if (name === "longPause") victim.pause(forMs);
+    else if (name === "restart") victim.crash(this.#pick(["stop", "kill", "power"] as const), forMs);
+    else this.#hungUntilMs[this.#hosts.indexOf(victim)] = this.#nowMs + forMs;
+    await this.#pass(forMs);
+  }
+
+  /** Writes keys, watched or not, and removes them in one entry that takes longer than a bystander's TTL. */
+  async #deleteMany(how: "delete" | "revoke"): Promise<void> {
+    const prefix = this.#pick(["w/big", "x/big"]);
+    const txnCount = Math.ceil((bystanderTtl * 1000) / deleteMs / putsPerTxn) + 1;
+    const lease = how === "revoke" ? ((await this.#call(Lease.LeaseGrant, { ttl: 60 }))?.id ?? 0n) : 0n;
+    for (let txn = 0; txn < txnCount; txn++) {
+      const success = Array.from({ length: putsPerTxn }, (_, at) =>
+        RequestOp.create({ requestPut: PutRequest.create({ key: bytesOf(`${prefix}/${txn}/${at}`), lease }) }),
+      );
+      await this.#call(KV.Txn, { success });
+    }
+    const range = { key: bytesOf(`${prefix}/`), rangeEnd: bytesOf(`${prefix}0`) };
+    const response = await (how === "revoke"
+      ? this.#call(Lease.LeaseRevoke, { id: lease }, { mayFail: true })
+      : this.#call(KV.DeleteRange, range, { mayFail: true }));
+    if (response !== undefined && prefix === "w/big") this.#expect(response.header!.revision, txnCount * putsPerTxn);
+  }
+
+  async #maintain(): Promise<void> {
+    await this.#pass(2_000);
+    const revision = Math.min(...this.#bystanders.map(({ nextRevision }) => nextRevision - 1));
+    await this.#call(KV.Compact, { revision, physical: true });
+    for (const host of this.#hosts) await this.#call(Maintenance.Defragment, {}, { host });
+  }
+
+  async #enableAuth(): Promise<void> {
+    for (const name of ["root", bystanderUser]) {
+      await this.#call(Auth.UserAdd, { name, options: { noPassword: true } });
+      await this.#call(Auth.RoleAdd, { name });
+      await this.#call(Auth.UserGrantRole, { user: name, role: name });
+    }
+    const perm = { permType: authpb.PermissionType.READWRITE, ...watchedRange };
+    await this.#call(Auth.RoleGrantPermission, { name: bystanderUser, perm });
+    await this.#call(Auth.AuthEnable, {});
+  }
+
+  async #addBystander(home: number): Promise<void> {
+    const lease = BigInt(home + 1);
+    await this.#call(Lease.LeaseGrant, { id: lease, ttl: bystanderTtl });
+    await this.#call(Lock.Lock, { name: bytesOf(`w/lock${home}`), lease });
+    const complain = (text: string) => this.#complain(`bystander ${home}: ${text}`);
+    this.#bystanders.push(new Bystander({ world: this.#world, hosts: this.#hosts, home, lease, complain }));
+  }
+
+  async #recover(): Promise<void> {
+    await this.#pass(calmMs);
+    if (!(await this.#holds(() => this.#hosts.every(({ life }) => life?.serving === true))))
+      this.#complain("a member does not serve again");
+  }
+
+  async #holds(condition: () => boolean): Promise<boolean> {
+    for (let waitedMs = 0; waitedMs < recoveryMs && !condition(); waitedMs += tickMs) await this.#pass(tickMs);
+    return condition();
+  }
+
+  /** Lets time pass, in which the bystanders run, another client writes, and members are probed. */
+  async #pass(ms: number): Promise<void> {
+    for (let passedMs = 0; passedMs < ms && this.#complaint === undefined; passedMs += tickMs) {
+      for (const bystander of this.#bystanders) bystander.tick();
+      if (this.#bystanders.length > 0 && this.#random.below(2) === 0) this.#write();
+      if (this.#random.below(3) === 0) for (const host of this.#healthy) this.#probe(host);
+      await this.#world.runUntil(this.#nowMs + tickMs);
+    }
+  }
+
+  #write(): void {
+    const { life } = this.#pick(this.#hosts);
+    if (life?.serving !== true) return;
+    const request = PutRequest.create({ key: bytesOf(`w/${this.#random.below(10)}`) });
+    life.clock.enter(() =>
+      life.calls.call(KV.Put, request, (answer) => {
+        if (answer.ok) this.#expect(answer.response.header!.revision, 1);
+      }),
+    );
+  }
+
+  #expect(revision: number, count: number): void {
+    for (const bystander of this.#bystanders) bystander.expect(revision, count);
+  }
+
+  #probe(host: SimulatedHost): void {
+    const { life } = host;
+    if (life?.member === undefined) return;
+    const ops = createOpsMember(life.member, { setLogLevel() {}, vars: () => ({}) });
+    const healthy = this.#healthy;
+    let problem: string | undefined = "no response";
+    life.clock.enter(() => {
+      void ops.read({ serializable: false }).then((outcome) => {
+        problem = outcome;
+      });
+    });
+    this.#world.clock.setTimer(probeMsMax, () => {
+      if (problem !== undefined && healthy === this.#healthy)
+        this.#complain(`the probe of member ${this.#hosts.indexOf(host)} failed: ${problem}`);
+    });
+  }
+
+  /** Calls a method as root, and lets time pass until it has responded. */
+  async #call<Request, Response>(
+    method: MethodInfo<Request, Response>,
+    request: Partial<Request>,
+    { host = this.#pick(this.#hosts), mayFail = false } = {},
+  ): Promise<Response | undefined> {
+    const outcome: { response?: Response; error?: string } = {};
+    const { life } = host;
+    life?.clock.enter(() =>
+      life.calls.call(method, method.request.create(request), (answer) => {
+        if (answer.ok) outcome.response = answer.response;
+        else outcome.error = answer.text;
+      }),
+    );
+    await this.#holds(() => (outcome.response ?? outcome.error) !== undefined);
+    if (outcome.response === undefined && !mayFail) this.#complain(`${method.path} failed: ${outcome.error}`);
+    return outcome.response;
+  }
+
+  #withHangs(ports: MemberPorts, index: number): MemberPorts {
+    const leftMs = () => (this.#hungUntilMs[index] ?? 0) - this.#nowMs;
+    return withFiles(ports, (file) => ({
+      datasync: (done) =>
+        leftMs() > 0 ? void ports.clock.setTimer(leftMs(), () => file.datasync(done)) : file.datasync(done),
+      datasyncNow: () => {
+        if (leftMs() > 0) (ports.clock as ProcessClock).block(leftMs());
+        file.datasyncNow();
+      },
+    }));
+  }
+
+  get #leader(): SimulatedHost {
+    return this.#hosts.find(({ life }) => life?.member?.isLeader === true) ?? this.#hosts[0]!;
+  }
+
+  get #nowMs(): number {
+    return this.#world.clock.nowMs();
+  }
+
+  #pick<Item>(items: readonly Item[]): Item {
+    return items[this.#random.below(items.length)]!;
+  }
+
+  #complain(text: string): void {
+    this.#complaint ??= `at ${this.#nowMs.toFixed(0)} ms, in ${this.#phase}: ${text}`;
+  }
+}
+
+function withCostlyDeletes(ports: MemberPorts): MemberPorts {
+  const openBackend: MemberPorts["openBackend"] = (...args) => {
+    const backend = ports.openBackend(...args);
+    return forwarding(backend, {
+      put: (bucket, key, value) => {
+        if (bucket === buckets.key && key.length === tombstoneKeyBytes) (ports.clock as ProcessClock).block(deleteMs);
+        backend.put(bucket, key, value);
+      },
+    });
+  };
+  return { ...ports, openBackend };
+}

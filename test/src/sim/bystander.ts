@@ -1,0 +1,162 @@
+/**
+ * A well-behaved client in the simulation. It renews a short lease on time, holds a lock and watches a prefix. Like a gRPC client with
+ * keep-alive pings, it leaves its member only when that stops responding or ends a stream.
+ */
+import { type mvccpb, services, WatchCreateRequest, WatchRequest, type WatchResponse } from "@etcd-ts/proto";
+import { bytesOf, textOf } from "./build-request.ts";
+import type { LocalStream } from "./local-calls.ts";
+import type { Life, SimulatedHost } from "./simulated-host.ts";
+import type { World } from "./world.ts";
+
+export const bystanderUser = "bystander";
+export const bystanderTtl = 5;
+/** The keys that a bystander watches. Its lock is among them. */
+export const watchedRange = { key: bytesOf("w/"), rangeEnd: bytesOf("w0") };
+
+const renewalMs = 1_000;
+const pingTimeoutMs = 1_000;
+/** An acknowledged event must arrive within this time, which includes the detection of a hung disk. */
+const eventMsMax = 7_000;
+
+/** The cluster that a bystander uses, and its lease, which holds its lock. */
+export interface BystanderParts {
+  readonly world: World;
+  readonly hosts: readonly SimulatedHost[];
+  /** The host that it connects to first. */
+  readonly home: number;
+  readonly lease: bigint;
+  complain(text: string): void;
+}
+
+/** One stream, and the member that serves it. */
+interface Connection<Request> {
+  readonly life: Life;
+  stream?: LocalStream<Request>;
+  respondedMs: number;
+  isEnded: boolean;
+}
+
+/** Complains when it loses its lease or lock, misses an event, or is refused. Call `tick` every 100 ms. */
+export class Bystander {
+  readonly #parts: BystanderParts;
+  #renewing: Connection<{ id: bigint }> | undefined;
+  #watching: Connection<WatchRequest> | undefined;
+  #sentMs = Number.NEGATIVE_INFINITY;
+  #renewedMs: number;
+  #nextRevision = 1;
+  /** The number of events received, by revision. */
+  readonly #received = new Map<number, number>();
+  readonly #expected: { revision: number; count: number; dueMs: number }[] = [];
+
+  constructor(parts: BystanderParts) {
+    this.#parts = parts;
+    this.#renewedMs = this.#nowMs;
+  }
+
+  /** The first revision that it has not seen. */
+  get nextRevision(): number {
+    return this.#nextRevision;
+  }
+
+  /** Records that a write of `count` watched keys was acknowledged. */
+  expect(revision: number, count: number): void {
+    this.#expected.push({ revision, count, dueMs: this.#nowMs + eventMsMax });
+  }
+
+  /** Excuses late renewals for a time without a quorum. The lease must survive it nevertheless. */
+  excuse(forMs: number): void {
+    this.#renewedMs = this.#nowMs + forMs;
+  }
+
+  tick(): void {
+    const { lease, complain } = this.#parts;
+    if (!this.#isUsable(this.#renewing)) this.#connectRenewals();
+    if (!this.#isUsable(this.#watching)) this.#connectWatch();
+    const renewing = this.#renewing;
+    if (renewing !== undefined && this.#nowMs - this.#sentMs >= renewalMs) {
+      this.#sentMs = this.#nowMs;
+      renewing.life.clock.enter(() => renewing.stream?.send({ id: lease }));
+    }
+    // Go's client then closes the session.
+    if (this.#nowMs - this.#renewedMs > bystanderTtl * 1000) complain("no renewal was answered for a whole TTL");
+    while (this.#expected[0] !== undefined && this.#expected[0].dueMs <= this.#nowMs) {
+      const { revision, count } = this.#expected.shift()!;
+      const received = this.#received.get(revision) ?? 0;
+      if (received !== count) complain(`the watch has ${received} of ${count} events of revision ${revision}`);
+    }
+  }
+
+  get #nowMs(): number {
+    return this.#parts.world.clock.nowMs();
+  }
+
+  /** Pings the member, and returns whether the connection is worth keeping. */
+  #isUsable<Request>(connection: Connection<Request> | undefined): boolean {
+    if (connection === undefined || connection.isEnded || !connection.life.serving) return false;
+    connection.life.clock.enter(() => {
+      connection.respondedMs = this.#nowMs;
+    });
+    return this.#parts.hosts.length === 1 || this.#nowMs - connection.respondedMs < pingTimeoutMs;
+  }
+
+  /** Closes a connection, and returns one to the next member that listens. */
+  #reconnect<Request>(old: Connection<Request> | undefined): Connection<Request> | undefined {
+    const { hosts, home } = this.#parts;
+    if (old !== undefined && !old.isEnded) {
+      old.isEnded = true;
+      old.life.clock.enter(() => old.stream?.cancel());
+    }
+    const first = old === undefined ? home : hosts.findIndex(({ life }) => life === old.life) + 1;
+    const life = hosts.map((_, at) => hosts[(first + at) % hosts.length]!.life).find((one) => one?.serving === true);
+    return life && { life, respondedMs: this.#nowMs, isEnded: false };
+  }
+
+  #connectRenewals(): void {
+    const connection = this.#reconnect(this.#renewing);
+    this.#renewing = connection;
+    this.#sentMs = Number.NEGATIVE_INFINITY;
+    const message = ({ ttl }: { ttl: number }) => {
+      if (ttl <= 0) this.#parts.complain("the lease is lost");
+      if (connection?.isEnded === false) this.#renewedMs = Math.max(this.#renewedMs, this.#nowMs);
+      return true;
+    };
+    connection?.life.clock.enter(() => {
+      const end = (text: string) => {
+        if (!connection.isEnded && connection.life.serving) this.#parts.complain(`a renewal was refused: ${text}`);
+        connection.isEnded = true;
+      };
+      connection.stream = connection.life.calls.open(services.Lease.LeaseKeepAlive, { message, end }, bystanderUser);
+    });
+  }
+
+  #connectWatch(): void {
+    const connection = this.#reconnect(this.#watching);
+    this.#watching = connection;
+    connection?.life.clock.enter(() => {
+      const message = (response: WatchResponse) => {
+        if (!connection.isEnded) this.#receive(response);
+        return true;
+      };
+      const end = (text: string) => {
+        if (!connection.isEnded && !text.includes("watch at another member"))
+          this.#parts.complain(`the watch was refused: ${text}`);
+        connection.isEnded = true;
+      };
+      const createRequest = WatchCreateRequest.create({ ...watchedRange, startRevision: this.#nextRevision });
+      connection.stream = connection.life.calls.open(services.Watch.Watch, { message, end }, bystanderUser);
+      connection.stream.send(WatchRequest.create({ createRequest }));
+    });
+  }
+
+  #receive({ canceled, cancelReason, events }: WatchResponse): void {
+    if (canceled) this.#parts.complain(`the watch was canceled: ${cancelReason}`);
+    for (const event of events) this.#count(event);
+  }
+
+  #count({ type, kv }: mvccpb.Event): void {
+    const { key, modRevision } = kv!;
+    if (type === 1 && textOf(key).startsWith("w/lock")) this.#parts.complain(`the lock ${textOf(key)} is lost`);
+    this.#received.set(modRevision, (this.#received.get(modRevision) ?? 0) + 1);
+    this.#nextRevision = modRevision + 1;
+  }
+}
