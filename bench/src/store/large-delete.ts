@@ -1,6 +1,6 @@
 /**
- * Three members revoke a large lease and delete a large prefix, while a client of each renews a short lease. Then all are killed during
- * a delete. It fails if a lease is lost, the term changes, a renewal takes 250 ms, or the members differ after the kill.
+ * Three members are killed during a delete. Then they revoke a large lease and delete a large prefix, while a client of each renews a
+ * short lease. It fails if a lease is lost, the term changes, a renewal takes 250 ms, or the members differ after the kill.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -22,23 +22,24 @@ export async function main(args: string[], binary: string): Promise<number> {
   const options = {
     keys: { type: "string", default: "3000000" },
     leased: { type: "string", default: "300000" },
+    killed: { type: "string", default: "300000" },
   } as const;
   const { values } = parseArgs({ args, options });
-  const keys = Number(values.keys);
   const root = await mkdtemp(join(tmpdir(), "etcd-ts-delete-"));
   const cluster = new LargeCluster({ binary, root, members: 3 });
   try {
     await cluster.start();
+    await fill(cluster, { count: Number(values.killed), lease: 0n });
+    const passed = [await killDuringDelete(cluster, Number(values.killed))];
     const first = cluster.members[0]!;
     await cluster.request("Lease/LeaseGrant", LeaseGrantRequest, { id: largeLease, ttl: 3600 });
     await fill(cluster, { count: Number(values.leased), lease: largeLease });
-    const passed = [await observe(cluster, "revoke", () => post(first, "lease/revoke", { ID: String(largeLease) }))];
-    await fill(cluster, { count: keys, lease: 0n });
+    passed.push(await observe(cluster, "revoke", () => post(first, "lease/revoke", { ID: String(largeLease) })));
+    await fill(cluster, { count: Number(values.keys), lease: 0n });
     passed.push(await observe(cluster, "delete", () => post(first, "kv/deleterange", prefix)));
-    await fill(cluster, { count: keys, lease: 0n });
-    passed.push(await killDuringDelete(cluster, keys));
     return passed.includes(false) ? 1 : 0;
   } finally {
+    await Promise.all(cluster.members.map((member) => member.kill("SIGKILL")));
     await cluster.stop();
     await rm(root, { recursive: true, force: true });
   }
@@ -65,13 +66,24 @@ async function fill(cluster: LargeCluster, { count, lease }: { count: number; le
   await Promise.all(Array.from({ length: 16 }, write));
 }
 
+async function postUntilServed(member: ServerProcess, path: string, body: object): Promise<Record<string, unknown>> {
+  for (let attempt = 0; attempt < 100; attempt++, await sleep(100)) {
+    const response = await post(member, path, body);
+    if (response["header"] !== undefined) return response;
+  }
+  throw new Error(`${member.endpoint} does not serve ${path}`);
+}
+
 /** Resolves with the number of keys under the prefix, once a member can serve a linearizable read. */
 async function countAt(member: ServerProcess): Promise<number> {
-  for (let attempt = 0; attempt < 100; attempt++, await sleep(100)) {
-    const { header, count = 0 } = await post(member, "kv/range", { ...prefix, count_only: true });
-    if (header !== undefined) return Number(count);
-  }
-  throw new Error(`${member.endpoint} serves no reads`);
+  const { count = 0 } = await postUntilServed(member, "kv/range", { ...prefix, count_only: true });
+  return Number(count);
+}
+
+/** Resolves with the member's key gauge, which falls with every slice of a delete. */
+async function gaugeAt({ endpoint }: ServerProcess): Promise<number> {
+  const metrics = await (await fetch(`http://${endpoint}/metrics`)).text();
+  return Number(/^etcd_debugging_mvcc_keys_total (\S+)/m.exec(metrics)?.[1]);
 }
 
 async function observe(cluster: LargeCluster, name: string, operation: () => Promise<unknown>): Promise<boolean> {
@@ -91,7 +103,9 @@ async function observe(cluster: LargeCluster, name: string, operation: () => Pro
   await operation();
   const left = Math.max(...(await Promise.all(cluster.members.map(countAt))));
   const tookMs = Math.round(performance.now() - beganMs);
-  await sleep(3000);
+  // A member with a large delete to commit accepts a write only after that.
+  await Promise.all(cluster.members.map((member) => postUntilServed(member, "kv/put", { key: btoa("/small") })));
+  await sleep(2000);
   isRunning = false;
   await Promise.all(renewing);
   const elections = (await cluster.status()).raftTerm - raftTerm;
@@ -104,15 +118,15 @@ async function killDuringDelete(cluster: LargeCluster, keys: number): Promise<bo
     () => false,
     () => true,
   );
-  // A member deletes fewer than 1,000 keys per millisecond.
-  await sleep(keys / 1000);
+  let leftAtKill = keys;
+  for (let poll = 0; poll < 10_000 && leftAtKill > 0.8 * keys; poll++) leftAtKill = await gaugeAt(cluster.members[0]!);
   await Promise.all(cluster.members.map((member) => member.kill("SIGKILL")));
   const wasInterrupted = await deleting;
   await cluster.stop();
   await cluster.restart();
   const counts = await Promise.all(cluster.members.map(countAt));
   const hashes = await Promise.all(cluster.members.map(hashAt));
-  console.log("kill", { wasInterrupted, counts, hashes });
+  console.log("kill", { wasInterrupted, leftAtKill, counts, hashes });
   const isWhole = counts.every((count) => count === 0) || counts.every((count) => count === keys);
   return wasInterrupted && isWhole && hashes.every((hash) => hash !== undefined && hash === hashes[0]);
 }
