@@ -22,7 +22,7 @@ const tickMs = 100;
 const deleteMs = 10;
 const tombstoneKeyBytes = 18;
 const putsPerTxn = 100;
-/** Kubernetes' default. */
+/** The timeout of a probe, which is Kubernetes' default. */
 const probeMsMax = 1_000;
 /** That of the real peer transport. */
 const peerTimeoutMs = 5_000;
