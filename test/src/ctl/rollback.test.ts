@@ -1,4 +1,4 @@
-/** `etcdctl rollback` from live history, against this server and against Go's etcd, both with small request limits. */
+/** `etcdctl rollback` against this server and against Go's etcd, both with small request limits. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { after, before, describe, test } from "node:test";
@@ -6,15 +6,17 @@ import { fileURLToPath } from "node:url";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import { WatchCreateRequest } from "@etcd-ts/proto";
-import { ServerProcess } from "../harness/index.ts";
+import { eventually, ServerProcess } from "../harness/index.ts";
+import { freshDirectory } from "../process/index.ts";
 
 const hasEtcd = spawnSync("etcd", ["--version"]).status === 0;
+const ownBinary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
 const requestBytesMax = 20_000;
 const flags = ["--max-txn-ops", "10", "--max-request-bytes", String(requestBytesMax)];
 const bytes = (text: string | Uint8Array) => (typeof text === "string" ? Buffer.from(text, "latin1") : text);
 
-async function startServer(binary: string) {
-  const server = await ServerProcess.start({ binary, flags });
+async function startServer(binary: string, more: readonly string[] = []) {
+  const server = await ServerProcess.start({ binary, flags: [...flags, ...more] });
   const client = new EtcdClient({ endpoints: server.endpoint });
   const rangeOf = (prefix: string) => ({ key: bytes(prefix), rangeEnd: bytes(`${prefix}\xff\xff`) });
   return {
@@ -38,7 +40,7 @@ async function startServer(binary: string) {
   };
 }
 
-for (const binary of [fileURLToPath(new URL("../../../bin/etcd", import.meta.url)), "etcd"]) {
+for (const binary of [ownBinary, "etcd"]) {
   const skip = binary === "etcd" && !hasEtcd ? "etcd is not installed" : false;
   describe(`rollback against ${binary === "etcd" ? "Go's etcd" : "this server"}`, { skip }, () => {
     let etcd: Awaited<ReturnType<typeof startServer>>;
@@ -86,11 +88,24 @@ for (const binary of [fileURLToPath(new URL("../../../bin/etcd", import.meta.url
       const revision = await etcd.put("c/gone", "2", 2n);
       await etcd.remove("c/");
       await etcd.client.call(services.Lease.LeaseRevoke, { id: 2n });
-      const { stdout } = await etcd.rollback("c/", "--to-revision", revision);
+      const { stdout } = await etcd.rollback("c/", "--to-revision", revision, "--include-leased");
       assert.match(stdout, /! "c\/gone" skipped: its lease 0000000000000002 no longer exists/);
       assert.deepEqual(await etcd.contentOf("c/"), ["c/alive 1 1"]);
       await etcd.rollback("c/", "--to-revision", revision, "--restore-expired");
       assert.deepEqual(await etcd.contentOf("c/"), ["c/alive 1 1", "c/gone 2 0"]);
+    });
+
+    test("neither frees a held lock nor brings back a released one, unless asked", async () => {
+      await etcd.client.call(services.Lease.LeaseGrant, { id: 3n, ttl: 600 });
+      await etcd.put("f/config", "1");
+      const revision = await etcd.put("f/released", "", 3n);
+      await etcd.remove("f/");
+      await etcd.put("f/held", "", 3n);
+      const { code, stdout } = await etcd.rollback("f/", "--to-revision", revision);
+      assert.match(stdout, /! "f\/held" skipped: its lease 0+3 is live.*1 created, 0 updated, 0 deleted, 2 skipped/s);
+      assert.deepEqual([code, await etcd.contentOf("f/")], [0, ["f/config 1 0", "f/held  3"]]);
+      await etcd.rollback("f/", "--to-revision", revision, "--include-leased");
+      assert.deepEqual(await etcd.contentOf("f/"), ["f/config 1 0", "f/released  3"]);
     });
 
     test("never overwrites a write that it has not read", async () => {
@@ -126,3 +141,47 @@ for (const binary of [fileURLToPath(new URL("../../../bin/etcd", import.meta.url
     });
   });
 }
+
+test("a result that fits its quotas is written whole, and one that does not changes nothing", async (t) => {
+  const etcd = await startServer(ownBinary);
+  t.after(() => etcd.stop());
+  const fill = (name: string) => Promise.all(Array.from({ length: 30 }, (_, i) => etcd.put(`q/${name}/${i}`, "v")));
+  const setQuota = (maxKeys: number) => etcd.client.call(services.Quota.QuotaSet, { prefix: bytes("q/"), maxKeys });
+  const revision = Math.max(...(await fill("1")));
+  const wanted = await etcd.contentOf("q/");
+  await etcd.remove("q/");
+  await fill("2");
+  const changed = await etcd.contentOf("q/");
+  await setQuota(29);
+  const refused = await etcd.rollback("q/", "--to-revision", revision);
+  assert.match(refused.stderr, /prefix "q\/" would hold 30 keys, and its quota is 29: nothing was changed/);
+  assert.deepEqual(await etcd.contentOf("q/"), changed);
+  await setQuota(30);
+  assert.equal((await etcd.rollback("q/", "--to-revision", revision)).code, 0);
+  assert.deepEqual(await etcd.contentOf("q/"), wanted);
+});
+
+test("--from takes only the cluster's own history, unless asked", async (t) => {
+  const folder = `file://${freshDirectory(t)}`;
+  const start = async (name: string, archive: string) => {
+    const etcd = await startServer(ownBinary, ["--backup-url", `${folder}/${archive}`, "--backup-interval", "50ms"]);
+    t.after(() => etcd.stop());
+    await etcd.put("k", name);
+    await etcd.put("k", "changed");
+    const timeline = await eventually("the changes are archived", async () => {
+      const status = await etcd.client.call(services.Backup.Status, {});
+      return status.newestRestorable?.revision === 3 ? status.timeline : undefined;
+    });
+    return { ...etcd, timeline };
+  };
+  const [production, neighbour] = await Promise.all([start("production", "shared"), start("neighbour", "shared")]);
+  await start("staging", "staging");
+  const from = (...args: string[]) => production.rollback("k", "--to-revision", 2, "--from", ...args);
+  assert.match((await from(`${folder}/staging`)).stderr, /not a backup of this cluster.*--allow-unrelated/);
+  assert.match((await from(`${folder}/shared`, "--timeline", neighbour.timeline)).stderr, /not part of this cluster's/);
+  assert.deepEqual(await production.contentOf("k"), ["k changed 0"]);
+  await from(`${folder}/shared`);
+  assert.deepEqual(await production.contentOf("k"), ["k production 0"]);
+  await from(`${folder}/staging`, "--allow-unrelated");
+  assert.deepEqual(await production.contentOf("k"), ["k staging 0"]);
+});

@@ -10,5 +10,7 @@ export interface ArchiveReading {
   readonly keyFile: string | undefined;
   readonly timeline: string | undefined;
   readonly toRevision: number;
+  /** If set, reading rejects with an error named `UnrelatedArchiveError` unless the revision is part of this cluster's history. */
+  readonly cluster: { readonly id: bigint; readonly timeline: string | undefined } | undefined;
   warn(message: string): void;
 }

@@ -2,7 +2,7 @@
 import { KeyValue } from "@etcd-ts/proto";
 import { leaseName, messageJson, type View } from "../../print/index.ts";
 import { goQuote } from "../../text/index.ts";
-import type { KeyChange } from "./plan-rollback.ts";
+import { type KeyChange, liveLeaseOf } from "./plan-rollback.ts";
 
 /** The changes that were made (in a dry run: that would be made), and those that were left out. */
 export interface RollbackReport {
@@ -14,6 +14,7 @@ export interface RollbackReport {
   readonly revision: number;
   readonly changes: readonly KeyChange[];
   readonly expired: readonly KeyChange[];
+  readonly leased: readonly KeyChange[];
   readonly conflicts: readonly KeyChange[];
 }
 
@@ -22,18 +23,20 @@ const signs = { create: "+", update: "~", delete: "-" } as const;
 
 /** Shows a rollback as a diff. Keys and values are quoted, so any bytes are safe for a terminal. JSON has the whole values. */
 export function rollbackView(report: RollbackReport): View {
-  const { isDryRun, toRevision, fromRevision, revision, changes, expired, conflicts } = report;
+  const { isDryRun, toRevision, fromRevision, revision, changes, expired, leased, conflicts } = report;
   return {
     *simple() {
       for (const change of changes) yield `${signs[actionOf(change)]} ${goQuote(change.key)} ${valuesOf(change)}\n`;
       for (const { key, target } of expired)
         yield `! ${goQuote(key)} skipped: its lease ${leaseName(target?.lease ?? 0n)} no longer exists\n`;
+      for (const change of leased)
+        yield `! ${goQuote(change.key)} skipped: its lease ${leaseName(liveLeaseOf(change))} is live (see --include-leased)\n`;
       for (const { key } of conflicts) yield `! ${goQuote(key)} skipped: another client changed it meanwhile\n`;
       yield `${summaryOf(report)}\n`;
     },
     json() {
       const head = { dry_run: isDryRun, to_revision: toRevision, from_revision: fromRevision, revision };
-      const lists = Object.entries({ changes, expired, conflicts }).map(
+      const lists = Object.entries({ changes, expired, leased, conflicts }).map(
         ([name, list]) => `"${name}":[${list.map(jsonOf).join(",")}]`,
       );
       return `${JSON.stringify(head).slice(0, -1)},${lists.join(",")}}`;
@@ -41,8 +44,9 @@ export function rollbackView(report: RollbackReport): View {
   };
 }
 
-function summaryOf({ isDryRun, toRevision, fromRevision, changes, expired, conflicts }: RollbackReport): string {
-  const skipped = expired.length + conflicts.length;
+function summaryOf(report: RollbackReport): string {
+  const { isDryRun, toRevision, fromRevision, changes, expired, leased, conflicts } = report;
+  const skipped = expired.length + leased.length + conflicts.length;
   if (changes.length + skipped === 0) return `Nothing to roll back: no key differs from revision ${toRevision}.`;
   const count = (action: string) => changes.filter((change) => actionOf(change) === action).length;
   const counts = `${count("create")} created, ${count("update")} updated, ${count("delete")} deleted, ${skipped} skipped`;

@@ -1,16 +1,18 @@
 /**
- * `etcdctl rollback`: puts the keys of a prefix back as they were at a revision. It uses only etcd's KV and Lease calls, so it
- * works against any server. The whole difference is read before the first write, so a compaction cannot interrupt the writes.
+ * `etcdctl rollback`: puts the keys of a prefix back as they were at a revision. It needs only etcd's KV and Lease calls, so
+ * it works against any server. The whole difference is read before the first write, so a compaction cannot interrupt the writes.
  */
 import { EtcdError, services } from "@etcd-ts/client";
 import type { Command } from "../../cli/index.ts";
 import { ExitError, exitCodes, type ReadPage } from "../../ports/index.ts";
+import { goQuote } from "../../text/index.ts";
 import { numberFlag, switchFlag, textFlag } from "../flag.ts";
 import { keyRange } from "../get.ts";
 import { helpTitles } from "../help-titles.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
-import { planRollback, type RollbackPlan } from "./plan-rollback.ts";
+import { exceededQuota, shrinkingFirst } from "./fit-quotas.ts";
+import { compareBytes, planRollback, type RollbackPlan } from "./plan-rollback.ts";
 import { readKeys } from "./read-keys.ts";
 import { type RollbackReport, rollbackView } from "./rollback-view.ts";
 import { RollbackWriter } from "./rollback-writer.ts";
@@ -21,7 +23,7 @@ export const rollbackCommand: Command<Session> = {
   short: "Puts the keys of a prefix back as they were at a revision",
   long: `Shows how the keys of a prefix differ from a past revision, and puts them back: deleted keys are created (+),
 changed keys are updated (~) and newer keys are deleted (-). These are ordinary writes, with new revisions.
-A key that another client changes meanwhile is skipped, and the exit code is 1.`,
+Keys of live leases, such as locks, are left alone. A key that another client changes meanwhile is skipped, and the exit code is 1.`,
   isWhole: true,
   group: helpTitles.keys,
   flags: [
@@ -32,11 +34,13 @@ A key that another client changes meanwhile is skipped, and the exit code is 1.`
     ),
     textFlag("backup-key-file", "With --from: the key of an encrypted archive"),
     textFlag("timeline", "With --from: the timeline to read, if the archive holds several"),
+    switchFlag("allow-unrelated", "With --from: accept an archive or timeline that is not this cluster's history"),
     switchFlag("dry-run", "Show the difference, and change nothing"),
     switchFlag(
       "restore-expired",
       "Restore keys whose lease no longer exists, without a lease, instead of skipping them",
     ),
+    switchFlag("include-leased", "Also change keys of live leases, which can take a lock from its holder"),
     switchFlag("all", 'Confirm that the empty prefix "" is meant: it covers every key'),
   ],
   async run(session) {
@@ -45,7 +49,8 @@ A key that another client changes meanwhile is skipped, and the exit code is 1.`
     const plan = await (session.flags.isSet("from") ? readPlanFromArchive : readPlan)(session, { range, toRevision });
     const report = { ...plan, isDryRun, toRevision, revision: 0, conflicts: [] };
     if (isDryRun) session.show(rollbackView(report));
-    else await write(session, report);
+    await requireRoom(session, plan);
+    if (!isDryRun) await write(session, report);
   },
 };
 
@@ -58,7 +63,7 @@ function readArguments({ args, flags, format }: Session): { prefix: string; toRe
     throw refuse('rollback command needs --to-revision, 1 or higher; "etcdctl history KEY" shows revisions');
   if (prefix === "" && !isDryRun && !flags.isOn("all"))
     throw refuse("the empty prefix covers every key; add --all to confirm that, or --dry-run to see the difference");
-  for (const name of ["backup-key-file", "timeline"])
+  for (const name of ["backup-key-file", "timeline", "allow-unrelated"])
     if (flags.isSet(name) && !flags.isSet("from")) throw refuse(`--${name} needs --from`);
   // Checked here, so that the command does not fail after it has written.
   if (format !== "simple" && format !== "json")
@@ -75,32 +80,64 @@ interface Comparison {
 
 type DatedPlan = RollbackPlan & { readonly fromRevision: number };
 
-async function currentRevision(session: Session, { range }: Comparison): Promise<number> {
-  const { header } = await session.call(services.KV.Range, { ...range, limit: 1, keysOnly: true });
-  return header?.revision ?? 0;
+async function currentHeader(session: Session, { range }: Comparison) {
+  return (await session.call(services.KV.Range, { ...range, limit: 1, keysOnly: true })).header;
+}
+
+/** Resolves with undefined if the server lacks an extension, as Go's etcd does, or serves it only to `root`. */
+function ifServed<Response>(session: Session, call: Promise<Response>): Promise<Response | undefined> {
+  return call.catch((error: unknown) => {
+    if (error instanceof EtcdError && (error.code === "unimplemented" || error.code === "permissionDenied"))
+      return undefined;
+    throw session.failure(error);
+  });
 }
 
 async function readPlanFromArchive(session: Session, comparison: Comparison): Promise<DatedPlan> {
-  const { flags, shell } = session;
+  const { flags, shell, timeoutMs } = session;
   // A wrong endpoint or password should fail before the restore, which can take minutes.
-  await currentRevision(session, comparison);
+  const header = await currentHeader(session, comparison);
+  const backup = await ifServed(session, (await session.client()).call(services.Backup.Status, {}, { timeoutMs }));
+  const mustRelate = !flags.isOn("allow-unrelated");
   const reading = {
     url: flags.text("from"),
     keyFile: flags.text("backup-key-file") || undefined,
     timeline: flags.text("timeline") || undefined,
     toRevision: comparison.toRevision,
+    cluster: mustRelate ? { id: header?.clusterId ?? 0n, timeline: backup?.timeline || undefined } : undefined,
     warn: (message: string) => shell.err(`Warning: ${message}\n`),
   };
-  try {
-    return await shell.readArchive(reading, (past) => readPlan(session, { ...comparison, past }));
-  } catch (error) {
-    throw error instanceof ExitError ? error : new ExitError(exitCodes.error, (error as Error).message);
+  const unrelated = (reason: string) =>
+    new ExitError(exitCodes.error, `${reason}. Check --from, or pass --allow-unrelated to use it anyway`);
+  const plan = await shell
+    .readArchive(reading, (past) => readPlan(session, { ...comparison, past }))
+    .catch((error: Error) => {
+      if (error.name === "UnrelatedArchiveError") throw unrelated(error.message);
+      throw error instanceof ExitError ? error : new ExitError(exitCodes.error, error.message);
+    });
+  // Clusters with the same peer URLs and token have the same ID, so the keys are evidence too.
+  const { toRevision } = comparison;
+  if (mustRelate && plan.fromRevision < toRevision)
+    throw unrelated(`this cluster has never had revision ${toRevision}: it is at ${plan.fromRevision}`);
+  if (mustRelate && plan.contradiction !== undefined) {
+    const key = goQuote(plan.contradiction);
+    throw unrelated(`the archive is not this cluster's history: key ${key} was different at revision ${toRevision}`);
   }
+  return plan;
+}
+
+/** Ends the program if the result would exceed a quota. Only `root` can list the quotas. */
+async function requireRoom(session: Session, { changes }: RollbackPlan): Promise<void> {
+  const { timeoutMs } = session;
+  const listed = await ifServed(session, (await session.client()).call(services.Quota.QuotaList, {}, { timeoutMs }));
+  const excess = exceededQuota(changes, listed?.quotas ?? []);
+  if (excess === undefined) return;
+  throw new ExitError(exitCodes.error, `${excess}: nothing was changed; raise the quota with "etcdctl quota set"`);
 }
 
 async function readPlan(session: Session, comparison: Comparison): Promise<DatedPlan> {
   const { range, toRevision, past } = comparison;
-  const fromRevision = await currentRevision(session, comparison);
+  const fromRevision = (await currentHeader(session, comparison))?.revision ?? 0;
   const client = await session.client();
   const options = { timeoutMs: session.timeoutMs };
   const live: ReadPage = (request) =>
@@ -111,8 +148,10 @@ async function readPlan(session: Session, comparison: Comparison): Promise<Dated
     const plan = await planRollback({
       current: readKeys(live, { ...range, revision: fromRevision }),
       target: readKeys(past ?? live, { ...range, revision: toRevision }),
+      toRevision,
       leaseExists: async (id) => (await client.call(services.Lease.LeaseTimeToLive, { id }, options)).ttl >= 0,
       restoresExpired: session.flags.isOn("restore-expired"),
+      includesLeased: session.flags.isOn("include-leased"),
     });
     return { ...plan, fromRevision };
   } catch (error) {
@@ -136,10 +175,11 @@ async function write(session: Session, planned: RollbackReport): Promise<void> {
   const progress = new ProgressLine(session.shell, { title: "Rolling back" });
   const total = planned.changes.length;
   const failure = await writer
-    .writeAll(planned.changes, (done) => progress.update({ done, total }))
+    .writeAll(shrinkingFirst(planned.changes), (done) => progress.update({ done, total }))
     .catch((error: unknown) => session.failure(error));
   progress.clear();
-  const { written, conflicts, revision } = writer;
+  const { conflicts, revision } = writer;
+  const written = writer.written.toSorted((left, right) => compareBytes(left.key, right.key));
   const expired = [...planned.expired, ...writer.expired];
   if (failure instanceof ExitError && written.length === 0) throw failure;
   session.show(rollbackView({ ...planned, changes: written, conflicts, expired, revision }));
