@@ -76,6 +76,7 @@ async function checkErrors({
   await fails([url, "--backup-key-file", join(dir, "other-key")], /object \S+ was encrypted with a different key/);
   await fails([`${url}-typo`], /no backup found at/);
   await fails([url, ...key, "--to-time", "2026-02-30T00:00:00Z"], /invalid --to-time/);
+  await fails([url.slice("file://".length)], /is a folder, not a snapshot file.* pass file:\/\/\//);
   await fails([url, ...key, "--to-revision", "99"], /does not reach revision 99.*--to-revision 4/);
   const name = readdirSync(archive, { recursive: true, encoding: "utf8" }).find((one) => /-r3-.*\.segment$/.test(one))!;
   const intact = readFileSync(join(archive, name));

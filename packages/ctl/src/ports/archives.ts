@@ -8,6 +8,7 @@ export interface ArchiveSource {
   readonly timeline?: string | undefined;
   readonly toRevision?: number | undefined;
   readonly toTimeMs?: number | undefined;
+  readonly toIndex?: number | undefined;
   readonly scratchDir?: string | undefined;
   onProgress?(progress: {
     readonly phase: "snapshot" | "changes";
@@ -26,6 +27,10 @@ export interface ArchivePoint {
 /** A point that was read, and its timeline. */
 export interface RestoredPoint extends ArchivePoint {
   readonly timeline: string;
+  /** The index of the last log entry that it includes. */
+  readonly index: number;
+  /** Whether the archive ended there. */
+  readonly isAtEnd: boolean;
 }
 
 /** A timeline, with what can be restored from each of its snapshots. */

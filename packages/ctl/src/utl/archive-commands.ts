@@ -171,12 +171,11 @@ export async function restoreFromArchive(session: UtlSession, member: Omit<Resto
   shell.err(`restored ${describePoint(point)} of timeline ${point.timeline} to ${member.dataDir}\n`);
   if (revisionBump > 0)
     shell.err(`the cluster starts at revision ${point.revision + revisionBump}, which is marked compacted\n`);
-  if (
-    Object.keys(chosen).length === 0 &&
-    new Set(member.initialCluster.split(",").map((one) => one.split("=")[0])).size > 1
-  ) {
+  const names = new Set(member.initialCluster.split(",").map((one) => one.split("=")[0]));
+  if (point.isAtEnd && chosen.toIndex === undefined && names.size > 1) {
     shell.err(
-      "warning: all members must be restored to the same point. If the archive can still grow, restore each with --to-revision\n",
+      "warning: all members must be restored to the same point. If the archive can still grow, restore the others with " +
+        `--timeline ${point.timeline} --to-index ${point.index}\n`,
     );
   }
 }

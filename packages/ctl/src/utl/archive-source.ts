@@ -29,6 +29,12 @@ export const pointFlags: readonly Flag[] = [
     preset: "",
     usage: "Time to restore from the archive, in RFC 3339 format: 2026-01-31T09:30:00Z",
   },
+  {
+    name: "to-index",
+    kind: "int64",
+    preset: "0",
+    usage: "Log index to restore from the archive, as printed by the restore of another member",
+  },
 ];
 
 /** The flag of commands that restore into a temporary store. */
@@ -42,11 +48,16 @@ export const scratchFlag: Flag = {
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 
 /** Returns the point that `pointFlags` select. Ends the program if they are invalid. */
-export function pointOf({ flags }: UtlSession): Pick<ArchiveSource, "toRevision" | "toTimeMs"> {
-  const [byRevision, byTime] = [flags.isSet("to-revision"), flags.isSet("to-time")];
-  if (byRevision && byTime) throw refuse("--to-revision and --to-time cannot be used together");
-  if (byTime) return { toTimeMs: parseTime(flags.text("to-time")) };
-  if (!byRevision) return {};
+export function pointOf({ flags }: UtlSession): Pick<ArchiveSource, "toRevision" | "toTimeMs" | "toIndex"> {
+  const [given, other] = pointFlags.map(({ name }) => name).filter((name) => flags.isSet(name));
+  if (other !== undefined) throw refuse(`--${given} and --${other} cannot be used together`);
+  if (given === undefined) return {};
+  if (given === "to-time") return { toTimeMs: parseTime(flags.text(given)) };
+  if (given === "to-index") {
+    const toIndex = Number(flags.integer(given));
+    if (toIndex < 0) throw refuse("--to-index must not be negative");
+    return { toIndex };
+  }
   const toRevision = Number(flags.integer("to-revision"));
   if (toRevision < 1) throw refuse("--to-revision must be at least 1; omit it to restore the newest revision");
   return { toRevision };

@@ -46,8 +46,8 @@ const restoreCommand: Command<UtlSession> = {
 
 Run it once for each member, with the same snapshot and the same --initial-cluster. Then start each member on its data directory.
 
-With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it restores the newest point, or that of --to-revision or
---to-time. The revision is then bumped by 1000000000 and marked compacted, unless --bump-revision says otherwise.`,
+With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it restores the newest point, or that of --to-revision,
+--to-time or --to-index. The revision is then bumped by 1000000000 and marked compacted, unless --bump-revision says otherwise.`,
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the output data directory" },
     { name: "wal-dir", kind: "string", preset: "", usage: "Path to the WAL directory (use --data-dir if none given)" },

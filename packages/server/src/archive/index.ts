@@ -14,7 +14,7 @@ export {
   newTimelineId,
   type TimelineOverview,
 } from "./choose-timeline.ts";
-export { type ArchiveTarget, locateTarget, type RestorePlan } from "./locate-target.ts";
+export { type ArchiveTarget, isPruned, locateTarget, type RestorePlan } from "./locate-target.ts";
 export { type ArchivePoint, type CheckpointInfo, checkpointName, type SegmentInfo } from "./object-names.ts";
 export { pruneTimeline } from "./prune-timeline.ts";
 export { type RestorableRange, restorableRanges } from "./restorable-ranges.ts";

@@ -4,6 +4,7 @@
 import { open, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import {
   backUpDirectory,
   defragmentDirectory,
@@ -21,6 +22,12 @@ const descriptors = new WeakMap<DataFile, number>();
 export const nodeDataFiles: DataFiles = {
   async open(path) {
     const handle = await open(path, "r");
+    if ((await handle.stat()).isDirectory()) {
+      await handle.close();
+      throw new Error(
+        `${path} is a folder, not a snapshot file. For the archive of a continuous backup, pass ${pathToFileURL(path).href}`,
+      );
+    }
     const file: DataFile = {
       sizeBytes: async () => (await handle.stat()).size,
       read: async (into, position) => (await handle.read(into, 0, into.length, position)).bytesRead,

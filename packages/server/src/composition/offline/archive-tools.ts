@@ -14,10 +14,13 @@ import {
   type ArchiveTarget,
   chooseTimeline,
   currentTimelines,
+  isPruned,
   listTimelines,
   locateTarget,
   type RestorableRange,
+  type RestorePlan,
   restorableRanges,
+  type TimelineOverview,
   type TimelineParent,
 } from "../../archive/index.ts";
 import { databasePieces, storageVersionOf, writeDatabase } from "../../bolt/index.ts";
@@ -48,6 +51,8 @@ export interface ArchiveSource extends ArchiveAccess, ArchiveTarget {
 /** The point that was read, and its timeline. */
 export interface RestoredPoint extends ArchivePoint {
   readonly timeline: string;
+  /** Whether the archive ended there, so that the same target can mean a later point once the archive has grown. */
+  readonly isAtEnd: boolean;
 }
 
 /** A timeline in the listing of an archive. */
@@ -71,10 +76,18 @@ export function listArchive(source: ArchiveSource): Promise<ListedTimeline[]> {
       if (source.keyFile !== undefined && newest !== undefined && one === all.at(-1))
         await one.timeline.manifest(newest);
       const isDefault = current.length === 1 && current[0] === one;
-      listed.push({ timeline: one.timeline.path, parent: one.parent, isDefault, ranges: await restorableRanges(one) });
+      listed.push({ timeline: one.timeline.path, parent: one.parent, isDefault, ranges: await rangesOf(one) });
     }
     return listed;
   });
+}
+
+/** Leaves out the ranges that end in a gap only because retention has deleted them since the checkpoints were listed. */
+async function rangesOf(overview: TimelineOverview): Promise<RestorableRange[]> {
+  const ranges = await restorableRanges(overview);
+  for (const [at, { endsInGap, checkpoint }] of [...ranges.entries()].reverse())
+    if (endsInGap && (await isPruned(overview.timeline, checkpoint))) return ranges.slice(at + 1);
+  return ranges;
 }
 
 /** Restores a whole timeline into scratch stores and compares hashes. Rejects with all faults that it finds. */
@@ -109,7 +122,7 @@ export function restoreArchive(source: ArchiveSource, options: RestoreOptions): 
           `seen. To avoid that, restore again with --bump-revision ${plan.highestRevision + revisionBump}`,
       );
     }
-    return { ...point, timeline };
+    return restoredPoint(point, plan);
   });
 }
 
@@ -122,7 +135,7 @@ export function withArchivePoint<Result>(
     const plan = await locateTarget(store, source);
     return await withScratchStore(source, async (backend) => {
       const replay = await restorePoint({ ...partsOf(source), backend }, plan, source);
-      return await use(replay.state, { ...replay.point, timeline: plan.timeline.path }).finally(() => replay.close());
+      return await use(replay.state, restoredPoint(replay.point, plan)).finally(() => replay.close());
     });
   });
 }
@@ -150,6 +163,10 @@ export function exportArchive(
       view.close();
     }
   });
+}
+
+function restoredPoint(point: ArchivePoint, { timeline, end }: RestorePlan): RestoredPoint {
+  return { ...point, timeline: timeline.path, isAtEnd: point.index >= end.index };
 }
 
 async function withArchive<Result>(

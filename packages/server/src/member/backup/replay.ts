@@ -1,11 +1,13 @@
 /** Loads a checkpoint into a store, and applies archived entries to it through the member's own state machine. */
+import { DecodeError } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
-import { decodeCommittedChange, UnknownRequestError } from "../../apply/index.ts";
+import { decodeCommittedChange, readLogRequest, UnknownRequestError } from "../../apply/index.ts";
 import {
   ArchiveError,
   type ArchivePoint,
   type CheckpointInfo,
   type EntryRun,
+  type Stamp,
   type Timeline,
 } from "../../archive/index.ts";
 import { endOfTurn } from "../../lib/wait.ts";
@@ -38,8 +40,11 @@ export interface ReplayParts {
 /** Where a replay stops: at the first limit that it reaches. */
 export interface ReplayLimits {
   readonly toIndex?: number | undefined;
+  /** Stops before the entry that increases the revision beyond this one. */
   readonly toRevision?: number | undefined;
   readonly toTimeMs?: number | undefined;
+  /** `toTimeMs` does not stop the replay before this index. */
+  readonly throughIndex?: number | undefined;
 }
 
 interface LoadedCheckpoint {
@@ -48,6 +53,8 @@ interface LoadedCheckpoint {
   readonly dropper: HistoryDropper;
 }
 
+/** The requests that can increase the revision. */
+const revisionFields: ReadonlySet<string | undefined> = new Set(["put", "deleteRange", "txn", "leaseRevoke"]);
 /** Small commits, and no record cache, let most objects die in the young generation. */
 const commitBytes = 8 * 1024 * 1024;
 const storeOptions = { cacheBytesMax: 0, defersCompaction: true };
@@ -120,7 +127,7 @@ export class Replay {
   async advance(limits: ReplayLimits, endIndex: number): Promise<boolean> {
     const { ports, backend, timeline, onProgress } = this.#parts;
     const startIndex = this.#point.index;
-    if (this.#hasReached(limits)) return true;
+    if (startIndex === limits.toIndex) return true;
     for await (const run of timeline.entriesAfter({ index: startIndex })) {
       const isDone = this.#applyRun(run, limits);
       this.state.machine.stage();
@@ -167,40 +174,50 @@ export class Replay {
     this.#committing.catch(() => {});
   }
 
-  #hasReached({ toIndex = Number.POSITIVE_INFINITY, toRevision = Number.POSITIVE_INFINITY }: ReplayLimits): boolean {
-    return this.#point.index >= toIndex || this.#point.revision >= toRevision;
-  }
-
   /** Applies a run of archived entries, and returns whether a replay limit was reached. */
   #applyRun({ segment, entries, stamps }: EntryRun, limits: ReplayLimits): boolean {
     const { store } = this.state;
-    const {
-      toIndex = Number.POSITIVE_INFINITY,
-      toRevision = Number.POSITIVE_INFINITY,
-      toTimeMs = Number.POSITIVE_INFINITY,
-    } = limits;
+    const { toIndex, toRevision, toTimeMs = Number.POSITIVE_INFINITY, throughIndex = 0 } = limits;
+    const keepsRevisionThrough = stamps.findLast(({ revision }) => revision === toRevision)?.index ?? 0;
+    const isWithinLimits = (entry: Entry, stamp: Stamp) =>
+      store.currentRevision !== toRevision ||
+      entry.index <= keepsRevisionThrough ||
+      !this.#mayEndRevision(entry, stamp);
     let at = 0;
     for (const stamp of stamps) {
-      if (stamp.timeMs > toTimeMs) {
+      if (stamp.timeMs > toTimeMs && stamp.index > throughIndex) {
         if (stamp.isLate) this.#warnOfLateEntries(stamp.timeMs);
         return true;
       }
-      let entry: Entry;
-      do {
-        entry = entries[at++]!;
-        this.#apply(entry, segment.name);
-      } while (entry.index < Math.min(stamp.index, toIndex) && store.currentRevision < toRevision);
+      const [first, lastIndex] = [at, Math.min(stamp.index, toIndex ?? stamp.index)];
+      while (at < entries.length && entries[at]!.index <= lastIndex && isWithinLimits(entries[at]!, stamp))
+        this.#apply(entries[at++]!, segment.name);
+      if (at === first) return true;
+      const { index, term } = entries[at - 1]!;
       const revision = store.currentRevision;
-      if (entry.index === stamp.index && stamp.revision !== 0 && stamp.revision !== revision) {
+      if (index === stamp.index && stamp.revision !== 0 && stamp.revision !== revision) {
         throw new ArchiveError(
           `replaying object ${segment.name} gave revision ${revision}, but the cluster had ${stamp.revision}`,
         );
       }
-      store.setApplied(entry.index, entry.term);
-      this.#point = { index: entry.index, revision, timeMs: stamp.timeMs };
-      if (this.#hasReached(limits)) return true;
+      store.setApplied(index, term);
+      this.#point = { index, revision, timeMs: stamp.timeMs };
+      if (index < stamp.index || index === toIndex) return true;
     }
     return false;
+  }
+
+  /** Returns whether an entry may increase the revision. Warns if the archive cannot tell, and a long time may be left out. */
+  #mayEndRevision(entry: Entry, { isLate }: Stamp): boolean {
+    const field = fieldOf(entry);
+    if (!revisionFields.has(field)) return false;
+    if (isLate && field !== "put") {
+      this.#parts.warn(
+        `the next changes were recorded after a restart or an outage, without their revisions. The last changes to users, ` +
+          `leases and v2 keys at revision ${this.state.store.currentRevision} may be left out`,
+      );
+    }
+    return true;
   }
 
   /** Applies one entry. Membership changes are applied too, because they advance the v2 index that later v2 requests compare with. */
@@ -222,6 +239,16 @@ export class Replay {
     this.#parts.warn(
       `the next changes were recorded at ${time}, after a restart or an outage, and may be older than the target`,
     );
+  }
+}
+
+/** Returns the kind of an entry's request, if it has a known one. */
+function fieldOf({ type, data }: Entry): string | undefined {
+  try {
+    return type === EntryType.normal && data.length > 0 ? readLogRequest(data).field : undefined;
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined;
+    throw error;
   }
 }
 

@@ -9,6 +9,8 @@ import {
   type CheckpointInfo,
   describePoint,
   isArchiveDamage,
+  isPruned,
+  type Timeline,
   type TimelineOverview,
 } from "../../archive/index.ts";
 import { assert } from "../../lib/assert.ts";
@@ -45,42 +47,84 @@ interface Reached {
   readonly hashes: Hashes;
 }
 
-/** Checks every object that a restore could need. Throws an `ArchiveError` that lists all faults and the newest restorable point. */
+/** The result of loading one checkpoint and replaying the changes up to the next. */
+interface Checked {
+  readonly checkpoint: CheckpointInfo;
+  readonly faults: string[];
+  /** Says which points are lost in a gap that the next checkpoint ends. */
+  gap: string | undefined;
+  isCompared: boolean;
+  /** Undefined if the checkpoint cannot be loaded. */
+  reached: Reached | undefined;
+}
+
+/** How often the checkpoints are listed, if retention keeps deleting all that were listed. */
+const listingsMax = 10;
+
+/**
+ * Checks every object that a restore could need, except those that retention deletes meanwhile. Throws an `ArchiveError` that lists
+ * all faults and the newest restorable point.
+ */
 export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverview): Promise<Verified> {
-  const { timeline, checkpoints } = overview;
-  const faults: string[] = [];
-  let reached: Reached | undefined;
-  let comparedCount = 0;
-  for (const [at, checkpoint] of checkpoints.entries()) {
-    const next = checkpoints[at + 1];
-    await parts.withStore(async (backend) => {
-      let replay: Replay | undefined;
-      try {
-        replay = await Replay.load({ ...parts, backend, timeline }, checkpoint);
-        if (reached?.point.index === checkpoint.index) {
-          comparedCount++;
-          faults.push(...differences(checkpoint, { replayed: reached.hashes, stored: await hashesOf(replay.state) }));
-        }
-        await replay.advance({ toIndex: next?.index }, (next ?? overview.end).index);
-        if (next !== undefined && replay.point.index < next.index)
-          throw new ArchiveGapError(`no segments lead up to object ${next.name}`);
-      } catch (error) {
-        if (!isArchiveDamage(error)) throw error;
-        if (!(error instanceof ArchiveGapError) || next === undefined) faults.push(error.message);
-        else
-          parts.warn(
-            `nothing between ${describePoint(replay!.point)} and ${describePoint(next)} can be restored: ${error.message}`,
-          );
-      } finally {
-        if (replay !== undefined) reached = await finish(replay);
-      }
-    });
-  }
+  const { timeline } = overview;
+  let results = await checkAll(parts, overview);
+  for (let listings = 1; results.length === 0 && listings < listingsMax; listings++)
+    results = await checkAll(parts, { ...overview, checkpoints: await timeline.checkpoints() });
+  for (const { gap } of results) if (gap !== undefined) parts.warn(gap);
+  const checkpoints = results.map(({ checkpoint }) => checkpoint);
+  const faults = results.flatMap((result) => result.faults);
+  const reached = results.findLast((result) => result.reached !== undefined)?.reached;
   if (checkpoints.length === 0) faults.push(`no snapshot is in ${timeline.path}/checkpoints/`);
-  if (faults.length > 0 || reached === undefined) throw await failure(parts, { overview, faults, reached });
+  if (faults.length > 0 || reached === undefined)
+    throw await failure(parts, { overview: { ...overview, checkpoints }, faults, reached });
   const { hash, compactRevision } = reached.hashes;
-  const counts = { snapshotCount: checkpoints.length, comparedCount };
+  const counts = { snapshotCount: results.length, comparedCount: results.filter((one) => one.isCompared).length };
   return { timeline: timeline.path, oldest: checkpoints[0]!, newest: reached.point, ...counts, hash, compactRevision };
+}
+
+/** Returns the results of the checkpoints after the last one that was found to be pruned. */
+async function checkAll(parts: VerifyParts, { timeline, checkpoints, end }: TimelineOverview): Promise<Checked[]> {
+  const results: Checked[] = [];
+  for (const [at, checkpoint] of checkpoints.entries()) {
+    const stretch = { timeline, checkpoint, next: checkpoints[at + 1], end, before: results.at(-1)?.reached };
+    const result = await parts.withStore((backend) => check({ ...parts, backend }, stretch));
+    const isIntact = result.faults.length === 0 && result.gap === undefined;
+    if (isIntact || !(await isPruned(timeline, checkpoint))) results.push(result);
+    else results.length = 0;
+  }
+  return results;
+}
+
+interface Stretch {
+  readonly timeline: Timeline;
+  readonly checkpoint: CheckpointInfo;
+  readonly next: CheckpointInfo | undefined;
+  readonly end: ArchivePoint;
+  /** Where the replay from the previous checkpoint ended. */
+  readonly before: Reached | undefined;
+}
+
+async function check(parts: RestoreParts, { timeline, checkpoint, next, end, before }: Stretch): Promise<Checked> {
+  const result: Checked = { checkpoint, faults: [], gap: undefined, isCompared: false, reached: undefined };
+  let replay: Replay | undefined;
+  try {
+    replay = await Replay.load({ ...parts, timeline }, checkpoint);
+    if (before?.point.index === checkpoint.index) {
+      result.isCompared = true;
+      result.faults.push(...differences(checkpoint, { replayed: before.hashes, stored: await hashesOf(replay.state) }));
+    }
+    await replay.advance({ toIndex: next?.index }, (next ?? end).index);
+    if (next !== undefined && replay.point.index < next.index)
+      throw new ArchiveGapError(`no segments lead up to object ${next.name}`);
+  } catch (error) {
+    if (!isArchiveDamage(error)) throw error;
+    if (!(error instanceof ArchiveGapError) || next === undefined) result.faults.push(error.message);
+    else
+      result.gap = `nothing between ${describePoint(replay!.point)} and ${describePoint(next)} can be restored: ${error.message}`;
+  } finally {
+    if (replay !== undefined) result.reached = await finish(replay);
+  }
+  return result;
 }
 
 async function finish(replay: Replay): Promise<Reached> {

@@ -1,0 +1,56 @@
+/** Relates an archive to a running cluster. Equal revision numbers mean nothing: a clone or another cluster has them too. */
+import { ArchiveError } from "./archive-error.ts";
+import { chooseTimeline, type TimelineOverview } from "./choose-timeline.ts";
+
+/** What a cluster says about itself. */
+export interface ClusterIdentity {
+  readonly id: bigint;
+  /** The timeline that the cluster writes to, if it is known. */
+  readonly timeline: string | undefined;
+}
+
+/** The archive, or the chosen timeline, does not hold the history of the cluster. */
+class UnrelatedArchiveError extends ArchiveError {
+  override readonly name = "UnrelatedArchiveError";
+}
+
+interface Wanted {
+  readonly cluster: ClusterIdentity;
+  readonly revision: number;
+  readonly timeline: string | undefined;
+}
+
+/** Returns the timeline from which a revision of the cluster's own history can be read. Throws `UnrelatedArchiveError` if there is none. */
+export function timelineOfCluster(all: readonly TimelineOverview[], { cluster, revision, timeline }: Wanted): string {
+  const id = cluster.id.toString(16);
+  const own = all.filter(({ timeline: { path } }) =>
+    cluster.timeline === undefined ? path.startsWith(`${id}/`) : path === cluster.timeline,
+  );
+  if (own.length === 0) {
+    const subject = cluster.timeline === undefined ? `cluster ${id}` : `timeline ${cluster.timeline}`;
+    throw new UnrelatedArchiveError(`the archive is not a backup of this cluster: it holds nothing of ${subject}`);
+  }
+  if (timeline === undefined) {
+    const line = sharingRevision(own.length === 1 ? own[0]! : chooseTimeline(own, undefined), { all, revision });
+    const holder = line.find(({ checkpoints }) => checkpoints.some((one) => one.revision <= revision));
+    return (holder ?? line.at(-1)!).timeline.path;
+  }
+  const chosen = chooseTimeline(all, timeline);
+  if (own.some((one) => sharingRevision(one, { all, revision }).includes(chosen))) return chosen.timeline.path;
+  throw new UnrelatedArchiveError(
+    `revision ${revision} of timeline ${chosen.timeline.path} is not part of this cluster's history`,
+  );
+}
+
+/** Returns a timeline and those of its ancestors that it left at or after a revision. */
+function sharingRevision(
+  start: TimelineOverview,
+  { all, revision }: { readonly all: readonly TimelineOverview[]; readonly revision: number },
+): TimelineOverview[] {
+  const line = new Set([start]);
+  for (const { parent } of line) {
+    const ancestor = all.find(({ timeline }) => timeline.path === parent?.timeline);
+    if (ancestor !== undefined && revision <= parent!.revision) line.add(ancestor);
+  }
+  return [...line];
+}

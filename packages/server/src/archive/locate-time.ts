@@ -1,0 +1,115 @@
+/**
+ * Finds where a time falls in a timeline. The order of the log is certain, and its times are not: a time that steps back shows that a
+ * clock was ahead before the step, or behind after it. The times of that episode are corrected before they are compared with the target.
+ */
+import { isArchiveDamage } from "./archive-error.ts";
+import type { TimelineOverview } from "./choose-timeline.ts";
+import type { ArchivePoint, CheckpointInfo, SegmentInfo } from "./object-names.ts";
+
+/** Consecutive points whose times were off by at least `offsetMs`; a positive offset means that the clock was ahead. */
+export interface ClockEpisode {
+  readonly first: number;
+  readonly last: number;
+  readonly offsetMs: number;
+}
+
+/** The part of a timeline that precedes a time. */
+export interface TimeLocation {
+  /** The checkpoints that precede the time, oldest first. */
+  readonly checkpoints: readonly CheckpointInfo[];
+  /** The entries up to this index precede the time, whatever their timestamps say. */
+  readonly throughIndex: number;
+  /** Set if a wrong clock makes the result an estimate. */
+  readonly warning: string | undefined;
+}
+
+/** A smaller step is the ordinary difference between the clocks of two members. */
+const skewMsMax = 1_000;
+
+/** Locates a time. It lists the segments around that time, or all of them if the checkpoints show that a clock was wrong. */
+export async function locateTime(overview: TimelineOverview, timeMs: number): Promise<TimeLocation> {
+  const { timeline, checkpoints } = overview;
+  let points = await pointsAround(overview, timeMs);
+  // A name has only the time of a segment's last entry. The target can lie in the next segment, or where the clock was stepped.
+  const rough = cutAt(points, timeMs);
+  const positions = [rough.count, ...rough.episodes.flatMap(({ first, last }) => [first, last + 1])];
+  for (const segment of new Set(positions.map((at) => points.slice(at).find(isSegment)))) {
+    if (segment === undefined) continue;
+    const content = await timeline.read(segment).catch((error: unknown) => {
+      // The replay reports the damage, if it needs that segment.
+      if (!isArchiveDamage(error)) throw error;
+    });
+    points = points.concat(content?.stamps.slice(0, -1) ?? []).sort((a, b) => a.index - b.index);
+  }
+  const { count, episodes } = cutAt(points, timeMs);
+  const [after, throughIndex] = [new Set(points.slice(count)), points[count - 1]?.index ?? -1];
+  const doubtful = episodes.find(({ offsetMs }) => Math.abs(offsetMs) > skewMsMax);
+  return {
+    checkpoints: checkpoints.filter((checkpoint) => checkpoint.index <= throughIndex && !after.has(checkpoint)),
+    throughIndex,
+    warning: doubtful && describeEpisode(doubtful, points),
+  };
+}
+
+function isSegment(point: ArchivePoint | undefined): point is SegmentInfo {
+  return point !== undefined && "firstIndex" in point;
+}
+
+/** Returns the checkpoints and the ends of the segments that can decide where a time falls, in the order of the log. */
+async function pointsAround({ timeline, checkpoints, end }: TimelineOverview, timeMs: number): Promise<ArchivePoint[]> {
+  const isOrdered = checkpoints.every((one, at) => one.timeMs <= (checkpoints[at + 1] ?? end).timeMs);
+  const before = checkpoints.findLastIndex((checkpoint) => checkpoint.timeMs <= timeMs);
+  const near = isOrdered ? checkpoints.slice(Math.max(0, before - 1), before + 3) : checkpoints;
+  if (near.length === 0) return [];
+  const lastIndex = near.at(-1) === checkpoints.at(-1) ? Number.POSITIVE_INFINITY : near.at(-1)!.index;
+  const points: ArchivePoint[] = [];
+  for await (const segment of timeline.segments(near[0]!.index + 1)) {
+    if (segment.firstIndex > lastIndex) break;
+    points.push(segment);
+  }
+  return points.concat(near).sort((a, b) => a.index - b.index);
+}
+
+/** Returns how many of the points precede a time, and the episodes of a wrong clock that bear on that number. */
+export function cutAt(
+  points: readonly { readonly timeMs: number }[],
+  timeMs: number,
+): { readonly count: number; readonly episodes: readonly ClockEpisode[] } {
+  const times = points.map((point) => point.timeMs);
+  const episodes: ClockEpisode[] = [];
+  for (let at = 1; at < times.length; at++) {
+    if (times[at]! >= times[at - 1]!) continue;
+    const episode = episodeAt(times, { at, timeMs });
+    for (let i = episode.first; i <= episode.last; i++) times[i]! -= episode.offsetMs;
+    episodes.push(episode);
+  }
+  const count = times.findLastIndex((time) => time <= timeMs) + 1;
+  return { count, episodes: episodes.filter(({ first, last }) => first <= count && count <= last + 1) };
+}
+
+/**
+ * Explains a step back before position `at`. A clock that was ahead has jumped forward earlier, and one that is behind does so
+ * later. If both jumps can be found, the explanation that leaves less time in doubt wins.
+ */
+function episodeAt(times: readonly number[], { at, timeMs }: { at: number; timeMs: number }): ClockEpisode {
+  const stepMs = times[at - 1]! - times[at]!;
+  let [first, last] = [at - 1, at];
+  while (first > 0 && times[first]! - times[first - 1]! < stepMs) first--;
+  while (last + 1 < times.length && times[last + 1]! - times[last]! < stepMs) last++;
+  const aheadMs = times[at]! - (times[first - 1] ?? Number.NEGATIVE_INFINITY);
+  const behindMs = (times[last + 1] ?? Number.POSITIVE_INFINITY) - times[at - 1]!;
+  // Without a jump, the clock was wrong from the start or until the end. The right one is that on which the target lies.
+  const hasJump = first > 0 || last + 1 < times.length;
+  const wasAhead = hasJump ? aheadMs <= behindMs : timeMs < times[0]! || timeMs >= times[at - 1]!;
+  return wasAhead ? { first, last: at - 1, offsetMs: stepMs } : { first: at, last, offsetMs: -stepMs };
+}
+
+function describeEpisode({ first, last, offsetMs }: ClockEpisode, points: readonly ArchivePoint[]): string {
+  const before = points.slice(0, Math.max(1, first)).findLast(({ revision }) => revision > 0)!;
+  const after = points.slice(last).find(({ revision }) => revision > 0)!;
+  const error = `${Math.round(Math.abs(offsetMs) / 1000)} s ${offsetMs > 0 ? "ahead" : "behind"}`;
+  return (
+    `a clock was about ${error} between revisions ${before.revision} and ${after.revision}, so the point for this time is an ` +
+    "estimate. Check the restored data, and use --to-revision to choose another point"
+  );
+}
