@@ -64,6 +64,7 @@ const libraries: Readonly<Record<string, readonly string[]>> = {
   "@node-rs/bcrypt": ["adapters"],
   jose: ["adapters"],
   "@aws-sdk/client-s3": ["adapters"],
+  "@smithy/core": ["adapters"],
   pg: ["adapters"],
   "lz4-napi": ["adapters"],
   "@node-rs/crc32": [""],

@@ -24,8 +24,25 @@ test("an S3 URL has a bucket, a prefix and optional settings", () => {
     endpoint: "http://127.0.0.1:9000",
     region: "r",
     forcePathStyle: false,
+    proxy: undefined,
+    sse: undefined,
+    kmsKeyId: undefined,
   });
   assert.equal((parseArchiveUrl("s3://b") as { prefix: string }).prefix, "");
+});
+
+test("an invalid mode, proxy or encryption is rejected by name", () => {
+  assert.deepEqual(parseArchiveUrl("file:///a?b/?mode=0640"), {
+    kind: "folder",
+    url: "file:///a?b",
+    path: "/a?b",
+    mode: 0o640,
+  });
+  for (const mode of ["0777", "0666", "rw", ""]) assert.throws(() => parseArchiveUrl(`file:///a?mode=${mode}`), /mode/);
+  assert.throws(() => parseArchiveUrl("s3://b?proxy=socks5://h"), /proxy of an S3 URL/);
+  assert.throws(() => parseArchiveUrl("s3://b?sse=kms"), /one of AES256/);
+  for (const query of ["sse=AES256&sse-kms-key-id=k", "sse-kms-key-id=", "sse-kms-key-id=a%0Ab"])
+    assert.throws(() => parseArchiveUrl(`s3://b?${query}`), /sse-kms-key-id/);
 });
 
 test("credentials in a URL are rejected, and not repeated in the error", () => {

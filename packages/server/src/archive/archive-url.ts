@@ -5,6 +5,8 @@ export interface FolderLocation {
   readonly kind: "folder";
   readonly url: string;
   readonly path: string;
+  /** The permission bits of new files. */
+  readonly mode: number;
 }
 
 /** An archive in an S3 bucket. Settings that are undefined come from the AWS environment variables and config files. */
@@ -18,12 +20,18 @@ export interface S3Location {
   readonly endpoint: string | undefined;
   readonly region: string | undefined;
   readonly forcePathStyle: boolean | undefined;
+  /** The URL of an HTTP proxy, or `env` for that of the environment variables. Default: no proxy. */
+  readonly proxy: string | undefined;
+  /** The server-side encryption that uploads ask for. Default: that of the bucket. */
+  readonly sse: (typeof sseAlgorithms)[number] | undefined;
+  readonly kmsKeyId: string | undefined;
 }
 
 /** The place where an archive is stored. */
 export type ArchiveLocation = FolderLocation | S3Location;
 
-const s3Parameters = ["endpoint", "region", "force-path-style"];
+const s3Parameters = ["endpoint", "region", "force-path-style", "proxy", "sse", "sse-kms-key-id"];
+const sseAlgorithms = ["AES256", "aws:kms", "aws:kms:dsse"] as const;
 
 /** Returns whether a command line argument is a URL, as opposed to a file name. */
 export function isArchiveUrl(text: string): boolean {
@@ -37,18 +45,24 @@ export function parseArchiveUrl(text: string): ArchiveLocation {
   throw new Error("an archive URL must have the form file:///absolute/path or s3://bucket/prefix");
 }
 
-function parseFolder(rest: string): FolderLocation {
+function parseFolder(text: string): FolderLocation {
+  // Any other question mark is part of the path.
+  const [, rest = text, mode = "600"] = /^(.*)\?mode=([^/]*)$/s.exec(text) ?? [];
+  if (!/^0?6[046][04]$/.test(mode)) {
+    throw new Error("the mode of a file URL must be 0600, 0640, 0644, 0660 or 0664, as in file:///backups?mode=0640");
+  }
   const path = /^(?:\/\/(?:localhost)?(?=\/)|(?!\/\/))(\/.*)$/s.exec(rest)?.[1]?.replace(/\/+$/, "");
   if (path === undefined || path === "") {
     throw new Error("a file URL needs three slashes and the absolute path of a folder, as in file:///var/backups/etcd");
   }
-  return { kind: "folder", url: `file://${path}`, path: unescaped(path) };
+  return { kind: "folder", url: `file://${path}`, path: unescaped(path), mode: Number.parseInt(mode, 8) };
 }
 
 function parseS3(rest: string): S3Location {
   if (/@|%40/.test(rest)) {
     throw new Error(
-      "an S3 URL must not contain credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use an AWS profile or role",
+      "an S3 URL must not contain credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use an AWS profile or role. " +
+        "For a proxy with a password, set HTTPS_PROXY and pass proxy=env",
     );
   }
   const [, bucket, path = "", query = ""] = /^([\w.-]+)(\/[^?]*)?(?:\?(.*))?$/s.exec(rest) ?? [];
@@ -59,12 +73,17 @@ function parseS3(rest: string): S3Location {
   if ([...parameters.keys()].some((name) => !s3Parameters.includes(name))) {
     throw new Error(`an S3 URL accepts only the query parameters ${s3Parameters.join(", ")}`);
   }
-  const [endpoint, region, pathStyle] = s3Parameters.map((name) => parameters.get(name) ?? undefined);
+  const [endpoint, region, pathStyle, proxy] = s3Parameters.map((name) => parameters.get(name) ?? undefined);
   if (endpoint !== undefined && !(/^https?:\/\/[^?#]+$/i.test(endpoint) && URL.canParse(endpoint))) {
     throw new Error("the endpoint of an S3 URL must be an HTTP or HTTPS URL, as in ?endpoint=https://host:9000");
   }
   if (pathStyle !== undefined && pathStyle !== "true" && pathStyle !== "false") {
     throw new Error("force-path-style in an S3 URL must be true or false");
+  }
+  if (proxy !== undefined && proxy !== "env" && !(/^http:\/\//i.test(proxy) && URL.canParse(proxy))) {
+    throw new Error(
+      "the proxy of an S3 URL must be an HTTP URL, as in ?proxy=http://host:3128, or env for HTTPS_PROXY",
+    );
   }
   const folders = path.split("/").filter((folder) => folder !== "");
   return {
@@ -75,7 +94,20 @@ function parseS3(rest: string): S3Location {
     endpoint,
     region,
     forcePathStyle: pathStyle === undefined ? undefined : pathStyle === "true",
+    proxy,
+    ...parseEncryption(parameters),
   };
+}
+
+function parseEncryption(parameters: URLSearchParams): Pick<S3Location, "sse" | "kmsKeyId"> {
+  const kmsKeyId = parameters.get("sse-kms-key-id") ?? undefined;
+  const written = parameters.get("sse") ?? (kmsKeyId === undefined ? undefined : "aws:kms");
+  const sse = sseAlgorithms.find((name) => name.toLowerCase() === written?.toLowerCase());
+  if (written !== undefined && sse === undefined)
+    throw new Error(`sse in an S3 URL must be one of ${sseAlgorithms.join(", ")}`);
+  if (kmsKeyId !== undefined && (sse === "AES256" || !/^[!-~]+$/.test(kmsKeyId)))
+    throw new Error("sse-kms-key-id in an S3 URL must be the ID, alias or ARN of a KMS key, and needs sse=aws:kms");
+  return { sse, kmsKeyId };
 }
 
 /** Decodes percent escapes. A path in which `%` does not start a valid escape is taken literally. */

@@ -2,7 +2,7 @@
 import { ArchiveError } from "./archive-error.ts";
 import { chooseTimeline, type TimelineOverview } from "./choose-timeline.ts";
 
-/** What a cluster says about itself. */
+/** Identifies a running cluster and its history. */
 export interface ClusterIdentity {
   readonly id: bigint;
   /** The timeline that the cluster writes to, if it is known. */

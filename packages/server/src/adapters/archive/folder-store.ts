@@ -17,11 +17,14 @@ const reservedBytes = 512 * 1024 * 1024;
 /** A temporary file of this age was left by a crash. */
 const abandonedMs = 3_600_000;
 const temporaryPattern = /^\..*\.tmp$/;
+const ownerOnly = 0o600;
+const setgidBit = 0o2000;
 
-/** Stores objects as files that only their owner can read. */
+/** Stores objects as files with the mode of the location, whatever the umask. */
 export class FolderStore implements ObjectStore {
   readonly url: string;
   readonly #root: string;
+  readonly #mode: number;
   readonly #dataDir: string | undefined;
   readonly #disk = new NodeDisk();
   readonly #turns = new Semaphore({ runningMax: 1, waitingMax: 64, tooMany: () => new Error("it does not respond") });
@@ -29,9 +32,10 @@ export class FolderStore implements ObjectStore {
   #isClosed = false;
 
   /** If the folder is on the same file system as `dataDir`, writes fail before that file system is full. */
-  constructor({ url, path }: FolderLocation, dataDir?: string) {
+  constructor({ url, path, mode }: FolderLocation, dataDir?: string) {
     this.url = url;
     this.#root = path;
+    this.#mode = mode;
     this.#dataDir = dataDir;
   }
 
@@ -43,7 +47,8 @@ export class FolderStore implements ObjectStore {
       await this.#requireRoom(bytes.length);
       const temporary = `${folder}/.${basename(path)}.${randomBytes(4).toString("hex")}.tmp`;
       try {
-        await fs.writeFile(temporary, bytes, { mode: 0o600, flush: true });
+        await fs.writeFile(temporary, bytes, { mode: this.#mode, flush: true });
+        if (this.#mode !== ownerOnly) await fs.chmod(temporary, this.#mode);
         await fs.rename(temporary, path);
       } catch (error) {
         await fs.rm(temporary, { force: true }).catch(() => {});
@@ -113,9 +118,15 @@ export class FolderStore implements ObjectStore {
   async #makeFolder(path: string): Promise<void> {
     if ((await unlessMissing(fs.stat(path))) !== undefined) return;
     await this.#makeFolder(dirname(path));
-    await fs.mkdir(path, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "EEXIST") throw error;
-    });
+    // Whoever may read the files may enter the folders.
+    const mode = this.#mode | ((this.#mode & 0o444) >> 2);
+    try {
+      await fs.mkdir(path, { mode });
+      // An inherited setgid bit passes the archive's group on to new files.
+      if (this.#mode !== ownerOnly) await fs.chmod(path, mode | ((await fs.stat(path)).mode & setgidBit));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+    }
     await this.#disk.syncDirectory(dirname(path));
   }
 

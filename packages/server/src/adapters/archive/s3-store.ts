@@ -3,6 +3,7 @@
  * and conditional requests that S3-compatible servers often lack. This module is loaded only for an `s3://` URL.
  */
 import { createHash } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import {
   DeleteObjectCommand,
   GetObjectCommand,
@@ -10,17 +11,19 @@ import {
   type ListObjectsV2CommandInput,
   type ListObjectsV2CommandOutput,
   PutObjectCommand,
-  S3Client,
+  type S3Client,
   type S3ClientConfig,
   S3ServiceException,
 } from "@aws-sdk/client-s3";
 import type { S3Location } from "../../archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
+import { createS3Client } from "./s3-client.ts";
 
-/** The limits for connecting and for a silent connection. */
-const requestHandler = { connectionTimeout: 5_000, socketTimeout: 15_000 };
 /** The limit for a whole operation, including its retries. */
 const timeoutMs = 120_000;
+/** The pauses before a download is repeated. The SDK retries only until the response begins, and for well under a second. */
+const backoffsMs = [100, 400, 1_000, 2_500];
+const transientCodes: ReadonlySet<unknown> = new Set(["ECONNRESET", "ECONNREFUSED", "EPIPE", "EAI_AGAIN"]);
 
 /** Stores objects below the prefix of a bucket. */
 export class S3Store implements ObjectStore {
@@ -34,24 +37,7 @@ export class S3Store implements ObjectStore {
 
   /** Creates a client without contacting the server. `credentials` replace the AWS credential chain. */
   static async open(location: S3Location, credentials?: S3ClientConfig["credentials"]): Promise<S3Store> {
-    // The SDK would print a notice about its future Node.js support, in the middle of the structured log.
-    process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
-    const endpoint =
-      location.endpoint ?? (process.env["AWS_ENDPOINT_URL_S3"] || process.env["AWS_ENDPOINT_URL"] || undefined);
-    const isAws = endpoint === undefined;
-    const region = location.region ?? (process.env["AWS_REGION"] || process.env["AWS_DEFAULT_REGION"] || undefined);
-    const client = new S3Client({
-      ...(!isAws && { endpoint }),
-      ...(credentials && { credentials }),
-      region: region ?? (isAws ? await profileRegion() : "us-east-1"),
-      followRegionRedirects: isAws,
-      forcePathStyle: location.forcePathStyle ?? !isAws,
-      requestChecksumCalculation: "WHEN_REQUIRED",
-      responseChecksumValidation: "WHEN_REQUIRED",
-      expectContinueHeader: false,
-      requestHandler,
-    });
-    return new S3Store(location, client);
+    return new S3Store(location, await createS3Client(location, credentials));
   }
 
   private constructor(location: S3Location, client: S3Client) {
@@ -64,16 +50,25 @@ export class S3Store implements ObjectStore {
     return this.#run({ action: "write", name }, async (abortSignal) => {
       // Buckets with Object Lock require a checksum, and this is the one that every server knows.
       const ContentMD5 = createHash("md5").update(bytes).digest("base64");
-      await this.#client.send(new PutObjectCommand({ ...this.#object(name), Body: bytes, ContentMD5 }), {
-        abortSignal,
-      });
+      const { sse: ServerSideEncryption, kmsKeyId: SSEKMSKeyId } = this.#location;
+      const request = { ...this.#object(name), Body: bytes, ContentMD5, ServerSideEncryption, SSEKMSKeyId };
+      await this.#client.send(new PutObjectCommand(request), { abortSignal });
     });
   }
 
   get(name: string): Promise<Uint8Array> {
     return this.#run({ action: "read", name }, async (abortSignal) => {
-      const { Body } = await this.#client.send(new GetObjectCommand(this.#object(name)), { abortSignal });
-      return (await Body?.transformToByteArray()) ?? new Uint8Array(0);
+      for (let attempt = 0; ; attempt++) {
+        let hasBegun = false;
+        try {
+          const { Body } = await this.#client.send(new GetObjectCommand(this.#object(name)), { abortSignal });
+          hasBegun = true;
+          return (await Body?.transformToByteArray()) ?? new Uint8Array(0);
+        } catch (error) {
+          if (attempt === backoffsMs.length || !(hasBegun || isTransient(error as Error))) throw error;
+          await sleep(backoffsMs[attempt], undefined, { signal: abortSignal });
+        }
+      }
     });
   }
 
@@ -201,13 +196,9 @@ function byName(a: ObjectInfo, b: ObjectInfo): number {
   return a.name < b.name ? -1 : 1;
 }
 
-/** Returns the region of the AWS profile. Without one, requests start at us-east-1, which redirects to the bucket's region. */
-async function profileRegion(): Promise<string> {
-  const client = new S3Client({});
-  return await client.config
-    .region()
-    .catch(() => "us-east-1")
-    .finally(() => client.destroy());
+function isTransient(error: Error): boolean {
+  const status = (error as Partial<S3ServiceException>).$metadata?.httpStatusCode ?? 0;
+  return status >= 500 || status === 429 || transientCodes.has((error as NodeJS.ErrnoException).code);
 }
 
 /** Describes a failure. The text of a server's error is left out, because it can quote the access key or the session token. */

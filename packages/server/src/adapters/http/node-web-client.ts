@@ -4,12 +4,11 @@
  */
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest, type RequestOptions } from "node:https";
-import type { Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import type { WebAnswer, WebClient, WebRequest } from "../../ports/index.ts";
 import { SystemHosts } from "../net/system-hosts.ts";
+import { openTunnel, parseProxy } from "./proxy-tunnel.ts";
 
-const connectTimeoutMs = 30_000;
 const keepAliveMs = 30_000;
 const redirectsMax = 10;
 const answerBytesMax = 16 * 1024 * 1024;
@@ -70,29 +69,6 @@ export class NodeWebClient implements WebClient {
 
 function isSecure(url: URL): boolean {
   return url.protocol === "https:";
-}
-
-function parseProxy(text: string): URL {
-  const written = /^https?:\/\//.test(text) ? text : `http://${text}`;
-  if (!URL.canParse(written)) throw new Error(`invalid proxy address ${JSON.stringify(text)}`);
-  const proxy = new URL(written);
-  if (isSecure(proxy)) throw new Error(`unsupported proxy address ${JSON.stringify(text)}: use an http:// proxy`);
-  return proxy;
-}
-
-function openTunnel(proxy: URL, target: URL): Promise<Socket> {
-  const path = `${target.hostname}:${target.port === "" ? 443 : target.port}`;
-  return new Promise((resolve, reject) => {
-    const outgoing = httpRequest(proxy, { method: "CONNECT", path, timeout: connectTimeoutMs, agent: false });
-    outgoing.on("timeout", () => outgoing.destroy(new Error(`no response within ${connectTimeoutMs} ms`)));
-    outgoing.on("error", reject);
-    outgoing.on("connect", ({ statusCode }, socket) => {
-      if (statusCode === 200) return resolve(socket as Socket);
-      socket.destroy();
-      reject(new Error(`the proxy rejected the CONNECT request with status ${statusCode}`));
-    });
-    outgoing.end();
-  });
 }
 
 async function collect(incoming: IncomingMessage): Promise<WebAnswer> {

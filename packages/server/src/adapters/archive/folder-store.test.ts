@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { chmodSync, mkdtempSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { type FolderLocation, parseArchiveUrl } from "../../archive/index.ts";
+import { FolderStore } from "./folder-store.ts";
+
+for (const [query, modes] of [
+  ["", ["2700", "2700", "600"]],
+  ["?mode=0640", ["2750", "2750", "640"]],
+] as const) {
+  test(`a folder URL with "${query}" makes files of mode ${modes[2]} despite the umask, and keeps the setgid bit`, async (t) => {
+    const root = mkdtempSync(join(tmpdir(), "etcd-folder-"));
+    const umask = process.umask(0o077);
+    t.after(() => {
+      process.umask(umask);
+      rmSync(root, { recursive: true, force: true });
+    });
+    chmodSync(root, 0o2750);
+    await new FolderStore(parseArchiveUrl(`file://${root}${query}`) as FolderLocation).put("a/b/c", Uint8Array.of(1));
+    const modeOf = (path: string) => (statSync(join(root, path)).mode & 0o7777).toString(8);
+    assert.deepEqual(["a", "a/b", "a/b/c"].map(modeOf), modes);
+  });
+}

@@ -1,0 +1,69 @@
+/** Configures the AWS SDK from an archive's URL, the AWS environment variables and the AWS profile, in this order. */
+import { readFile } from "node:fs/promises";
+import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
+import { loadConfig } from "@smithy/core/config";
+import type { S3Location } from "../../archive/index.ts";
+import { forwardingAgent, type ProxyChoice, proxyOfEnvironment, tunnellingAgent } from "../http/proxy-agents.ts";
+import { parseProxy } from "../http/proxy-tunnel.ts";
+
+/** The limits for connecting and for a silent connection. */
+const timeouts = { connectionTimeout: 5_000, socketTimeout: 15_000 };
+const pooling = { keepAlive: true, maxSockets: 50 };
+
+/** Creates a client without contacting the server. Rejects if the CA bundle or a proxy's address is invalid. */
+export async function createS3Client(
+  location: S3Location,
+  credentials: S3ClientConfig["credentials"],
+): Promise<S3Client> {
+  // The SDK would print a notice about its future Node.js support, in the middle of the structured log.
+  process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
+  const endpoint =
+    location.endpoint ?? (process.env["AWS_ENDPOINT_URL_S3"] || process.env["AWS_ENDPOINT_URL"] || undefined);
+  const isAws = endpoint === undefined;
+  const ca = await readCaBundle();
+  const proxyFor = proxyChoiceOf(location);
+  return new S3Client({
+    ...(!isAws && { endpoint }),
+    ...(credentials && { credentials }),
+    // AWS redirects from us-east-1 to the bucket's region.
+    region: location.region ?? (await setting("region", ["AWS_REGION", "AWS_DEFAULT_REGION"])) ?? "us-east-1",
+    followRegionRedirects: isAws,
+    forcePathStyle: location.forcePathStyle ?? !isAws,
+    requestChecksumCalculation: "WHEN_REQUIRED",
+    responseChecksumValidation: "WHEN_REQUIRED",
+    expectContinueHeader: false,
+    requestHandler: {
+      ...timeouts,
+      httpAgent: forwardingAgent(proxyFor, pooling),
+      httpsAgent: tunnellingAgent(proxyFor, { ...pooling, ca }),
+    },
+  });
+}
+
+/** Returns the first of the environment variables that is not empty, or else the profile's setting. */
+function setting(name: string, variables: readonly string[]): Promise<string | undefined> {
+  return loadConfig<string | undefined>({
+    environmentVariableSelector: (env) => variables.map((variable) => env[variable]).find(Boolean),
+    configFileSelector: (profile) => profile[name] || undefined,
+    default: undefined,
+  })();
+}
+
+/** Returns the CAs that replace Node's own, as they replace those of the AWS CLI. */
+async function readCaBundle(): Promise<string | undefined> {
+  const path = await setting("ca_bundle", ["AWS_CA_BUNDLE"]);
+  if (path === undefined) return undefined;
+  const origin = "the CA bundle of AWS_CA_BUNDLE or the profile's ca_bundle";
+  const bundle = await readFile(path, "utf8").catch((error: Error) => {
+    throw new Error(`cannot read ${origin}: ${error.message}`);
+  });
+  if (!/-----BEGIN (TRUSTED )?CERTIFICATE-----/.test(bundle))
+    throw new Error(`${origin}, ${path}, holds no PEM certificate`);
+  return bundle;
+}
+
+function proxyChoiceOf({ proxy }: S3Location): ProxyChoice {
+  if (proxy === "env") return proxyOfEnvironment(process.env);
+  const address = proxy === undefined ? undefined : parseProxy(proxy);
+  return () => address;
+}
