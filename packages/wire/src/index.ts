@@ -39,6 +39,8 @@ export {
   type PeerCertificate,
   type PeerInfo,
   type TlsPeer,
+  UploadPool,
+  type UploadReservation,
   type WireClock,
   type WireLimits,
   writeHeaders,

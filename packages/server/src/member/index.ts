@@ -20,6 +20,7 @@ export { ConnectionQueue } from "./overload/connection-queue.ts";
 export type { Overload } from "./overload/create-overload.ts";
 export { FairScheduler } from "./overload/fair-scheduler.ts";
 export { MemoryGuard } from "./overload/memory-guard.ts";
+export { takesUploads } from "./overload/proposal-budget.ts";
 export { ApplyMonitor } from "./requests/apply-monitor.ts";
 export type { RequestDone } from "./requests/proposer.ts";
 export { leaseGrantCostBytes, putCostBytes, Quota, txnCostBytes } from "./requests/quota.ts";

@@ -23,6 +23,7 @@ import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
 import { electionTicks, type MemberOptions } from "./member-options.ts";
 import type { InnerParts, OuterParts } from "./member-parts.ts";
 import type { Overload } from "./overload/create-overload.ts";
+import { limitPendingWrites } from "./overload/proposal-budget.ts";
 import type { Replica } from "./replica/replica.ts";
 import type { ClusterOperations } from "./replication.ts";
 import { ApplyMonitor } from "./requests/apply-monitor.ts";
@@ -84,7 +85,8 @@ export class Member {
     this.auth = state.auth;
     this.quota = quota;
     this.quotas = state.quotas;
-    this.traffic = trackTraffic(this.admission, state, parts.ports);
+    this.traffic = trackTraffic(this.admission, state, { ...parts.ports, queue: parts.overload.memory.queue });
+    limitPendingWrites(this.admission, { memory: parts.overload.memory, proposals: parts.proposer.pending });
     this.usage = new UsageScanner(state.store, parts.ports.clock);
     this.stateReader = stateReader;
     this.applyMonitor = new ApplyMonitor(parts.ports.log, 3 * electionTicks(options));

@@ -4,7 +4,7 @@
  */
 
 import type { HttpService } from "../http/index.ts";
-import { type ByteStream, defaultLimits, type WireClock, type WireLimits } from "../http2/index.ts";
+import { type ByteStream, defaultLimits, type UploadPool, type WireClock, type WireLimits } from "../http2/index.ts";
 import { assert } from "../lib/index.ts";
 import type { StreamCall, UnaryCall } from "./calls.ts";
 import type { MessageCodec } from "./compression.ts";
@@ -18,6 +18,8 @@ export interface GrpcServerOptions {
   readonly clock: WireClock;
   /** Overrides for individual limits in `defaultLimits`. */
   readonly limits?: Partial<WireLimits>;
+  /** Bounds the large requests that all connections receive at one time. Default: each connection has only its own bound. */
+  readonly uploadPool?: UploadPool | undefined;
   readonly observer?: WireObserver;
   /** Encodings accepted for incoming messages, in addition to `identity`. */
   readonly codecs?: readonly MessageCodec[];
@@ -27,6 +29,7 @@ export interface GrpcServerOptions {
 export class GrpcServer {
   readonly #clock: WireClock;
   readonly #limits: WireLimits;
+  readonly #uploadPool: UploadPool | undefined;
   readonly #routes = new Map<string, Route>();
   readonly #services = new Set<string>();
   readonly #connections = new Set<GrpcServerConnection>();
@@ -37,6 +40,7 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     this.#clock = options.clock;
     this.#limits = { ...defaultLimits, ...options.limits };
+    this.#uploadPool = options.uploadPool;
     this.#shared = {
       routes: this.#routes,
       services: this.#services,
@@ -75,6 +79,7 @@ export class GrpcServer {
       stream: fair,
       clock: this.#clock,
       limits: this.#limits,
+      uploadPool: this.#uploadPool,
       http,
     });
     this.#connections.add(served);
@@ -90,10 +95,11 @@ export class GrpcServer {
    * Bounds the unsent responses and incomplete requests of all connections together. If they exceed `bytesMax`, resets streams
    * of the connections that hold the most, and returns their number. Takes a pass over all streams.
    */
-  shed(bytesMax: number): number {
+  shed(bytesMax: number, options?: { readonly sparesUploads?: boolean }): number {
     return shedBuffers(
       Array.from(this.#connections, ({ connection }) => connection),
       bytesMax,
+      options,
     );
   }
 

@@ -7,9 +7,17 @@ const targetShare = 0.75;
 /**
  * If the streams hold more than `bytesMax`, resets some and returns their number: first those of the connection that holds the
  * most, largest first. The code is ENHANCE_YOUR_CALM, which gRPC clients report as RESOURCE_EXHAUSTED. A status in trailers
- * could not be used, because it would have to wait behind the unsent bytes.
+ * could not be used, because it would have to wait behind the unsent bytes. With `sparesUploads`, incomplete requests do not count.
  */
-export function shedBuffers(connections: readonly Http2Connection[], bytesMax: number): number {
+export function shedBuffers(
+  connections: readonly Http2Connection[],
+  bytesMax: number,
+  { sparesUploads = false } = {},
+): number {
+  const heldBytes = (connection: Http2Connection, stream: Http2Stream): number => {
+    const unsentBytes = stream.queue === undefined ? 0 : stream.queuedBytes;
+    return unsentBytes + stream.heldBytes + (sparesUploads ? 0 : connection.inbound.uploads.incompleteBytes(stream));
+  };
   const holders = connections.map((connection) => {
     const streams = connection.streams.all().filter((stream) => heldBytes(connection, stream) > 0);
     return { connection, streams, bytes: streams.reduce((sum, stream) => sum + heldBytes(connection, stream), 0) };
@@ -26,9 +34,4 @@ export function shedBuffers(connections: readonly Http2Connection[], bytesMax: n
     }
   }
   return count;
-}
-
-function heldBytes(connection: Http2Connection, stream: Http2Stream): number {
-  const unsentBytes = stream.queue === undefined ? 0 : stream.queuedBytes;
-  return unsentBytes + stream.heldBytes + connection.inbound.uploads.incompleteBytes(stream);
 }

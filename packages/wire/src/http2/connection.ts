@@ -21,6 +21,7 @@ import { SendScheduler } from "./send-scheduler.ts";
 import { PeerSettings } from "./settings.ts";
 import type { Http2Stream } from "./stream.ts";
 import { StreamTable } from "./stream-table.ts";
+import type { UploadPool } from "./upload-pool.ts";
 
 /**
  * With more open streams than this, the flush is delayed by one turn to batch responses. Measured: it saves writes with
@@ -33,6 +34,8 @@ export interface ConnectionOptions {
   readonly stream: ByteStream;
   readonly clock: WireClock;
   readonly limits: WireLimits;
+  /** Bounds the large inbound messages of this connection and others together. */
+  readonly uploadPool?: UploadPool | undefined;
 }
 
 const initialOutSizeBytes = 4096;
@@ -85,7 +88,7 @@ export class Http2Connection implements ByteListener {
       tableSizeMax: limits.headerTableSize,
       listSizeMax: limits.headerListSizeMax,
     });
-    this.inbound = new Inbound(this);
+    this.inbound = new Inbound(this, options.uploadPool);
     this.#reader = new FrameReader(this.inbound, { expectsPreface: role.isServer, frameSizeMax: 16384 });
     this.guard = new Guard(this, this.#reader);
     this.#flushAtEndOfTurn = () => {

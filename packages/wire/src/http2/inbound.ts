@@ -11,7 +11,7 @@ import { AbuseBudget } from "./abuse-budget.ts";
 import type { ConnectionRole } from "./connection-role.ts";
 import type { FrameSink } from "./frame-reader.ts";
 import { writePing, writeReset, writeSettings, writeSettingsAck, writeWindowUpdate } from "./frame-writer.ts";
-import { ErrorCode, Flag, FrameType, SettingId, streamIdMax, windowSizeMax } from "./frames.ts";
+import { ErrorCode, Flag, FrameType, initialWindowSizeBytes, SettingId, streamIdMax, windowSizeMax } from "./frames.ts";
 import { HeaderAssembly } from "./header-assembly.ts";
 import { PingPolicy } from "./ping-policy.ts";
 import { ReceiveWindow } from "./receive-window.ts";
@@ -19,6 +19,7 @@ import { RecentIds } from "./recent-ids.ts";
 import type { SendScheduler } from "./send-scheduler.ts";
 import type { Http2Stream, StreamConnection } from "./stream.ts";
 import type { StreamTable } from "./stream-table.ts";
+import type { UploadPool } from "./upload-pool.ts";
 import { throttledWindowSize, UploadThrottle } from "./upload-throttle.ts";
 
 /** Token cost of each frame type that does no useful work. An unknown frame costs 1. */
@@ -71,21 +72,28 @@ export class Inbound implements FrameSink {
   readonly uploads: UploadThrottle;
   readonly pings: PingPolicy;
   readonly idleFrames: AbuseBudget;
+  /** A peer may use the protocol's default window until it has our settings, even if ours is smaller. */
+  readonly #streamBytesMax: number;
   readonly #resets: AbuseBudget;
   readonly #connection: ReceivingConnection;
   readonly #recentResets = new RecentIds();
   #assembly: HeaderAssembly | undefined;
   #heldBytes = 0;
 
-  constructor(connection: ReceivingConnection) {
+  constructor(connection: ReceivingConnection, pool: UploadPool | undefined) {
     const { limits, nowMs } = connection;
     this.#connection = connection;
+    this.#streamBytesMax = Math.max(limits.streamWindowSize, initialWindowSizeBytes);
     this.window = new ReceiveWindow(limits.connectionWindowSizeMax);
-    this.uploads = new UploadThrottle(connection, {
-      setInitialWindow: (sizeBytes) => this.#setInitialWindow(sizeBytes),
-      credit: (stream) => this.#creditStream(stream),
-      inFlightBytesMax: () => this.window.sizeBytes + connection.streams.size * throttledWindowSize,
-    });
+    this.uploads = new UploadThrottle(
+      connection,
+      {
+        setInitialWindow: (sizeBytes) => this.#setInitialWindow(sizeBytes),
+        credit: (stream) => this.#creditStream(stream),
+        inFlightBytesMax: () => this.window.sizeBytes + connection.streams.size * throttledWindowSize,
+      },
+      pool,
+    );
     this.pings = new PingPolicy(limits);
     this.idleFrames = new AbuseBudget({ burst: limits.idleFrameBurst, perSecond: limits.idleFramesPerSecond, nowMs });
     this.#resets = new AbuseBudget({ burst: limits.resetBurst, perSecond: limits.resetsPerSecond, nowMs });
@@ -173,7 +181,7 @@ export class Inbound implements FrameSink {
     if (stream === undefined) return this.#dataOfGone(id);
     if (stream.remoteClosed) return this.abort(stream, ErrorCode.streamClosed);
     stream.receiveUsed += size;
-    if (stream.receiveUsed > connection.limits.streamWindowSize) return this.abort(stream, ErrorCode.flowControlError);
+    if (stream.receiveUsed > this.#streamBytesMax) return this.abort(stream, ErrorCode.flowControlError);
     const isEnd = (flags & Flag.endStream) !== 0;
     if (from === to && !isEnd && !this.#spend(cost.emptyData)) return;
     if (!expects(stream, to - from, isEnd)) return this.abort(stream, ErrorCode.protocolError);
@@ -192,8 +200,8 @@ export class Inbound implements FrameSink {
   #creditStream(stream: Http2Stream): void {
     const { uploads } = this;
     if (stream.remoteClosed || stream.isGone || uploads.holdsBack(stream)) return;
-    const extra = uploads.isThrottled ? uploads.extraWindow(stream) : 0;
-    const windowSize = uploads.isThrottled ? throttledWindowSize + extra : this.#connection.limits.streamWindowSize;
+    const extra = uploads.extraWindow(stream);
+    const windowSize = uploads.initialWindowSize + extra;
     const due = stream.receiveUsed - stream.heldBytes + extra;
     if (due * 2 < windowSize) return;
     stream.receiveUsed -= due;

@@ -10,4 +10,5 @@ export { burstSizeBytes } from "./send-scheduler.ts";
 export { sniffProtocol } from "./sniff.ts";
 export { Http2Stream, type StreamConnection } from "./stream.ts";
 export { UnreadLimit } from "./unread-limit.ts";
+export { UploadPool, type UploadReservation } from "./upload-pool.ts";
 export { Watchdog } from "./watchdog.ts";

@@ -6,8 +6,11 @@
  * SETTINGS_INITIAL_WINDOW_SIZE, which closes the window of every stream that is in mid-message (RFC 9113, section 6.9.2). It then
  * admits messages in order of arrival, as many as fit into the other half and at least one, and gives only those more window. Small
  * messages never wait. When nothing waits any more, the setting is restored.
+ *
+ * With an `UploadPool`, a message also needs a reservation there, and the connection is throttled while one is outstanding.
  */
 import type { Http2Stream, StreamConnection } from "./stream.ts";
+import type { UploadPool, UploadReservation } from "./upload-pool.ts";
 
 /** Initial window of a stream while the connection is throttled. Messages up to this size are not counted. */
 export const throttledWindowSize = 4096;
@@ -33,13 +36,16 @@ interface Upload {
   receivedBytes: number;
   /** When a complete message stops counting; infinite until it is complete. */
   expiresMs: number;
+  /** Its claim on the pool, once it has made one. */
+  reservation: UploadReservation | undefined;
 }
 
 /** The large inbound messages of one connection: at most one per stream. */
 export class UploadThrottle {
   readonly #connection: StreamConnection;
   readonly #windows: ThrottledWindows;
-  /** Messages without a reservation, oldest first. They get no credit while the connection is throttled. */
+  readonly #pool: UploadPool | undefined;
+  /** Messages that are not admitted, oldest first. They get no credit while the connection is throttled. */
   readonly #queued = new Map<Http2Stream, Upload>();
   /** Messages whose whole size is reserved: those that were admitted, and complete ones that await their response. */
   readonly #admitted = new Map<Http2Stream, Upload>();
@@ -49,14 +55,15 @@ export class UploadThrottle {
   #admittedBytes = 0;
   #isThrottled = false;
 
-  constructor(connection: StreamConnection, windows: ThrottledWindows) {
+  constructor(connection: StreamConnection, windows: ThrottledWindows, pool: UploadPool | undefined) {
+    this.#pool = pool;
     this.#connection = connection;
     this.#windows = windows;
   }
 
-  /** Whether the initial window is lowered at present. */
-  get isThrottled(): boolean {
-    return this.#isThrottled;
+  /** The initial window of a stream at present. */
+  get initialWindowSize(): number {
+    return this.#isThrottled ? throttledWindowSize : this.#connection.limits.streamWindowSize;
   }
 
   /** Returns whether the stream is in mid-message and gets no credit until that message is admitted. */
@@ -70,11 +77,14 @@ export class UploadThrottle {
     return upload?.expiresMs === Number.POSITIVE_INFINITY ? upload.receivedBytes : 0;
   }
 
-  /** Returns the window that a stream gets on top of the lowered initial one, for the rest of its admitted message. */
+  /** Returns the window that a stream gets on top of the initial one, for the rest of its admitted or reserved message. */
   extraWindow(stream: Http2Stream): number {
-    const upload = this.#admitted.get(stream);
+    const upload = this.#admitted.get(stream) ?? (this.#isThrottled ? undefined : this.#queued.get(stream));
     if (upload === undefined) return 0;
-    return Math.min(upload.sizeBytes - upload.receivedBytes, this.#connection.limits.streamWindowSize);
+    const restBytes = upload.sizeBytes - upload.receivedBytes;
+    if (upload.reservation?.isGranted === true)
+      return this.#isThrottled ? restBytes : Math.max(0, restBytes - this.initialWindowSize);
+    return this.#isThrottled ? Math.min(restBytes, this.#connection.limits.streamWindowSize) : 0;
   }
 
   /**
@@ -90,8 +100,9 @@ export class UploadThrottle {
     }
     let upload = this.#queued.get(stream);
     if (upload === undefined) {
-      upload = { sizeBytes, receivedBytes: 0, expiresMs: Number.POSITIVE_INFINITY };
+      upload = { sizeBytes, receivedBytes: 0, expiresMs: Number.POSITIVE_INFINITY, reservation: undefined };
       this.#queued.set(stream, upload);
+      if (!this.#isThrottled && !this.#hasReservation(upload)) this.#throttle();
     }
     this.#queuedBytes += receivedBytes - upload.receivedBytes;
     upload.receivedBytes = receivedBytes;
@@ -105,6 +116,7 @@ export class UploadThrottle {
     if (queued !== undefined) this.#reserve(stream, queued);
     const upload = this.#admitted.get(stream);
     if (upload === undefined) return;
+    upload.reservation?.release();
     upload.receivedBytes = upload.sizeBytes;
     upload.expiresMs = this.#connection.nowMs + responseWaitMs;
     this.#connection.guard.wakeAt(upload.expiresMs);
@@ -114,6 +126,7 @@ export class UploadThrottle {
   /** Stops counting the message of a stream, if it has one, and admits the next. */
   release(stream: Http2Stream): void {
     if (this.#queued.size === 0 && this.#admitted.size === 0) return;
+    (this.#queued.get(stream) ?? this.#admitted.get(stream))?.reservation?.release();
     this.#queuedBytes -= this.#queued.get(stream)?.receivedBytes ?? 0;
     this.#admittedBytes -= this.#admitted.get(stream)?.sizeBytes ?? 0;
     if (this.#queued.delete(stream) || this.#admitted.delete(stream)) this.#adjust();
@@ -134,16 +147,27 @@ export class UploadThrottle {
     const halfBytes = assemblySizeMax / 2;
     if (!this.#isThrottled) {
       if (this.#queuedBytes + this.#admittedBytes <= halfBytes) return;
-      this.#isThrottled = true;
-      this.#windows.setInitialWindow(throttledWindowSize);
+      this.#throttle();
     }
     for (const [stream, upload] of this.#queued) {
       if (this.#admittedBytes > 0 && this.#admittedBytes + upload.sizeBytes > halfBytes) return;
+      if (!this.#hasReservation(upload)) return;
       this.#admit(stream, upload);
     }
     if (this.#admittedBytes * 2 > halfBytes) return;
     this.#isThrottled = false;
     this.#windows.setInitialWindow(streamWindowSize);
+  }
+
+  #throttle(): void {
+    this.#isThrottled = true;
+    this.#windows.setInitialWindow(throttledWindowSize);
+  }
+
+  /** Returns whether the pool lets a message be received. If it does not, it adjusts the throttle as soon as it does. */
+  #hasReservation(upload: Upload): boolean {
+    upload.reservation ??= this.#pool?.reserve(upload.sizeBytes, () => this.#adjust());
+    return upload.reservation?.isGranted ?? true;
   }
 
   #admit(stream: Http2Stream, upload: Upload): void {

@@ -1,28 +1,46 @@
 /** Reads a request body into memory, up to a size limit. */
 import type { IncomingMessage } from "node:http";
+import type { UploadPool, UploadReservation } from "@etcd-ts/wire";
 
 const noBytes = new Uint8Array(0);
+/** This much of a body is read without a reservation in the pool. */
+const unreservedBytesMax = 64 * 1024;
 
 /**
  * Resolves to the whole body, to `"too large"` if it exceeds `bytesMax` (the rest is not read), or to `undefined` if
- * the client disconnects.
+ * the client disconnects. A large body stays with the client until `pool` has room for it.
  */
-export function readBody(message: IncomingMessage, bytesMax: number): Promise<Uint8Array | "too large" | undefined> {
+export function readBody(
+  message: IncomingMessage,
+  bytesMax: number,
+  pool?: UploadPool,
+): Promise<Uint8Array | "too large" | undefined> {
   const length = message.headers["content-length"];
   if (length === undefined && message.headers["transfer-encoding"] === undefined) return Promise.resolve(noBytes);
   if (length !== undefined && Number(length) > bytesMax) return Promise.resolve("too large");
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];
     let size = 0;
+    let reservation: UploadReservation | undefined;
+    const end = (body: Uint8Array | "too large" | undefined) => {
+      reservation?.release();
+      // The listeners keep this array alive until the response is sent.
+      chunks.length = 0;
+      resolve(body);
+    };
     message.on("data", (chunk: Buffer) => {
       size += chunk.length;
       if (size > bytesMax) {
         message.pause();
-        resolve("too large");
-      } else chunks.push(chunk);
+        return end("too large");
+      }
+      chunks.push(chunk);
+      if (size <= unreservedBytesMax || reservation !== undefined) return;
+      reservation = pool?.reserve(Number(length ?? bytesMax), () => message.resume());
+      if (reservation?.isGranted === false) message.pause();
     });
-    message.on("end", () => resolve(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)));
-    message.on("error", () => resolve(undefined));
-    message.on("close", () => resolve(undefined));
+    message.on("end", () => end(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)));
+    message.on("error", () => end(undefined));
+    message.on("close", () => end(undefined));
   });
 }

@@ -8,6 +8,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import type { UploadPool } from "@etcd-ts/wire";
 import type { ClientSignal, Clock, HttpHandler, HttpResponse, Logger } from "../../ports/index.ts";
 import { ConnectionDeadline } from "../net/connection-deadline.ts";
 import { readBody } from "./http1-body.ts";
@@ -47,6 +48,8 @@ export interface Http1ServerOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly limits?: Partial<Http1Limits>;
+  /** Bounds the large request bodies that are received at one time. */
+  readonly uploadPool?: UploadPool | undefined;
 }
 
 interface Connection {
@@ -74,14 +77,16 @@ export class Http1Server {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #limits: Http1Limits;
+  readonly #uploadPool: UploadPool | undefined;
   readonly #connections = new Map<Duplex, Connection>();
   #closing = false;
   #onEmpty: (() => void) | undefined;
 
-  constructor({ handler, clock, log, limits }: Http1ServerOptions) {
+  constructor({ handler, clock, log, limits, uploadPool }: Http1ServerOptions) {
     this.#handler = handler;
     this.#clock = clock;
     this.#log = log;
+    this.#uploadPool = uploadPool;
     this.#limits = { ...http1Limits, ...limits };
     // Node's timeouts work only on a listening server, so they are enforced per connection here instead.
     this.#server = createServer({
@@ -168,7 +173,7 @@ export class Http1Server {
     connection.lastAnswered = new Promise((resolve) => response.on("close", resolve));
     response.on("close", () => this.#finish(connection));
     connection.deadline.set(this.#limits.bodyTimeoutMs);
-    const body = await readBody(message, this.#limits.bodyBytesMax);
+    const body = await readBody(message, this.#limits.bodyBytesMax, this.#uploadPool);
     connection.deadline.lift();
     if (body === undefined) return;
     await answeredBefore;

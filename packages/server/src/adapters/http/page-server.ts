@@ -24,7 +24,8 @@ export class PageServer {
   constructor({ grpc, ...options }: PageServerOptions) {
     this.#http1 = new Http1Server(options);
     this.#http2 = new Http2Pages(options);
-    this.#own = grpc === undefined ? new GrpcServer({ clock: options.clock }) : undefined;
+    this.#own =
+      grpc === undefined ? new GrpcServer({ clock: options.clock, uploadPool: options.uploadPool }) : undefined;
     this.#grpc = grpc ?? this.#own!;
   }
 

@@ -5,6 +5,7 @@ import {
   type ClientRequest,
   type ClientTraffic,
   clientAddressOf,
+  isDelay,
   type Refusal,
   type RequestKind,
 } from "../../member/index.ts";
@@ -19,6 +20,7 @@ import {
   retryAfterHeader,
   routeRuleOf,
 } from "../http/index.ts";
+import { waitFor } from "./wait-for.ts";
 
 /** The admission point, the routes, and the users whose credentials have been verified. */
 export interface HttpAdmissionParts {
@@ -41,8 +43,8 @@ export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): 
     const client = { user: userOf(http), commonName, address: clientAddressOf(http.remoteAddress) };
     const [method, kind] = [`${http.method} ${route.path}`, kindOf(http, route)];
     const request = { api: "http" as const, method, kind, client, isNested: false, message: undefined, http };
-    const refusal = admission.admit(request);
-    const finish = (response: HttpResponse) => {
+    const verdict = admission.admit(request);
+    const finish = (response: HttpResponse, refusal?: Refusal) => {
       // The first request with a password is identified only now that the password has been verified.
       if (request.client.user === "") request.client = { ...client, user: userOf(http) };
       const { body } = response;
@@ -56,12 +58,21 @@ export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): 
       if (recorded === undefined || !isWhole || response.status >= 300) return response;
       return recorded.then((failure) => (failure === undefined ? response : refusalAnswer(failure, route)));
     };
-    const answer = refusal === undefined ? handler(http) : refusalAnswer(refusal, route);
-    if (!(answer instanceof Promise)) return finish(answer);
-    return answer.then(finish, (error: unknown) => {
-      void admission.finish(request, { code: grpcCodes.unknown, message: String(error), responseBytes: 0 });
-      throw error;
-    });
+    const serve = (refusal: Refusal | undefined) => {
+      if (refusal !== undefined) return finish(refusalAnswer(refusal, route), refusal);
+      const fail = (error: unknown): never => {
+        void admission.finish(request, { code: grpcCodes.unknown, message: String(error), responseBytes: 0 });
+        throw error;
+      };
+      let answer: ReturnType<HttpHandler>;
+      try {
+        answer = handler(http);
+      } catch (error) {
+        return fail(error);
+      }
+      return answer instanceof Promise ? answer.then(finish, fail) : finish(answer);
+    };
+    return verdict !== undefined && isDelay(verdict) ? waitFor(verdict, http).then(serve) : serve(verdict);
   };
 }
 

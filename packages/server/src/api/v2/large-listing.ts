@@ -7,19 +7,19 @@ import { etcdError } from "@etcd-ts/proto";
 import type { Overload } from "../../member/index.ts";
 import type { HttpRequest } from "../../ports/index.ts";
 import { listingPieces, type NodeForm, type V2Event, type V2Result } from "../../v2/index.ts";
+import { waitFor } from "./wait-for.ts";
 
-/** Runs `read` in the connection's turn. Rejects with an `EtcdError` if memory is short or the client has gone. */
-export function readInTurn(
-  { scheduler, memory }: Overload,
-  http: HttpRequest,
-  read: () => V2Result,
-): Promise<V2Result> {
+/** Runs `read` in the connection's turn. Rejects with an `EtcdError` if memory stays short or the client has gone. */
+export async function readInTurn(overload: Overload, http: HttpRequest, read: () => V2Result): Promise<V2Result> {
+  const { scheduler, memory } = overload;
+  const delay = memory.delayOf("read", "large");
+  if (delay !== undefined && (await waitFor(delay, http)) !== undefined) throw etcdError("memoryLimit");
   return new Promise((resolve, reject) => {
     scheduler.queueSlice(http.remoteAddress, () => {
       try {
         if ((http.connectionSignal ?? http.signal).aborted) throw etcdError("canceled");
-        if (!memory.admits("read", "large")) throw etcdError("memoryLimit");
-        resolve(read());
+        // Another listing may have taken the room since.
+        resolve(memory.hasRoomFor("large") ? read() : readInTurn(overload, http, read));
       } catch (error) {
         reject(error);
       }

@@ -6,7 +6,7 @@
  *   three election timeouts without one.
  * - While the member cannot apply committed entries, watches are ended and new ones are rejected.
  * - The method table of `@etcd-ts/proto` defines the authorization that each method requires.
- * - The checks of `Admission` (rate limits, load shedding) run last, and its observers see the result of every call.
+ * - The checks of `Admission` (rate limits, load shedding) run last and may delay a call. Its observers see the result of every call.
  *
  * There are two differences from etcd. A stream that is opened during an election waits, where etcd rejects it:
  * rejected clients stop watching permanently, and a graceful shutdown makes them reconnect exactly during an election.
@@ -25,7 +25,7 @@ import {
 } from "@etcd-ts/proto";
 import type { GrpcServer, ServerCall, StreamCall, UnaryCall } from "@etcd-ts/wire";
 import { PlacedList } from "../../lib/placed-list.ts";
-import type { Admission } from "../../member/index.ts";
+import { type Admission, type Delay, isDelay } from "../../member/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import { type AdmittedCallParts, AdmittedStream, AdmittedUnary } from "./admitted-call.ts";
 import type { Callers } from "./callers.ts";
@@ -75,6 +75,14 @@ const applyStalled = {
   message: "etcdserver: this member cannot apply entries, watch at another member",
 };
 
+/** A unary call that may have to wait at the gate. */
+class GatedUnary extends AdmittedUnary {
+  /** Like `onCancel`, but does not report the call as cancelled: a write that goes on is reported with its real result. */
+  onCancelUnreported(run: () => void): void {
+    this.call.onCancel(run);
+  }
+}
+
 /** Registers handlers on a gRPC server, each wrapped in the gate's checks. */
 export class CallGate implements V3Methods {
   readonly #server: V3Methods;
@@ -107,9 +115,7 @@ export class CallGate implements V3Methods {
 
   /** Registers the handler of a method; what it throws becomes the call's error. */
   unary(path: string, handler: (call: UnaryCall) => void): void {
-    const guarded = (call: AdmittedUnary) => {
-      const refusal = this.#member.admission.admit(call);
-      if (refusal !== undefined) return call.fail(statusOfRefusal(refusal));
+    const serve = (call: AdmittedUnary) => {
       try {
         handler(call);
       } catch (error) {
@@ -117,17 +123,17 @@ export class CallGate implements V3Methods {
       }
     };
     const refuse = (call: UnaryCall, status: { code: number; message: string }) => call.fail(status);
-    const route: Route<AdmittedUnary> = { rule: methodRulesOf(path).permission, handler: guarded, refuse };
+    const route = this.#withAdmission<AdmittedUnary>({ rule: methodRulesOf(path).permission, handler: serve, refuse });
     const isUnnamed = methodRulesOf(path).isProposedWithoutUser;
     const [kind, isTxn] = [methodRulesOf(path).kind, path === services.KV.Txn.path];
     const checked = (received: UnaryCall) => {
-      const call = new AdmittedUnary(received, isTxn ? kindOfTxn(received.message) : kind, this.#reporting);
+      const call = new GatedUnary(received, isTxn ? kindOfTxn(received.message) : kind, this.#reporting);
       const isLeaderless = this.#member.leaderId === 0n;
       const refusal = this.#refusalOf(call, { isLeaderless, isForLearner: () => isForLearners(call) });
       if (refusal !== undefined) call.fail(statusOf(refusal));
       else if (this.#callers.isEnabled) this.#authorize(call, route);
       else if (isUnnamed && this.#member.auth.store.user("root") !== undefined) this.#authorizeCaughtUp(call, route);
-      else guarded(call);
+      else route.handler(call);
     };
     this.#unary.set(path, checked);
     this.#server.unary(path, checked);
@@ -135,16 +141,11 @@ export class CallGate implements V3Methods {
 
   /** Registers the handler of a streaming method. */
   stream(path: string, handler: (call: StreamCall) => void): void {
-    const tracked = (call: AdmittedStream) => {
-      const refusal = this.#member.admission.admit(call);
-      if (refusal === undefined) handler(this.#track(call));
-      else call.end(statusOfRefusal(refusal));
-    };
-    const route: Route<AdmittedStream> = {
+    const route = this.#withAdmission<AdmittedStream>({
       rule: methodRulesOf(path).permission,
-      handler: tracked,
+      handler: (call) => handler(this.#track(call)),
       refuse: (call, status) => call.end(status),
-    };
+    });
     const checked = (received: StreamCall) => {
       const call = new AdmittedStream(received, methodRulesOf(path).kind, this.#reporting);
       const isLeaderless = this.#member.cluster.leaders.isMissing;
@@ -153,7 +154,7 @@ export class CallGate implements V3Methods {
       if (refusal !== undefined) call.end(statusOf(refusal));
       else if (this.#member.applyMonitor.isStalled && isWatch(call)) call.end(applyStalled);
       else if (this.#callers.isEnabled) this.#authorize(call, route);
-      else tracked(call);
+      else route.handler(call);
     };
     this.#stream.set(path, checked);
     this.#server.stream(path, checked);
@@ -167,6 +168,34 @@ export class CallGate implements V3Methods {
   /** Number of open streams that the gate tracks. */
   get trackedCount(): number {
     return this.#streams.size;
+  }
+
+  /** Returns a route that passes the checks of `Admission` before the handler of `route`. */
+  #withAdmission<Call extends AdmittedUnary | AdmittedStream>(route: Route<Call>): Route<Call> {
+    const handler = (call: Call) => {
+      const verdict = this.#member.admission.admit(call);
+      if (verdict === undefined) route.handler(call);
+      else if (isDelay(verdict)) this.#wait(call, { delay: verdict, route });
+      else route.refuse(call, statusOfRefusal(verdict));
+    };
+    return { ...route, handler };
+  }
+
+  #wait<Call extends AdmittedUnary | AdmittedStream>(
+    call: Call,
+    { delay, route }: { readonly delay: Delay; readonly route: Route<Call> },
+  ): void {
+    let abandon = () => false;
+    const onCancel = () => abandon() && route.refuse(call, statusOf(etcdError("canceled")));
+    if (call instanceof GatedUnary) call.onCancelUnreported(onCancel);
+    else call.onCancel(onCancel);
+    abandon = delay.start(call.deadlineMs, (refusal) => {
+      if (refusal !== undefined) route.refuse(call, statusOfRefusal(refusal));
+      else if (call.cancelled) route.refuse(call, statusOf(etcdError("canceled")));
+      // Authentication may have been enabled, or the user deleted, during the wait.
+      else if (this.#callers.isEnabled) this.#authorizeKnown(call, route);
+      else route.handler(call);
+    });
   }
 
   #refusalOf(

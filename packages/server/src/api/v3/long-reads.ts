@@ -3,8 +3,8 @@
  * reads is limited, because each holds memory; the rest are queued. The size of a slice bounds the latency that reads add to a
  * put or a heartbeat.
  */
-import { etcdError } from "@etcd-ts/proto";
-import { ConnectionQueue, FairScheduler, type MemoryGuard } from "../../member/index.ts";
+import { errorCodeOfText, etcdError } from "@etcd-ts/proto";
+import { ConnectionQueue, FairScheduler, type MemoryGuard, type Refusal } from "../../member/index.ts";
 
 /** Limit of concurrent reads that collect, sort or measure; each may buffer 1 MiB. */
 const readingMax = 16;
@@ -33,12 +33,13 @@ export type LongRead = Generator<Places | Writable | undefined, void, void>;
 export interface ReadCaller {
   readonly peer: { readonly address: string };
   readonly cancelled?: boolean;
+  readonly deadlineMs?: number | undefined;
 }
 
-/** The member's guards against overload. Without `memory`, no read is rejected for lack of it. */
+/** The member's guards against overload. Without `memory`, no read waits for lack of it. */
 export interface ReadGuards {
   readonly scheduler: FairScheduler;
-  readonly memory?: Pick<MemoryGuard, "admits" | "budgets">;
+  readonly memory?: Pick<MemoryGuard, "delayOf" | "hasRoomFor" | "budgets">;
 }
 
 /** The scheduler for the reads of one member. */
@@ -82,8 +83,12 @@ export class LongReads {
       this.#scheduler.runShort(call.peer.address, () => {
         try {
           if (call.cancelled === true) return;
-          if (this.memory?.admits("read", "small") === false) throw etcdError("memoryLimit");
-          start();
+          const delay = this.memory?.delayOf("read", "small");
+          if (delay === undefined) start();
+          else
+            delay.start(call.deadlineMs, (refusal) =>
+              refusal ? fail(errorOf(refusal)) : this.serve(call, start, fail),
+            );
         } catch (error) {
           fail(error);
         }
@@ -94,18 +99,20 @@ export class LongReads {
   }
 
   /**
-   * Runs a read: synchronously up to its first yield, then one slice at a time. Passes any exception to `fail`; memory is checked
-   * when the read asks for its first slot. Returns a function that cancels the read, and does nothing once the read has finished.
+   * Runs a read: synchronously up to its first yield, then one slice at a time. Passes any exception to `fail`; the read waits for
+   * memory before its first slot. Returns a function that cancels the read, and does nothing once the read has finished.
    */
   run(read: LongRead, fail: (error: unknown) => void, call?: ReadCaller): () => void {
     const connection = call?.peer.address ?? "";
     let place: Place | undefined;
+    let abandonWait: (() => boolean) | undefined;
     let [isWorking, isWaiting, isOver, isThrottled] = [false, false, false, true];
     const end = (): void => {
       isOver = true;
       // A running generator cannot be closed, so a cancellation from inside a slice takes effect after it.
       if (isWorking) return;
       read.return();
+      abandonWait?.();
       place?.release();
     };
     const work = (): void => {
@@ -115,12 +122,8 @@ export class LongReads {
         const { value: pause, done } = read.next();
         isWaiting = true;
         if (done) isOver = true;
-        else if (pause instanceof Places) {
-          if (place === undefined && pause.checksMemory) this.#mustHaveMemory();
-          place?.release();
-          isThrottled = pause.isThrottled;
-          place = pause.take(goOn, connection);
-        } else if (pause === undefined) goOn();
+        else if (pause instanceof Places) waitFor(pause);
+        else if (pause === undefined) goOn();
         else pause.onWritable(goOn);
       } catch (error) {
         isOver = true;
@@ -128,6 +131,24 @@ export class LongReads {
       }
       isWorking = false;
       if (isOver) end();
+    };
+    const take = (places: Places): void => {
+      place?.release();
+      isThrottled = places.isThrottled;
+      place = places.take(goOn, connection);
+    };
+    const waitFor = (places: Places): void => {
+      const delay = place === undefined && places.checksMemory ? this.memory?.delayOf("read", "large") : undefined;
+      if (delay === undefined) return take(places);
+      abandonWait = delay.start(call?.deadlineMs, (refusal) => {
+        try {
+          if (refusal !== undefined) throw errorOf(refusal);
+          take(places);
+        } catch (error) {
+          fail(error);
+          end();
+        }
+      });
     };
     const goOn = (): void => {
       if (!isWaiting) return;
@@ -138,10 +159,11 @@ export class LongReads {
     work();
     return end;
   }
+}
 
-  #mustHaveMemory(): void {
-    if (this.memory?.admits("read", "large") === false) throw etcdError("memoryLimit");
-  }
+/** A wait for memory fails because memory stayed short, or because the member is stopping. */
+function errorOf({ message }: Refusal): Error {
+  return etcdError(errorCodeOfText(message) ?? "memoryLimit");
 }
 
 /** A slot that is held or queued for. */
@@ -154,7 +176,7 @@ interface Place {
 interface PlacesOptions {
   /** Limit of reads that wait for a slot. */
   readonly queuedMax?: number;
-  /** Whether a read is rejected when memory is short. Default: true. */
+  /** Whether a read waits when memory is short. Default: true. */
   readonly checksMemory?: boolean;
   /** Whether a read is slowed down in favour of writes. Default: true. */
   readonly isThrottled?: boolean;

@@ -122,7 +122,7 @@ function respondWhole({ member, call }: RangeCall, { cursor, kvs }: OpenRange): 
 function* longRange(from: RangeCall, request: RangeRequest, range: OpenRange): LongRead {
   const { member, reads, memory } = from;
   try {
-    if (reads.reading.hasRoom) yield reads.reading;
+    if (reads.reading.hasRoom && reads.memory?.hasRoomFor("large") !== false) yield reads.reading;
     else {
       // A queued range holds no cursor or data; it is read again from the start once it gets a slot.
       close(range);

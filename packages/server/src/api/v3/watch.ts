@@ -3,7 +3,15 @@
  * it. Under backpressure, no further requests are read, and the hub stops sending events and later catches up from
  * history.
  */
-import { EtcdError, etcdError, formatStatus, services, type WatchCreateRequest } from "@etcd-ts/proto";
+import {
+  EtcdError,
+  etcdError,
+  formatStatus,
+  grpcCodes,
+  services,
+  type WatchCreateRequest,
+  type WatchRequest,
+} from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
 import type { CallPeer } from "./caller.ts";
 import { refusalIn } from "./callers.ts";
@@ -30,29 +38,50 @@ export function registerWatch(router: V3Router, member: V3Member): void {
     const allowance = watchAllowanceOf(router, member, call);
     // Limit unread data, so that events for a slow reader are batched into fewer responses.
     call.limitUnread();
+    /** Set while the creation of a watch waits for memory. Later requests wait behind it, because responses keep their order. */
+    let abandonWait: (() => boolean) | undefined;
     call.onWritable(() => {
       stream.writable();
-      if (!stream.paused) call.resumeReading();
+      if (!stream.paused && abandonWait === undefined) call.resumeReading();
     });
+    const serve = (request: WatchRequest, lackOfMemory?: string) => {
+      if (request.createRequest !== undefined) {
+        const refusal = refusalOf(router, call, request.createRequest) ?? lackOfMemory ?? allowance.refusal();
+        member.admission.watchCreated({ api, client, keys: request.createRequest, denial: refusal });
+        if (refusal === undefined) stream.create(request.createRequest);
+        else stream.refuse(refusal);
+      } else if (request.cancelRequest !== undefined) stream.cancel(request.cancelRequest.watchId);
+      else if (request.progressRequest !== undefined) stream.progress();
+      allowance.hold(stream.size);
+      // Stop reading requests from a client that does not read its responses.
+      if (stream.paused) call.pauseReading();
+    };
+    const close = () => {
+      abandonWait?.();
+      stream.close();
+      allowance.hold(0);
+    };
     return {
       onRequest(request) {
-        if (request.createRequest !== undefined) {
-          const refusal =
-            refusalOf(router, call, request.createRequest) ??
-            (memory.admits("watch", "large") ? allowance.refusal() : formatStatus(etcdError("memoryLimit")));
-          member.admission.watchCreated({ api, client, keys: request.createRequest, denial: refusal });
-          if (refusal === undefined) stream.create(request.createRequest);
-          else stream.refuse(refusal);
-        } else if (request.cancelRequest !== undefined) stream.cancel(request.cancelRequest.watchId);
-        else if (request.progressRequest !== undefined) stream.progress();
-        allowance.hold(stream.size);
-        // Stop reading requests from a client that does not read its responses.
-        if (stream.paused) call.pauseReading();
+        const delay = request.createRequest && memory.delayOf("watch", "large");
+        if (delay === undefined) return serve(request);
+        let isOver = false;
+        const abandon = delay.start(call.deadlineMs, (refusal) => {
+          // Clients give up on a refused watch, but resume a stream that a stopping member has ended.
+          if (refusal?.code === grpcCodes.unavailable) {
+            call.end(refusal);
+            return close();
+          }
+          const wasPaused = abandonWait !== undefined;
+          [isOver, abandonWait] = [true, undefined];
+          serve(request, refusal && formatStatus(etcdError("memoryLimit")));
+          if (wasPaused && !stream.paused) call.resumeReading();
+        });
+        if (isOver) return;
+        abandonWait = abandon;
+        call.pauseReading();
       },
-      onCancel() {
-        stream.close();
-        allowance.hold(0);
-      },
+      onCancel: close,
     };
   });
 }

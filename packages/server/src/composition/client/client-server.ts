@@ -32,7 +32,7 @@ import { Dashboard } from "./dashboard.ts";
 import { GrpcServerMetrics } from "./grpc-server-metrics.ts";
 import { HttpAccess } from "./http-access.ts";
 import { logSlowUnary } from "./slow-request-log.ts";
-import { grpcLimitsOf, http1LimitsOf } from "./wire-limits.ts";
+import { grpcLimitsOf, http1LimitsOf, uploadPoolOf } from "./wire-limits.ts";
 
 /** Configuration, dependencies, and the views of the member that each API uses. */
 export interface ClientServerParts {
@@ -83,7 +83,9 @@ export class ClientServer {
     });
     this.#tracing = startTracing(config, { clock, log, random: login.random });
     const observer = this.#tracing?.around(counts) ?? counts;
+    const uploadPool = uploadPoolOf(member.overload.memory, clock);
     const grpc = new GrpcServer({
+      uploadPool,
       clock,
       limits: grpcLimitsOf(config, member.overload.memory.budgets),
       observer,
@@ -124,7 +126,10 @@ export class ClientServer {
     const limits = http1LimitsOf(config);
     for (const dialect of new Set(urls.map((url) => url.dialect))) {
       const handler = createClientPages(dialect, { ...shared, ops: opsFor(dialect) });
-      this.#pages.set(dialect, new PageServer({ handler, clock, log, limits, ...(this.#isSplit ? {} : { grpc }) }));
+      this.#pages.set(
+        dialect,
+        new PageServer({ handler, clock, log, limits, uploadPool, ...(this.#isSplit ? {} : { grpc }) }),
+      );
     }
     const metricsHandler = firstRoute(createMetricsRoutes(opsFor(config.compat)));
     this.#metricsPages = new PageServer({ handler: metricsHandler, clock, log });
@@ -189,6 +194,7 @@ export class ClientServer {
     const pages = [...this.#pages.values(), this.#metricsPages].map((server) => server.close({ graceMs }));
     const drained = this.#grpc.drain(graceMs);
     this.#endStreams();
+    this.#parts.member.overload.memory.queue.stop();
     await Promise.all([drained, ...pages]);
     this.#grpc.close();
     await this.#tracing?.close();

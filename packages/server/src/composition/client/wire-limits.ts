@@ -1,10 +1,15 @@
 /**
  * Converts the request size, stream and keepalive flags into gRPC and HTTP/1.1 limits, including the meaning of zero.
  */
-import { defaultLimits, type WireLimits } from "@etcd-ts/wire";
+import { defaultLimits, UploadPool, type WireClock, type WireLimits } from "@etcd-ts/wire";
 import type { Http1Limits } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
+import { type MemoryGuard, takesUploads } from "../../member/index.ts";
 
+/** One frame. A larger request takes one more round trip. */
+const streamWindowSizeMin = 16 * 1024;
+/** The number of initial stream windows that fit into the budget for proposals. */
+const streamsPerBudget = 1024;
 /** Allowance for request overhead on top of `--max-request-bytes`, as in etcd. */
 const requestOverheadBytes = 512 * 1024;
 /** Defaults of Go's gRPC server, which etcd uses when a flag is zero. */
@@ -23,18 +28,29 @@ export function grpcLimitsOf(
   { maxRequestBytes, maxConcurrentStreams, keepAlive }: LimitFlags,
   { proposalBytes } = { proposalBytes: Number.POSITIVE_INFINITY },
 ): Partial<WireLimits> {
-  // Flow control then slows a connection down before its writes would be rejected.
+  // Flow control then slows a connection down before its writes would have to wait.
   const assemblySizeMax = Math.max(proposalBytes / 2, 2 * (maxRequestBytes + requestOverheadBytes));
+  // Every stream may send its initial window before the upload pool has a say, so a small limit needs small windows.
+  const streamWindowSize = Math.max(streamWindowSizeMin, Math.floor(proposalBytes / streamsPerBudget));
   const { minTimeMs, intervalMs, timeoutMs } = keepAlive;
   const pings = intervalMs > 0 && timeoutMs > 0;
   return {
     messageSizeMax: maxRequestBytes + requestOverheadBytes,
     ...(assemblySizeMax < defaultLimits.assemblySizeMax ? { assemblySizeMax } : {}),
+    ...(streamWindowSize < defaultLimits.streamWindowSize ? { streamWindowSize } : {}),
     streamCountMax: maxConcurrentStreams > 0 ? maxConcurrentStreams : streamCountUnlimited,
     pingIntervalMinMs: minTimeMs > 0 ? minTimeMs : pingIntervalMsDefault,
     keepaliveIntervalMs: pings ? Math.max(intervalMs, keepaliveIntervalMsMin) : keepaliveIntervalMsDefault,
     keepaliveTimeoutMs: pings ? timeoutMs : keepaliveTimeoutMsDefault,
   };
+}
+
+/** Returns the pool for the large requests of all client connections; undefined without a memory limit. */
+export function uploadPoolOf(memory: MemoryGuard, clock: WireClock): UploadPool | undefined {
+  const bytesMax = memory.budgets.uploadBytes;
+  return Number.isFinite(bytesMax)
+    ? new UploadPool({ clock, bytesMax, hasRoom: () => takesUploads(memory) })
+    : undefined;
 }
 
 /** Returns the HTTP/1.1 limits. The body limit fits the largest gRPC request encoded in base64. */

@@ -1,7 +1,7 @@
 /**
  * The one point that every client request passes before its work is done, on every API. `api/v3/admitted-call.ts` brings the gRPC
- * and JSON calls here, and `api/v2/http-admission.ts` the other HTTP requests. Features add checks, which may refuse a request,
- * and observers, which see its result.
+ * and JSON calls here, and `api/v2/http-admission.ts` the other HTTP requests. Features add checks, which may delay or refuse a
+ * request, and observers, which see its result.
  */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 
@@ -48,6 +48,15 @@ export interface Refusal {
   readonly retryAfterMs?: number;
 }
 
+/** The verdict on a request that may be served later. */
+export interface Delay {
+  /**
+   * Starts the wait. Calls `done` once, possibly at once: without an argument when the request may proceed, or else with its refusal,
+   * ahead of the deadline. Returns a function that abandons the wait, and returns false if that was over already.
+   */
+  start(deadlineMs: number | undefined, done: (refusal?: Refusal) => void): () => boolean;
+}
+
 /** The status and the response with which a request ended. */
 export interface RequestResult {
   /** The gRPC status code. For `http` it is 0 unless a check refused the request; see `http.status`. */
@@ -61,8 +70,8 @@ export interface RequestResult {
   readonly http?: HttpResponse;
 }
 
-/** Returns a refusal, or undefined to let the request pass. It runs after authentication, and must not throw. */
-export type AdmissionCheck = (request: ClientRequest) => Refusal | undefined;
+/** Returns a refusal, a delay, or undefined to let the request pass. It runs after authentication, and must not throw. */
+export type AdmissionCheck = (request: ClientRequest) => Refusal | Delay | undefined;
 
 /**
  * Called at most once per request, just before the response is sent, also for requests that were denied or refused. A write is
@@ -132,11 +141,16 @@ export class Admission {
     for (const observer of this.#watchObservers) observer(creation);
   }
 
-  /** Runs the checks, and returns the first refusal. */
-  admit(request: ClientRequest): Refusal | undefined {
-    for (let i = 0; i < this.#checks.length; i++) {
-      const refusal = this.#checks[i]!(request);
-      if (refusal !== undefined) return refusal;
+  /** Runs the checks, and returns the first refusal or delay. The checks after one that delays run when its wait is over. */
+  admit(request: ClientRequest): Refusal | Delay | undefined {
+    return this.#admitFrom(0, request);
+  }
+
+  #admitFrom(first: number, request: ClientRequest): Refusal | Delay | undefined {
+    for (let i = first; i < this.#checks.length; i++) {
+      const verdict = this.#checks[i]!(request);
+      if (verdict === undefined) continue;
+      return isDelay(verdict) ? chained(verdict, () => this.#admitFrom(i + 1, request)) : verdict;
     }
     return undefined;
   }
@@ -146,6 +160,31 @@ export class Admission {
     for (let i = 0; i < this.#observers.length; i++) this.#observers[i]!(request, result);
     return this.#recorder?.(request, result);
   }
+}
+
+/** Returns whether a check has delayed the request, rather than refused it. */
+export function isDelay(verdict: Refusal | Delay): verdict is Delay {
+  return "start" in verdict;
+}
+
+/** Returns a delay that waits for `first`, and then follows the verdict of `next`. */
+function chained(first: Delay, next: () => Refusal | Delay | undefined): Delay {
+  return {
+    start(deadlineMs, done) {
+      let abandonNext: (() => boolean) | undefined;
+      const abandonFirst = first.start(deadlineMs, (refusal) => {
+        const verdict = refusal ?? next();
+        if (verdict !== undefined && isDelay(verdict)) abandonNext = verdict.start(deadlineMs, done);
+        else done(verdict);
+      });
+      return () => (abandonNext ?? abandonFirst)();
+    },
+  };
+}
+
+/** Returns the size of a request: its v3 message, or its HTTP path, query and body. */
+export function requestBytesOf({ message, http }: ClientRequest): number {
+  return http === undefined ? (message?.length ?? 0) : http.path.length + http.query.length + http.body.length;
 }
 
 /** Returns `Client.address` for the `address:port` of a connection. An IPv4-mapped IPv6 address becomes the IPv4 address. */

@@ -6,6 +6,7 @@ import type { QuotaStore } from "../../quota/index.ts";
 import type { Admission } from "./admission.ts";
 import { ClientStats } from "./client-stats.ts";
 import { RateLimiter } from "./rate-limiter.ts";
+import type { WaitQueue } from "./wait-queue.ts";
 
 /** The operations that the APIs need beyond `Admission`: watches outlive their requests, and `top` reads the statistics. */
 export interface ClientTraffic extends Pick<RateLimiter, "watches" | "refusalOfWatch"> {
@@ -17,11 +18,11 @@ export interface ClientTraffic extends Pick<RateLimiter, "watches" | "refusalOfW
 export function trackTraffic(
   admission: Admission,
   { quotas, auth }: { readonly quotas: QuotaStore; readonly auth: Pick<Auth, "store"> },
-  { clock, metrics }: { readonly clock: Clock; readonly metrics: Metrics },
+  { clock, metrics, queue }: { readonly clock: Clock; readonly metrics: Metrics; readonly queue: WaitQueue },
 ): ClientTraffic {
   // The v2 API has a root user of its own.
   const isRoot = (user: string) => user === rootName || auth.store.permissionsOf(user)?.isRoot === true;
-  const limiter = new RateLimiter({ rules: quotas, clock, metrics, isRoot });
+  const limiter = new RateLimiter({ rules: quotas, clock, metrics, queue, isRoot });
   const stats = new ClientStats(clock);
   admission.addCheck(limiter.check);
   admission.addObserver(limiter.observe);

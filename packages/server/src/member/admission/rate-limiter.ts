@@ -1,7 +1,7 @@
 /**
  * Enforces the replicated rate limits on this member's requests; members do not share budgets. Every named limit that matches a
  * client applies, with one budget for all clients that it matches. A client that none matches gets a budget of its own from the
- * default limit, unless it has the role root.
+ * default limit, unless it has the role root. A request without a token waits in the `WaitQueue`.
  *
  * Only reads, writes and watches are limited, so keep-alives, health checks, logins and administration always work. Probes
  * and releases (`exempt-requests.ts`) bypass the limit too. So that they are no way around it, probes and releases that release
@@ -10,16 +10,25 @@
 import { grpcCodes, type quotapb, services, TxnRequest } from "@etcd-ts/proto";
 import type { Clock, Counter, Metrics } from "../../ports/index.ts";
 import { defaultLimitName, isBareName, type QuotaStore } from "../../quota/index.ts";
-import type { Client, ClientRequest, Refusal, RequestResult } from "./admission.ts";
+import {
+  type Client,
+  type ClientRequest,
+  type Delay,
+  type Refusal,
+  type RequestResult,
+  requestBytesOf,
+} from "./admission.ts";
 import { namesOf } from "./client-names.ts";
 import { type Exemption, exemptionOf, releasedNothing } from "./exempt-requests.ts";
 import { OpenWatches } from "./open-watches.ts";
+import type { Obstacle, WaitQueue } from "./wait-queue.ts";
 
 /** Dependencies of `RateLimiter`, including the configured rate limits. */
 export interface RateLimiterParts {
   readonly rules: Pick<QuotaStore, "rateLimits" | "changeCount">;
   readonly clock: Pick<Clock, "nowMs">;
   readonly metrics: Metrics;
+  readonly queue: WaitQueue;
   isRoot(user: string): boolean;
 }
 
@@ -44,6 +53,8 @@ class Budget {
   reads: number;
   /** The remaining read-byte tokens. Negative after a large response, whose size is known only afterwards. */
   readBytes: number;
+  /** The size of the latest response, as an estimate for the next. */
+  responseBytes = 0;
   readonly allowance: Record<Exemption, number> = { probe: exemptPerSecond, release: exemptPerSecond };
   #refilledMs: number;
 
@@ -99,6 +110,8 @@ export class RateLimiter {
   #matches = new WeakMap<Client, readonly Match[]>();
   readonly #watchCounts = new Map<string, number>();
   #changeCount = -1;
+  /** The read bytes that a request was charged before its response, by budget. */
+  readonly #advances = new WeakMap<ClientRequest, Map<Budget, number>>();
 
   constructor(parts: RateLimiterParts) {
     this.#parts = parts;
@@ -113,8 +126,8 @@ export class RateLimiter {
     };
   }
 
-  /** An `AdmissionCheck`: takes a token from each of the client's budgets, or from none. */
-  readonly check = (request: ClientRequest): Refusal | undefined => {
+  /** An `AdmissionCheck`: takes a token from each of the client's budgets, or delays the request until it can. */
+  readonly check = (request: ClientRequest): Refusal | Delay | undefined => {
     if (this.#parts.rules.rateLimits.size === 0 || request.isNested) return undefined;
     const { kind, client } = request;
     // A v3 stream is checked for each watch that it creates.
@@ -123,27 +136,27 @@ export class RateLimiter {
     if (tooManyWatches !== undefined) return tooManyWatches;
     const matches = this.#limitsOf(client);
     if (matches.length === 0) return undefined;
-    const nowMs = this.#parts.clock.nowMs();
-    const budgets = matches.map((match) => this.#budgetOf(match));
-    for (const budget of budgets) budget.refill(nowMs);
+    const budgets = this.#refilled(matches);
     const exemption = exemptionOf(request);
     if (exemption !== undefined && budgets.every(({ allowance }) => allowance[exemption] >= 1)) {
       // Whether a release costs anything is known only from its result.
       if (exemption === "probe") for (const { allowance } of budgets) allowance.probe--;
       return undefined;
     }
-    for (const budget of budgets) {
-      const rate = budget.exhaustedFor(request);
-      if (rate !== undefined) return this.#refusal(budget, rate);
-    }
-    for (const budget of budgets) budget.take(kind === "write");
-    return undefined;
+    // A transaction that waits for read bytes must not block its client's other writes.
+    const asRead = kind !== "write" || budgets.some((budget) => budget.exhaustedFor(request) === "readBytes");
+    return this.#parts.queue.request({
+      lane: `${asRead ? "reads" : "writes"} of ${matches.map(({ key }) => key).join("\0")}`,
+      sizeBytes: requestBytesOf(request),
+      attempt: (hasWaited) => (hasWaited ? this.#takeAfterWait(request) : this.#take(request, budgets)),
+    });
   };
 
   /** A `RequestObserver`: charges the size of a response, and a release that released nothing. */
   readonly observe = (request: ClientRequest, result: RequestResult): void => {
     const { code, responseBytes } = result;
     if (this.#parts.rules.rateLimits.size === 0 || code === grpcCodes.resourceExhausted) return;
+    for (const [budget, bytes] of this.#advances.get(request) ?? []) budget.readBytes += bytes;
     this.#chargeAllowance(request, result);
     const isCharged = isRead(request) || (request.kind === "write" && responseBytes >= writeResponseBytesMin);
     if (isCharged && !request.isNested) this.chargeBytes(request, responseBytes);
@@ -156,6 +169,7 @@ export class RateLimiter {
       const budget = this.#budgetOf(match);
       budget.refill(this.#parts.clock.nowMs());
       budget.readBytes -= responseBytes;
+      budget.responseBytes = responseBytes;
     }
   };
 
@@ -170,6 +184,34 @@ export class RateLimiter {
     return undefined;
   }
 
+  #refilled(matches: readonly Match[]): Budget[] {
+    const nowMs = this.#parts.clock.nowMs();
+    const budgets = matches.map((match) => this.#budgetOf(match));
+    for (const budget of budgets) budget.refill(nowMs);
+    return budgets;
+  }
+
+  /** Takes a token from every budget, or from none. */
+  #take(request: ClientRequest, budgets: readonly Budget[]): Obstacle | undefined {
+    for (const budget of budgets) {
+      const rate = budget.exhaustedFor(request);
+      if (rate !== undefined) return this.#obstacle(budget, rate);
+    }
+    for (const budget of budgets) budget.take(request.kind === "write");
+    return undefined;
+  }
+
+  /** Like `#take`. A read also pays for its estimated response, or else one token would release all reads that wait for bytes. */
+  #takeAfterWait(request: ClientRequest): Obstacle | undefined {
+    const budgets = this.#refilled(this.#limitsOf(request.client));
+    const obstacle = this.#take(request, budgets);
+    if (obstacle !== undefined || request.kind === "write") return obstacle;
+    const advances = new Map(budgets.map((one) => [one, Math.min(one.responseBytes, one.limit.readBytes)]));
+    for (const [budget, bytes] of advances) budget.readBytes -= bytes;
+    this.#advances.set(request, advances);
+    return undefined;
+  }
+
   #chargeAllowance(request: ClientRequest, result: RequestResult): void {
     if (request.kind === "read" && result.responseBytes < exemptResponseBytes) return;
     const matches = this.#limitsOf(request.client);
@@ -179,10 +221,14 @@ export class RateLimiter {
     for (const match of matches) this.#budgetOf(match).allowance[exemption] -= cost;
   }
 
-  #refusal(budget: Budget, rate: Rate): Refusal {
+  #obstacle(budget: Budget, rate: Rate): Obstacle {
     const perSecond = budget.limit[rate];
-    this.#rejected[rate].inc();
-    return refusalOf(budget.limit, `${perSecond} ${rates[rate]} per second`, ((1 - budget[rate]) * 1000) / perSecond);
+    const lastsMs = Math.ceil(((1 - budget[rate]) * 1000) / perSecond);
+    const refuse = () => {
+      this.#rejected[rate].inc();
+      return refusalOf(budget.limit, `${perSecond} ${rates[rate]} per second`, lastsMs);
+    };
+    return { lastsMs, refuse };
   }
 
   /** Returns the limits that apply to a client now. Roles can change at any time, so root's exemption is not cached. */
@@ -245,8 +291,7 @@ function isRead({ kind, api }: ClientRequest): boolean {
   return kind === "read" || (kind === "watch" && api === "http");
 }
 
-function refusalOf({ name }: quotapb.RateLimit, allowance: string, delayMs: number): Refusal {
-  const retryAfterMs = Math.ceil(delayMs);
+function refusalOf({ name }: quotapb.RateLimit, allowance: string, retryAfterMs: number): Refusal {
   const message = `etcdserver: rate limit exceeded: ${JSON.stringify(name)} allows ${allowance}; retry in ${retryAfterMs}ms`;
   return { code: grpcCodes.resourceExhausted, message, retryAfterMs };
 }

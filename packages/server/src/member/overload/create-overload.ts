@@ -25,5 +25,13 @@ export function createOverload(
     { name: "etcd_server_reads_throttled_seconds_total", help: "Time for which long reads paused for writes." },
     () => scheduler.throttledMs / 1000,
   );
+  metrics.gaugeOf(
+    { name: "etcd_server_requests_waiting", help: "Requests that wait for memory or for a rate limit." },
+    () => memory.queue.count,
+  );
+  metrics.counterOf(
+    { name: "etcd_server_requests_delayed_total", help: "Requests that had to wait for memory or for a rate limit." },
+    () => memory.queue.delayedCount,
+  );
   return { scheduler, memory };
 }

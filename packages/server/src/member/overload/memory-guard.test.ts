@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest, wrapInternalRequest } from "@etcd-ts/proto";
-import { silentLogger } from "../../ports/index.ts";
+import { DeleteRangeRequest, PutRequest, RequestOp, services, TxnRequest } from "@etcd-ts/proto";
+import { type HttpRequest, silentLogger } from "../../ports/index.ts";
 import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
+import { Admission, type ClientRequest, isDelay } from "../admission/index.ts";
 import { MemoryGuard } from "./memory-guard.ts";
-import { ProposalBudget } from "./proposal-budget.ts";
+import { limitPendingWrites, takesUploads } from "./proposal-budget.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -28,7 +29,7 @@ function fixture() {
   const after = (changes: Partial<typeof use>, ms = 100) => {
     Object.assign(use, changes);
     clock.advance(ms);
-    return [guard.admits("write", "small"), guard.admits("read", "large")];
+    return [guard.hasRoomFor("small"), guard.hasRoomFor("large")];
   };
   return { use, guard, after };
 }
@@ -40,7 +41,7 @@ test("garbage and mapped pages are released, and reject nothing", () => {
   assert.deepEqual([use.garbage, use.mapped], [0, 0]);
 });
 
-test("large requests are rejected first, then small ones, and both pass again once the memory is garbage", () => {
+test("large requests are held back first, then small ones, and both pass again once the memory is garbage", () => {
   const { after } = fixture();
   assert.deepEqual(after({ live: 75 }), [true, false]);
   assert.deepEqual(after({ live: 85 }), [false, false]);
@@ -66,23 +67,84 @@ test("a burst of allocation sheds connections without waiting for a timer", () =
   assert.deepEqual(limits, [12.5 * mebibyte]);
 });
 
-test("large pending writes are bounded, leave room for small ones, and never keep out deletes", () => {
-  const { guard, after } = fixture();
-  const budget = new ProposalBudget(guard);
-  const admit = (field: "put" | "deleteRange", bytes: number) =>
-    budget.admit({ field, data: new Uint8Array(bytes) }, 0, () => {});
-  const pending = Array.from({ length: 10 }, () => admit("put", mebibyte)).filter((done) => done !== undefined);
-  assert.equal(pending.length, 7);
-  assert.ok(admit("put", 100));
-  pending[0]!(undefined, undefined);
-  assert.ok(admit("put", mebibyte));
-  after({ live: 90 });
-  assert.equal(admit("put", 100), undefined);
-  assert.ok(admit("deleteRange", 100));
-  const admitTxn = (operation: Partial<RequestOp>) => {
-    const raw = TxnRequest.encode(TxnRequest.create({ failure: [RequestOp.create(operation)] }));
-    return budget.admit({ field: "txn", data: wrapInternalRequest({ headerId: 1n, field: "txn", raw }) }, 0, () => {});
+/** Submits writes to a guard's admission, and records what has become of each. */
+function writes(guard: MemoryGuard) {
+  const admission = new Admission();
+  limitPendingWrites(admission, { memory: guard, proposals: { count: 0 } });
+  const submit = (parts: Partial<ClientRequest>) => {
+    const client = { user: "", commonName: "", address: "10.0.0.1" };
+    const blank = {
+      api: "grpc",
+      method: "",
+      kind: "write",
+      isNested: false,
+      message: undefined,
+      http: undefined,
+    } as const;
+    const request = { ...blank, client, ...parts };
+    const write = {
+      state: "waiting",
+      finish: () => void admission.finish(request, { code: 0, message: "", responseBytes: 0 }),
+    };
+    const verdict = admission.admit(request);
+    if (verdict === undefined) write.state = "admitted";
+    else if (isDelay(verdict))
+      verdict.start(undefined, (refusal) => Object.assign(write, { state: refusal ? "refused" : "admitted" }));
+    return write;
   };
-  assert.ok(admitTxn({ requestDeleteRange: DeleteRangeRequest.create() }));
-  assert.equal(admitTxn({ requestPut: PutRequest.create() }), undefined);
+  return { submit, put: (bytes: number) => submit({ method: services.KV.Put.path, message: new Uint8Array(bytes) }) };
+}
+
+test("large writes beyond their budget wait in order and stop further uploads, while smaller ones pass", () => {
+  const { guard, after } = fixture();
+  const { put } = writes(guard);
+  const large = Array.from({ length: 8 }, () => put(mebibyte));
+  const states = () => large.slice(4).map(({ state }) => state);
+  assert.deepEqual(states(), ["admitted", "waiting", "waiting", "waiting"]);
+  assert.deepEqual([put(100).state, put(10_000).state, takesUploads(guard)], ["admitted", "admitted", false]);
+  for (const write of large.slice(0, 2)) write.finish();
+  after({});
+  assert.deepEqual([...states(), takesUploads(guard)], ["admitted", "admitted", "admitted", "waiting", true]);
+});
+
+test("writes and reads wait for a burst of pressure to end, and are refused once it persists", () => {
+  const { guard, after } = fixture();
+  const { put } = writes(guard);
+  const reads: unknown[] = [];
+  const read = () => guard.delayOf("read", "large")!.start(undefined, (refusal) => reads.push(refusal?.code));
+  after({ live: 90 });
+  const first = put(100);
+  read();
+  after({}, 5000);
+  assert.deepEqual([first.state, reads], ["waiting", []]);
+  after({ live: 10, garbage: 80 }, 200);
+  assert.deepEqual([first.state, reads], ["admitted", [undefined]]);
+  after({ live: 90 });
+  const second = put(100);
+  after({}, 10_000);
+  read();
+  assert.deepEqual([second.state, put(100).state, reads], ["refused", "refused", [undefined, 8]]);
+  after({ live: 10, garbage: 80 }, 1100);
+  assert.equal(put(mebibyte).state, "admitted");
+});
+
+test("releases, leases and v2 refreshes pass at any pressure", () => {
+  const { guard, after } = fixture();
+  const { submit } = writes(guard);
+  const { KV, Lease, Lock, Election } = services;
+  const txn = (operation: Partial<RequestOp>) => {
+    const message = TxnRequest.encode(TxnRequest.create({ failure: [RequestOp.create(operation)] }));
+    return submit({ method: KV.Txn.path, message }).state;
+  };
+  const v2 = (method: string, form: string) => {
+    const http = { method, path: "/v2/keys/a", query: "", headers: {}, body: new TextEncoder().encode(form) };
+    return submit({ api: "http", http: http as HttpRequest }).state;
+  };
+  after({ live: 90 });
+  for (const { path } of [KV.DeleteRange, Lease.LeaseGrant, Lease.LeaseRevoke, Lock.Unlock, Election.Resign])
+    assert.equal(submit({ method: path }).state, "admitted");
+  assert.equal(txn({ requestDeleteRange: DeleteRangeRequest.create() }), "admitted");
+  assert.equal(txn({ requestPut: PutRequest.create() }), "waiting");
+  const forms = [v2("DELETE", ""), v2("PUT", "refresh=true&ttl=5"), v2("PUT", "value=x")];
+  assert.deepEqual(forms, ["admitted", "admitted", "waiting"]);
 });

@@ -4,11 +4,13 @@
  * Budgets give each kind of buffer a fixed share of the limit (`memoryBudgets`). The owner of a buffer enforces its budget,
  * except for connections: the guard resets streams of those that hold the most.
  *
- * Measurement catches the rest. As resident memory grows, the guard releases mapped pages, collects garbage, rejects large
- * requests (`high`), and finally rejects all requests that need more memory (`critical`). Requests that free memory or keep
- * the cluster alive are never rejected.
+ * Measurement catches the rest. As resident memory grows, the guard releases mapped pages, collects garbage, delays large
+ * requests (`high`), and finally delays all requests that need more memory (`critical`). If the pressure persists, waiting is of no
+ * use, and they are rejected. Requests that free memory or keep the cluster alive are never delayed or rejected.
  */
+import { etcdError } from "@etcd-ts/proto";
 import type { Clock, Counter, Logger, MemoryUse, Metrics, ProcessMemory, Timer } from "../../ports/index.ts";
+import { type Delay, type Obstacle, WaitQueue } from "../admission/index.ts";
 
 const mebibyte = 1024 * 1024;
 /** Thresholds for anonymous memory, as fractions of the memory limit. The rest is headroom for code and for bursts between checks. */
@@ -27,6 +29,14 @@ const checkMsMin = 10;
 const checkMsMax = 1_000;
 /** While load is shed, garbage collection takes at most 1/`collectRest` of the time. */
 const collectRest = 50;
+/** The same while requests wait for the pressure to end, and the minimum pause between those collections. */
+const urgentCollectRest = 4;
+const urgentCollectMsMin = 100;
+/** Pressure that has lasted this long is not a burst. */
+const persistentMs = 10_000;
+/** The interval at which a waiting request is tried again. */
+const retryMs = 5;
+const waitingBytesMax = 256 * mebibyte;
 const warningIntervalMs = 10_000;
 
 /** Buffer size limits derived from a memory limit, in bytes. */
@@ -37,18 +47,24 @@ export interface MemoryBudgets {
   readonly responseBytes: number;
   /** Proposals that are not applied yet. Each is copied several times on its way. */
   readonly proposalBytes: number;
+  /** Large requests that are being received, on all client connections. */
+  readonly uploadBytes: number;
+  /** Requests that wait for memory or for a rate limit. */
+  readonly waitingBytes: number;
   /** Uncommitted backend writes. Exceeding this size triggers an immediate backend commit. */
   readonly stagedBytes: number;
   /** Applied entries in the in-memory Raft log. */
   readonly logBytes: number;
 }
 
-/** Returns the budgets for a memory limit; they are infinite without one. */
+/** Returns the budgets for a memory limit; without one, all but `waitingBytes` are infinite. */
 export function memoryBudgets(limitBytes = Number.POSITIVE_INFINITY): MemoryBudgets {
   return {
     connectionBytes: limitBytes / 8,
     responseBytes: limitBytes / 8,
     proposalBytes: limitBytes / 16,
+    uploadBytes: limitBytes / 32,
+    waitingBytes: Math.min(waitingBytesMax, limitBytes / 6),
     stagedBytes: limitBytes / 64,
     logBytes: limitBytes / 12,
   };
@@ -65,7 +81,7 @@ export type ShedKind = "read" | "watch" | "write" | "stream";
 /** A set of client connections whose buffered data can be dropped to free memory. */
 export interface BufferingConnections {
   /** If the connections buffer more than `bytesMax`, resets streams until they buffer clearly less. Returns the number of streams reset. */
-  shed(bytesMax: number): number;
+  shed(bytesMax: number, options?: { readonly sparesUploads?: boolean }): number;
 }
 
 /** Dependencies of `MemoryGuard`. Without `memory` there is no limit, and the guard does nothing. */
@@ -76,9 +92,11 @@ export interface MemoryGuardParts {
   readonly metrics: Metrics;
 }
 
-/** Measures the memory of the process, and decides which requests to reject. */
+/** Measures the memory of the process, and decides which requests to delay or reject. */
 export class MemoryGuard {
   readonly budgets: MemoryBudgets;
+  /** The requests that wait for memory or for a rate limit. */
+  readonly queue: WaitQueue;
   readonly #parts: MemoryGuardParts;
   readonly #connections: BufferingConnections[] = [];
   readonly #shed: Readonly<Record<ShedKind, Counter>>;
@@ -89,7 +107,10 @@ export class MemoryGuard {
   /** The lowest share of the memory limit that was used since the last garbage collection. */
   #lowestShare = 0;
   #mappedFloorBytes = 0;
-  #collectAtMs = 0;
+  #collectedMs = Number.NEGATIVE_INFINITY;
+  #collectionTookMs = 0;
+  /** The last time at which there was room for a request of each size. */
+  readonly #roomMs = { small: 0, large: 0 };
   #warnAtMs = 0;
   #isChecking = false;
   #timer: Timer | undefined;
@@ -98,6 +119,8 @@ export class MemoryGuard {
     const { memory, metrics } = parts;
     this.#parts = parts;
     this.budgets = memoryBudgets(memory?.limitBytes);
+    this.queue = new WaitQueue(parts.clock, this.budgets.waitingBytes);
+    this.#roomMs.small = this.#roomMs.large = parts.clock.nowMs();
     const help = "Requests rejected and streams reset to stay under the memory limit.";
     const counter = (kind: ShedKind) =>
       metrics.counter({ name: "etcd_server_memory_shed_total", help, labels: { kind } });
@@ -106,7 +129,7 @@ export class MemoryGuard {
       metrics.gaugeOf({ name: `etcd_server_memory_${name}`, help: text }, read);
     gauge("limit_bytes", "The memory limit; 0 if there is none.", () => this.state.limitBytes ?? 0);
     gauge("used_bytes", "Anonymous memory, which counts against the memory limit.", () => this.#anonymousBytes);
-    gauge("pressure", "0: none, 1: large requests are rejected, 2: most requests are rejected.", () => this.#pressure);
+    gauge("pressure", "0: none, 1: large requests wait or fail, 2: most requests do.", () => this.#pressure);
   }
 
   /** The memory limit and the result of the last check. */
@@ -126,6 +149,7 @@ export class MemoryGuard {
 
   stop(): void {
     this.#timer?.cancel();
+    this.queue.stop();
   }
 
   /** Registers connections whose buffers count against `budgets.connectionBytes`. */
@@ -133,16 +157,26 @@ export class MemoryGuard {
     this.#connections.push(connections);
   }
 
-  /** Returns whether a request may start now. A large one is rejected earlier than a small one. */
+  /** Returns whether a request may start now. A large one is held back earlier than a small one. */
   hasRoomFor(size: "small" | "large"): boolean {
     return this.#pressure < (size === "large" ? memoryPressures.high : memoryPressures.critical);
   }
 
-  /** Like `hasRoomFor`, and counts the request as rejected if there is no room. */
-  admits(kind: ShedKind, size: "small" | "large"): boolean {
-    if (this.hasRoomFor(size)) return true;
-    this.countShed(kind);
-    return false;
+  /** Returns the obstacle for a request that has no room, under the pressure or in its budget. */
+  obstacle(kind: ShedKind, size: "small" | "large"): Obstacle {
+    const refuse = () => {
+      const { grpc, text } = etcdError("memoryLimit");
+      this.#countShed(kind);
+      return { code: grpc, message: text };
+    };
+    return { lastsMs: this.#isPersistent(size) ? Number.POSITIVE_INFINITY : retryMs, refuse };
+  }
+
+  /** Returns undefined if a read or a new watch may start now, and otherwise the delay until there is room for it. */
+  delayOf(kind: "read" | "watch", size: "small" | "large"): Delay | undefined {
+    if (this.hasRoomFor(size)) return undefined;
+    const attempt = () => (this.hasRoomFor(size) ? undefined : this.obstacle(kind, size));
+    return this.queue.request({ lane: `${size} reads`, sizeBytes: 0, attempt });
   }
 
   /** Reports a burst of allocation, so that the next check need not wait for a timer. The check may reset client streams. */
@@ -157,8 +191,12 @@ export class MemoryGuard {
     this.allocated(ms * growthBytesPerMs);
   }
 
+  #isPersistent(size: "small" | "large"): boolean {
+    return !this.hasRoomFor(size) && this.#parts.clock.nowMs() - this.#roomMs[size] >= persistentMs;
+  }
+
   /** Counts requests that were rejected for lack of memory, and logs a rate-limited warning. */
-  countShed(kind: ShedKind, count = 1): void {
+  #countShed(kind: ShedKind, count = 1): void {
     const { clock, log, memory } = this.#parts;
     this.#shed[kind].inc(count);
     if (clock.nowMs() < this.#warnAtMs) return;
@@ -177,6 +215,8 @@ export class MemoryGuard {
     if (this.#isChecking) return;
     this.#isChecking = true;
     this.#uncheckedBytes = 0;
+    for (const size of ["small", "large"] as const)
+      if (this.hasRoomFor(size)) this.#roomMs[size] = this.#parts.clock.nowMs();
     let use = memory.measure();
     this.#shedConnections(use);
     if (this.#isCollectionDue(shareOf(use, memory))) use = this.#collect(memory);
@@ -190,27 +230,35 @@ export class MemoryGuard {
   }
 
   #shedConnections({ bufferBytes }: MemoryUse): void {
-    const bytesMax = this.budgets.connectionBytes / (this.#pressure === memoryPressures.none ? 1 : 4);
+    const { connectionBytes } = this.budgets;
+    const tightBytes = this.#pressure === memoryPressures.none ? connectionBytes : connectionBytes / 4;
     // Counting the buffers takes a pass over all streams.
-    if (bufferBytes <= bytesMax) return;
+    if (bufferBytes <= tightBytes) return;
     for (const connections of this.#connections) {
-      const count = connections.shed(bytesMax);
-      if (count > 0) this.countShed("stream", count);
+      let count = connections.shed(connectionBytes);
+      // Requests that flow control holds back are waiting for the pressure to end.
+      if (tightBytes < connectionBytes) count += connections.shed(tightBytes, { sparesUploads: true });
+      if (count > 0) this.#countShed("stream", count);
     }
   }
 
   #isCollectionDue(share: number): boolean {
     if (share < collectShare) return false;
     if (share >= this.#lowestShare + growthShare) return true;
-    // Rejected requests allocate nothing, so only a collection can show that the pressure is over.
-    return share >= highShare && this.#parts.clock.nowMs() >= this.#collectAtMs;
+    if (share < highShare) return false;
+    // Delayed requests allocate nothing, so only a collection can show that the pressure is over.
+    const pauseMs = this.#isPersistent("large")
+      ? Math.max(checkMsMax, collectRest * this.#collectionTookMs)
+      : Math.max(urgentCollectMsMin, urgentCollectRest * this.#collectionTookMs);
+    return this.#parts.clock.nowMs() >= this.#collectedMs + pauseMs;
   }
 
   #collect(memory: ProcessMemory): MemoryUse {
     const { clock } = this.#parts;
     const startedMs = clock.nowMs();
     memory.collect();
-    this.#collectAtMs = clock.nowMs() + Math.max(checkMsMax, collectRest * (clock.nowMs() - startedMs));
+    this.#collectedMs = clock.nowMs();
+    this.#collectionTookMs = this.#collectedMs - startedMs;
     const use = memory.measure();
     this.#lowestShare = shareOf(use, memory);
     return use;

@@ -4,14 +4,13 @@
  *
  * Bounds: at most `countMax` pending proposals, and `queuedBytesMax` not yet submitted; timed-out proposals leave the queue. A
  * follower forwards each batch to the leader as one message, so a batch has at most `batchCountMax` entries and `batchBytesMax`
- * bytes, or is a single larger entry. Under a memory limit, writes that add data must also fit `ProposalBudget`.
+ * bytes, or is a single larger entry.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { AppliedResponses, RequestField } from "../../apply/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import type { TimedOutRequest } from "../election/leader-history.ts";
 import type { Lifetime } from "../lifetime.ts";
-import { ProposalBudget, type ProposalMemory } from "../overload/proposal-budget.ts";
 import type { LeaderView, ReplicatedLog } from "../replicated-log.ts";
 import type { CommitScheduler } from "./commit-scheduler.ts";
 import { PendingRequests, type ProposalDone, type ProposedV2 } from "./pending-requests.ts";
@@ -56,8 +55,8 @@ export interface ProposerParts {
   readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
   /** Records the latency of v3 requests that time out. */
   readonly answerTimes: Pick<RequestTimes, "observe">;
-  /** The memory budget for proposals; absent if there is no memory limit. */
-  readonly memory?: ProposalMemory;
+  /** Unused: the memory limit is checked at admission. */
+  readonly memory?: unknown;
 }
 
 /** Limits on pending proposals and on the size of an entry. */
@@ -87,7 +86,6 @@ export class Proposer {
   readonly pending: PendingRequests;
   readonly #parts: ProposerParts;
   readonly #entryBytesMax: number;
-  readonly #budget: ProposalBudget | undefined;
   #queue: Proposal[] = [];
   #queuedBytes = 0;
   #scheduled = false;
@@ -95,13 +93,12 @@ export class Proposer {
   constructor(parts: ProposerParts, options: ProposerOptions) {
     this.#parts = parts;
     this.#entryBytesMax = options.entryBytesMax;
-    this.#budget = parts.memory && new ProposalBudget(parts.memory);
     this.pending = new PendingRequests(options);
   }
 
   /**
    * Queues a request for the end of this event-loop turn. `done` is called once, when the request is applied or fails. It fails
-   * immediately if the member has stopped, the entry is too large, the queue is full, memory is short, or the apply lag exceeds
+   * immediately if the member has stopped, the entry is too large, the queue is full, or the apply lag exceeds
    * `applyLagMax`.
    */
   add(proposal: Proposal, done: ProposalDone, entryBytesMax: number = this.#entryBytesMax): void {
@@ -114,10 +111,8 @@ export class Proposer {
     if (this.pending.full || this.#queuedBytes + data.length > queuedBytesMax) {
       return done(etcdError("requestTooManyRequests"), undefined);
     }
-    const counted = this.#budget === undefined ? done : this.#budget.admit(proposal, this.pending.count, done);
-    if (counted === undefined) return done(etcdError("memoryLimit"), undefined);
     const v2 = request === undefined ? undefined : { data, request };
-    this.pending.add(id, { done: counted, nowMs: clock.nowMs(), field, v2 });
+    this.pending.add(id, { done, nowMs: clock.nowMs(), field, v2 });
     this.#queue.push(proposal);
     this.#queuedBytes += data.length;
     replicatedLog.countProposal?.();
