@@ -109,6 +109,7 @@ export class LocalStream<Request> {
     receive: { message(bytes: Uint8Array): boolean; end(text: string): void },
   ) {
     this.#method = method;
+    let large = { bytes: new Uint8Array(0), filled: 0 };
     this.serverSide = {
       ...callParts(method.path),
       onCancel: (run) => {
@@ -126,6 +127,14 @@ export class LocalStream<Request> {
         return receive.message(message);
       },
       sendFramed: (frames) => messagesOf(frames).map(receive.message).every(Boolean),
+      beginMessage: (sizeBytes) => {
+        large = { bytes: new Uint8Array(sizeBytes), filled: 0 };
+      },
+      sendPiece: (bytes) => {
+        large.bytes.set(bytes, large.filled);
+        large.filled += bytes.length;
+        return large.filled < large.bytes.length || receive.message(large.bytes);
+      },
       limitUnread: () => {},
       limitStalls: () => {},
       onWritable: (run) => {

@@ -32,11 +32,11 @@ import type { Entry } from "@etcd-ts/raft";
 import { type Alarms, alarmName } from "../alarm/index.ts";
 import type { Auth, AuthRefusal } from "../auth/index.ts";
 import type { Lessor } from "../lease/index.ts";
-import { keyBytes, keyString } from "../lib/key-string.ts";
+import { keyBytes } from "../lib/key-string.ts";
 import { keysBelow } from "../lib/prefix.ts";
 import { atOnce, type Slices } from "../lib/slices.ts";
 import { formatId, type Membership, refusalForClients } from "../membership/index.ts";
-import type { Applied, AppliedEvents, Failure, MvccStore } from "../mvcc/index.ts";
+import type { Applied, Failure, MvccStore } from "../mvcc/index.ts";
 import {
   applyDeleteRangeInSlices,
   applyPut,
@@ -70,7 +70,7 @@ export interface StateMachineParts {
   readonly quotas: QuotaStore;
   readonly log: Logger;
   /** Receives the events of every write, in order, before the next entry is applied. */
-  readonly watchHub: Pick<WatchHub, "notify" | "watched">;
+  readonly watchHub: Pick<WatchHub, "notify">;
   /** Returns the error for requests that change data, while the cluster is a read-only replica. */
   readonly readOnlyRefusal?: () => EtcdError | undefined;
 }
@@ -309,18 +309,8 @@ export class StateMachine {
   #written<Response>(outcome: Applied<Response> | Failure): Response {
     if (isFailure(outcome)) throw etcdError(outcome.error);
     const { changes } = outcome;
-    if (changes !== undefined)
-      this.#parts.watchHub.notify(changes.revision, this.#isWatched(changes) ? changes.events : []);
+    if (changes !== undefined) this.#parts.watchHub.notify(changes.revision, changes.events, changes.span);
     return outcome.response;
-  }
-
-  /** Returns false if no watcher wants any of the events of a very large write, which then need not be read. */
-  #isWatched({ span }: AppliedEvents): boolean {
-    if (span === undefined) return true;
-    const [first, last] = [keyString(span.first), keyString(span.last)];
-    for (const { start, end } of this.#parts.watchHub.watched())
-      if (start <= last && (end === undefined || end >= first)) return true;
-    return false;
   }
 
   /** Throws if an active alarm forbids the request, or if `refusal` reports that authorization failed. */

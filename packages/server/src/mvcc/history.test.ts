@@ -44,6 +44,16 @@ test("history() reads about 256 KiB of large values at a time, and a larger revi
   assert.deepEqual(partsOf(storeOf({ revisions: 3, eventsEach: 5, valueBytes: half })), [1, 1, 1]);
 });
 
+test("history() leaves out the events of a very large revision, which eventsFrom() reads from any position", () => {
+  const store = storeOf({ revisions: 2, eventsEach: 40, valueBytes: 100_000 });
+  assert.deepEqual(store.history(2, 3, 512), [{ revision: 2, events: [] }]);
+  const rest = Array.from(store.eventsFrom(2, 7), ({ sub, key }) => [sub, key[0]]);
+  assert.deepEqual(
+    rest,
+    Array.from({ length: 33 }, (_, i) => [7 + i, 7 + i]),
+  );
+});
+
 test("history() reads as many small values as were asked for", () => {
   assert.deepEqual(partsOf(storeOf({ revisions: 1000, eventsEach: 1, valueBytes: 10 })), [511, 489]);
 });

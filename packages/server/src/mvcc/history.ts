@@ -21,15 +21,18 @@ export interface HistoryRange {
 
 /** Bytes of large values that are read at once; below it the number of events decides. */
 const sliceBytesMax = 256 * 1024;
+/** A revision that goes on beyond this is not read at once. */
+const revisionMax = { events: 2048, bytes: 1024 * 1024 } as const;
 
 /**
  * Returns whole revisions, oldest first and without a gap: about `limit` events, fewer large ones, but at least one revision if there
- * is one. The arrays may be kept and never change.
+ * is one. A very large revision is returned alone and without its events. The arrays may be kept and never change.
  */
 export function readHistory({ backend, records }: HistorySource, range: HistoryRange): RevisionEvents[] {
   const end = encodeRevisionKey({ main: range.toRevision + 1, sub: 0, tombstone: false });
   const found: { revision: number; events: StoredEvent[] }[] = [];
   let next: RevisionKey = { main: range.fromRevision, sub: 0, tombstone: false };
+  let bytes = 0;
   for (let limit = Math.max(1, range.limit); ; limit *= 2) {
     const slice = { start: encodeRevisionKey(next), end, limit, bytesMax: sliceBytesMax };
     const entries = backend.slice(buckets.key, slice);
@@ -38,6 +41,7 @@ export function readHistory({ backend, records }: HistorySource, range: HistoryR
       if (found.at(-1)?.revision !== main) found.push({ revision: main, events: [] });
       found.at(-1)!.events.push(tombstone ? deletionOf(value, main, records) : putOf(value));
       next = { main, sub: sub + 1, tombstone: false };
+      bytes += value.length;
     }
     if (!isCutSlice(entries, slice)) return found;
     // The last revision may go on behind the slice: leave it for the next time, unless it is the only one.
@@ -45,6 +49,7 @@ export function readHistory({ backend, records }: HistorySource, range: HistoryR
       found.pop();
       return found;
     }
+    if (next.sub >= revisionMax.events || bytes >= revisionMax.bytes) return [{ revision: next.main, events: [] }];
   }
 }
 

@@ -33,7 +33,7 @@ import { MetaBucket } from "./records/meta-bucket.ts";
 import { Records } from "./records/records.ts";
 import { type RestoredIndex, restoreIndex, restoreIndexInSlices } from "./restore.ts";
 import { eventsOfRevision } from "./revision-events.ts";
-import type { AppliedEvents, RevisionEvents } from "./stored-event.ts";
+import type { AppliedEvents, PlacedEvent, RevisionEvents } from "./stored-event.ts";
 import { type LeaseAttachments, type ResizeListener, WriteTxn } from "./write-txn.ts";
 
 /** Each running hash holds one of the backend's read transactions, of which LMDB has 126; without a free one every read fails. */
@@ -98,8 +98,7 @@ export class MvccStore {
   readonly sliceKeys: number;
   /** The index that `prepareReload` has built for the next `reload`. */
   #prepared: RestoredIndex | undefined;
-  readonly #eventsOf = (revision: number) =>
-    eventsOfRevision({ backend: this.#parts.backend, records: this.#records }, revision);
+  readonly #eventsOf = (revision: number) => this.eventsFrom(revision, 0);
   /** Notified of every change of a key, but not of `reload`. Quotas set it while there are any. */
   onResize: ResizeListener | undefined = undefined;
 
@@ -458,9 +457,19 @@ export class MvccStore {
     return readHistory({ backend: this.#parts.backend, records: this.#records }, range);
   }
 
-  /** Returns the key's record as it was before a change; `undefined` when there was none, or it is compacted. */
-  prevKv(key: Uint8Array, modRevision: number): Uint8Array | undefined {
-    if (modRevision - 1 < Math.max(1, this.compactRevision)) return undefined;
+  /** Returns the events of one revision from a position on, read while they are iterated. */
+  eventsFrom(revision: number, sub: number): Iterable<PlacedEvent> {
+    return eventsOfRevision({ backend: this.#parts.backend, records: this.#records }, revision, sub);
+  }
+
+  /** Keeps a revision and all later ones readable until the returned function is called: see `WatchHistory`. */
+  pin(revision: number): () => void {
+    return this.#pins.pin(revision);
+  }
+
+  /** Returns the key's record as it was before a change; `undefined` when there was none, or it is below `floor`. */
+  prevKv(key: Uint8Array, modRevision: number, floor = this.compactRevision): Uint8Array | undefined {
+    if (modRevision - 1 < Math.max(1, floor)) return undefined;
     this.#metrics.ranges.inc();
     return this.get(key, modRevision - 1);
   }

@@ -21,16 +21,28 @@ export interface StoredEvent {
   readonly version: number;
 }
 
-/** All events of one revision, in the order of the operations; never empty. */
+/** An event with its position in its revision. */
+export interface PlacedEvent extends StoredEvent {
+  readonly sub: number;
+}
+
+/** All events of one revision, in the order of the operations. */
 export interface RevisionEvents {
   readonly revision: number;
+  /** Empty only if the revision is too large to read at once. */
   readonly events: readonly StoredEvent[];
+}
+
+/** The lowest and the highest key that a transaction changed. */
+export interface KeySpan {
+  readonly first: Uint8Array;
+  readonly last: Uint8Array;
 }
 
 /** The events of a write transaction that has just ended. Those of a very large one are read from the store: iterate at once. */
 export interface AppliedEvents {
   readonly revision: number;
   readonly events: Iterable<StoredEvent>;
-  /** The lowest and the highest changed key; only for a very large transaction. */
-  readonly span?: { readonly first: Uint8Array; readonly last: Uint8Array };
+  /** Only for a very large transaction. */
+  readonly span?: KeySpan;
 }

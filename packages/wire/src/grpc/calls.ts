@@ -71,6 +71,13 @@ export interface StreamCall extends ServerCall {
   sendWith(sizeBytes: number, encode: EncodeMessage): boolean;
   /** Like `send`, for `count` concatenated messages that each already have gRPC's 5-byte prefix. */
   sendFramed(frames: Uint8Array, count: number): boolean;
+  /**
+   * Starts a message of `sizeBytes` bytes that is too large to buffer. Send nothing else until `sendPiece` has written all of it. If
+   * the call ends before that, the stream is reset with INTERNAL_ERROR, because no status can follow an incomplete message.
+   */
+  beginMessage(sizeBytes: number): void;
+  /** Sends the next bytes of that message, which must not be modified afterwards. Returns false as soon as anything is queued. */
+  sendPiece(bytes: Uint8Array): boolean;
   /** Calls `run` each time the queue drains after `send` returned false. */
   onWritable(run: () => void): void;
   /**

@@ -3,11 +3,10 @@
  * response that cannot be completed resets its stream: a client would treat trailers in mid-message as a malformed
  * message.
  */
-import { type Http2Stream, putUint32, SendDeadline } from "../http2/index.ts";
+import { type Http2Stream, SendDeadline } from "../http2/index.ts";
 import { assert } from "../lib/index.ts";
 import type { ReplyPieces } from "./calls.ts";
-import { prefixSize } from "./message-assembly.ts";
-import { sendBytes } from "./send-message.ts";
+import { prefixOf, sendBytes } from "./send-message.ts";
 
 /** Largest message size that the prefix can announce. */
 const announcedSizeMax = 2 ** 32 - 1;
@@ -41,9 +40,7 @@ export class PieceReply implements ReplyPieces {
 
   /** Sends the gRPC prefix. Call it after the headers. */
   begin(): void {
-    const prefix = new Uint8Array(prefixSize);
-    putUint32(prefix, 1, this.#missingBytes);
-    sendBytes(this.#stream, prefix, { areLent: false });
+    sendBytes(this.#stream, prefixOf(this.#missingBytes), { areLent: false });
     if (this.#missingBytes === 0) this.#complete();
   }
 

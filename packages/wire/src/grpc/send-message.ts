@@ -102,10 +102,15 @@ function putData(stream: Http2Stream, bytes: Uint8Array): number {
 
 /** Queues a message, which must not change until it is sent. */
 export function queueMessage(stream: Http2Stream, message: Uint8Array): void {
-  const prefix = new Uint8Array(prefixSize);
-  putUint32(prefix, 1, message.length);
-  stream.connection.scheduler.enqueue(stream, prefix);
+  stream.connection.scheduler.enqueue(stream, prefixOf(message.length));
   stream.connection.scheduler.enqueue(stream, message);
+}
+
+/** Returns the gRPC prefix of an uncompressed message. */
+export function prefixOf(sizeBytes: number): Uint8Array {
+  const prefix = new Uint8Array(prefixSize);
+  putUint32(prefix, 1, sizeBytes);
+  return prefix;
 }
 
 /** Debits the stream and connection send windows for a message written to the output buffer. */

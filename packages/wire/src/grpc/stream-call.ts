@@ -2,12 +2,13 @@
  * A streaming server call. Outgoing messages are buffered in the stream's queue, and `send` signals backpressure.
  * Incoming messages are buffered in a `MessageGate` until the handler reads them.
  */
-import { SendDeadline, UnreadLimit } from "../http2/index.ts";
+import { ErrorCode, SendDeadline, UnreadLimit } from "../http2/index.ts";
+import { assert } from "../lib/index.ts";
 import type { StreamCall } from "./calls.ts";
 import { type EncodeMessage, sendEncoded } from "./encoded-message.ts";
 import { MessageGate } from "./message-gate.ts";
 import type { Metadata } from "./metadata.ts";
-import { sendBytes, sendMessage } from "./send-message.ts";
+import { prefixOf, sendBytes, sendMessage } from "./send-message.ts";
 import { GrpcServerCall } from "./server-call.ts";
 import { GrpcCode, type GrpcStatus } from "./status.ts";
 
@@ -20,6 +21,8 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
   readonly #gate = new MessageGate(this);
   #writableListener: (() => void) | undefined;
   #needsDrain = false;
+  /** Bytes that the message of `beginMessage` still lacks. */
+  #missingBytes = 0;
   #sendDeadline: SendDeadline | undefined = undefined;
   #unread: UnreadLimit | undefined = undefined;
 
@@ -75,6 +78,24 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
     return this.#noteRoom(this.#hasRoom() && !isHeld);
   }
 
+  beginMessage(sizeBytes: number): void {
+    if (this.isAnswered) return;
+    assert(this.#missingBytes === 0, "a message begins inside another");
+    this.sendHeaders();
+    this.owner.observer.onMessageSent(this.path);
+    this.#missingBytes = sizeBytes;
+    sendBytes(this, prefixOf(sizeBytes), { areLent: false });
+  }
+
+  sendPiece(bytes: Uint8Array): boolean {
+    if (this.isAnswered) return false;
+    assert(bytes.length <= this.#missingBytes, "a message is longer than announced");
+    this.#missingBytes -= bytes.length;
+    // The queued part is copied, so that a view does not keep a large buffer alive for a stalled reader.
+    sendBytes(this, bytes, { areLent: true });
+    return this.#noteRoom(this.queue === undefined);
+  }
+
   #hasRoom(): boolean {
     return this.queue === undefined || this.queuedBytes <= this.connection.limits.sendHighWaterSize;
   }
@@ -123,7 +144,10 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
   protected override finish(status: GrpcStatus): void {
     this.#gate.shut();
     this.#unread?.stop();
-    super.finish(status);
+    if (this.#missingBytes === 0) return super.finish(status);
+    this.isAnswered = true;
+    this.owner.observer.onCallHandled(this.path, status.code, this);
+    this.connection.reset(this, ErrorCode.internalError);
   }
 
   override onSent(): void {

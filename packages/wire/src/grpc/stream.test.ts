@@ -221,6 +221,38 @@ describe("sending on a streaming call", () => {
     assert.equal(heard.sizeBytes, 3 + rounds * 100_000);
   });
 
+  it("sends a message in pieces, and signals backpressure as soon as a piece is queued", () => {
+    const { link, calls } = serving({ client: { limits: { streamWindowSize: 100_000 } } });
+    const heard = open(link, "/t.T/Open");
+    link.settle();
+    const call = calls[0]!;
+    let sent = 0;
+    const sendOn = () => {
+      while (sent < 100 && ++sent && call.sendPiece(new Uint8Array(10_000)));
+    };
+    call.onWritable(sendOn);
+    call.beginMessage(1_000_000);
+    sendOn();
+    assert.ok(sent <= 10, `${sent} pieces`);
+    link.settle();
+    call.send(bytes("next"));
+    call.end();
+    link.settle();
+    assert.deepEqual([heard.sizeBytes, heard.messages, endOf(heard)], [1_000_004, ["next"], 0]);
+  });
+
+  it("resets a stream that ends inside a message", () => {
+    const { link, calls } = serving();
+    const heard = open(link, "/t.T/Open");
+    link.settle();
+    const call = calls[0]!;
+    call.beginMessage(10);
+    call.sendPiece(bytes("half"));
+    call.end();
+    link.settle();
+    assert.deepEqual([heard.sizeBytes, endOf(heard), call.cancelled, call.sendPiece(bytes("x"))], [0, 13, true, false]);
+  });
+
   it("holds small messages back while the reader has much to read, for a while or until it has read", () => {
     const { link, calls } = serving({ client: { limits: { streamWindowSize: 100_000 } } });
     const heard = open(link, "/t.T/Open");

@@ -138,7 +138,7 @@ class Follower {
   #open(): ReturnType<Hub["openStream"]> {
     const stream = this.#hub.openStream({ send: (message) => this.#receive(message) });
     const { key, rangeEnd } = this.#keys;
-    const whole = { progressNotify: false, filters: [], prevKv: true, watchId: 0, fragment: false };
+    const whole = { progressNotify: false, filters: [], prevKv: true, watchId: 0, fragment: true };
     stream.create({ key, rangeEnd, startRevision: this.#revision + 1, ...whole });
     return stream;
   }
@@ -155,7 +155,7 @@ class Follower {
   }
 
   #receive(message: Uint8Array): boolean {
-    const { events, compactRevision } = WatchResponse.decode(message);
+    const { events, compactRevision, fragment } = WatchResponse.decode(message);
     for (const { type, kv, prevKv } of events) {
       const { key, modRevision, createRevision } = kv!;
       this.#revision = modRevision;
@@ -178,6 +178,9 @@ class Follower {
     }
     this.#wake?.();
     // Where the stream pauses, `take` opens the next one.
-    return this.#changes.length < toldMax && compactRevision === 0;
+    if (!fragment) return this.#changes.length < toldMax && compactRevision === 0;
+    // The next stream skips the rest of this revision.
+    this.#isCut ||= this.#changes.length === heldMax;
+    return this.#changes.length < heldMax;
   }
 }

@@ -8,9 +8,17 @@ import { type GrpcStatus, Metadata } from "@etcd-ts/wire";
 import { joined } from "../../lib/bytes.ts";
 import type { HttpRequest, HttpResponse, HttpRoute, Logger } from "../../ports/index.ts";
 import { retryAfterHeader } from "../http/index.ts";
-import { type Caller, type CallObserver, LocalCallError, type LocalCalls, retryDelayOf } from "../v3/index.ts";
+import {
+  type Caller,
+  type CallObserver,
+  LocalCallError,
+  type LocalCalls,
+  ResponsePiece,
+  retryDelayOf,
+} from "../v3/index.ts";
 import { type GatewayDialect, gatewayOf37 } from "./gateway-dialect.ts";
 import { JsonFieldError } from "./json-reader.ts";
+import { JsonTranscoder } from "./json-transcoder.ts";
 import { JsonSyntaxError } from "./json-values.ts";
 import { type BytesForm, jsonPieces } from "./json-writer.ts";
 import { unaryBody } from "./unary-body.ts";
@@ -82,9 +90,9 @@ async function answer(method: Method, { calls, dialect, request, caller }: Asked
     return { status: 200, headers: jsonHeaders, body };
   }
   const stream = calls.open(method, caller);
+  const responses = stream.withPieces();
   for (const one of requests) stream.send(one);
   stream.halfClose();
-  const responses = stream[Symbol.asyncIterator]();
   // Only with the first message is it known whether the call went well.
   const first = await responses.next();
   return { status: 200, headers: jsonHeaders, body: lines(first, responses, { method, form, dialect }) };
@@ -110,14 +118,27 @@ async function* lines(
   responses: AsyncGenerator<unknown, void, undefined>,
   { method, form, dialect }: { method: Method; form: BytesForm; dialect: GatewayDialect },
 ): AsyncGenerator<Uint8Array, void, undefined> {
+  /** Set inside the line of a response that arrives in pieces. */
+  let transcoder: JsonTranscoder | undefined;
   try {
     for (let next = first; next.done !== true; next = await responses.next()) {
-      // In one piece, which HTTP/1.1 sends as one chunk: as with etcd, and there are clients that take a chunk for a message.
-      yield joined([lineStart, ...jsonPieces(method.response, next.value, form), lineEnd]);
+      if (next.value instanceof ResponsePiece) {
+        const { bytes, sizeBytes, isLast } = next.value;
+        if (transcoder === undefined) yield lineStart;
+        transcoder ??= new JsonTranscoder(method.response, { sizeBytes, form });
+        const json = transcoder.push(bytes);
+        if (isLast) transcoder = undefined;
+        if (json.length > 0) yield isLast ? joined([json, lineEnd]) : json;
+      } else {
+        // In one piece, which HTTP/1.1 sends as one chunk: as with etcd, and there are clients that take a chunk for a message.
+        yield joined([lineStart, ...jsonPieces(method.response, next.value, form), lineEnd]);
+      }
     }
   } catch (error) {
     const { code, message } = statusOf(error);
     if (code === grpcCodes.canceled) return;
+    // No error line can follow an incomplete line, so the response is aborted.
+    if (transcoder !== undefined) throw error;
     // The names of old and new releases.
     const last = { code, grpc_code: code, http_code: dialect.httpStatusOf(code), message };
     yield encoder.encode(`${JSON.stringify({ error: last })}\n`);

@@ -200,6 +200,15 @@ export class AdmittedStream extends AdmittedCall<StreamCall> implements StreamCa
     return this.call.sendFramed(frames, count);
   }
 
+  beginMessage(sizeBytes: number): void {
+    this.call.beginMessage(sizeBytes);
+  }
+
+  sendPiece(bytes: Uint8Array): boolean {
+    this.#sentBytes += bytes.length;
+    return this.call.sendPiece(bytes);
+  }
+
   onMessage(run: (message: Uint8Array) => void): void {
     if (this.kind !== "read") return this.call.onMessage(run);
     this.call.onMessage((message) => {

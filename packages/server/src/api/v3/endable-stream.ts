@@ -79,6 +79,14 @@ export class EndableStream implements StreamCall, ListItem {
     return this.#call.sendFramed(frames, count);
   }
 
+  beginMessage(sizeBytes: number): void {
+    this.#call.beginMessage(sizeBytes);
+  }
+
+  sendPiece(bytes: Uint8Array): boolean {
+    return this.#call.sendPiece(bytes);
+  }
+
   onWritable(run: () => void): void {
     this.#call.onWritable(run);
   }

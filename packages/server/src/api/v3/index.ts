@@ -2,5 +2,6 @@ export type { AuditSearch } from "./audit.ts";
 export type { Caller, CallObserver } from "./caller.ts";
 export { retryDelayOf } from "./fail-call.ts";
 export { LocalCallError, LocalCalls } from "./local-calls.ts";
+export { ResponsePiece } from "./local-stream.ts";
 export { createCallers, type LoginParts, registerV3, type V3Parts } from "./register-v3.ts";
 export { RootLogin, type RootLoginParts } from "./root-login.ts";

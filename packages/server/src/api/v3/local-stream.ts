@@ -10,6 +10,22 @@ import type { CallEnded } from "./observed-call.ts";
 
 const waitingBytesMax = 1 << 20;
 const framePrefixBytes = 5;
+/** A message that is sent in pieces is gathered up to this size, which holds the largest default put with its previous value. */
+const gatheredBytesMax = 4 << 20;
+
+/** Part of an encoded response that is too large to buffer. */
+export class ResponsePiece {
+  readonly bytes: Uint8Array;
+  /** The size of the whole response. */
+  readonly sizeBytes: number;
+  readonly isLast: boolean;
+
+  constructor(bytes: Uint8Array, { sizeBytes, isLast }: { sizeBytes: number; isLast: boolean }) {
+    this.bytes = bytes;
+    this.sizeBytes = sizeBytes;
+    this.isLast = isLast;
+  }
+}
 
 /** The caller's end of a streaming call. */
 export class LocalStream<Request, Response> implements AsyncIterable<Response> {
@@ -45,15 +61,24 @@ export class LocalStream<Request, Response> implements AsyncIterable<Response> {
   }
 
   /** Yields the responses in order, and throws if the status is not OK. Leaving the loop cancels the call. */
-  async *[Symbol.asyncIterator](): AsyncGenerator<Response, void, undefined> {
+  [Symbol.asyncIterator](): AsyncGenerator<Response, void, undefined> {
+    return this.#responses() as AsyncGenerator<Response, void, undefined>;
+  }
+
+  /** Like iterating over the stream, but yields a very large response in pieces. Call it before sending a request. */
+  withPieces(): AsyncGenerator<Response | ResponsePiece, void, undefined> {
+    this.#end.gatheredBytesMax = gatheredBytesMax;
+    return this.#responses();
+  }
+
+  async *#responses(): AsyncGenerator<Response | ResponsePiece, void, undefined> {
     try {
       for (;;) {
         const message = await this.#end.next();
-        if (!(message instanceof Uint8Array)) {
-          if (message.code !== 0) throw this.#errorOf(message);
-          return;
-        }
-        yield this.#method.response.decode(message);
+        if (message instanceof Uint8Array) yield this.#method.response.decode(message);
+        else if (message instanceof ResponsePiece) yield message;
+        else if (message.code === 0) return;
+        else throw this.#errorOf(message);
       }
     } finally {
       this.cancel();
@@ -61,14 +86,22 @@ export class LocalStream<Request, Response> implements AsyncIterable<Response> {
   }
 }
 
+function lengthOf(message: Uint8Array | ResponsePiece): number {
+  return (message instanceof ResponsePiece ? message.bytes : message).length;
+}
+
 class HandlerEnd implements StreamCall {
   readonly path: string;
   readonly deadlineMs = undefined;
+  /** Larger messages that are sent in pieces reach the caller in pieces. */
+  gatheredBytesMax = Number.POSITIVE_INFINITY;
   readonly #caller: Caller;
   readonly #onEnd: CallEnded;
   /** Requests that are not yet delivered to the handler; undefined marks the half-close. */
   readonly #requests: (Uint8Array | undefined)[] = [];
-  readonly #responses: Uint8Array[] = [];
+  readonly #responses: (Uint8Array | ResponsePiece)[] = [];
+  /** The message that is being sent in pieces. */
+  #incomplete: { readonly sizeBytes: number; readonly gathered: Uint8Array | undefined; sentBytes: number } | undefined;
   #waitingBytes = 0;
   #isHeldBack = false;
   #isPaused = false;
@@ -109,11 +142,11 @@ class HandlerEnd implements StreamCall {
   }
 
   /** Resolves to the next response, or to the status once all are read. */
-  async next(): Promise<Uint8Array | GrpcStatus> {
+  async next(): Promise<Uint8Array | ResponsePiece | GrpcStatus> {
     for (;;) {
       const message = this.#responses.shift();
       if (message !== undefined) {
-        this.#waitingBytes -= message.length;
+        this.#waitingBytes -= lengthOf(message);
         this.#release();
         return message;
       }
@@ -152,8 +185,31 @@ class HandlerEnd implements StreamCall {
   send(message: Uint8Array): boolean {
     if (this.#status !== undefined) return true;
     this.#caller.observed?.observer.onMessageSent(this.path);
+    return this.#queue(message);
+  }
+
+  beginMessage(sizeBytes: number): void {
+    if (this.#status !== undefined) return;
+    this.#caller.observed?.observer.onMessageSent(this.path);
+    const gathered = sizeBytes <= this.gatheredBytesMax ? new Uint8Array(sizeBytes) : undefined;
+    this.#incomplete = { sizeBytes, gathered, sentBytes: 0 };
+  }
+
+  sendPiece(bytes: Uint8Array): boolean {
+    if (this.#status !== undefined) return false;
+    const message = this.#incomplete!;
+    const { sizeBytes, gathered } = message;
+    gathered?.set(bytes, message.sentBytes);
+    message.sentBytes += bytes.length;
+    const isLast = message.sentBytes === sizeBytes;
+    if (isLast) this.#incomplete = undefined;
+    if (gathered === undefined) return this.#queue(new ResponsePiece(bytes, { sizeBytes, isLast }));
+    return !isLast || this.#queue(gathered);
+  }
+
+  #queue(message: Uint8Array | ResponsePiece): boolean {
     this.#responses.push(message);
-    this.#waitingBytes += message.length;
+    this.#waitingBytes += lengthOf(message);
     this.#isHeldBack = this.#waitingBytes > waitingBytesMax;
     this.#wake();
     return !this.#isHeldBack;

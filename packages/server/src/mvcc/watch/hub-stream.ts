@@ -13,6 +13,8 @@ import { deliver } from "./delivery.ts";
 import type { HeaderCache } from "./header-cache.ts";
 import { Outbox, type WatchSink } from "./outbox.ts";
 import type { ResponseWriter } from "./response-writer.ts";
+import { headBytesMax, type RevisionShare } from "./revision-scan.ts";
+import { type EventChunks, RevisionSender } from "./revision-sender.ts";
 import type { SharedEvent } from "./shared-event.ts";
 import type { WatchHistory } from "./watch-history.ts";
 import type { WatchMetrics } from "./watch-metrics.ts";
@@ -27,6 +29,7 @@ export interface StreamParts {
   readonly headers: HeaderCache;
   /** Shared by all streams; empty between two calls into a stream. */
   readonly writer: ResponseWriter;
+  readonly chunks: EventChunks;
   readonly metrics: WatchMetrics;
   /** Of sending events, for all streams. */
   readonly sendTimer: SampledTimer;
@@ -56,6 +59,8 @@ export interface StreamParts {
 
 /** Watch id of responses that belong to no watcher. */
 const noWatch = -1;
+/** Largest message that gRPC clients can receive. */
+const messageBytesMax = 2 ** 31 - 1;
 const filterNoPut = 0;
 const filterNoDelete = 1;
 
@@ -70,6 +75,10 @@ export class HubStream implements WatchStream, WatcherStream {
   #progressWanted = false;
   #progressTimer: Timer | undefined;
   #closed = false;
+  #sender: RevisionSender | undefined;
+  /** Whether the client has cancelled the sender's watcher, which takes effect after the revision. */
+  #isCancelDue = false;
+  resumeCount = 0;
   readonly lagging = new Set<Watcher>();
   deficitBytes = 0;
   /** Number of events that wait for this stream. */
@@ -81,11 +90,19 @@ export class HubStream implements WatchStream, WatcherStream {
   }
 
   get ready(): boolean {
+    return !this.#outbox.paused && !this.#closed && this.#sender === undefined;
+  }
+
+  get hasRoom(): boolean {
     return !this.#outbox.paused && !this.#closed;
   }
 
+  get sendingTo(): Watcher | undefined {
+    return this.#sender?.watcher;
+  }
+
   get paused(): boolean {
-    return this.#outbox.paused;
+    return this.#outbox.paused || this.#outbox.isHolding || this.#isCancelDue;
   }
 
   get size(): number {
@@ -133,9 +150,14 @@ export class HubStream implements WatchStream, WatcherStream {
   cancel(watchId: number): void {
     const watcher = this.#watchers.get(watchId);
     if (watcher === undefined) return;
-    this.#watchers.delete(watchId);
+    if (watcher === this.sendingTo) this.#isCancelDue = true;
+    else this.#cancel(watcher, "");
+  }
+
+  #cancel(watcher: Watcher, cancelReason: string): void {
+    this.#watchers.delete(watcher.id);
     this.#drop(watcher);
-    this.#control({ header: this.#header(), watchId, canceled: true });
+    this.#control({ header: this.#header(), watchId: watcher.id, canceled: true, cancelReason });
     this.answerProgress();
   }
 
@@ -148,8 +170,9 @@ export class HubStream implements WatchStream, WatcherStream {
   writable(): void {
     if (this.#closed) return;
     this.#outbox.paused = false;
+    this.resumeCount++;
     this.drain();
-    if (this.ready) this.#parts.wake(this);
+    this.#parts.wake(this);
   }
 
   close(): void {
@@ -189,6 +212,49 @@ export class HubStream implements WatchStream, WatcherStream {
     this.#settle(watcher.pending.length);
     watcher.pending = [];
     return oldest;
+  }
+
+  withdraw(watcher: Watcher, revision: number): void {
+    const kept = watcher.pending.findLastIndex((event) => event.revision < revision) + 1;
+    this.#settle(watcher.pending.length - kept);
+    watcher.pending.length = kept;
+  }
+
+  sendShare(watcher: Watcher, share: RevisionShare, onSent: () => void): number {
+    if (this.#sender === undefined) {
+      if (share.responseBytes[0]! > messageBytesMax - headBytesMax) {
+        this.#cancel(watcher, watchRefusals.revisionTooLarge);
+        return 1;
+      }
+      this.#outbox.reserve();
+      this.#sender = new RevisionSender(watcher, share, this.#parts);
+    }
+    const cost = this.#sender.send(this.#outbox);
+    if (this.#closed || !this.#sender.isDone) return cost;
+    watcher.busy = true;
+    this.#parts.metrics.sentEvents.inc(share.eventCount);
+    onSent();
+    this.#endShare(watcher);
+    return cost;
+  }
+
+  abortShare(): void {
+    const { watcher } = this.#sender!;
+    this.#outbox.pieces.abort();
+    if (this.#closed) return;
+    this.#parts.remove(watcher);
+    this.endCompacted(watcher);
+    this.#endShare(watcher);
+  }
+
+  /** Sends what has waited for a large revision. */
+  #endShare(watcher: Watcher): void {
+    this.#sender = undefined;
+    this.#outbox.release();
+    if (this.#isCancelDue) this.cancel(watcher.id);
+    this.#isCancelDue = false;
+    this.drain();
+    this.#outbox.pieces.done();
   }
 
   drain(): void {

@@ -27,6 +27,11 @@ export function sizeOfResponse({ headerField, idField, fragment, eventFields }: 
   return size;
 }
 
+/** Returns the bytes of a response that precede its events. */
+export function headOfResponse({ headerField, idField, fragment }: Omit<ResponseParts, "eventFields">): Uint8Array {
+  return Uint8Array.of(...headerField, ...idField, ...(fragment ? [tagFragment, 1] : []));
+}
+
 /** A buffer that responses are written into, and taken from in one piece. */
 export class ResponseWriter {
   readonly #slabBytes: number;

@@ -43,12 +43,12 @@ export class SharedEvent {
     return this.#kv.length + (this.#prevKv?.length ?? 0);
   }
 
-  /** Fetches the previous value, now: a compaction may remove it later. */
-  loadPrev(event: StoredEvent, history: WatchHistory): void {
+  /** Fetches the previous value, now: a compaction may remove it later. `floor` is the oldest revision that can be read. */
+  loadPrev(event: StoredEvent, history: WatchHistory, floor: number): void {
     if (this.#prevKv !== undefined) return;
     // A key that was created by this event has no previous value, whatever was there before its deletion.
     const created = event.type === eventTypes.put && event.createRevision === event.modRevision;
-    this.#prevKv = (created ? undefined : history.prevKv(event.key, event.modRevision)) ?? null;
+    this.#prevKv = (created ? undefined : history.prevKv(event.key, event.modRevision, floor)) ?? null;
   }
 
   /** Returns the encoded field; with the previous value only after `loadPrev`. */
@@ -63,6 +63,12 @@ export class SharedEvent {
     return this.#withPrev;
   }
 
+  /** Returns the length of `field`, without encoding it. */
+  fieldBytes(withPrev: boolean): number {
+    const size = sizeOfEvent(this.type, this.#kv, withPrev ? (this.#prevKv ?? undefined) : undefined);
+    return 1 + sizeOfVarint32(size) + size;
+  }
+
   /** Drops the bytes, for too many events wait. */
   evict(): void {
     this.#evicted = true;
@@ -75,8 +81,7 @@ export class SharedEvent {
 
 /** Encodes the field from its end to its beginning, so that each length is known when it is due. */
 function encodeField(type: EventType, kv: Uint8Array, prevKv: Uint8Array | undefined): Uint8Array {
-  const typeBytes = type === eventTypes.put ? 0 : 2;
-  const size = typeBytes + sizeOfField(kv) + (prevKv === undefined ? 0 : sizeOfField(prevKv));
+  const size = sizeOfEvent(type, kv, prevKv);
   const bytes = new Uint8Array(1 + sizeOfVarint32(size) + size);
   let at = bytes.length;
   if (prevKv !== undefined) {
@@ -85,7 +90,7 @@ function encodeField(type: EventType, kv: Uint8Array, prevKv: Uint8Array | undef
   }
   at = writeBytes(bytes, at, kv);
   bytes[--at] = tagKv;
-  if (typeBytes > 0) {
+  if (type !== eventTypes.put) {
     bytes[--at] = type;
     bytes[--at] = tagType;
   }
@@ -93,6 +98,10 @@ function encodeField(type: EventType, kv: Uint8Array, prevKv: Uint8Array | undef
   bytes[--at] = tagEvents;
   assert(at === 0, "an event came out longer or shorter than measured");
   return bytes;
+}
+
+function sizeOfEvent(type: EventType, kv: Uint8Array, prevKv: Uint8Array | undefined): number {
+  return (type === eventTypes.put ? 0 : 2) + sizeOfField(kv) + (prevKv === undefined ? 0 : sizeOfField(prevKv));
 }
 
 function sizeOfField(message: Uint8Array): number {

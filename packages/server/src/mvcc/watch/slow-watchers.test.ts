@@ -71,11 +71,11 @@ describe("slow watchers", () => {
     const client = store.client();
     client.create("a");
     client.room = 0;
-    const large = "x".repeat(1_000_000);
-    for (let i = 0; i < 30; i++) store.write(`a=${large}`);
+    const large = "x".repeat(200_000);
+    for (let i = 0; i < 100; i++) store.write(`a=${large}`);
     client.resume(1000);
-    store.clock.advance(10);
-    assert.deepEqual(revisions(client), upTo(31));
+    store.clock.advance(100);
+    assert.deepEqual(revisions(client), upTo(101));
     assert.ok(store.history.reads > 0);
   });
 });

@@ -5,7 +5,7 @@
  * deletion too, must still be in the history (etcd-io/etcd#18089, #19179).
  */
 
-import type { RevisionEvents } from "../stored-event.ts";
+import type { PlacedEvent, RevisionEvents } from "../stored-event.ts";
 
 /** The past, as the store still has it. */
 export interface WatchHistory {
@@ -15,12 +15,20 @@ export interface WatchHistory {
   /**
    * Returns whole revisions from `fromRevision` to `toRevision`, both included, oldest first and without a gap. Roughly `limit`
    * events, and fewer at will, but at least one revision if there is one; an empty list means there is none.
-   * `fromRevision` is not below the compacted revision, `toRevision` not above the current one.
+   * A revision that is too large to read at once comes alone and without events: read it with `eventsFrom`.
+   * `fromRevision` is not below the compacted revision or a pinned one, `toRevision` not above the current one.
    */
   history(fromRevision: number, toRevision: number, limit: number): readonly RevisionEvents[];
+  /** Returns the events of one revision from position `sub` on. They are read lazily: iterate at once, and stop at will. */
+  eventsFrom(revision: number, sub: number): Iterable<PlacedEvent>;
+  /**
+   * Delays the physical compaction of a revision and all later ones until the returned function is called. The revision must not be
+   * compacted, unless an earlier one is still pinned. A pin does not protect from a snapshot that replaces the store.
+   */
+  pin(revision: number): () => void;
   /**
    * Returns the encoded mvccpb.KeyValue of a key as it was at `modRevision - 1`; `undefined` when there was none, or that revision is
-   * compacted.
+   * below `floor`, which is the compacted revision or a pinned one.
    */
-  prevKv(key: Uint8Array, modRevision: number): Uint8Array | undefined;
+  prevKv(key: Uint8Array, modRevision: number, floor: number): Uint8Array | undefined;
 }

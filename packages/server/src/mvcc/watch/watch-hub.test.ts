@@ -240,12 +240,16 @@ describe("events", () => {
     client.create("g/", { rangeEnd: "g0", prevKv: true });
     client.take();
     store.write("-g/1", "-g/2", "-g/3", "-g/4");
+    store.clock.advance(100);
     const pieces = client.take().map((message) => [message.watchId, message.fragment, message.events.length]);
-    assert.deepEqual(pieces, [
-      [0, true, 2],
-      [0, false, 2],
-      [1, false, 4],
-    ]);
+    assert.deepEqual(
+      pieces.toSorted(([left], [right]) => Number(left) - Number(right)),
+      [
+        [0, true, 2],
+        [0, false, 2],
+        [1, false, 4],
+      ],
+    );
   });
 });
 

@@ -3,6 +3,7 @@
  *
  * `notify` announces each write revision, in order and without a gap; `flush` sends what came together. An event is looked
  * up once, encoded once, and shared. A watcher that cannot take events now lets a few wait, then falls behind and reads the history.
+ * So do the watchers of a large revision, which is never held in memory.
  *
  * Promises, for each watcher: every event of its range and filters from its start revision on, in order, each once, a
  * revision's events together; or else an explicit cancel with the compacted revision.
@@ -11,13 +12,14 @@ import { assert } from "../../lib/assert.ts";
 import { keyString } from "../../lib/key-string.ts";
 import { SampledTimer } from "../../lib/sampled-timer.ts";
 import type { Clock, Logger, Metrics } from "../../ports/index.ts";
-import type { StoredEvent } from "../stored-event.ts";
+import type { KeySpan, StoredEvent } from "../stored-event.ts";
 import { CatchUp } from "./catch-up.ts";
 import { HeaderCache, type HeaderSource } from "./header-cache.ts";
 import { HubStream, type StreamParts } from "./hub-stream.ts";
 import type { WatchSink } from "./outbox.ts";
 import { RecentEvents } from "./recent-events.ts";
 import { ResponseWriter } from "./response-writer.ts";
+import { EventChunks } from "./revision-sender.ts";
 import { SharedEvent } from "./shared-event.ts";
 import type { WatchHistory } from "./watch-history.ts";
 import { declareWatchMetrics } from "./watch-metrics.ts";
@@ -34,6 +36,8 @@ export interface WatchHubOptions {
   readonly maxRequestBytes?: number;
   /** Responses with events of several revisions, and buffers for several responses, are filled up to this. Default 64 KiB. */
   readonly answerBytes?: number;
+  /** A revision with more bytes of watched events is not buffered, but streamed from the history. Default 256 KiB. */
+  readonly largeRevisionBytes?: number;
   /** Most watchers of one stream. Default 1,000,000. */
   readonly watchersPerStreamMax?: number;
   /** Events that wait for one watcher of a paused stream before it falls behind. Default 1,024. */
@@ -60,6 +64,7 @@ const flushAtEvents = 16_384;
 export class WatchHub {
   readonly #history: WatchHistory;
   readonly #log: Logger;
+  readonly #largeBytes: number;
   readonly #synced = new WatcherIndex();
   readonly #catchUp: CatchUp;
   readonly #recent = new RecentEvents();
@@ -70,6 +75,10 @@ export class WatchHub {
   #touched = new Set<WatcherStream>();
   /** Last revision announced; events up to it are in the history. */
   #revision: number;
+  /** Bytes of the watched events of that revision, so far. */
+  #revisionBytes = 0;
+  /** Watchers for which that revision is too large to buffer. */
+  readonly #diverted = new Set<Watcher>();
 
   constructor(parts: WatchHubParts) {
     this.#history = parts.history;
@@ -77,8 +86,20 @@ export class WatchHub {
     this.#revision = parts.history.currentRevision;
     const { clock, history, options = {} } = parts;
     const { answerBytes = 64 * 1024 } = options;
+    this.#largeBytes = options.largeRevisionBytes ?? 256 * 1024;
     const revision = (): number => this.#revision;
-    this.#catchUp = new CatchUp({ clock, history, revision, synced: (watcher) => this.#sync(watcher) });
+    const fragmentBytes = (options.maxRequestBytes ?? 1.5 * 1024 * 1024) + grpcOverheadBytes;
+    const chunks = new EventChunks(history);
+    const synced = (watcher: Watcher) => this.#sync(watcher);
+    this.#catchUp = new CatchUp({
+      clock,
+      history,
+      chunks,
+      fragmentBytes,
+      largeBytes: this.#largeBytes,
+      revision,
+      synced,
+    });
     const metrics = declareWatchMetrics(parts.metrics, {
       watchers: () => this.#synced.size + this.#catchUp.size,
       streams: () => this.#streams.size,
@@ -94,7 +115,8 @@ export class WatchHub {
       sendTimer: new SampledTimer(() => clock.nowMs()),
       controlTimer: new SampledTimer(() => clock.nowMs()),
       pending: this.#pending,
-      fragmentBytes: (options.maxRequestBytes ?? 1.5 * 1024 * 1024) + grpcOverheadBytes,
+      chunks,
+      fragmentBytes,
       answerBytes,
       progressIntervalMs: options.progressIntervalMs ?? 600_000,
       watchersPerStreamMax: options.watchersPerStreamMax ?? 1_000_000,
@@ -130,12 +152,16 @@ export class WatchHub {
     return stream;
   }
 
-  /** Announces the next write revision, after the store applied it. `events` are all of it, in order. */
-  notify(revision: number, events: Iterable<StoredEvent>): void {
+  /** Announces the next write revision, after the store applied it. `events` are all of it, in order. With a `span`, they are too many
+   * to read now. */
+  notify(revision: number, events: Iterable<StoredEvent>, span?: KeySpan): void {
     assert(revision === this.#revision + 1, () => `revision ${revision} announced after ${this.#revision}`);
     this.#revision = revision;
     if (this.#synced.size === 0) return;
-    for (const event of events) this.#offer(revision, event);
+    this.#revisionBytes = 0;
+    if (span === undefined) for (const event of events) this.#offer(revision, event);
+    else this.#divertWatchersOf(span);
+    if (this.#diverted.size > 0) this.#streamFromHistory();
     if (this.#pending.count > flushAtEvents) this.flush();
   }
 
@@ -166,6 +192,7 @@ export class WatchHub {
       watcher.position = Math.max(watcher.position, oldest ?? before + 1);
       this.#admit(watcher);
     }
+    this.#catchUp.restored();
     this.flush();
   }
 
@@ -192,9 +219,11 @@ export class WatchHub {
     let full: Watcher[] | undefined;
     this.#synced.forEachOf(keyString(event.key), (watcher) => {
       if (!watcher.wants(revision, event.type)) return;
+      if (this.#revisionBytes > this.#largeBytes) return void this.#diverted.add(watcher);
       const { stream } = watcher;
       shared ??= new SharedEvent(revision, event);
-      if (watcher.prevKv) shared.loadPrev(event, this.#history);
+      if (watcher.prevKv) shared.loadPrev(event, this.#history, this.#history.compactRevision);
+      if (this.#revisionBytes + shared.sizeBytes > this.#largeBytes) return void this.#diverted.add(watcher);
       if (!stream.hasRoomFor(watcher)) {
         full ??= [];
         full.push(watcher);
@@ -202,13 +231,42 @@ export class WatchHub {
       stream.enqueue(watcher, shared);
       this.#touched.add(stream);
     });
-    if (shared !== undefined) this.#recent.add(shared);
+    if (shared === undefined) return;
+    this.#revisionBytes += shared.sizeBytes;
+    this.#recent.add(shared);
     if (full !== undefined) for (const watcher of full) this.#fallBehind(watcher);
   }
 
+  #divertWatchersOf(span: KeySpan): void {
+    const [first, last] = [keyString(span.first), keyString(span.last)];
+    for (const watcher of this.#synced.all()) {
+      const { start, end } = watcher.range;
+      const overlaps = start <= last && (end === undefined || end >= first);
+      if (overlaps && watcher.position <= this.#revision) this.#diverted.add(watcher);
+    }
+  }
+
+  /** Moves the diverted watchers to the history, and protects it from compaction: they were not slow. */
+  #streamFromHistory(): void {
+    const watchers = [...this.#diverted];
+    this.#diverted.clear();
+    for (const watcher of watchers) {
+      watcher.stream.withdraw(watcher, this.#revision);
+      // Holds back progress responses during the flush.
+      watcher.stream.lagging.add(watcher);
+    }
+    // Earlier revisions of this batch leave first: the batch may have compacted them.
+    this.flush();
+    for (const watcher of watchers) {
+      if (watcher.state === watcherStates.synced) this.#fallBehind(watcher);
+      if (watcher.state === watcherStates.lagging) this.#catchUp.protect(watcher);
+      else watcher.stream.lagging.delete(watcher);
+      this.#touched.add(watcher.stream);
+    }
+  }
+
   #fallBehind(watcher: Watcher): void {
-    const oldest = watcher.stream.dropPending(watcher);
-    assert(oldest !== undefined, "a watcher falls behind with nothing waiting");
+    const oldest = watcher.stream.dropPending(watcher) ?? this.#revision;
     this.#synced.remove(watcher);
     watcher.position = oldest;
     this.#log.debug("watcher falls behind", { "watch-id": watcher.id, revision: oldest });

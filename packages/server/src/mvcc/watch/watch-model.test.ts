@@ -64,17 +64,20 @@ interface Expected {
 }
 
 class Run {
-  readonly store = new WatchFixture({
-    answerBytes: 100,
-    sliceEvents: 3,
-    pendingPerWatcherMax: 4,
-    pendingPerStreamMax: 6,
-    maxRequestBytes: -512 * 1024 + 60,
-  });
-  readonly clients = [true, false, true].map((framed) => ({
-    client: this.store.client({ framed }),
-    watches: new Map<number, Expected>(),
-  }));
+  readonly store: WatchFixture;
+  readonly clients: { client: WatchClient; watches: Map<number, Expected> }[];
+
+  constructor(largeRevisionBytes: number) {
+    this.store = new WatchFixture({
+      answerBytes: 100,
+      sliceEvents: 3,
+      pendingPerWatcherMax: 4,
+      pendingPerStreamMax: 6,
+      maxRequestBytes: -512 * 1024 + 60,
+      largeRevisionBytes,
+    });
+    this.clients = [true, false, true].map((framed) => ({ client: this.store.client({ framed }), watches: new Map() }));
+  }
 
   play(each: Step): void {
     const { store } = this;
@@ -101,7 +104,12 @@ class Run {
       this.store.clock.advance(1000);
     }
     this.receive();
-    for (const { watches } of this.clients) for (const watch of watches.values()) this.#complete(watch);
+    for (const { client: each, watches } of this.clients) {
+      if (each.isAborted)
+        assert.ok(this.store.history.compactRevision > 0, "a stream was aborted without a compaction");
+      else for (const watch of watches.values()) this.#complete(watch);
+    }
+    assert.deepEqual(this.store.history.pins, []);
     const pending = this.store.metrics.value("etcd_debugging_mvcc_pending_events_total");
     assert.equal(pending, 0);
     assert.equal(this.store.metrics.value("etcd_debugging_mvcc_slow_watcher_total"), 0);
@@ -184,7 +192,7 @@ class Run {
       const missing = Number(wanted[got.length]?.split(":")[0] ?? watch.compacted);
       assert.ok(watch.start < watch.compacted, `told of ${watch.compacted}, and misses ${missing}`);
     }
-    assert.equal(watch.inFragments, false);
+    assert.ok(!watch.inFragments || watch.compacted !== undefined, "fragments without an end");
     if (watch.request.prevKv) this.#checkPrev(watch);
   }
 
@@ -227,11 +235,15 @@ function withoutPrev(events: readonly string[]): string[] {
 
 test("every watch gets what it was promised, under any history, clients, compactions and snapshots", () => {
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
-      const run = new Run();
-      for (const each of steps) run.play(each);
-      run.finish();
-    }),
-    { numRuns: 500 },
+    fc.property(
+      fc.array(step, { maxLength: 80, size: "max" }),
+      fc.constantFrom(0, 30, 1e6),
+      (steps, largeRevisionBytes) => {
+        const run = new Run(largeRevisionBytes);
+        for (const each of steps) run.play(each);
+        run.finish();
+      },
+    ),
+    { numRuns: 1000 },
   );
 });

@@ -24,6 +24,8 @@ export const watchRefusals = {
   /** The refusal of a negative start revision, as releases from late 2025 on have it (etcd-io/etcd#20707). */
   negativeStart: "etcdserver: mvcc: required revision has been compacted",
   tooManyWatchers: "mvcc: too many watchers on the WatchStream",
+  /** Not in etcd. Cancels a running watch. */
+  revisionTooLarge: "mvcc: the events of one revision exceed 2 GiB; watch with fragment enabled",
 } as const;
 
 /** Made by `WatchHub.openStream`. After `close`, calls do nothing. */
@@ -43,7 +45,7 @@ export interface WatchStream {
   writable(): void;
   /** Ends every watch without a response. */
   close(): void;
-  /** True after the sink asked for a pause: read no further requests until it is writable, or responses pile up. */
+  /** True while responses have to wait: read no further requests, or they pile up. Check it after `writable` and `PieceSink.done`. */
   readonly paused: boolean;
   /** Number of watches, ended ones included until they are cancelled. */
   readonly size: number;

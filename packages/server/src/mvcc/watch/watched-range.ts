@@ -26,3 +26,8 @@ export function watchedRangeOf(key: Uint8Array, rangeEnd: Uint8Array): WatchedRa
 export function watchesOneKey(range: WatchedRange): boolean {
   return range.end === range.start;
 }
+
+/** Returns whether a key is in the range. */
+export function watchesKey({ start, end }: WatchedRange, key: string): boolean {
+  return key === start || (key > start && (end === undefined || key < end));
+}

@@ -9,6 +9,7 @@
  */
 import { sizeOfVarint, writeVarint } from "@etcd-ts/proto";
 import { type EventType, eventTypes } from "../stored-event.ts";
+import type { RevisionScan, RevisionShare } from "./revision-scan.ts";
 import type { SharedEvent } from "./shared-event.ts";
 import type { WatchedRange } from "./watched-range.ts";
 
@@ -21,6 +22,10 @@ export type WatcherState = (typeof watcherStates)[keyof typeof watcherStates];
 export interface WatcherStream {
   /** Whether events may be written now. */
   readonly ready: boolean;
+  /** Whether the sink takes bytes. Unlike `ready`, also true inside a large revision. */
+  readonly hasRoom: boolean;
+  /** How often the sink has ended a pause. */
+  readonly resumeCount: number;
   /** Watchers of this stream that read the history; the catch-up keeps it. */
   readonly lagging: Set<Watcher>;
   /** Bytes that the catch-up may still send to this stream; negative after it got more than its share. */
@@ -31,12 +36,20 @@ export interface WatcherStream {
   enqueue(watcher: Watcher, event: SharedEvent): void;
   /** Forgets the events that wait for a watcher; returns the oldest revision among them. */
   dropPending(watcher: Watcher): number | undefined;
+  /** Forgets the events of the newest revision that wait for a watcher. */
+  withdraw(watcher: Watcher, revision: number): void;
   /** Sends the events that wait, one response a watcher in turn, until all have left or the sink pauses. */
   drain(): void;
   /** Returns how many bytes of events were written since the last call. */
   takeSentBytes(): number;
   /** Sends a progress response that is owed, if nothing is under way before it. */
   answerProgress(): void;
+  /** The watcher to which a large revision is being sent; nothing else is sent meanwhile. */
+  readonly sendingTo: Watcher | undefined;
+  /** Sends the next slice of a watcher's share of a large revision. `onSent` is called after the last. Returns the cost in events. */
+  sendShare(watcher: Watcher, share: RevisionShare, onSent: () => void): number;
+  /** Gives up the large revision that is being sent, because it was compacted. */
+  abortShare(): void;
   /** Ends a watcher whose past is compacted, and says so. Its id stays taken until it is cancelled. */
   endCompacted(watcher: Watcher): void;
 }
@@ -71,6 +84,8 @@ export class Watcher {
   position: number;
   /** Events that wait for the stream, oldest first. */
   pending: SharedEvent[] = [];
+  /** Set while it is behind at a large revision: first the scan that measures it, then the result. */
+  large: RevisionScan | RevisionShare | undefined = undefined;
   /** Whether it stands in its stream's queue. */
   queued = false;
   /** Whether it got an event since the last periodic progress. */

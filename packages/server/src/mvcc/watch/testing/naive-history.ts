@@ -3,7 +3,13 @@
  * stand in for the store behind a hub. `sliceEvents` below the asked limit shows that callers take short lists.
  */
 import { KeyValue } from "@etcd-ts/proto";
-import { type EventType, eventTypes, type RevisionEvents, type StoredEvent } from "../../stored-event.ts";
+import {
+  type EventType,
+  eventTypes,
+  type PlacedEvent,
+  type RevisionEvents,
+  type StoredEvent,
+} from "../../stored-event.ts";
 import type { WatchHistory } from "../watch-history.ts";
 
 /** One change to be written. */
@@ -21,6 +27,8 @@ export class NaiveHistory implements WatchHistory {
   compactRevision = 0;
   /** Calls of `history`, to see how often the past was read. */
   reads = 0;
+  /** The revisions that are pinned. */
+  readonly pins: number[] = [];
 
   constructor({ sliceEvents = Number.POSITIVE_INFINITY }: { sliceEvents?: number } = {}) {
     this.#sliceEvents = sliceEvents;
@@ -47,7 +55,7 @@ export class NaiveHistory implements WatchHistory {
   }
 
   history(fromRevision: number, toRevision: number, limit: number): RevisionEvents[] {
-    if (fromRevision < this.compactRevision) throw new Error("read below the compacted revision");
+    this.#mustHave(fromRevision);
     if (toRevision > this.currentRevision) throw new Error("read of the future");
     this.reads++;
     const slice: RevisionEvents[] = [];
@@ -61,8 +69,25 @@ export class NaiveHistory implements WatchHistory {
     return slice;
   }
 
-  prevKv(key: Uint8Array, modRevision: number): Uint8Array | undefined {
-    if (modRevision - 1 < this.compactRevision) return undefined;
+  *eventsFrom(revision: number, fromSub: number): Iterable<PlacedEvent> {
+    this.#mustHave(revision);
+    const { events } = this.revisions[revision - 2]!;
+    for (let sub = fromSub; sub < events.length; sub++) yield { ...events[sub]!, sub };
+  }
+
+  pin(revision: number): () => void {
+    this.#mustHave(revision);
+    this.pins.push(revision);
+    return () => void this.pins.splice(this.pins.indexOf(revision), 1);
+  }
+
+  #mustHave(revision: number): void {
+    if (revision < Math.min(this.compactRevision, ...this.pins)) throw new Error("read below the compacted revision");
+  }
+
+  prevKv(key: Uint8Array, modRevision: number, floor: number): Uint8Array | undefined {
+    if (modRevision - 1 < floor) return undefined;
+    this.#mustHave(modRevision - 1);
     const before = this.#last(new TextDecoder().decode(key), modRevision);
     return before?.type === eventTypes.put ? before.kvRaw : undefined;
   }

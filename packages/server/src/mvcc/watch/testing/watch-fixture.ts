@@ -2,11 +2,14 @@
  * A hub over a naive history, and clients that keep what they were sent, decoded and in short: the header as its revision,
  * defaults left out.
  */
+import assert from "node:assert/strict";
 import { WatchResponse } from "@etcd-ts/proto";
+import { joined } from "../../../lib/bytes.ts";
 import { silentLogger } from "../../../ports/index.ts";
 import { FakeClock, RecordedMetrics } from "../../../testing/index.ts";
 import { eventTypes } from "../../stored-event.ts";
 import { WatchHub, type WatchHubOptions, type WatchRequest, type WatchSink, type WatchStream } from "../index.ts";
+import type { PieceSink } from "../outbox.ts";
 import { messagesOf } from "../response-writer.ts";
 import { type Change, NaiveHistory } from "./naive-history.ts";
 
@@ -17,22 +20,50 @@ export function changeOf(text: string): Change {
   return { type: eventTypes.put, key, value };
 }
 
-/** A client of one stream. While `room` is 0 its sink pauses; each message uses one up. */
+/** A client of one stream. While `room` is 0 its sink pauses; each message or piece uses one up. */
 export class WatchClient implements WatchSink {
   readonly stream: WatchStream;
   readonly framed: boolean;
   room = Number.POSITIVE_INFINITY;
+  isAborted = false;
+  /** Bytes that the response which arrives in pieces still lacks. */
+  missingBytes = 0;
   #received: WatchResponse[] = [];
 
   constructor(hub: WatchHub, { framed }: { framed: boolean }) {
     this.framed = framed;
-    const sink: WatchSink = { send: (message) => this.send(message) };
+    const sink: WatchSink = { send: (message) => this.send(message), ...(framed && { pieces: this.#pieceSink() }) };
     if (framed) sink.sendFramed = (frames) => this.sendFramed(frames);
     this.stream = hub.openStream(sink);
   }
 
   send(message: Uint8Array): boolean {
+    assert.equal(this.missingBytes, 0, "a response inside another");
     this.#received.push(WatchResponse.decode(message));
+    return this.#useRoom();
+  }
+
+  #pieceSink(): PieceSink {
+    const pieces: Uint8Array[] = [];
+    return {
+      begin: (sizeBytes) => {
+        assert.equal(this.missingBytes, 0, "a response inside another");
+        this.missingBytes = sizeBytes;
+      },
+      write: (bytes) => {
+        pieces.push(bytes);
+        this.missingBytes -= bytes.length;
+        return this.missingBytes > 0 ? this.#useRoom() : this.send(joined(pieces.splice(0)));
+      },
+      done() {},
+      abort: () => {
+        this.isAborted = true;
+        this.stream.close();
+      },
+    };
+  }
+
+  #useRoom(): boolean {
     this.room = Math.max(0, this.room - 1);
     return this.room > 0;
   }

@@ -1,0 +1,11 @@
+/** The unit in which the catch-up accounts for its work: one small event. */
+
+/** Events read in one slice, about. */
+export const sliceEvents = 512;
+/** An event counts once more for each so many bytes, which bounds a run of large ones to about a mebibyte. */
+export const eventBytes = 256;
+
+/** Returns the cost of reading or encoding an event of this size. */
+export function costOfEvent(sizeBytes: number): number {
+  return 1 + Math.floor(sizeBytes / eventBytes);
+}
