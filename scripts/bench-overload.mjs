@@ -1,4 +1,4 @@
-// `npm run bench:overload -- noisy|churn [OPTIONS]`: see bench/src/overload/main.ts and bench/README.md.
+// `npm run bench:overload -- noisy|churn|container [OPTIONS]`: see bench/src/overload/main.ts and bench/README.md.
 import { join } from "node:path";
 import { build, install, root } from "./setup.mjs";
 

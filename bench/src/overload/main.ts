@@ -1,16 +1,19 @@
-/** The command line of the overload benchmarks, `noisy` and `churn`. bench/README.md lists the options. */
+/** The command line of the overload benchmarks, `noisy`, `churn` and `container`. bench/README.md lists the options. */
 import { numberOption, type Options, parseOptions, textOption } from "@etcd-ts/test";
 import { runChurn } from "./churn.ts";
+import { runContainer } from "./container.ts";
 import { MemoryCap } from "./memory-cap.ts";
 import { runNoisy } from "./noisy.ts";
 
 const mebibyte = 1024 * 1024;
 const noisyOptions = ["etcd", "only", "megabytes", "value-bytes", "seconds", "connections", "watches", "limit-mib"];
+const containerOptions = ["exec", "limit-mib", "keys", "value-bytes", "watchers", "bursts"];
 
 /** Runs a benchmark, and resolves with the exit code: 1 if this server missed a target or a run was not possible. */
 export async function main([name, ...args]: readonly string[], binary: string): Promise<number> {
   if (name === "noisy") return (await noisy(parseOptions(args, noisyOptions), binary)) ? 0 : 1;
-  if (name !== "churn") throw new Error(`unknown benchmark ${name}; expected noisy or churn`);
+  if (name === "container") return (await container(parseOptions(args, containerOptions), binary)) ? 0 : 1;
+  if (name !== "churn") throw new Error(`unknown benchmark ${name}; expected noisy, churn or container`);
   const options = parseOptions(args, ["exec", "quota-mib", "times"]);
   const isMet = await runChurn({
     binary: textOption(options, "exec", binary),
@@ -48,6 +51,21 @@ async function noisy(options: Options, binary: string): Promise<boolean> {
     isOk &&= isMet || run.name === "etcd";
   }
   return isOk;
+}
+
+async function container(options: Options, binary: string): Promise<boolean> {
+  const run = {
+    binary: textOption(options, "exec", binary),
+    capBytes: numberOption(options, "limit-mib", 256) * mebibyte,
+    keys: numberOption(options, "keys", 420),
+    valueBytes: numberOption(options, "value-bytes", 100_000),
+    watchers: numberOption(options, "watchers", 4),
+    bursts: numberOption(options, "bursts", 5),
+  };
+  const refusal = refusalOfCap(run.capBytes);
+  const isMet = refusal === undefined && (await runContainer(run));
+  console.log(`  ${refusal ?? (isMet ? "targets met" : "TARGETS MISSED")}`);
+  return isMet;
 }
 
 function refusalOfCap(bytes: number): string | undefined {
