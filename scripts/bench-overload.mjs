@@ -1,8 +1,4 @@
-// `npm run bench:overload -- noisy|churn|container [OPTIONS]`: see bench/src/overload/main.ts and bench/README.md.
-import { join } from "node:path";
-import { build, install, root } from "./setup.mjs";
+// An alias of `npm run bench -- overload`.
+import { programs } from "./programs.mjs";
 
-install();
-build();
-const { main } = await import("../bench/dist/overload/main.js");
-process.exit(await main(process.argv.slice(2), join(root, "bin/etcd")));
+await programs.bench.overload(process.argv.slice(2));

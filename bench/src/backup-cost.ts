@@ -1,5 +1,5 @@
 /**
- * `npm run bench:backup [-- --only put|restore --keys N --seconds S --rounds N --url URL --etcdutl GO_ETCDUTL --keep FOLDER]`: the cost of
+ * `npm run bench -- backup [--only put|restore --keys N --seconds S --rounds N --url URL --etcdutl GO_ETCDUTL --keep FOLDER]`: the cost of
  * continuous backup for puts, and the time and memory of a restore compared with Go's `etcdutl snapshot restore` of the same state.
  * `--keep` keeps the archive and the snapshot file in a folder, or uses those that are there.
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:quotas`: the cost of 1,000 quotas and 1,000 rate limits for puts, and `usage` on a large store with the latency of
+ * `npm run bench -- quotas`: the cost of 1,000 quotas and 1,000 rate limits for puts, and `usage` on a large store with the latency of
  * puts meanwhile. With `--baseline BINARY`, it also compares a server without rules to that release, which shows the cost when unused.
  */
 import { parseArgs } from "node:util";

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:shapes`: both servers under the loads of production clusters, with mutual TLS, values of kilobytes and pages. Each round
+ * `npm run bench -- shapes`: both servers under the loads of production clusters, with mutual TLS, values of kilobytes and pages. Each round
  * has fresh clusters, which take turns at every load. See bench/README.md.
  */
 import { setTimeout as sleep } from "node:timers/promises";

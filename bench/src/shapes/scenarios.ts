@@ -1,4 +1,4 @@
-/** The rows of `npm run bench:shapes`, as scenarios: sequences of steps on one fresh cluster. */
+/** The rows of `npm run bench -- shapes`, as scenarios: sequences of steps on one fresh cluster. */
 import { KubernetesLoad } from "./kubernetes-load.ts";
 import type { SecureCluster } from "./secure-cluster.ts";
 import { type LoadResult, runClient, runTool, type SimpleLoad } from "./simple-load.ts";

@@ -1,4 +1,4 @@
-/** `npm run bench:store`: fills one server with a large store and measures its maintenance. See README.md in this folder. */
+/** `npm run bench -- store`: fills one server with a large store and measures its maintenance. See README.md in this folder. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,0 +1,81 @@
+// The benchmarks of `npm run bench -- NAME` and the suites of `npm run suite -- NAME`.
+// Options that are not listed here are described in the program's own file.
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { build, install, root } from "./setup.mjs";
+
+const etcd = join(root, "bin/etcd");
+
+/** A compiled module that `start` runs. The process exits with the code that `start` returns, or 0 if it returns none. */
+function compiled(path, start = ({ main }, args) => main(args, etcd)) {
+  return async (args) => {
+    install();
+    build();
+    process.exit(await start(await import(pathToFileURL(join(root, path))), args));
+  };
+}
+
+/** A script in this folder that reads `process.argv` and builds by itself, because it starts further processes or namespaces. */
+function script(name) {
+  return async (args) => {
+    const path = join(root, "scripts", name);
+    process.argv.splice(1, process.argv.length, path, ...args);
+    await import(pathToFileURL(path));
+  };
+}
+
+const withoutBinary = ({ main }, args) => main(args);
+
+/** The programs by kind and name. */
+export const programs = {
+  bench: {
+    // [--quick] [--json FILE] [--only LOAD…] [--rounds N] [--seconds N] [--keys N] [--exec BINARY]
+    compare: compiled("bench/dist/main.js"),
+    backup: compiled("bench/dist/backup-cost.js", ({ main }, args) => main(args, join(root, "bin"))),
+    // [SECONDS]
+    clients: compiled("bench/dist/client-race.js", ({ raceClients }, [seconds = 5]) =>
+      raceClients(etcd, Number(seconds)),
+    ),
+    // [--keys N] [--leased N]
+    delete: compiled("bench/dist/store/large-delete.js"),
+    // [--kine BINARY] [--only NAME,…] [--seconds N] [--rounds N] [--megabytes N] [--exec BINARY]
+    journal: compiled("bench/dist/journal/main.js"),
+    overload: compiled("bench/dist/overload/main.js"),
+    // [--only puts|usage] [--baseline BINARY] [--rounds N] [--puts N] [--keys N] [--value-bytes N]
+    quotas: compiled("bench/dist/quotas/main.js"),
+    // [--etcd BINARY] [--benchmark BINARY] [--only ROW,…] [--rounds N] [--scale X] [--exec BINARY]
+    shapes: compiled("bench/dist/shapes/main.js"),
+    // [--keys N] [--pods] [--members N] [--exec BINARY]
+    store: compiled("bench/dist/store/main.js"),
+  },
+  suite: {
+    // [--seconds 20] [--seed N] [--exec BINARY]
+    abuse: compiled("test/dist/abuse/run.js"),
+    backup: compiled("test/dist/backup/run.js", withoutBinary),
+    chaos: script("chaos.mjs"),
+    clients: script("clients.mjs"),
+    conformance: script("conformance.mjs"),
+    "conformance:http": script("conformance-http.mjs"),
+    // [--only NAME] [--exec BINARY] [--install-only]
+    consumers: compiled("test/dist/consumers/run.js"),
+    // [--cycles 200] [--seed N] [--exec BINARY] [--load-ms 400] [--runs 2]
+    crash: compiled("test/dist/crash/run.js"),
+    dashboard: compiled("test/dist/dashboard/run.js"),
+    deploy: compiled("test/dist/deploy/run.js", withoutBinary),
+    faults: compiled("test/dist/faults/run.js"),
+    installed: script("installed.mjs"),
+    journal: script("journal.mjs"),
+    kubernetes: compiled("test/dist/kubernetes/run.js", withoutBinary),
+    // [--mib 200] [--value-kib 64] [--exec BINARY] [--growth-mib 256] [--strict] [--stall-ms 20]
+    // On a quiet machine, --mib 1024 --strict checks the figures of docs/performance.md.
+    large: compiled("test/dist/large/run.js"),
+    // [--only PART] [--keys N] [--watchers N] [--leases N] [--connections N] [--exec BINARY]
+    limits: compiled("test/dist/large/limits.js"),
+    properties: script("properties.mjs"),
+    seeds: script("seeds.mjs"),
+    sim: compiled("test/dist/sim/main.js", ({ main }, args) => main(args, (line) => console.log(line))),
+    soak: compiled("test/dist/soak/run.js", withoutBinary),
+    traces: script("traces.mjs"),
+    upgrade: compiled("test/dist/upgrade/run.js", withoutBinary),
+  },
+};
