@@ -177,6 +177,19 @@ tests:
       - expr: 'count by (job) (ALERTS{alertname="EtcdBackupFailing", alertstate="firing"})'
         eval_time: 30m
         exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdBackupNotConfigured
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_has_leader{job="etcd", instance="a"}', values: 1x30 }
+      - { series: 'etcd_server_has_leader{job="etcd", instance="b"}', values: 1x30 }
+      - { series: 'etcd_backup_failing{job="etcd", instance="a"}', values: 0x30 }
+      - { series: 'etcd_server_has_leader{job="etcd-healthy", instance="a"}', values: 1x30 }
+      - { series: 'etcd_backup_failing{job="etcd-healthy", instance="a"}', values: 0x30 }
+      - { series: 'etcd_server_has_leader{job="etcd-without-backup", instance="a"}', values: 1x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdBackupNotConfigured", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
   - name: EtcdBackupGap
     interval: 1m
     input_series:
@@ -204,6 +217,15 @@ tests:
       - { series: 'etcd_replica_failing{job="etcd-healthy", instance="a"}', values: 0x27 1x3 }
     promql_expr_test:
       - expr: 'count by (job) (ALERTS{alertname="EtcdReplicaFailing", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdJournalNotWritable
+    interval: 1m
+    input_series:
+      - { series: 'etcd_journal_writable{job="etcd", instance="a"}', values: 0x30 }
+      - { series: 'etcd_journal_writable{job="etcd-healthy", instance="a"}', values: 1x29 0 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdJournalNotWritable", alertstate="firing"})'
         eval_time: 30m
         exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
   - name: EtcdJournalFailing

@@ -119,8 +119,15 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: An etcd member cannot use the backup destination.
+          summary: An etcd member cannot write the backup, or finds that it cannot be restored.
           description: Run etcdctl snapshot backup-status against the member for the error. Another member may have taken over.
+      - alert: EtcdBackupNotConfigured
+        expr: '(etcd_server_has_leader unless on (job, instance) etcd_backup_failing) and on (job) etcd_backup_failing'
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: An etcd member runs without --backup-url, unlike the others.
+          description: Give every member the same backup flags. This one cannot take over the backup.
       - alert: EtcdBackupGap
         expr: 'increase(etcd_backup_gaps_total[1h]) > 0'
         labels: { severity: warning }
@@ -141,6 +148,13 @@ groups:
         annotations:
           summary: An etcd replica cannot follow its primary.
           description: Run etcdctl replica status for the reason, and see docs/replica.md.
+      - alert: EtcdJournalNotWritable
+        expr: 'etcd_journal_writable == 0'
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: An etcd server cannot commit to its PostgreSQL journal.
+          description: Check that the database is a writable primary, and that its synchronous standbys are connected. The server's log has the cause.
       - alert: EtcdJournalFailing
         expr: 'increase(etcd_journal_failures_total[2m]) > 0'
         for: 3m
