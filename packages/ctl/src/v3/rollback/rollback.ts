@@ -126,7 +126,7 @@ async function readPlanFromArchive(session: Session, comparison: Comparison): Pr
   return plan;
 }
 
-/** Ends the program if the result would exceed a quota. Only `root` can list the quotas. */
+/** Ends the program if the result would exceed a quota. It knows only the quotas that the user may list. */
 async function requireRoom(session: Session, { changes }: RollbackPlan): Promise<void> {
   const { timeoutMs } = session;
   const listed = await ifServed(session, (await session.client()).call(services.Quota.QuotaList, {}, { timeoutMs }));
