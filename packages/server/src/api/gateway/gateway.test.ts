@@ -101,7 +101,7 @@ test("a watch answers a line for each message until its client goes, and leaves 
   assert.equal(lines().length, 3);
 });
 
-test("each message of a stream is one piece, however long: clients take a chunk for a message", async () => {
+test("each message of a stream is one piece, up to 4 MiB: clients take a chunk for a message", async () => {
   const { host, post, json } = await fixture();
   const gone = new AbortController();
   const { body } = await post("/v3/watch", '{"create_request":{"key":"YQ=="}}', gone.signal);
@@ -110,10 +110,40 @@ test("each message of a stream is one piece, however long: clients take a chunk 
     for await (const piece of body as AsyncIterable<Uint8Array>) seen.push(JSON.parse(new TextDecoder().decode(piece)));
   })();
   await host.until(() => seen.length === 1);
-  const value = "QUJD".repeat(60_000);
+  const value = "QUJD".repeat(200_000);
   await json("/v3/kv/put", { key: "YQ==", value });
   await host.until(() => seen.length === 2);
   assert.equal(seen[1]?.result.events?.[0]?.kv.value, value);
+  gone.abort();
+  await host.pass(10);
+  await reading;
+});
+
+test("a very large revision is one line of a watch, written in small pieces", async () => {
+  const { host, post, json } = await fixture();
+  const values = Array.from({ length: 50 }, (_, i) => String(i % 10).repeat(100_000));
+  for (const [i, value] of values.entries()) await json("/v3/kv/put?encoding=utf8", { key: `a${100 + i}`, value });
+  const gone = new AbortController();
+  const request = '{"create_request":{"key":"a","range_end":"b","prev_kv":true}}';
+  const { body } = await post("/v3/watch?encoding=utf8", request, gone.signal);
+  const seen: string[] = [];
+  const reading = (async () => {
+    for await (const piece of body as AsyncIterable<Uint8Array>) seen.push(new TextDecoder().decode(piece));
+  })();
+  await json("/v3/kv/deleterange?encoding=utf8", { key: "a", range_end: "b" });
+  await json("/v3/kv/put?encoding=utf8", { key: "a", value: "next" });
+  await host.until(() => seen.at(-1)?.includes("next") === true);
+  const [, deletes, put] = seen
+    .join("")
+    .trimEnd()
+    .split("\n")
+    .map((line) => JSON.parse(line).result);
+  assert.deepEqual(
+    deletes.events.map((event: { prev_kv: { value: string } }) => event.prev_kv.value),
+    values,
+  );
+  assert.deepEqual([deletes.header.revision, deletes.events[0].type, put.header.revision], ["52", "DELETE", "53"]);
+  assert.ok(seen.every((piece) => piece.length < 200_000));
   gone.abort();
   await host.pass(10);
   await reading;

@@ -13,6 +13,7 @@ import {
   type WatchRequest,
 } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
+import type { WatchSink } from "../../mvcc/watch/index.ts";
 import type { CallPeer } from "./caller.ts";
 import { refusalIn } from "./callers.ts";
 import { serveStream } from "./stream.ts";
@@ -20,19 +21,14 @@ import type { V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 import { watchAllowanceOf } from "./watch-allowance.ts";
 
+/** Clients resume after this code, and then learn from the new watch what is compacted. */
+const compactedMeanwhile = { code: grpcCodes.unavailable, message: "mvcc: revision was compacted during its delivery" };
+
 /** Registers the call of the Watch service. */
 export function registerWatch(router: V3Router, member: V3Member): void {
   serveStream(router, services.Watch.Watch, (call) => {
     const { memory } = member.overload;
-    // One event can fill the queues of thousands of streams before any timer runs.
-    const queued = (bytes: Uint8Array) => {
-      memory.allocated(bytes.length);
-      return false;
-    };
-    const stream = member.watchHub.openStream({
-      send: (response) => call.send(response) || queued(response),
-      sendFramed: (frames, count) => call.sendFramed(frames, count) || queued(frames),
-    });
+    const stream = member.watchHub.openStream(sinkOf(call, memory, { readOn: () => readOn(), close: () => close() }));
     const api = (call.peer as CallPeer).gateway === undefined ? "grpc" : "json";
     const client = () => router.callers.clientOf(call);
     const allowance = watchAllowanceOf(router, member, call);
@@ -40,9 +36,12 @@ export function registerWatch(router: V3Router, member: V3Member): void {
     call.limitUnread();
     /** Set while the creation of a watch waits for memory. Later requests wait behind it, because responses keep their order. */
     let abandonWait: (() => boolean) | undefined;
+    const readOn = (): void => {
+      if (!stream.paused && abandonWait === undefined) call.resumeReading();
+    };
     call.onWritable(() => {
       stream.writable();
-      if (!stream.paused && abandonWait === undefined) call.resumeReading();
+      readOn();
     });
     const serve = (request: WatchRequest, lackOfMemory?: string) => {
       if (request.createRequest !== undefined) {
@@ -84,6 +83,36 @@ export function registerWatch(router: V3Router, member: V3Member): void {
       onCancel: close,
     };
   });
+}
+
+/** Returns the sink that sends a stream's responses on its call, and reports their memory. */
+function sinkOf(
+  call: StreamCall,
+  memory: V3Member["overload"]["memory"],
+  handler: { readOn(): void; close(): void },
+): WatchSink {
+  // One event can fill the queues of thousands of streams before any timer runs.
+  const queued = (bytes: Uint8Array) => {
+    memory.allocated(bytes.length);
+    return false;
+  };
+  return {
+    send: (response) => call.send(response) || queued(response),
+    sendFramed: (frames, count) => call.sendFramed(frames, count) || queued(frames),
+    pieces: {
+      begin: (sizeBytes) => call.beginMessage(sizeBytes),
+      write(bytes) {
+        // Each piece was read from the store, and is garbage afterwards.
+        memory.allocated(bytes.length);
+        return call.sendPiece(bytes);
+      },
+      done: () => handler.readOn(),
+      abort() {
+        handler.close();
+        call.end(compactedMeanwhile);
+      },
+    },
+  };
 }
 
 /**
