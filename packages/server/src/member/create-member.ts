@@ -171,7 +171,7 @@ function createRequests(parts: Omit<InnerParts, keyof RequestParts>): RequestPar
   const limits = { timeoutMs: requestTimeoutMs(options), countMax: waitingMax };
   const answerTimes = declareAnswerTimes(ports.metrics);
   const proposer = new Proposer(
-    { clock, replicatedLog, lifetime, leader, commitScheduler, answerTimes, memory: parts.overload.memory },
+    { clock, replicatedLog, lifetime, leader, commitScheduler, answerTimes },
     { ...limits, entryBytesMax: options.maxRequestBytes },
   );
   const reads = new ReadRounds({ clock, replicatedLog, lifetime, counters, nonce: random.uint64() }, limits);

@@ -55,8 +55,6 @@ export interface ProposerParts {
   readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
   /** Records the latency of v3 requests that time out. */
   readonly answerTimes: Pick<RequestTimes, "observe">;
-  /** Unused: the memory limit is checked at admission. */
-  readonly memory?: unknown;
 }
 
 /** Limits on pending proposals and on the size of an entry. */
