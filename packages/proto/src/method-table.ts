@@ -11,6 +11,8 @@ export interface MethodRules {
   readonly isReadOnly: boolean;
   /** After a member fails, a client may `repeat` the call or `resume` the stream at another. */
   readonly retry: "never" | "repeat" | "resume";
+  /** Set if every call gives something up, so that rate limits let it pass. */
+  readonly isRelease?: true;
   /** Set if etcd added the method after 3.4. */
   readonly isAfter34?: true;
   /** Set if its log entry names no user, so that only the proposing member authorizes it. */
@@ -39,7 +41,7 @@ const table: { [Service in keyof Services]: Record<keyof Services[Service], Meth
       allowsLocalLogin: true,
     },
     Put: { permission: "handler", kind: "write", ...writes },
-    DeleteRange: { permission: "handler", kind: "write", ...writes },
+    DeleteRange: { permission: "handler", kind: "write", ...writes, isRelease: true },
     Txn: { permission: "handler", kind: "write", ...writes },
     Compact: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true },
   },
@@ -48,7 +50,7 @@ const table: { [Service in keyof Services]: Record<keyof Services[Service], Meth
   },
   Lease: {
     LeaseGrant: { permission: "user", kind: "write", ...writes, retry: "repeat", isProposedWithoutUser: true },
-    LeaseRevoke: { permission: "user", kind: "write", ...writes, retry: "repeat" },
+    LeaseRevoke: { permission: "user", kind: "write", ...writes, retry: "repeat", isRelease: true },
     LeaseKeepAlive: { permission: "handler", kind: "keepAlive", ...writes, retry: "resume" },
     LeaseTimeToLive: { permission: "user", kind: "read", ...reads },
     LeaseLeases: { permission: "user", kind: "read", ...reads },
@@ -119,11 +121,11 @@ const table: { [Service in keyof Services]: Record<keyof Services[Service], Meth
     Proclaim: { permission: "handler", kind: "write", ...writes },
     Leader: { permission: "handler", kind: "read", ...reads },
     Observe: { permission: "handler", kind: "watch", ...reads, retry: "resume" },
-    Resign: { permission: "handler", kind: "write", ...writes },
+    Resign: { permission: "handler", kind: "write", ...writes, isRelease: true },
   },
   Lock: {
     Lock: { permission: "handler", kind: "write", ...writes },
-    Unlock: { permission: "handler", kind: "write", ...writes },
+    Unlock: { permission: "handler", kind: "write", ...writes, isRelease: true },
   },
 };
 

@@ -1,12 +1,17 @@
 /** Recognizes the reads and writes that rate limits let through: health probes, and requests that release something. */
-import { DeleteRangeResponse, grpcCodes, RangeRequest, services, TxnRequest, TxnResponse } from "@etcd-ts/proto";
+import {
+  DeleteRangeResponse,
+  grpcCodes,
+  methodRulesOf,
+  RangeRequest,
+  services,
+  TxnRequest,
+  TxnResponse,
+} from "@etcd-ts/proto";
 import { keyString } from "../../lib/key-string.ts";
 import type { ClientRequest, RequestResult } from "./admission.ts";
 
-const { Election, KV, Lease, Lock } = services;
-const releasingMethods: ReadonlySet<string> = new Set(
-  [KV.DeleteRange, Lease.LeaseRevoke, Lock.Unlock, Election.Resign].map(({ path }) => path),
-);
+const { KV } = services;
 
 /** The reason why a request does not draw on its client's rate limit. */
 export type Exemption = "probe" | "release";
@@ -14,7 +19,7 @@ export type Exemption = "probe" | "release";
 /** Returns the exemption that a request qualifies for, if any. A request that cannot be decoded has none. */
 export function exemptionOf({ method, kind, message, http }: ClientRequest): Exemption | undefined {
   if (http !== undefined) return kind === "write" && http.method === "DELETE" ? "release" : undefined;
-  if (releasingMethods.has(method)) return "release";
+  if (methodRulesOf(method).isRelease) return "release";
   if (message === undefined) return undefined;
   try {
     if (method === KV.Range.path) return isProbe(RangeRequest.decode(message)) ? "probe" : undefined;
@@ -36,7 +41,7 @@ export function releasedNothing({ method }: ClientRequest, { code, response, htt
   return method === KV.Txn.path && !hasDeleted(TxnResponse.decode(response));
 }
 
-/** `etcdctl endpoint health` gets the key `health`, and kube-apiserver that name below its prefix. */
+/** `etcdctl endpoint health` gets the key `health`, and kube-apiserver `/PREFIX/health` (`Probe` in its `storagebackend/factory/etcd3.go`). */
 function isProbe({ key, rangeEnd }: RangeRequest): boolean {
   return rangeEnd.length === 0 && /(^|\/)health$/.test(keyString(key.subarray(-"/health".length)));
 }
