@@ -1,6 +1,6 @@
 /**
  * The noisy neighbour benchmark: three members, a client that lists everything in a loop, one that never reads its watches, and a
- * well-behaved client whose puts and leases are measured. The noisy clients run at the lowest CPU priority, because real ones
+ * well-behaved client whose puts and leases are measured. A bystander must notice nothing. The noisy clients run at the lowest CPU priority, because real ones
  * would run on other machines.
  */
 import { fork } from "node:child_process";
@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { setPriority } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { services } from "@etcd-ts/proto";
-import { freePorts, processFigures, ServerProcess } from "@etcd-ts/test";
+import { Bystander, describeBystander, freePorts, processFigures, ServerProcess } from "@etcd-ts/test";
 import { LatencyHistogram } from "../latency-histogram.ts";
 import type { LoadClient } from "../load-client.ts";
 import { placeOfLeader } from "../servers.ts";
@@ -72,8 +72,10 @@ async function measure(members: readonly ServerProcess[], run: NoisyRun): Promis
   await inParallel(Math.ceil(run.dataBytes / run.valueBytes), (i) => putRandom(client, `/data/${i}`, run.valueBytes));
   await putFor(client, 3);
   const [termBefore, stopLeases] = [await term(), await holdLeases(client)];
+  const endpoints = members.map(({ endpoint }) => endpoint);
+  const bystander = await Bystander.start({ endpoints });
   const alone = await putFor(client, run.seconds / 2);
-  const plan: NeighbourPlan = { ...run, endpoints: members.map(({ endpoint }) => endpoint) };
+  const plan: NeighbourPlan = { ...run, endpoints };
   const neighbours = fork(new URL("neighbours.js", import.meta.url), [JSON.stringify(plan)]);
   await once(neighbours, "message");
   setPriority(neighbours.pid!, 19);
@@ -81,6 +83,7 @@ async function measure(members: readonly ServerProcess[], run: NoisyRun): Promis
   neighbours.send("report");
   const [report] = (await once(neighbours, "message")) as [NeighbourReport];
   const [lost, termAfter] = [await stopLeases(), await term()];
+  const witnessed = await bystander.stop();
   clearInterval(sampler);
   client.close();
   const [killed, ratio] = [members.filter(({ alive }) => !alive).length, noisy.p99Ms / alone.p99Ms];
@@ -88,12 +91,14 @@ async function measure(members: readonly ServerProcess[], run: NoisyRun): Promis
   const elections = termAfter === undefined || termBefore === undefined ? "unknown" : termAfter - termBefore;
   console.log(`  new terms: ${elections}; leases lost: ${lost} of ${leaseCount}; members killed: ${killed}`);
   console.log(`  peak memory of a member: ${mebibytes(peak.rssBytes)} resident, ${mebibytes(peak.ownBytes)} anonymous`);
+  console.log(`  ${[describeBystander(witnessed), ...witnessed.problems].join("\n    ")}`);
   console.log(`  neighbours: ${report.lists} lists completed, ${mebibytes(report.bytes)} received`);
   for (const [error, count] of Object.entries(report.errors)) console.log(`    ${count} × ${error}`);
   if (report.bytes === 0)
     console.log("  no list got as far as sending data: raise --seconds, or use a quieter machine");
   const fits = peak.rssBytes <= (run.capBytes ?? Number.POSITIVE_INFINITY);
-  return ratio <= 3 && noisy.failures === 0 && elections === 0 && lost === 0 && killed === 0 && fits;
+  const isUndisturbed = witnessed.problems.length === 0;
+  return isUndisturbed && ratio <= 3 && noisy.failures === 0 && elections === 0 && lost === 0 && killed === 0 && fits;
 }
 
 /** Resolves with the result, or with undefined after a failure or a timeout. */
