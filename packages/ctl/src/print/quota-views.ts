@@ -73,21 +73,23 @@ export function quotaListView(response: quotapb.QuotaListResponse): View {
 export function rateLimitListView(response: quotapb.RateLimitListResponse): View {
   const { limits } = response;
   const table = (): Rows => ({
-    titles: ["name", "writes/s", "reads/s", "read bytes/s", "watches"],
-    rows: limits.map(({ name, writes, reads, readBytes, watches }) => [
+    titles: ["name", "writes/s", "reads/s", "read bytes/s", "watches", "write bytes/s"],
+    rows: limits.map(({ name, writes, reads, readBytes, watches, writeBytes }) => [
       printable(name),
       limitText(writes),
       limitText(reads),
       limitText(readBytes, formatBinaryBytes),
       limitText(watches),
+      limitText(writeBytes, formatBinaryBytes),
     ]),
   });
-  const jsonOf = ({ name, writes, reads, readBytes, watches }: quotapb.RateLimit) => ({
+  const jsonOf = ({ name, writes, reads, readBytes, watches, writeBytes }: quotapb.RateLimit) => ({
     name,
     writes,
     reads,
     read_bytes: readBytes,
     watches,
+    write_bytes: writeBytes,
   });
   return {
     simple: () => (limits.length === 0 ? [] : [formatTable(table())]),

@@ -109,6 +109,7 @@ to match only one of these. The limit named "default" applies to each other clie
       example: "etcdctl rate-limit set alice --writes 100 --reads 1000 --read-bytes 10MiB --watches 50",
       flags: [
         countFlag("writes", "Maximum writes per second (if 0, no limit)"),
+        sizeFlag("write-bytes", "Maximum bytes written per second, such as 1MiB (if 0, no limit)"),
         countFlag("reads", "Maximum reads per second (if 0, no limit)"),
         sizeFlag("read-bytes", "Maximum bytes read per second, such as 10MiB (if 0, no limit)"),
         countFlag("watches", "Maximum number of open watches (if 0, no limit)"),
@@ -120,12 +121,25 @@ to match only one of these. The limit named "default" applies to each other clie
         );
         const { flags } = session;
         const [writes, reads, watches] = [flags.number("writes"), flags.number("reads"), flags.number("watches")];
-        const readBytes = sizeOf(session, "read-bytes");
-        if (writes + reads + readBytes + watches === 0)
-          throw refuse("rate-limit set command needs --writes, --reads, --read-bytes or --watches above 0");
-        session.show(
-          rateLimitListView(await call(session, Quota.RateLimitSet, { name, writes, reads, readBytes, watches })),
-        );
+        const [readBytes, writeBytes] = [sizeOf(session, "read-bytes"), sizeOf(session, "write-bytes")];
+        if (writes + writeBytes + reads + readBytes + watches === 0)
+          throw refuse(
+            "rate-limit set command needs --writes, --write-bytes, --reads, --read-bytes or --watches above 0",
+          );
+        const response = await call(session, Quota.RateLimitSet, {
+          name,
+          writes,
+          writeBytes,
+          reads,
+          readBytes,
+          watches,
+        });
+        session.show(rateLimitListView(response));
+        if (response.limits[0]?.writeBytes !== writeBytes)
+          throw new ExitError(
+            exitCodes.error,
+            "--write-bytes was not set: the member or proxy runs an earlier release",
+          );
       },
     },
     {

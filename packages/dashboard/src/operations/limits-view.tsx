@@ -13,7 +13,7 @@ const obstacles: Readonly<Record<string, string>> = {
 
 /** As the gateway writes them: integers as strings, and without defaults. */
 type Quota = Partial<Record<"prefix" | "max_bytes" | "max_keys" | "used_bytes" | "used_keys", string>>;
-type RateLimit = Partial<Record<"name" | "writes" | "reads" | "read_bytes" | "watches", string>>;
+type RateLimit = Partial<Record<"name" | "writes" | "reads" | "read_bytes" | "write_bytes" | "watches", string>>;
 type Format = (value: number) => string;
 
 const quotaColumns: readonly Column<Quota>[] = [
@@ -32,6 +32,7 @@ const rateColumns: readonly Column<RateLimit>[] = [
   { name: "Client", isWide: true, show: ({ name }) => <bdi>{name}</bdi> },
   { name: "Writes/s", isFigure: true, show: ({ writes }) => limitText(writes, formatCount) },
   { name: "Reads/s", isFigure: true, show: ({ reads }) => limitText(reads, formatCount) },
+  { name: "Bytes written/s", isFigure: true, show: (one) => limitText(one.write_bytes, formatBytes) },
   { name: "Bytes read/s", isFigure: true, show: (one) => limitText(one.read_bytes, formatBytes) },
   { name: "Watches", isFigure: true, show: ({ watches }) => limitText(watches, formatCount) },
 ];

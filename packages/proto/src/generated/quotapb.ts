@@ -445,6 +445,7 @@ export interface RateLimit {
   reads: number;
   readBytes: number;
   watches: number;
+  writeBytes: number;
 }
 
 export function createRateLimit(init: Partial<RateLimit> = {}): RateLimit {
@@ -454,6 +455,7 @@ export function createRateLimit(init: Partial<RateLimit> = {}): RateLimit {
     reads: init.reads ?? 0,
     readBytes: init.readBytes ?? 0,
     watches: init.watches ?? 0,
+    writeBytes: init.writeBytes ?? 0,
   };
 }
 
@@ -464,11 +466,13 @@ export function sizeRateLimit(message: RateLimit): number {
   { const v = message.reads; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   { const v = message.readBytes; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   { const v = message.watches; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
+  { const v = message.writeBytes; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   return size;
 }
 
 export function writeRateLimit(message: RateLimit, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.writeBytes; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 48; } }
   { const v = message.watches; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 40; } }
   { const v = message.readBytes; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 32; } }
   { const v = message.reads; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 24; } }
@@ -483,6 +487,7 @@ export function readRateLimit(r: Reader, end: number, base?: RateLimit): RateLim
   let reads: number = base === undefined ? 0 : base.reads;
   let readBytes: number = base === undefined ? 0 : base.readBytes;
   let watches: number = base === undefined ? 0 : base.watches;
+  let writeBytes: number = base === undefined ? 0 : base.writeBytes;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -491,10 +496,11 @@ export function readRateLimit(r: Reader, end: number, base?: RateLimit): RateLim
       case 24: reads = readInt64(r, end); break;
       case 32: readBytes = readInt64(r, end); break;
       case 40: watches = readInt64(r, end); break;
+      case 48: writeBytes = readInt64(r, end); break;
       default: skipField(r, tag, { end, type: RateLimit });
     }
   }
-  return { name, writes, reads, readBytes, watches, };
+  return { name, writes, reads, readBytes, watches, writeBytes, };
 }
 
 /** Codec of quotapb.RateLimit. */
@@ -504,6 +510,7 @@ export const RateLimit: Codec<RateLimit> = defineMessage<RateLimit>("quotapb.Rat
   { number: 3, protoName: "reads", localName: "reads", goName: "Reads", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 4, protoName: "read_bytes", localName: "readBytes", goName: "ReadBytes", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 5, protoName: "watches", localName: "watches", goName: "Watches", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
+  { number: 6, protoName: "write_bytes", localName: "writeBytes", goName: "WriteBytes", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
 ], { create: createRateLimit, size: sizeRateLimit, write: writeRateLimit, read: readRateLimit });
 
 /** Message quotapb.ListRequest. */

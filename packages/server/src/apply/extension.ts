@@ -10,7 +10,7 @@ import { ExtensionRequest } from "@etcd-ts/proto";
 import type { EntryOrigin } from "./auth-machine.ts";
 
 /** The kinds that this release can apply. */
-export const extensionKinds = ["quota", "replica"] as const;
+export const extensionKinds = ["quota", "replica", "write-bytes"] as const;
 
 /** The name of a kind of entry. */
 export type ExtensionKind = (typeof extensionKinds)[number];

@@ -112,10 +112,12 @@ export class StateMachine {
       ...this.#createClusterAppliers(),
       ...createAuthAppliers(parts.auth, { log: parts.log, header: () => this.#header() }),
     };
-    this.extend("quota", (payload, by) => {
+    const changeQuota: ExtensionApplier = (payload, by) => {
       this.#mustBeAllowed("shrinks", parts.auth.authoriser.refusalUnlessRoot(by));
       parts.quotas.apply(quotapb.QuotaChange.decode(payload));
-    });
+    };
+    this.extend("quota", changeQuota);
+    this.extend("write-bytes", changeQuota);
   }
 
   /** Registers the applier of a kind of entry that only etcd-ts knows. Call it before any entry is applied. */

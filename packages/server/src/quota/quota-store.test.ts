@@ -6,7 +6,7 @@ import { applyTxn, MvccStore } from "../mvcc/index.ts";
 import { silentLogger } from "../ports/index.ts";
 import { FakeClock, MemoryBackend, RecordedMetrics, SeededRandom } from "../testing/index.ts";
 import { canonicalLimitName, newLimitName } from "./limit-names.ts";
-import { QuotaStore } from "./quota-store.ts";
+import { entryKindOf, QuotaStore } from "./quota-store.ts";
 import { UsageScanner } from "./usage-scanner.ts";
 
 const leases = { exists: () => true, attach() {}, detach() {} };
@@ -148,6 +148,12 @@ test("usage keeps the largest of many directories, across slices and leaves", as
     " 40000 400280 0",
     "39998 more",
   ]);
+});
+
+test("only a limit on written bytes needs an entry kind that earlier releases lack", () => {
+  const kindOf = (limits: Partial<quotapb.RateLimit>) =>
+    entryKindOf(quotapb.QuotaChange.create({ setRateLimit: quotapb.RateLimit.create({ name: "a", ...limits }) }));
+  assert.deepEqual([kindOf({ writes: 1 }), kindOf({ writes: 1, writeBytes: 1 })], ["quota", "write-bytes"]);
 });
 
 test("limit names are stored as connections report them, and those that could never match are rejected", () => {

@@ -42,9 +42,17 @@ export function checkQuotaChange({ setQuota, setRateLimit }: quotapb.QuotaChange
     checkLimits([setQuota.maxBytes, setQuota.maxKeys]);
   }
   if (setRateLimit !== undefined) {
-    const { writes, reads, readBytes, watches } = setRateLimit;
-    checkLimits([writes, reads, readBytes, watches]);
+    const { writes, reads, readBytes, writeBytes, watches } = setRateLimit;
+    checkLimits([writes, reads, readBytes, writeBytes, watches]);
   }
+}
+
+/**
+ * Returns the kind of log entry that carries a change. A release that does not know `write_bytes` would store another record, or reject
+ * a limit that has nothing else, so such a limit has a kind that such a release does not advertise.
+ */
+export function entryKindOf({ setRateLimit }: quotapb.QuotaChange): "quota" | "write-bytes" {
+  return (setRateLimit?.writeBytes ?? 0) > 0 ? "write-bytes" : "quota";
 }
 
 function checkLimits(limits: readonly number[]): void {

@@ -3,7 +3,7 @@ import { EtcdError, etcdError, quotapb, services } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import { encodeExtension } from "../../apply/index.ts";
 import { keysBelow } from "../../lib/prefix.ts";
-import { canonicalLimitName, checkQuotaChange, newLimitName } from "../../quota/index.ts";
+import { canonicalLimitName, checkQuotaChange, entryKindOf, newLimitName } from "../../quota/index.ts";
 import { refusalIn } from "./callers.ts";
 import { guard } from "./fail-call.ts";
 import { type Reply, serveUnary, type V3Router } from "./unary.ts";
@@ -83,10 +83,11 @@ function propose(
 ): void {
   checkQuotaChange(change);
   const isDeletion = change.deleteQuota !== undefined || change.deleteRateLimit !== undefined;
+  const kind = entryKindOf(change);
   // Deleting is how an operator lets in a member that cannot apply these entries, so such a member must not prevent it.
-  const refusal = isDeletion && !member.quotas.isEmpty ? undefined : member.refusalOfExtension("quota");
+  const refusal = isDeletion && !member.quotas.isEmpty ? undefined : member.refusalOfExtension(kind);
   if (refusal !== undefined) throw refusal;
-  const raw = encodeExtension("quota", quotapb.QuotaChange.encode(change));
+  const raw = encodeExtension(kind, quotapb.QuotaChange.encode(change));
   member.propose("extension", raw, (error) => done(error), router.callers.of(call));
 }
 

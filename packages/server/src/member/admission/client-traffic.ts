@@ -1,11 +1,13 @@
 /** Connects a member's rate limiter and client statistics to its admission point. */
 import type { quotapb } from "@etcd-ts/proto";
 import { type Auth, rootName } from "../../auth/index.ts";
+import type { MvccStore } from "../../mvcc/index.ts";
 import type { Clock, Metrics } from "../../ports/index.ts";
 import type { QuotaStore } from "../../quota/index.ts";
 import type { Admission } from "./admission.ts";
 import { ClientStats } from "./client-stats.ts";
 import { RateLimiter } from "./rate-limiter.ts";
+import { rewrittenBytesOf } from "./rewritten-bytes.ts";
 import type { WaitQueue } from "./wait-queue.ts";
 
 /** The operations that the APIs need beyond `Admission`: watches outlive their requests, and `top` reads the statistics. */
@@ -17,12 +19,23 @@ export interface ClientTraffic extends Pick<RateLimiter, "watches" | "refusalOfW
 /** Adds the rate limiter and the client statistics to `admission`. */
 export function trackTraffic(
   admission: Admission,
-  { quotas, auth }: { readonly quotas: QuotaStore; readonly auth: Pick<Auth, "store"> },
+  {
+    quotas,
+    auth,
+    store,
+  }: { readonly quotas: QuotaStore; readonly store: MvccStore; readonly auth: Pick<Auth, "store"> },
   { clock, metrics, queue }: { readonly clock: Clock; readonly metrics: Metrics; readonly queue: WaitQueue },
 ): ClientTraffic {
   // The v2 API has a root user of its own.
   const isRoot = (user: string) => user === rootName || auth.store.permissionsOf(user)?.isRoot === true;
-  const limiter = new RateLimiter({ rules: quotas, clock, metrics, queue, isRoot });
+  const limiter = new RateLimiter({
+    rules: quotas,
+    clock,
+    metrics,
+    queue,
+    isRoot,
+    rewrittenBytesOf: (request) => rewrittenBytesOf(request, store),
+  });
   const stats = new ClientStats(clock);
   admission.addCheck(limiter.check);
   admission.addObserver(limiter.observe);

@@ -39,6 +39,7 @@ function fixture() {
     queue,
     metrics: new RecordedMetrics(),
     isRoot: (user) => user === "root",
+    rewrittenBytesOf: () => 0,
   });
   const set = (name: string, limits: Partial<quotapb.RateLimit>) => {
     rules.rateLimits.set(name, quotapb.RateLimit.create({ name, ...limits }));
@@ -172,6 +173,19 @@ test("a large response is paid off before the next read", () => {
   assert.equal(passing("write", alice), 100);
   clock.advance(2000);
   assert.equal(passing("read", alice), 100);
+});
+
+test("written bytes are paid off before the next write, and hold back neither reads nor deletes", () => {
+  const { clock, check, submit, set, passing } = fixture();
+  const put = { ...requestOf("write", alice), message: new Uint8Array(2999) };
+  set("alice", { writeBytes: 1000 });
+  assert.equal(check(put), undefined);
+  assert.match(check(put)?.message ?? "", /allows 1000 written bytes per second; retry in 2000ms/);
+  const waiting = submit(put);
+  assert.equal(passing("read", alice), 100);
+  assert.equal(check({ ...requestOf("write", alice), method: services.KV.DeleteRange.path }), undefined);
+  clock.advance(2000);
+  assert.deepEqual([waiting.afterMs, waiting.refusal], [2000, undefined]);
 });
 
 test("an HTTP request that asks to wait also counts as a read", () => {

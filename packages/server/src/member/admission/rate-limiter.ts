@@ -30,9 +30,11 @@ export interface RateLimiterParts {
   readonly metrics: Metrics;
   readonly queue: WaitQueue;
   isRoot(user: string): boolean;
+  /** Returns the bytes that a successful write has stored beyond the size of its request. */
+  rewrittenBytesOf(request: ClientRequest): number;
 }
 
-const rates = { writes: "writes", reads: "reads", readBytes: "read bytes" } as const;
+const rates = { writes: "writes", reads: "reads", readBytes: "read bytes", writeBytes: "written bytes" } as const;
 type Rate = keyof typeof rates;
 
 /** The maximum number of cached budgets. Beyond it the older half is dropped, which refills them. */
@@ -53,6 +55,8 @@ class Budget {
   reads: number;
   /** The remaining read-byte tokens. Negative after a large response, whose size is known only afterwards. */
   readBytes: number;
+  /** The remaining tokens for written bytes. Negative after a large write, so that a write above the rate can pass. */
+  writeBytes: number;
   /** The size of the latest response, as an estimate for the next. */
   responseBytes = 0;
   readonly allowance: Record<Exemption, number> = { probe: exemptPerSecond, release: exemptPerSecond };
@@ -63,23 +67,26 @@ class Budget {
     this.writes = limit.writes;
     this.reads = limit.reads;
     this.readBytes = limit.readBytes;
+    this.writeBytes = limit.writeBytes;
     this.#refilledMs = nowMs;
   }
 
   refill(nowMs: number): void {
-    const { writes, reads, readBytes } = this.limit;
+    const { writes, reads, readBytes, writeBytes } = this.limit;
     const seconds = Math.max(0, nowMs - this.#refilledMs) / 1000;
     this.#refilledMs = nowMs;
     this.writes = Math.min(writes, this.writes + writes * seconds);
     this.reads = Math.min(reads, this.reads + reads * seconds);
     this.readBytes = Math.min(readBytes, this.readBytes + readBytes * seconds);
+    this.writeBytes = Math.min(writeBytes, this.writeBytes + writeBytes * seconds);
     this.allowance.probe = Math.min(exemptPerSecond, this.allowance.probe + exemptPerSecond * seconds);
     this.allowance.release = Math.min(exemptPerSecond, this.allowance.release + exemptPerSecond * seconds);
   }
 
-  take(isWrite: boolean): void {
-    if (isWrite) this.writes--;
-    else this.reads--;
+  take(request: ClientRequest): void {
+    if (request.kind !== "write") return void this.reads--;
+    this.writes--;
+    this.writeBytes -= requestBytesOf(request);
   }
 
   /** Returns the rate that has no token for a request, if any. */
@@ -87,6 +94,7 @@ class Budget {
     const { limit } = this;
     const isWrite = request.kind === "write";
     if (limit.readBytes > 0 && this.readBytes < 1 && (!isWrite || isTxnThatLists(request))) return "readBytes";
+    if (isWrite && limit.writeBytes > 0 && this.writeBytes < 1) return "writeBytes";
     if (isWrite) return limit.writes > 0 && this.writes < 1 ? "writes" : undefined;
     return limit.reads > 0 && this.reads < 1 ? "reads" : undefined;
   }
@@ -122,6 +130,7 @@ export class RateLimiter {
       writes: counter("writes"),
       reads: counter("reads"),
       readBytes: counter("read_bytes"),
+      writeBytes: counter("write_bytes"),
       watches: counter("watches"),
     };
   }
@@ -152,12 +161,13 @@ export class RateLimiter {
     });
   };
 
-  /** A `RequestObserver`: charges the size of a response, and a release that released nothing. */
+  /** A `RequestObserver`: charges the size of a response, values that were written again, and a release that released nothing. */
   readonly observe = (request: ClientRequest, result: RequestResult): void => {
     const { code, responseBytes } = result;
     if (this.#parts.rules.rateLimits.size === 0 || code === grpcCodes.resourceExhausted) return;
     for (const [budget, bytes] of this.#advances.get(request) ?? []) budget.readBytes += bytes;
     this.#chargeAllowance(request, result);
+    if (request.kind === "write" && code === grpcCodes.ok) this.#chargeRewrites(request);
     const isCharged = isRead(request) || (request.kind === "write" && responseBytes >= writeResponseBytesMin);
     if (isCharged && !request.isNested) this.chargeBytes(request, responseBytes);
   };
@@ -197,7 +207,7 @@ export class RateLimiter {
       const rate = budget.exhaustedFor(request);
       if (rate !== undefined) return this.#obstacle(budget, rate);
     }
-    for (const budget of budgets) budget.take(request.kind === "write");
+    for (const budget of budgets) budget.take(request);
     return undefined;
   }
 
@@ -210,6 +220,14 @@ export class RateLimiter {
     for (const [budget, bytes] of advances) budget.readBytes -= bytes;
     this.#advances.set(request, advances);
     return undefined;
+  }
+
+  /** Only after success: otherwise the retry delay would reveal the size of a value that the client may not access. */
+  #chargeRewrites(request: ClientRequest): void {
+    const matches = this.#limitsOf(request.client).filter(({ limit }) => limit.writeBytes > 0);
+    if (matches.length === 0) return;
+    const bytes = this.#parts.rewrittenBytesOf(request);
+    for (const budget of this.#refilled(matches)) budget.writeBytes -= bytes;
   }
 
   #chargeAllowance(request: ClientRequest, result: RequestResult): void {

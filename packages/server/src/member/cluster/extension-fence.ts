@@ -21,9 +21,12 @@ export interface ExtensionFenceParts {
   readonly log: Logger;
 }
 
+/** The extensions that change the result of ordinary writes. */
+type FencedKind = Extract<ExtensionKind, "quota" | "replica">;
+
 const warningIntervalMs = 60_000;
 const snapshotIntervalMs = 10_000;
-const warnings: Readonly<Record<ExtensionKind, { readonly lack: string; readonly remedy: string }>> = {
+const warnings: Readonly<Record<FencedKind, { readonly lack: string; readonly remedy: string }>> = {
   quota: { lack: "enforce quotas and rate limits", remedy: "delete all quotas and rate limits" },
   replica: { lack: "be part of a replica cluster", remedy: "promote the replica" },
 };
@@ -63,7 +66,7 @@ export class ExtensionFence {
   readonly #isFenced = ({ from }: Message): boolean => this.#missingAt(from) !== undefined;
 
   /** Returns an extension that is in use, and that the peer is not known to have. */
-  #missingAt(id: bigint): ExtensionKind | undefined {
+  #missingAt(id: bigint): FencedKind | undefined {
     const { quotas, replica } = this.#parts.state;
     if (replica.refusal !== undefined && this.#lacks(id, "replica")) return "replica";
     return !quotas.isEmpty && this.#lacks(id, "quota") ? "quota" : undefined;
