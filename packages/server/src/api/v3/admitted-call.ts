@@ -92,6 +92,11 @@ abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, Clie
     return this.call.cancelled;
   }
 
+  /** Like `onCancel`, but does not report the call as cancelled: a write that goes on is reported with its real result. */
+  onCancelUnreported(run: () => void): void {
+    this.call.onCancel(run);
+  }
+
   /** Reports the size of the response on its own, if the call was finished before that was known. */
   protected reportIfLate(responseBytes: number): void {
     if (this.#isFinished) this.#parts.admission.reportLateBytes(this, responseBytes);

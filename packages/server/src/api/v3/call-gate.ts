@@ -75,14 +75,6 @@ const applyStalled = {
   message: "etcdserver: this member cannot apply entries, watch at another member",
 };
 
-/** A unary call that may have to wait at the gate. */
-class GatedUnary extends AdmittedUnary {
-  /** Like `onCancel`, but does not report the call as cancelled: a write that goes on is reported with its real result. */
-  onCancelUnreported(run: () => void): void {
-    this.call.onCancel(run);
-  }
-}
-
 /** Registers handlers on a gRPC server, each wrapped in the gate's checks. */
 export class CallGate implements V3Methods {
   readonly #server: V3Methods;
@@ -127,7 +119,7 @@ export class CallGate implements V3Methods {
     const isUnnamed = methodRulesOf(path).isProposedWithoutUser;
     const [kind, isTxn] = [methodRulesOf(path).kind, path === services.KV.Txn.path];
     const checked = (received: UnaryCall) => {
-      const call = new GatedUnary(received, isTxn ? kindOfTxn(received.message) : kind, this.#reporting);
+      const call = new AdmittedUnary(received, isTxn ? kindOfTxn(received.message) : kind, this.#reporting);
       const isLeaderless = this.#member.leaderId === 0n;
       const refusal = this.#refusalOf(call, { isLeaderless, isForLearner: () => isForLearners(call) });
       if (refusal !== undefined) call.fail(statusOf(refusal));
@@ -186,9 +178,7 @@ export class CallGate implements V3Methods {
     { delay, route }: { readonly delay: Delay; readonly route: Route<Call> },
   ): void {
     let abandon = () => false;
-    const onCancel = () => abandon() && route.refuse(call, statusOf(etcdError("canceled")));
-    if (call instanceof GatedUnary) call.onCancelUnreported(onCancel);
-    else call.onCancel(onCancel);
+    call.onCancelUnreported(() => abandon() && route.refuse(call, statusOf(etcdError("canceled"))));
     abandon = delay.start(call.deadlineMs, (refusal) => {
       if (refusal !== undefined) route.refuse(call, statusOfRefusal(refusal));
       else if (call.cancelled) route.refuse(call, statusOf(etcdError("canceled")));

@@ -118,6 +118,14 @@ test("a request is refused ahead of its deadline, and at once if it cannot make 
   assert.equal(queue.count, 0);
 });
 
+test("clients that flood the queue leave room for another", () => {
+  const { queue, submit, set } = fixture();
+  set("default", { writes: 1 });
+  for (const client of [alice, bob]) for (let count = 0; count < 1000; count++) submit(requestOf("write", client));
+  for (let count = 0; count < 11; count++) submit(requestOf("write", clientOf({ user: "carol" })));
+  assert.equal(queue.count, 256 + 128 + 10);
+});
+
 test("waits end when the limit is deleted, and with Unavailable when the member stops", () => {
   const { clock, queue, rules, submit, set, passing } = fixture();
   set("default", { writes: 1 });

@@ -2,8 +2,8 @@
  * Holds the requests that a rate limit or the memory limit cannot admit yet. Go's client does not retry `ResourceExhausted`, so a
  * request is refused only if waiting cannot help: the limit outlasts its deadline or `waitMsMax`, or the queue is full.
  *
- * Requests that wait for the same resource form a lane, which is served in order of arrival. Lanes do not block each other, and
- * one lane may take only half of the queue's bytes.
+ * Requests that wait for the same resource form a lane, which is served in order of arrival. Lanes do not block each other. A
+ * lane may hold only as many bytes as are still free, so a few flooding clients leave room for the others.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { Clock, Timer } from "../../ports/index.ts";
@@ -100,7 +100,7 @@ export class WaitQueue {
     const nowMs = this.#clock.nowMs();
     const waitMs = Math.min(waitMsMax, deadlineShare * ((deadlineMs ?? Number.POSITIVE_INFINITY) - nowMs));
     const bytes = demand.sizeBytes + overheadBytes;
-    const isFull = this.#bytes >= this.#bytesMax || this.bytesOf(demand.lane) >= this.#bytesMax / 2;
+    const isFull = this.bytesOf(demand.lane) >= this.#bytesMax - this.#bytes;
     if (this.#isStopped || isFull || obstacle.lastsMs > waitMs) {
       done(this.#isStopped ? stopped() : obstacle.refuse());
       return () => false;
