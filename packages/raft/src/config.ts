@@ -44,9 +44,9 @@ export interface RaftConfig {
   maxCommittedSizePerReady?: number | undefined;
   /** Bytes of proposals a leader holds uncommitted before it drops more; 0 or absent means no limit. */
   maxUncommittedEntriesSize?: number | undefined;
-  /** Append messages under way to one follower. */
+  /** Append messages in flight to one follower. */
   maxInflightMsgs?: number | undefined;
-  /** Bytes under way to one follower, at least `maxSizePerMsg`; 0 or absent means no limit. */
+  /** Bytes in flight to one follower, at least `maxSizePerMsg`; 0 or absent means no limit. */
   maxInflightBytes?: number | undefined;
   /** A leader that a quorum does not answer for an election timeout steps down; followers in touch with it refuse votes. */
   checkQuorum?: boolean | undefined;
@@ -54,9 +54,11 @@ export interface RaftConfig {
   preVote?: boolean | undefined;
   readOnlyOption?: ReadOnlyOption | undefined;
   /**
-   * A follower that passes a read on tells its term, which proves to the leader what an echo of its heartbeat would: with three voters a
-   * read takes one message each way. etcd's library knows nothing of it and asks the voters as ever.
+   * A follower includes its term in a read that it forwards. That proves to the leader what a heartbeat response would, so with three voters a
+   * read takes one message each way. etcd's library ignores the term and confirms the read with a round of heartbeats.
    */
+  forwardsTermWithReads?: boolean | undefined;
+  /** @deprecated Use `forwardsTermWithReads`. */
   tellsTermWithReads?: boolean | undefined;
   /** Followers drop proposals instead of passing them to the leader. */
   disableProposalForwarding?: boolean | undefined;
@@ -85,7 +87,7 @@ export interface CheckedConfig {
   readonly checkQuorum: boolean;
   readonly preVote: boolean;
   readonly readOnlyOption: ReadOnlyOption;
-  readonly tellsTermWithReads: boolean;
+  readonly forwardsTermWithReads: boolean;
   readonly disableProposalForwarding: boolean;
   readonly disableConfChangeValidation: boolean;
   readonly stepDownOnRemoval: boolean;
@@ -113,7 +115,7 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
     checkQuorum: config.checkQuorum ?? false,
     preVote: config.preVote ?? false,
     readOnlyOption: config.readOnlyOption ?? ReadOnlyOption.safe,
-    tellsTermWithReads: config.tellsTermWithReads ?? false,
+    forwardsTermWithReads: config.forwardsTermWithReads ?? config.tellsTermWithReads ?? false,
     disableProposalForwarding: config.disableProposalForwarding ?? false,
     disableConfChangeValidation: config.disableConfChangeValidation ?? false,
     stepDownOnRemoval: config.stepDownOnRemoval ?? false,

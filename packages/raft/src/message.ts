@@ -52,11 +52,11 @@ export interface Message {
 }
 
 /**
- * The address in `to` of `storageAppend` messages: whoever writes the log of this node. No thread is meant, only the name is that of etcd's
- * library, where one may do it.
+ * The address in `to` of `storageAppend` messages: the component that writes this node's log. The name is from etcd's library and implies no
+ * thread.
  */
 export const appendThread = 0xffff_ffff_ffff_ffffn;
-/** The address in `to` of `storageApply` messages: whoever applies committed entries on this node. */
+/** The address in `to` of `storageApply` messages: the component that applies committed entries on this node. */
 export const applyThread = 0xffff_ffff_ffff_fffen;
 
 const noEntries: Entry[] = Object.freeze([]) as unknown as Entry[];

@@ -45,7 +45,7 @@ export class ReadOnlyQueue {
     return context;
   }
 
-  /** Takes a voter's echo of a heartbeat context. Anything that is not a number of ours is ignored. */
+  /** Records a voter's echo of a heartbeat context. A context that this node did not issue is ignored. */
   acknowledge(from: bigint, context: Uint8Array): void {
     if (context.length !== 8) return;
     let number = 0;

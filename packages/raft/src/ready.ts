@@ -36,7 +36,7 @@ export function sameHardState(a: HardState, b: HardState): boolean {
   return a.term === b.term && a.vote === b.vote && a.commit === b.commit;
 }
 
-/** Returns whether the storage has anything to write, or messages wait for writes under way. */
+/** Returns whether the storage has anything to write, or messages wait for writes in flight. */
 export function needsAppend(raft: Raft, ready: Ready): boolean {
   return (
     ready.entries.length > 0 ||

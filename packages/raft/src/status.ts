@@ -1,4 +1,4 @@
-// What a node tells about itself, for operators and tests. Copies, taken at one moment.
+// The status of a node, for operators and tests. Copies, taken at one moment.
 
 import type { Raft } from "./core/index.ts";
 import type { ProgressState } from "./tracker/index.ts";
@@ -8,7 +8,7 @@ import { type ConfState, type HardState, Role, type SoftState } from "./types.ts
 export interface BasicStatus extends HardState, SoftState {
   id: bigint;
   applied: number;
-  /** To whom leadership is being transferred, 0n for nobody. */
+  /** The target of the leadership transfer in progress; 0n if there is none. */
   transferee: bigint;
 }
 

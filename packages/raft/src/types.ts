@@ -72,7 +72,7 @@ export const noNode = 0n;
 /** No bytes; shared, so compare lengths and not identity. */
 export const noBytes: Uint8Array = new Uint8Array(0);
 
-/** Builds the membership of a node that knows nobody. */
+/** Returns a membership without voters or learners. */
 export function emptyConfState(): ConfState {
   return { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 }

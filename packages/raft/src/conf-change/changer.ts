@@ -66,7 +66,7 @@ export function isJoint(confState: ConfState): boolean {
   return confState.votersOutgoing.length > 0;
 }
 
-/** Returns a membership with its ids ascending and shared with nobody, or why it is impossible. */
+/** Returns an unshared copy of a membership with its IDs in ascending order, or the reason why it is invalid. */
 export function restoreMembership(from: ConfState): ChangeResult {
   const confState = new MembershipDraft(from).toConfState();
   const problem = contradiction(confState);

@@ -1,4 +1,4 @@
-// A candidate or pre-candidate: counts votes, and yields to whoever already leads its term.
+// A candidate or pre-candidate: counts votes, and steps down if its term already has a leader.
 
 import { type Message, MessageType } from "../message.ts";
 import { VoteResult } from "../quorum/index.ts";
@@ -38,7 +38,7 @@ function takeVote(raft: Raft, message: Message): void {
   raft.tracker.recordVote(message.from, !message.reject);
   const result = raft.tracker.electionResult();
   if (result === VoteResult.lost) {
-    // The answer to a pre-vote carries the term asked for, which is not ours yet.
+    // A pre-vote response carries the requested term, which this node has not entered yet.
     becomeFollower(raft, raft.term, noNode);
   } else if (result === VoteResult.won && raft.role === Role.preCandidate) {
     startCampaign(raft, "election");

@@ -9,7 +9,7 @@ import { becomeCandidate, becomePreCandidate } from "./roles.ts";
 /** Why a node stands for election. */
 export type Campaign = "pre-election" | "election" | "transfer";
 
-/** The mark of votes in a leadership transfer, which a follower grants even while it hears from its leader; etcd's text. */
+/** Context of vote requests in a leadership transfer, which a follower grants even while its leader is active; etcd's text. */
 const transferContext = new TextEncoder().encode("CampaignTransfer");
 
 /** Stands for election if this node may. */
@@ -69,7 +69,7 @@ function hasUnappliedConfChange(raft: Raft): boolean {
   return false;
 }
 
-/** True when a request for votes of a higher term must be ignored: this node heard from a leader within an election timeout. */
+/** True when a vote request of a higher term must be ignored, because the leader was active within an election timeout. */
 export function isInLease(raft: Raft, request: Message): boolean {
   if (!raft.config.checkQuorum || raft.leader === noNode) return false;
   return raft.electionElapsed < raft.config.electionTick && !isTransfer(request);
@@ -77,7 +77,7 @@ export function isInLease(raft: Raft, request: Message): boolean {
 
 /**
  * Votes. A learner votes too: it may have been promoted without knowing it, and its vote may be the one that is needed.
- * The answer carries the term asked for, because a pre-candidate asks for a term that nobody has yet.
+ * The response carries the requested term, because a pre-candidate requests a term that no node has entered yet.
  */
 export function takeVoteRequest(raft: Raft, request: Message): void {
   const pre = request.type === MessageType.preVote;

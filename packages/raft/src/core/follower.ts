@@ -7,7 +7,7 @@ import { hup } from "./election.ts";
 import { installConfState } from "./membership.ts";
 import { forward, send } from "./outbox.ts";
 import type { Raft } from "./raft.ts";
-import { takeReadAnswer } from "./reads.ts";
+import { handleReadIndexResponse } from "./reads.ts";
 import type { StepOutcome } from "./step-outcome.ts";
 
 /** Handles a message of this node's term, or of none. */
@@ -31,7 +31,7 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
       if (raft.leader !== noNode) forward(raft, withOwnTerm(raft, message));
       break;
     case MessageType.readIndexResp:
-      takeReadAnswer(raft, message);
+      handleReadIndexResponse(raft, message);
       break;
     case MessageType.timeoutNow:
       // A transfer needs no pre-vote: the leader itself asked for it.
@@ -47,9 +47,9 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
   return "ok";
 }
 
-/** A read that was asked for here tells this node's term, in the field that has no other use in it; one of another node says what that node said. */
+/** Adds this node's term to a local read, in a field that reads do not otherwise use. A read from another node is returned unchanged. */
 function withOwnTerm(raft: Raft, message: Message): Message {
-  if (!raft.config.tellsTermWithReads || message.from !== noNode) return message;
+  if (!raft.config.forwardsTermWithReads || message.from !== noNode) return message;
   const question = readdressed(message, message.to);
   question.logTerm = raft.term;
   return question;

@@ -3,11 +3,11 @@
 import { type Message, MessageType } from "../message.ts";
 import { type Progress, ProgressState } from "../tracker/index.ts";
 import { type Entry, noNode } from "../types.ts";
-import { takeAppendAnswer } from "./append-answer.ts";
 import { newEntry } from "./append-own-entries.ts";
+import { handleAppendResponse } from "./append-response.ts";
 import { proposeOnLeader } from "./proposals.ts";
 import type { Raft } from "./raft.ts";
-import { answerConfirmedReads, takeRead } from "./reads.ts";
+import { respondToConfirmedReads, takeRead } from "./reads.ts";
 import { sendAppend } from "./replication.ts";
 import { becomeFollower } from "./roles.ts";
 import type { StepOutcome } from "./step-outcome.ts";
@@ -32,10 +32,10 @@ export function stepLeader(raft: Raft, message: Message): StepOutcome {
 function stepFromMember(raft: Raft, from: Progress, message: Message): void {
   switch (message.type) {
     case MessageType.appResp:
-      takeAppendAnswer(raft, from, message);
+      handleAppendResponse(raft, from, message);
       break;
     case MessageType.heartbeatResp:
-      takeHeartbeatAnswer(raft, from, message);
+      handleHeartbeatResponse(raft, from, message);
       break;
     case MessageType.transferLeader:
       takeTransfer(raft, from);
@@ -46,17 +46,17 @@ function stepFromMember(raft: Raft, from: Progress, message: Message): void {
 }
 
 /** A node that answers is there: whatever was held back for it may go on. */
-function takeHeartbeatAnswer(raft: Raft, from: Progress, message: Message): void {
+function handleHeartbeatResponse(raft: Raft, from: Progress, message: Message): void {
   from.recentActive = true;
   from.appendsPaused = false;
   // Even with nothing to send: a follower being probed must answer an append to leave that state.
   if (from.match < raft.log.lastIndex() || from.state === ProgressState.probe) sendAppend(raft, from);
   if (message.context.length === 0) return;
   raft.readOnly.acknowledge(from.id, message.context);
-  answerConfirmedReads(raft);
+  respondToConfirmedReads(raft);
 }
 
-/** Steps down unless a quorum was heard of since the last check. */
+/** Steps down unless a quorum was active since the last check. */
 export function checkQuorum(raft: Raft): void {
   if (!raft.tracker.isQuorumActive()) {
     raft.config.logger?.warn(`${raft.id} stepped down at term ${raft.term}: the quorum is not active`);

@@ -11,7 +11,7 @@ import {
 import { fail } from "../invariant.ts";
 import { type ConfState, noNode, Role } from "../types.ts";
 import type { Raft } from "./raft.ts";
-import { answerConfirmedReads, releasePendingReads } from "./reads.ts";
+import { releasePendingReads, respondToConfirmedReads } from "./reads.ts";
 import { broadcastAppend, broadcastNewEntries, maybeCommit } from "./replication.ts";
 import { becomeFollower } from "./roles.ts";
 
@@ -50,6 +50,6 @@ function continueLeading(raft: Raft): void {
     releasePendingReads(raft);
     broadcastAppend(raft);
   } else broadcastNewEntries(raft);
-  answerConfirmedReads(raft);
+  respondToConfirmedReads(raft);
   if (raft.transferee !== noNode && !raft.tracker.isVoter(raft.transferee)) raft.transferee = noNode;
 }

@@ -1,4 +1,4 @@
-// Proposals on the leader. A membership change is let through only when the one before it is applied, and only when it fits
+// Proposals on the leader. A membership change is accepted only when the one before it is applied, and only when it fits
 // the membership in force: otherwise an empty entry takes its place, so that the proposer sees it committed and not applied.
 
 import {

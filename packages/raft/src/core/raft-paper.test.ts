@@ -302,8 +302,14 @@ function messagesOfRead(group: Group, id: number): number[] {
   return group.sent.slice(before).map(({ type }) => type);
 }
 
-test("a follower that tells its term with a read is quorum enough together with the leader of three", () => {
-  const config = { tellsTermWithReads: true };
+test("the deprecated tellsTermWithReads still enables forwardsTermWithReads", () => {
+  const group = new Group({ voters: 3, config: { tellsTermWithReads: true } });
+  group.elect(1);
+  assert.deepEqual(messagesOfRead(group, 2), [MessageType.readIndex, MessageType.readIndexResp]);
+});
+
+test("a follower that forwards its term with a read forms a quorum with the leader of three", () => {
+  const config = { forwardsTermWithReads: true };
   const [three, five] = [3, 5].map((voters) => new Group({ voters, config }));
   for (const group of [three!, five!]) group.elect(1);
   assert.deepEqual(messagesOfRead(three!, 2), [MessageType.readIndex, MessageType.readIndexResp]);
@@ -313,7 +319,7 @@ test("a follower that tells its term with a read is quorum enough together with 
 });
 
 test("a read proves nothing to a leader whose term is not the asker's, nor to one that it was passed on to", () => {
-  const group = new Group({ voters: 3, config: { tellsTermWithReads: true } });
+  const group = new Group({ voters: 3, config: { forwardsTermWithReads: true } });
   group.elect(1);
   const leader = group.node(1);
   const { term } = leader.basicStatus();

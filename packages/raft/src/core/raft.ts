@@ -1,4 +1,4 @@
-// The state of one node, and nothing that decides: the modules beside this file are the decisions, one concern each.
+// The state of one node, without logic: the other modules of this folder hold the logic, one concern each.
 // Everything here changes synchronously inside one call of RawNode; there is no time, no I/O and no randomness but the
 // injected one. Figure 2 of the Raft paper lists most of these fields.
 
@@ -39,7 +39,7 @@ export class Raft {
   /** Reads that wait until this leader has committed an entry of its own term. */
   pendingReads: Message[] = [];
 
-  /** Ticks since the last election timeout, or since this follower last heard of its leader. */
+  /** Ticks since the last election timeout, or since this follower last received a message from its leader. */
   electionElapsed = 0;
   /** Ticks since the last heartbeat; leaders only. */
   heartbeatElapsed = 0;

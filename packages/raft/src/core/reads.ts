@@ -28,13 +28,13 @@ export function releasePendingReads(raft: Raft): void {
 }
 
 /** Answers the reads that a quorum has confirmed by now. */
-export function answerConfirmedReads(raft: Raft): void {
+export function respondToConfirmedReads(raft: Raft): void {
   const confirmed = raft.readOnly.confirm(raft.tracker.agreedOn(raft.readOnly.acks));
-  for (const { request, index } of confirmed) answerRead(raft, request, index);
+  for (const { request, index } of confirmed) respondToRead(raft, request, index);
 }
 
 /** Takes the leader's answer on the node that asked. */
-export function takeReadAnswer(raft: Raft, answer: Message): void {
+export function handleReadIndexResponse(raft: Raft, answer: Message): void {
   if (answer.entries.length !== 1) return;
   raft.readStates.push({ index: answer.index, context: answer.entries[0]!.data });
 }
@@ -45,7 +45,7 @@ function confirmLeadership(raft: Raft, request: Message): void {
     isOnlyVoter(raft) ||
     isProvenByRequest(raft, request)
   ) {
-    answerRead(raft, request, raft.log.committed);
+    respondToRead(raft, request, raft.log.committed);
     return;
   }
   if (!raft.readOnly.add({ request, index: raft.log.committed })) return;
@@ -53,7 +53,7 @@ function confirmLeadership(raft: Raft, request: Message): void {
   broadcastHeartbeat(raft);
 }
 
-function answerRead(raft: Raft, request: Message, index: number): void {
+function respondToRead(raft: Raft, request: Message, index: number): void {
   if (request.from === noNode || request.from === raft.id) {
     raft.readStates.push({ index, context: request.entries[0]!.data });
     return;
@@ -65,9 +65,9 @@ function answerRead(raft: Raft, request: Message, index: number): void {
 }
 
 /**
- * Whether the follower that asks is quorum enough together with this leader. When it asked it was in this leader's term, so neither of the
- * two had voted in a later one, and nobody can have been elected without them: whatever was committed by then is committed here.
- * That holds for the read that was asked for, not for others that may have come since.
+ * Whether the requesting follower and this leader form a quorum. The follower was in this leader's term when it sent the read, so neither had
+ * voted in a later term, and no other leader can have been elected without them: every entry committed by then is committed here. That holds
+ * only for this read, not for later ones.
  */
 function isProvenByRequest(raft: Raft, { from, logTerm }: Message): boolean {
   if (logTerm !== raft.term) return false;

@@ -1,5 +1,5 @@
 // What a leader sends: entries, snapshots to those who need entries that are gone, and heartbeats (Raft paper, 5.2, 5.3, 7);
-// and what it commits (`maybeCommit`), which the next messages tell.
+// and what it commits (`maybeCommit`), which the next messages announce.
 
 import { payloadsSize } from "../codec/index.ts";
 import { fail } from "../invariant.ts";
@@ -73,7 +73,7 @@ export function broadcastNewEntries(raft: Raft): void {
   for (const progress of raft.tracker.all) if (progress.id !== raft.id) sendNewEntries(raft, progress);
 }
 
-/** Tells every other node that this one leads, and asks for an echo when reads wait for it. */
+/** Sends a heartbeat to every other node, with a context to echo if reads are waiting for confirmation. */
 export function broadcastHeartbeat(raft: Raft): void {
   const context = raft.readOnly.heartbeatContext();
   for (const progress of raft.tracker.all) if (progress.id !== raft.id) sendHeartbeat(raft, progress, context);
@@ -96,7 +96,7 @@ export function limitCommit(raft: Raft, limit: number | undefined): void {
   if (raft.role === Role.leader && raft.log.released > before) broadcastAppend(raft);
 }
 
-/** Commits what a quorum holds; true when the commit index moved, and everybody should hear of it. */
+/** Commits what a quorum holds; true when the commit index moved, and should be broadcast. */
 export function maybeCommit(raft: Raft): boolean {
   return raft.log.maybeCommit(raft.tracker.committedIndex(), raft.term);
 }

@@ -6,7 +6,7 @@ import { noNode, Role } from "../types.ts";
 import { appendOwnEntries, newEntry } from "./append-own-entries.ts";
 import type { Raft } from "./raft.ts";
 
-/** Follows a leader in a term, or nobody yet. */
+/** Becomes a follower in a term, whose leader may still be unknown. */
 export function becomeFollower(raft: Raft, term: number, leader: bigint): void {
   raft.reset(term);
   raft.role = Role.follower;

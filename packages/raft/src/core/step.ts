@@ -12,7 +12,7 @@ import type { Raft } from "./raft.ts";
 import { becomeFollower } from "./roles.ts";
 import type { StepOutcome } from "./step-outcome.ts";
 
-/** Handles one message, whoever sent it. Term 0 stands for requests that belong to no term. */
+/** Handles one message from any sender. Term 0 stands for requests that belong to no term. */
 export function step(raft: Raft, message: Message): StepOutcome {
   if (message.term > raft.term) {
     if (isVoteRequest(message) && isInLease(raft, message)) return "ok";
@@ -56,13 +56,13 @@ function isVoteRequest({ type }: Message): boolean {
   return type === MessageType.vote || type === MessageType.preVote;
 }
 
-/** Follows the higher term, unless it is one that nobody has yet: the term of a pre-vote. */
+/** Follows the higher term, unless it is that of a pre-vote, which no node has entered yet. */
 function takeHigherTerm(raft: Raft, message: Message): void {
   switch (message.type) {
     case MessageType.preVote:
       return;
     case MessageType.preVoteResp:
-      // A granted pre-vote answers with the term we asked for; only a refusal tells the refuser's own.
+      // A granted pre-vote carries the requested term; only a rejection carries the sender's own term.
       if (message.reject) becomeFollower(raft, message.term, noNode);
       return;
     case MessageType.app:
@@ -79,7 +79,7 @@ function takeLowerTerm(raft: Raft, message: Message): void {
   const { type, from } = message;
   const { checkQuorum, preVote } = raft.config;
   if ((checkQuorum || preVote) && (type === MessageType.heartbeat || type === MessageType.app)) {
-    // This node raised its term while it was cut off, and its votes are being ignored. Telling its term to the leader is
+    // This node raised its term while it was cut off, and its votes are being ignored. Sending its term to the leader is
     // the only way back; the leader will step down for it.
     send(raft, newMessage(MessageType.appResp, from));
   } else if (type === MessageType.preVote) {
@@ -89,7 +89,7 @@ function takeLowerTerm(raft: Raft, message: Message): void {
     refusal.reject = true;
     send(raft, refusal);
   } else if (type === MessageType.storageAppendResp) {
-    // The entries may have been replaced in the meantime, with writes of both still under way. A later answer will tell.
+    // The entries may have been replaced in the meantime, with writes of both still in flight. A later response settles it.
     takeSnapshotDone(raft, message);
   }
 }

@@ -1,5 +1,5 @@
-// The passing of time, which is nothing but ticks: followers and candidates wait for an election timeout, leaders send
-// heartbeats and check now and then that somebody answers.
+// Time, measured in ticks: followers and candidates wait for an election timeout; leaders send heartbeats and periodically check for an active
+// quorum.
 
 import { MessageType, newMessage } from "../message.ts";
 import { noNode, Role } from "../types.ts";

@@ -1,13 +1,13 @@
-// Handing leadership over (Raft thesis, section 3.10): bring the other's log up to date, then tell it to stand for election.
-// Meanwhile proposals are dropped. If it takes longer than an election timeout the leader goes on as if nothing was.
+// Leadership transfer (Raft thesis, section 3.10): brings the transferee's log up to date, then makes it campaign. Proposals are dropped
+// meanwhile. The leader aborts a transfer that takes longer than an election timeout.
 
 import type { Progress } from "../tracker/index.ts";
 import { noNode } from "../types.ts";
-import { sendTimeoutNow } from "./append-answer.ts";
+import { sendTimeoutNow } from "./append-response.ts";
 import type { Raft } from "./raft.ts";
 import { sendAppend } from "./replication.ts";
 
-/** Starts handing over to a voter; a transfer to another node that is under way ends. */
+/** Starts a leadership transfer to a voter, and aborts a transfer in progress to another node. */
 export function takeTransfer(raft: Raft, to: Progress): void {
   if (to.isLearner || raft.transferee === to.id) return;
   raft.transferee = noNode;

@@ -1,4 +1,4 @@
-// How far the application has been told to apply, and how far it has applied. What was handed out and not yet confirmed is
+// How far the application has been given entries to apply, and how far it has applied. What was handed out and not yet confirmed is
 // bounded in bytes, across Readys, so that a slow application is not flooded.
 // Invariant: applied <= applying <= committed index of the log.
 
@@ -17,7 +17,7 @@ export class ApplyCursor {
     this.applied = applied;
   }
 
-  /** Whether sizes matter at all; without a limit nobody needs to compute them. */
+  /** Whether sizes matter at all; without a limit they are not computed. */
   get limited(): boolean {
     return this.#limitBytes !== Number.POSITIVE_INFINITY;
   }

@@ -1,4 +1,4 @@
-// A log in memory: for tests, and for applications that keep the log in memory beside a write-ahead log.
+// A log in memory: for tests, and for applications that keep the log in memory in addition to a write-ahead log.
 // `#entries[0]` is a stand-in that carries the index and term of the last compacted entry, so that the entry after it can
 // be matched. Invariant: entry i has index `#entries[0].index + i`.
 

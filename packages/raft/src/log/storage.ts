@@ -1,4 +1,4 @@
-// What Raft reads back of the durable log. The application owns the writing: whatever a Ready tells it to store must show
+// What Raft reads back of the durable log. The application owns the writing: whatever a Ready requires it to store must show
 // here before the Ready is advanced (or its storage message answered).
 
 import type { ConfState, Entry, HardState, Snapshot } from "../types.ts";

@@ -54,7 +54,7 @@ export class UnstableLog {
     if (this.snapshot !== undefined) this.snapshotInProgress = true;
   }
 
-  /** Lets go of the entries up to a durable one. An entry that was replaced meanwhile is not the durable one: nothing happens. */
+  /** Releases the entries up to a durable one. An entry that was replaced meanwhile is not the durable one: nothing happens. */
   stableTo(index: number, term: number): void {
     if (index < this.offset || this.term(index) !== term) return;
     this.entries = this.entries.slice(index + 1 - this.offset);
@@ -62,7 +62,7 @@ export class UnstableLog {
     this.offsetInProgress = Math.max(this.offsetInProgress, this.offset);
   }
 
-  /** Lets go of a snapshot that the storage now holds. */
+  /** Releases a snapshot that the storage now holds. */
   stableSnapshotTo(index: number): void {
     if (this.snapshot === undefined || this.snapshot.metadata.index !== index) return;
     this.snapshot = undefined;

@@ -50,7 +50,7 @@ export class Inflights {
     }
   }
 
-  /** Forgets every message under way. */
+  /** Removes all in-flight messages from the window. */
   reset(): void {
     this.#start = 0;
     this.#count = 0;

@@ -1,5 +1,5 @@
 // Everything a node knows about the other nodes: the membership in force, one progress per tracked node, and the votes of
-// the election under way. The progress of voters is also kept as plain arrays per voter set, so that the commit index is
+// the current election. The progress of voters is also kept as plain arrays per voter set, so that the commit index is
 // computed without looking ids up. Invariant: exactly the voters of both sets and the learners are tracked.
 
 import { isJoint } from "../conf-change/index.ts";
@@ -90,7 +90,7 @@ export class ProgressTracker {
     return jointCommittedIndex(matches(incoming, this.#ackedIncoming), matches(this.#outgoing, this.#ackedOutgoing));
   }
 
-  /** The highest number that the voters have acknowledged jointly, by somebody else's records; absent means 0. */
+  /** The highest number that the voters have acknowledged jointly, according to the given records; absent means 0. */
   agreedOn(acknowledged: ReadonlyMap<bigint, number>): number {
     const of = (progress: Progress) => acknowledged.get(progress.id) ?? 0;
     return jointCommittedIndex(this.#incoming.map(of), this.#outgoing.map(of));
@@ -105,12 +105,12 @@ export class ProgressTracker {
     if (!this.#votes.has(id)) this.#votes.set(id, granted);
   }
 
-  /** The outcome of the election under way. */
+  /** The outcome of the current election. */
   electionResult(): VoteResult {
     return this.#jointResult((progress) => this.#votes.get(progress.id));
   }
 
-  /** True when a quorum was heard of since the last check. */
+  /** True when a quorum was active since the last check. */
   isQuorumActive(): boolean {
     return this.#jointResult((progress) => progress.recentActive) === VoteResult.won;
   }

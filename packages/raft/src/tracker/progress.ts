@@ -30,9 +30,9 @@ export class Progress {
   /** Highest commit index sent to the follower; falls back when a probe or a rejection makes its arrival unlikely. */
   sentCommit = 0;
   state: ProgressState = ProgressState.probe;
-  /** Index of the snapshot under way, 0 when there is none. */
+  /** Index of the snapshot in flight, 0 when there is none. */
   pendingSnapshot = 0;
-  /** Whether the follower was heard of since the last quorum check. */
+  /** Whether the follower was active since the last quorum check. */
   recentActive: boolean;
   /** Whether appends wait for a heartbeat response. */
   appendsPaused = false;
@@ -61,7 +61,7 @@ export class Progress {
     this.#enter(ProgressState.probe);
   }
 
-  /** Probes from the match, or from beyond the snapshot that was under way. */
+  /** Probes from the match, or from beyond the snapshot that was in flight. */
   becomeProbe(): void {
     const next = Math.max(this.match, this.pendingSnapshot) + 1;
     this.#enter(ProgressState.probe);
@@ -98,7 +98,7 @@ export class Progress {
     }
   }
 
-  /** True when telling the follower this commit index can move its own: it was told less, and less than what it was sent. */
+  /** True if sending this commit index can advance the follower's: the one sent last is lower, and below the last entry that was sent. */
   canBumpCommit(index: number): boolean {
     return index > this.sentCommit && this.sentCommit < this.next - 1;
   }
@@ -118,7 +118,7 @@ export class Progress {
       if (rejected <= this.match) return false;
       this.next = this.match + 1;
     } else {
-      // Outside replication one append is under way at a time; any other index answers an older one.
+      // Outside replication one append is in flight at a time; any other index answers an older one.
       if (this.next - 1 !== rejected) return false;
       this.next = Math.max(Math.min(rejected, hint + 1), this.match + 1);
       this.appendsPaused = false;

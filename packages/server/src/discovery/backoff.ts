@@ -1,6 +1,6 @@
 /**
- * How a discovery waits for a service that does not answer: twice as long after every failure, from 2 seconds to 256, practically
- * for ever, as etcd does. Founders are started by operators who see the warnings and can stop them.
+ * Retries a request while the discovery service is unavailable, with exponential backoff from 2 to 256 seconds and practically without limit,
+ * as etcd does. The operator who bootstraps the cluster sees the warnings and can stop the member.
  */
 import { waitMs } from "../lib/wait.ts";
 import type { Clock, Logger } from "../ports/index.ts";
@@ -8,9 +8,9 @@ import type { Clock, Logger } from "../ports/index.ts";
 const doublingsMax = 8;
 const retriesMax = 2 ** 32 - 1;
 
-/** The service does not answer for now. */
-export class ServiceAwayError extends Error {
-  override readonly name = "ServiceAwayError";
+/** The service is temporarily unavailable. */
+export class ServiceUnavailableError extends Error {
+  override readonly name = "ServiceUnavailableError";
 }
 
 export class Backoff {
@@ -21,8 +21,8 @@ export class Backoff {
     this.#ports = ports;
   }
 
-  /** Runs `attempt` until it does not find the service away; other failures are passed on. */
-  async insist<T>(step: string, attempt: () => Promise<T>): Promise<T> {
+  /** Retries `attempt` while it rejects with `ServiceUnavailableError`; rethrows other errors. */
+  async retry<T>(step: string, attempt: () => Promise<T>): Promise<T> {
     const { clock, log } = this.#ports;
     while (this.#retries < retriesMax) {
       try {
@@ -30,7 +30,7 @@ export class Backoff {
         this.#retries = 0;
         return outcome;
       } catch (error) {
-        if (!(error instanceof ServiceAwayError)) throw error;
+        if (!(error instanceof ServiceUnavailableError)) throw error;
         this.#retries++;
         const seconds = 2 ** Math.min(this.#retries, doublingsMax);
         const fields = { reason: step, error: error.message, backoff: `${seconds}s` };

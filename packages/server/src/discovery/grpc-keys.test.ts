@@ -4,7 +4,7 @@ import { etcdserverpb, mvccpb, services } from "@etcd-ts/proto";
 import { GrpcCode, GrpcServer, type GrpcStatus, type StreamCall } from "@etcd-ts/wire";
 import { connect, listen, type WireListener } from "@etcd-ts/wire/node";
 import { NodeClock } from "../adapters/index.ts";
-import { ServiceAwayError } from "./backoff.ts";
+import { ServiceUnavailableError } from "./backoff.ts";
 import { GrpcKeys, type GrpcKeysOptions } from "./grpc-keys.ts";
 
 const clock = new NodeClock();
@@ -14,7 +14,7 @@ const header = { clusterId: 1n, memberId: 1n, revision: 42, raftTerm: 1 };
 
 let listener: WireListener;
 let server: GrpcServer;
-/** The meeting place: how its next calls fail, and what it was told. */
+/** The fixture place: how its next calls fail, and what it was told. */
 let failure: GrpcStatus | undefined;
 const said: string[] = [];
 const watches: StreamCall[] = [];
@@ -94,17 +94,17 @@ test("a user logs in once a connection, and the token goes with every call", asy
   keys.close();
 });
 
-test("an endpoint where nobody listens is away, and the next try goes to the next one", async () => {
+test("an endpoint where nobody listens is unavailable, and the next try goes to the next one", async () => {
   const keys = keysOver([1, listener.port]);
-  await assert.rejects(keys.get("/a"), ServiceAwayError);
+  await assert.rejects(keys.get("/a"), ServiceUnavailableError);
   assert.equal(await keys.get("/a"), "to");
   keys.close();
 });
 
-test("a cluster without a leader is away for now, a refusal is for good", async () => {
+test("a cluster without a leader is unavailable for now, a refusal is for good", async () => {
   const keys = keysOver([listener.port]);
   failure = { code: GrpcCode.unavailable, message: "etcdserver: no leader" };
-  await assert.rejects(keys.get("/a"), ServiceAwayError);
+  await assert.rejects(keys.get("/a"), ServiceUnavailableError);
   failure = { code: GrpcCode.permissionDenied, message: "etcdserver: permission denied" };
   await assert.rejects(keys.get("/a"), { name: "Error", message: "etcdserver: permission denied" });
   keys.close();
@@ -112,11 +112,11 @@ test("a cluster without a leader is away for now, a refusal is for good", async 
 
 test("a watch ends at the first change, or when its revision is gone, and the connection stays", async () => {
   const keys = keysOver([listener.port]);
-  const changed = keys.changeBehind("/members", 9);
+  const changed = keys.waitForChange("/members", 9);
   await heard("watch from 10");
   tell(watches.at(-1)!, { events: [mvccpb.Event.create({ kv: mvccpb.KeyValue.create({ key: text("/members/1") }) })] });
   await changed;
-  const compacted = keys.changeBehind("/members", 11);
+  const compacted = keys.waitForChange("/members", 11);
   await heard("watch from 12");
   tell(watches.at(-1)!, { canceled: true, compactRevision: 20 });
   await compacted;
@@ -124,12 +124,12 @@ test("a watch ends at the first change, or when its revision is gone, and the co
   keys.close();
 });
 
-test("a watch that the server ends is away", async () => {
+test("a watch that the server ends is unavailable", async () => {
   const keys = keysOver([listener.port]);
-  const ended = keys.changeBehind("/members", 30);
+  const ended = keys.waitForChange("/members", 30);
   await heard("watch from 31");
   watches.at(-1)!.end({ code: GrpcCode.unavailable, message: "stopping" });
-  await assert.rejects(ended, ServiceAwayError);
+  await assert.rejects(ended, ServiceUnavailableError);
   keys.close();
 });
 
@@ -147,5 +147,5 @@ test("an answer that is none is a refusal, not the end of the process", async (t
     await port.close();
   });
   await assert.rejects(keys.get("a"), { name: "DecodeError" });
-  await assert.rejects(keys.changeBehind("a", 1), { name: "DecodeError" });
+  await assert.rejects(keys.waitForChange("a", 1), { name: "DecodeError" });
 });

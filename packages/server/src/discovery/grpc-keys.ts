@@ -5,7 +5,7 @@
 import { etcdserverpb, services } from "@etcd-ts/proto";
 import { type ByteStream, GrpcClient, GrpcCode, Metadata } from "@etcd-ts/wire";
 import type { Clock } from "../ports/index.ts";
-import { ServiceAwayError } from "./backoff.ts";
+import { ServiceUnavailableError } from "./backoff.ts";
 import type { V3Entry, V3Keys } from "./v3-keys.ts";
 
 /** A way to an endpoint. */
@@ -80,7 +80,7 @@ export class GrpcKeys implements V3Keys {
     await this.#call(services.KV.Put, request);
   }
 
-  async changeBehind(prefix: string, revision: number): Promise<void> {
+  async waitForChange(prefix: string, revision: number): Promise<void> {
     const { client, metadata } = await this.#open();
     const { path, request, response } = services.Watch.Watch;
     const createRequest = etcdserverpb.WatchCreateRequest.create({ ...keysWith(prefix), startRevision: revision + 1 });
@@ -129,7 +129,7 @@ export class GrpcKeys implements V3Keys {
   /** After a failure of any kind the next try goes over a new connection, which may lead to a healthier member. */
   #failure(code: number, message: string): Error {
     this.close();
-    return passing.has(code) ? new ServiceAwayError(message) : new Error(message);
+    return passing.has(code) ? new ServiceUnavailableError(message) : new Error(message);
   }
 
   async #open(): Promise<Session> {
@@ -139,7 +139,7 @@ export class GrpcKeys implements V3Keys {
     const keepaliveIntervalMs = keepAliveMs > 0 ? Math.max(keepAliveMs, keepAliveMsMin) : Number.POSITIVE_INFINITY;
     const limits = { keepaliveIntervalMs, keepaliveTimeoutMs: keepAliveTimeoutMs };
     const stream = await connect().catch((error: Error) => {
-      throw new ServiceAwayError(`${authority}: ${error.message}`, { cause: error });
+      throw new ServiceUnavailableError(`${authority}: ${error.message}`, { cause: error });
     });
     const client = new GrpcClient(stream, { clock: this.#clock, authority, scheme, limits });
     this.#session = { client, metadata: undefined };

@@ -1,11 +1,11 @@
 export { clientEndpointsOf, type DiscoveredEndpoint } from "./client-endpoints.ts";
+export { clusterFullText } from "./cluster-full.ts";
 export { type ClientEndpoint, EndpointPool } from "./endpoint-pool.ts";
-export { FirstComer } from "./first-comer.ts";
 export { GrpcKeys, type GrpcKeysOptions } from "./grpc-keys.ts";
 export { ClusterFullError, joinByPeers } from "./join-by-peers.ts";
-export { clusterFullText } from "./meeting-full.ts";
+export { LegacyDiscovery } from "./legacy-discovery.ts";
 export { clusterFromSrv, type SrvQuestion } from "./srv-cluster.ts";
 export { StandBy, type StandbyInfo } from "./stand-by.ts";
 export { readStandbyFile, removeStandbyFile, writeStandbyFile } from "./standby-file.ts";
-export { meetInV2, type V2MeetingPorts } from "./v2-meeting.ts";
-export { meetInV3, type V3MeetingPorts } from "./v3-meeting.ts";
+export { discoverV2, type V2DiscoveryPorts } from "./v2-discovery.ts";
+export { discoverV3, type V3DiscoveryPorts } from "./v3-discovery.ts";

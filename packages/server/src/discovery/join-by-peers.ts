@@ -1,7 +1,6 @@
 /**
- * Joining as before 2.0 (`-C`, `-peers`): a machine that starts for the first time asks a running one to take it in, at its peer
- * address, and learns from it who else is there. Asking again changes nothing, so an interrupted join is simply repeated.
- * Whatever no later attempt could change is told at once.
+ * Joining as before 2.0 (`-C`, `-peers`): on its first start, a machine sends a join request to the peer URL of a running one, and reads the
+ * membership from it. The request is idempotent, so an interrupted join is repeated. Permanent errors are reported without a retry.
  */
 import { waitMs } from "../lib/wait.ts";
 import { decodeMembers, formatId, type ReadonlyMember } from "../membership/index.ts";
@@ -35,7 +34,7 @@ export class ClusterFullError extends Error {
 
 const attemptsMax = 60;
 const pauseMs = 500;
-/** Between the leader's word that a machine is taken in and the moment when the asked one has heard of it. */
+/** Allows for the delay between the leader accepting a join and the contacted machine applying it. */
 const takenInPauseMs = 50;
 const noMorePeers = 103;
 
@@ -76,7 +75,7 @@ async function joinThrough(
     return { cluster: entries.join(",") };
   }
   const wish = { name: self.name, raftURL: self.peerUrl, etcdURL: self.clientUrl };
-  // Whoever has served under this id has promised things that were lost with its disk: another one takes its place.
+  // The member that served under this ID lost its Raft state with its disk, so a new member replaces it.
   const body = JSON.stringify(own === undefined ? wish : { ...wish, replaces: formatId(own.id) });
   const answer = await askPeer(ports.client, peer, { method: "POST", path: "/join", body });
   if (answer.status === 200) return { reason: takenIn };

@@ -58,7 +58,7 @@ test("the service name is a suffix of both services", async () => {
   assert.deepEqual(asked, ["_etcd-server-ssl-prod._tcp.example.com", "_etcd-server-prod._tcp.example.com"]);
 });
 
-test("a founder that does not resolve is left out", async () => {
+test("an initial member that does not resolve is left out", async () => {
   const dns = dnsOf({ "_etcd-server._tcp.example.com": [...three, { host: "gone.example.com", port: 2380 }] });
   assert.equal((await ask(dns)).split(",").length, 3);
 });

@@ -1,8 +1,7 @@
 /**
- * DNS discovery: the founders stand in the SRV records `_etcd-server-ssl._tcp.DOMAIN` (https) and `_etcd-server._tcp.DOMAIN`
- * (http). A record that resolves to an address which this member advertises is this member; the others get numbers for names, since
- * DNS has none for them, until they say their own. Records are taken in the order of their texts, so that the result does not depend
- * on the name server's mood.
+ * DNS discovery: the SRV records `_etcd-server-ssl._tcp.DOMAIN` (https) and `_etcd-server._tcp.DOMAIN` (http) list the initial members. A
+ * record that resolves to an address which this member advertises is this member. DNS has no member names, so the others are numbered until
+ * they publish their own. Records are sorted, so that the result does not depend on the order of the DNS response.
  */
 import { compareText, joinHostPort, type MemberUrl, parseUrls } from "../membership/index.ts";
 import type { DnsResolver, Logger } from "../ports/index.ts";
@@ -22,7 +21,7 @@ interface SrvPorts {
   readonly log: Logger;
 }
 
-/** The initial cluster that the records describe; rejects in etcd's words when they describe none. */
+/** The initial cluster that the records describe; rejects with etcd's error texts when they describe none. */
 export async function clusterFromSrv(ports: SrvPorts, question: SrvQuestion): Promise<string> {
   const entries: string[] = [];
   const failures: string[] = [];
@@ -66,7 +65,7 @@ async function entriesOf(dns: DnsResolver, question: ServiceQuestion): Promise<s
       }
       entries.push(`${name}=${url}`);
     } catch (error) {
-      // One founder that does not resolve is missed later; the others are still worth knowing.
+      // Skip a member that does not resolve, and keep the others.
       failure = error as Error;
     }
   }

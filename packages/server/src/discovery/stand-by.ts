@@ -1,6 +1,6 @@
 /**
- * A machine of 0.4 that found its cluster full: it takes no part, knows from time to time who does and who leads, and notices
- * when there is a place. What it knows is told to whoever keeps it over a restart.
+ * The standby mode of 0.4, for a machine whose cluster is full: it takes no part in Raft, polls the membership and the leader, and detects a
+ * vacancy. It reports its state to a callback, which persists it.
  */
 import type { Clock, Logger, PeerClient, Timer } from "../ports/index.ts";
 import { askPeer } from "./ask-peer.ts";
@@ -31,7 +31,7 @@ export interface StandByParts {
   readonly info: StandbyInfo;
   /** Where to ask besides the machines known. */
   readonly peerUrls: readonly string[];
-  /** Called with every news; awaited before the next. */
+  /** Called with each update; awaited before the next. */
   keep(info: StandbyInfo): Promise<void>;
   /** There is a place in the cluster of these peer addresses; called once, and nothing is asked afterwards. */
   onPlace(peerUrls: readonly string[]): void;
@@ -51,7 +51,7 @@ export class StandBy {
     this.#info = parts.info;
   }
 
-  /** Asks for news a first time, and from then on in intervals. Resolves after the first. */
+  /** Polls the cluster now and then periodically. Resolves after the first poll. */
   async start(): Promise<void> {
     await this.#parts.keep(this.#info);
     await this.#sync();
@@ -84,7 +84,7 @@ export class StandBy {
     this.#parts.onPlace(peerUrls);
   }
 
-  /** The active size of the cluster; undefined when nobody told it. */
+  /** The active size of the cluster; undefined if no machine reported it. */
   async #sync(): Promise<number | undefined> {
     const { log, peerUrls, keep } = this.#parts;
     const asked = [...new Set([...this.#info.Cluster.map(({ peerURL }) => peerURL), ...peerUrls])];

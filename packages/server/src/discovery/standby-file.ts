@@ -1,6 +1,6 @@
 /**
- * `standby_info` in the data directory: that this machine stands by, and what it last knew of its cluster. Written beside and
- * renamed, so that a restart finds the old or the new.
+ * `standby_info` in the data directory: marks this machine as a standby, and holds the last known state of its cluster. It is replaced
+ * atomically, by a rename.
  */
 import type { Disk } from "../ports/index.ts";
 import { machinesIn, type StandbyInfo } from "./stand-by.ts";

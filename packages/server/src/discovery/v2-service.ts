@@ -1,15 +1,15 @@
 /**
- * A v2 key space as a discovery uses it: below the URL of `--discovery` stand `_config/size` and a key for every founder, named
- * after its id. Answers are etcd's v2 JSON; what is wrong with the service itself is told in etcd's words.
+ * Client of a v2 discovery service. Below the URL of `--discovery` are `_config/size` and one key per initial member, named after its ID.
+ * Responses are etcd's v2 JSON; failures of the service are reported with etcd's error texts.
  */
 import type { WebAnswer, WebClient, WebRequest } from "../ports/index.ts";
-import { ServiceAwayError } from "./backoff.ts";
+import { ServiceUnavailableError } from "./backoff.ts";
 
 const requestTimeoutMs = 5_000;
 const keyNotFound = 100;
 const nodeExists = 105;
 
-/** The key that a founder has registered. */
+/** The key that an initial member has registered. */
 export interface V2Entry {
   /** Last part of the key's path. */
   readonly name: string;
@@ -17,7 +17,7 @@ export interface V2Entry {
   readonly createdIndex: number;
 }
 
-/** An answer of the key space: a node, or why there is none. */
+/** A response of the service: a node or an error. */
 type V2Answer =
   | { readonly node: V2Node; readonly index: number }
   | { readonly errorCode: number; readonly reason: string };
@@ -41,7 +41,7 @@ export class V2Service {
     this.#base = origin + pathname.replace(/\/+$/, "");
   }
 
-  /** How many found the cluster. */
+  /** Returns the number of initial members. */
   async size(): Promise<number> {
     const answer = await this.#ask({ method: "GET", url: `${this.#base}/_config/size?quorum=true` });
     if ("errorCode" in answer) {
@@ -52,7 +52,7 @@ export class V2Service {
     return Number(text);
   }
 
-  /** Lists the registered members, first comers first, and the index where a watch goes on. */
+  /** Lists the registered members, in order of creation, and the index from which to watch. */
   async entries(): Promise<{ readonly entries: readonly V2Entry[]; readonly index: number }> {
     const answer = await this.#ask({ method: "GET", url: `${this.#base}?quorum=true` });
     if ("errorCode" in answer) throw new Error(answer.reason);
@@ -62,7 +62,7 @@ export class V2Service {
     return { entries: entries.sort((a, b) => a.createdIndex - b.createdIndex), index: answer.index };
   }
 
-  /** Registers a founder; false when it is there already. */
+  /** Registers an initial member; returns false if it is already registered. */
   async create(name: string, value: string): Promise<boolean> {
     const url = `${this.#base}/${name}?prevExist=false`;
     const answer = await this.#ask({ method: "PUT", url, form: { value } });
@@ -81,24 +81,24 @@ export class V2Service {
     if ("errorCode" in answer) throw new Error(answer.reason);
   }
 
-  /** Resolves when something has changed behind an index, or when the service thinks that it is time to ask again. */
-  async changeBehind(index: number): Promise<void> {
+  /** Resolves when something has changed after an index, or when the service thinks that it is time to ask again. */
+  async waitForChange(index: number): Promise<void> {
     const url = `${this.#base}?wait=true&recursive=true&waitIndex=${index + 1}`;
-    const answer = await this.#web.ask({ method: "GET", url }).catch(away);
-    if (answer.status !== 200) throw new ServiceAwayError(`the watch ended with status ${answer.status}`);
+    const answer = await this.#web.ask({ method: "GET", url }).catch(unavailable);
+    if (answer.status !== 200) throw new ServiceUnavailableError(`the watch ended with status ${answer.status}`);
   }
 
   async #ask(request: WebRequest): Promise<V2Answer> {
-    return read(await this.#web.ask({ ...request, timeoutMs: requestTimeoutMs }).catch(away));
+    return read(await this.#web.ask({ ...request, timeoutMs: requestTimeoutMs }).catch(unavailable));
   }
 }
 
-function away(error: Error): never {
-  throw new ServiceAwayError(error.message, { cause: error });
+function unavailable(error: Error): never {
+  throw new ServiceUnavailableError(error.message, { cause: error });
 }
 
 function read({ status, headers, body }: WebAnswer): V2Answer {
-  if (status >= 500) throw new ServiceAwayError(`etcd member returns server error [${status}]`);
+  if (status >= 500) throw new ServiceUnavailableError(`etcd member returns server error [${status}]`);
   const fields = parseObject(body);
   const { node, errorCode } = fields;
   if (typeof errorCode === "number") {

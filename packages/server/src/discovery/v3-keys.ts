@@ -1,6 +1,6 @@
 /**
- * A v3 key space as founders use it: read, list, write, and wait for a change. A port of this folder: the meeting is tested with a fake,
- * `grpc-keys.ts` is the real one. Every call rejects with `ServiceAwayError` when it is worth trying again.
+ * The operations that v3 discovery needs: get, list, put, and wait for a change. `grpc-keys.ts` implements them, and tests use a fake. Every
+ * call rejects with `ServiceUnavailableError` if a retry may succeed.
  */
 
 /** A key below a prefix. */
@@ -16,8 +16,8 @@ export interface V3Keys {
   /** All keys with a prefix, and the revision they were read at. */
   list(prefix: string): Promise<{ readonly entries: readonly V3Entry[]; readonly revision: number }>;
   put(key: string, value: string): Promise<void>;
-  /** Resolves when a key with the prefix has changed behind a revision. */
-  changeBehind(prefix: string, revision: number): Promise<void>;
+  /** Resolves when a key with the prefix has changed after a revision. */
+  waitForChange(prefix: string, revision: number): Promise<void>;
   /** Ends the connection to the service. */
   close(): void;
 }

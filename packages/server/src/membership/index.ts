@@ -3,8 +3,8 @@ export type { BootstrappedCluster, InitialCluster, LocalMember } from "./initial
 export {
   bootstrapCluster,
   checkBootstrap,
+  checkDiscoveredCluster,
   checkJoin,
-  checkMeeting,
   formatInitialCluster,
   parseInitialCluster,
   parseOwnCluster,

@@ -63,8 +63,8 @@ export function checkJoin(cluster: InitialCluster, local: LocalMember): string |
   return checkLocalName(cluster, local) ?? checkDuplicates(cluster);
 }
 
-/** Why this member cannot found the cluster that discovery found. */
-export function checkMeeting(cluster: InitialCluster, local: LocalMember): string | undefined {
+/** Returns why this member cannot bootstrap the discovered cluster, if there is a reason. */
+export function checkDiscoveredCluster(cluster: InitialCluster, local: LocalMember): string | undefined {
   if (hasDuplicates(cluster)) return `discovery cluster ${formatInitialCluster(cluster)} has duplicate url`;
   return checkBootstrap(cluster, local);
 }

@@ -20,7 +20,7 @@ export interface StoreMetrics {
   readonly failedRangeSeconds: Histogram;
 }
 
-/** Figures that the store has anyway, read when somebody scrapes. */
+/** Values that the store already maintains, read at scrape time. */
 export interface StoreFigures {
   readonly keys: () => number;
   readonly currentRevision: () => number;

@@ -1,9 +1,9 @@
 /**
  * One write transaction: every change in it shares one main revision and takes the next sub revision. A change is in the
- * index and staged in the live store as soon as it is made, so whoever applies a request makes sure beforehand that all of
- * it can be done: there is no way back.
+ * index and staged in the live store as soon as it is made, so the caller must check beforehand that all of
+ * it can be done: there is no rollback.
  *
- * Order of effects: a put is in the index first, which tells its version, then come record, lease and event; of a deletion the record
+ * Order of effects: a put is in the index first, which yields its version, then come record, lease and event; of a deletion the record
  * comes before the index.
  */
 import { assert } from "../lib/assert.ts";
@@ -44,7 +44,7 @@ export interface WriteParts {
   readonly onResize: ResizeListener | undefined;
 }
 
-/** A write transaction under way. Nobody else may change the store before `end`. */
+/** An open write transaction. No other code may change the store before `end`. */
 export class WriteTxn {
   readonly #parts: WriteParts;
   readonly #events: StoredEvent[] = [];
@@ -58,7 +58,7 @@ export class WriteTxn {
     this.#parts = parts;
   }
 
-  /** The counts of the transaction's operations; whoever reads in it counts that here. */
+  /** The operation counts of the transaction; code that reads in it adds its reads here. */
   get tally(): OperationTally {
     return this.#parts.tally;
   }

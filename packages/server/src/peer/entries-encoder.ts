@@ -10,7 +10,7 @@ import { writeUint64 } from "./stream-codec.ts";
 /** First byte of a frame of entries: | 1 | count | length, entry | … | */
 const entriesFrame = 1;
 /** Runs kept: followers are a message or two apart. */
-const runsKept = 4;
+const cachedRunsMax = 4;
 
 interface Run {
   readonly first: Entry;
@@ -32,7 +32,7 @@ export class EntriesEncoder {
     for (const run of this.#runs) if (run.first === first && run.count === entries.length) return run.bytes;
     const run = { first, count: entries.length, bytes: encodeRun(entries) };
     this.#runs[this.#next] = run;
-    this.#next = (this.#next + 1) % runsKept;
+    this.#next = (this.#next + 1) % cachedRunsMax;
     return run.bytes;
   }
 }

@@ -6,14 +6,14 @@ import { extensionKinds } from "../apply/index.ts";
 import { compareMinor } from "../lib/compare-minor.ts";
 import { formatId } from "../membership/index.ts";
 import {
-  type LinkAnswer,
   type LinkHeaders,
+  type LinkResponse,
   type PeerIdentity,
   type PeerRelease,
   releaseHeader,
 } from "../ports/index.ts";
 
-/** The oldest cluster version that a member of this release works with, as etcd tells it. */
+/** The oldest cluster version that a member of this release works with, as etcd reports it. */
 export const minClusterVersion = "3.0.0";
 /** Version of a member that does not send one. */
 const oldestVersion = "2.0.0";
@@ -47,7 +47,7 @@ export function requestHeaders(self: PeerIdentity): Record<string, string> {
 }
 
 /** The headers of every answer. */
-export function answerHeaders(self: PeerIdentity): Record<string, string> {
+export function responseHeaders(self: PeerIdentity): Record<string, string> {
   const version = { "X-Server-Version": self.version, [releaseHeader]: self.version };
   return { "X-Etcd-Cluster-ID": formatId(self.clusterId), ...version, ...ownExtensions };
 }
@@ -71,17 +71,17 @@ export function incompatibility(headers: LinkHeaders, self: PeerIdentity): strin
 }
 
 /** An answer in plain text, with the line end that Go adds. */
-export function textAnswer(self: PeerIdentity, status: number, text: string): LinkAnswer {
-  const headers = { ...answerHeaders(self), "Content-Type": "text/plain; charset=utf-8" };
+export function textResponse(self: PeerIdentity, status: number, text: string): LinkResponse {
+  const headers = { ...responseHeaders(self), "Content-Type": "text/plain; charset=utf-8" };
   return { status, headers, body: new TextEncoder().encode(`${text}\n`) };
 }
 
 /** An answer without a body. */
-export function emptyAnswer(self: PeerIdentity, status: number): LinkAnswer {
-  return { status, headers: answerHeaders(self), body: new Uint8Array(0) };
+export function emptyResponse(self: PeerIdentity, status: number): LinkResponse {
+  return { status, headers: responseHeaders(self), body: new Uint8Array(0) };
 }
 
 /** The text of an answer, without its line end. */
-export function textOf({ body }: LinkAnswer): string {
+export function textOf({ body }: LinkResponse): string {
   return new TextDecoder().decode(body).replace(/\n$/, "");
 }

@@ -4,7 +4,7 @@
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { AppendCounts, AppendRates, Clock, FollowerStats } from "../ports/index.ts";
-import { FollowerFigures } from "./follower-figures.ts";
+import { FollowerCounters } from "./follower-counters.ts";
 import { RateWindow } from "./rate-window.ts";
 
 /** Of a message without its entries, about. */
@@ -14,7 +14,7 @@ const entryBytes = 12;
 
 export class PeerStats {
   readonly #clock: Pick<Clock, "nowMs">;
-  readonly #followers = new Map<bigint, FollowerFigures>();
+  readonly #followers = new Map<bigint, FollowerCounters>();
   readonly #sent = new RateWindow();
   readonly #received = new RateWindow();
   #sentCount = 0;
@@ -26,7 +26,7 @@ export class PeerStats {
 
   /** Begins to count for a peer. */
   follow(id: bigint): void {
-    if (!this.#followers.has(id)) this.#followers.set(id, new FollowerFigures(id));
+    if (!this.#followers.has(id)) this.#followers.set(id, new FollowerCounters(id));
   }
 
   /** Forgets a peer that is no member any more. */

@@ -1,6 +1,6 @@
 /**
  * Whether a peer can be reached: it is active while at least one stream with it is open. Changes are logged and counted
- * once each; a failure that repeats is not news.
+ * once each; a failure that repeats is not logged again.
  */
 import { formatId } from "../membership/index.ts";
 import type { Clock, Logger } from "../ports/index.ts";

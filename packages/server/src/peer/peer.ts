@@ -1,7 +1,7 @@
 /**
- * One other member: two streams each way (appends of a leader, everything else), posts while there is no stream, snapshots
- * beside them, and a probe that measures the way there and back. Whoever writes waits for the other to ask for the stream, so
- * that the reading side decides by which connection it wants to be reached.
+ * The transport to one other member: two streams each way (a leader's appends, and everything else), POST requests while there is no stream,
+ * separate requests for snapshots, and a probe that measures the round-trip time. The reading side opens each stream, so it chooses the
+ * connection.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import { entriesForFirstRelease, entriesForRelease, unsupportedExtensionIn } from "../apply/index.ts";
@@ -36,7 +36,7 @@ import { UrlPicker } from "./url-picker.ts";
 /** Pause between two probes: shorter than the silence that breaks a connection. */
 const probeIntervalMs = 4_000;
 const probeTimeoutMs = 4_000;
-/** Difference of two members' calendars that is told of; etcd's figure. */
+/** Clock drift between two members above which a warning is logged; etcd's value. */
 const driftMsMax = 1_000;
 
 /** The kinds of streams, by their names in paths. */
@@ -68,9 +68,9 @@ export class Peer {
   readonly #readers: readonly StreamReader[];
   readonly #pipeline: Pipeline;
   #probe: Timer | undefined;
-  /** Time that the last probe took; undefined before the first, and while the peer is away. */
+  /** Time that the last probe took; undefined before the first, and while the peer is unreachable. */
   #roundTripMs: number | undefined;
-  /** Whether the peer's calendar is far from ours. */
+  /** Whether the peer's clock differs from the local one by more than the limit. */
   #hasOtherTime = false;
   readonly #release: ReleaseTracker;
   #hasWarnedOfWithholding = false;
@@ -119,7 +119,7 @@ export class Peer {
     for (const reader of this.#readers) reader.restart();
   }
 
-  /** Time that the way there and back took last; undefined while nobody knows. */
+  /** The last measured round-trip time; undefined if it is unknown. */
   get roundTripMs(): number | undefined {
     return this.#roundTripMs;
   }
@@ -151,7 +151,7 @@ export class Peer {
 
   /** Returns the message with its entries as the peer reads them; undefined if the peer cannot, or may not be able to, apply them. */
   #readable(message: Message): Message | undefined {
-    // One that went away may come back as another release.
+    // A disconnected peer may come back with another release.
     const release = this.#release.connected;
     const unsupported = unsupportedExtensionIn(message.entries, release?.extensions ?? []);
     if (unsupported !== undefined) {
@@ -196,7 +196,7 @@ export class Peer {
     void sendSnapshot(parts, message, content).then((ok) => receiver.onSnapshotSent(remote, ok));
   }
 
-  /** Gives the peer a stream it asked for; whoever asks can be asked too. */
+  /** Attaches a stream that the peer requested. The request also shows that the peer is reachable. */
   attach(kind: StreamKind, sink: StreamSink): () => void {
     for (const reader of this.#readers) reader.hurry();
     return this.#writers[kind].attach(sink);
@@ -257,7 +257,7 @@ export class Peer {
         },
         onClosed: (reason) => {
           this.status.streamClosed(reason);
-          // A peer that fell silent does not hear us either; its next streams will tell that it is back.
+          // A silent peer is unreachable in both directions; its next streams show that it is back.
           if (reason === silenceReason) for (const one of streamKinds) this.#writers[one].close(reason);
         },
         onFailed: (reason) => this.status.failed(`open stream ${kind}`, reason),
@@ -287,7 +287,7 @@ export class Peer {
     );
   }
 
-  /** Members do not go by the calendar; certificates and people do, so a peer with another time is told of, once until it is put right. */
+  /** Logs clock drift once, until it is corrected. Raft does not depend on wall-clock time, but certificates and operators do. */
   #compareClocks(answer: Uint8Array, roundTripMs: number): void {
     const { clock, log, remote } = this.#parts;
     const theirMs = Date.parse(/"Now":"([^"]+)"/.exec(new TextDecoder().decode(answer))?.[1] ?? "");
@@ -318,7 +318,7 @@ export class Peer {
           this.#compareClocks(body, roundTripMs);
         }
       } catch {
-        // The streams tell whether the peer can be reached; the probe only measures.
+        // The streams determine whether the peer can be reached; the probe only measures.
         this.#roundTripMs = undefined;
       }
       this.#probeLater();

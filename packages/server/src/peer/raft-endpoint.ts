@@ -10,7 +10,7 @@ import { formatId, parseId, parseUrls } from "../membership/index.ts";
 import type {
   ArrivedRequest,
   Clock,
-  LinkAnswer,
+  LinkResponse,
   Logger,
   PeerEndpoint,
   PeerIdentity,
@@ -18,7 +18,7 @@ import type {
   StreamSink,
 } from "../ports/index.ts";
 import { type Peer, type StreamKind, streamKinds } from "./peer.ts";
-import { answerHeaders, emptyAnswer, incompatibility, refusals, textAnswer } from "./peer-headers.ts";
+import { emptyResponse, incompatibility, refusals, responseHeaders, textResponse } from "./peer-headers.ts";
 import type { PeerStats } from "./peer-stats.ts";
 import { carriesTree, probeHeaders, snapshotFormat, snapshotFormatHeader } from "./snapshot-sender.ts";
 import { decodeMessage, frameBytesMax, StreamFormatError, takeUint64 } from "./stream-codec.ts";
@@ -26,7 +26,7 @@ import { decodeMessage, frameBytesMax, StreamFormatError, takeUint64 } from "./s
 /** Why a snapshot is refused whose message does not go with its content; nothing more of it is read. */
 const unknownForm = "unsupported snapshot format";
 /** Refusals remembered so that they are logged once. */
-const refusalsKept = 1_000;
+const loggedRefusalsMax = 1_000;
 
 /** Collaborators of the endpoint: the member and its transport, which requests are handed to. */
 export interface RaftEndpointParts {
@@ -35,7 +35,7 @@ export interface RaftEndpointParts {
   readonly log: Logger;
   readonly stats: Pick<PeerStats, "received">;
   peer(id: bigint): Peer | undefined;
-  /** Makes a member known that tells its addresses itself. */
+  /** Adds a peer with the URLs that it reported itself. */
   learn(id: bigint, urls: readonly string[]): void;
   /** Undefined until the member has started: until then everything is refused. */
   receiver(): PeerReceiver | undefined;
@@ -53,32 +53,32 @@ export class RaftEndpoint implements PeerEndpoint {
     const { self } = this.#parts;
     const found = this.#findStream(request);
     if ("status" in found) return { refusal: found };
-    const headers = answerHeaders(self);
+    const headers = responseHeaders(self);
     return { headers, attach: (sink: StreamSink) => found.peer.attach(found.kind, sink) };
   }
 
-  async onRequest(request: ArrivedRequest, body: Uint8Array): Promise<LinkAnswer> {
+  async onRequest(request: ArrivedRequest, body: Uint8Array): Promise<LinkResponse> {
     const { self } = this.#parts;
     const receiver = this.#parts.receiver();
     if (request.path === "/raft/probing") {
       const probed = { OK: true, Now: new Date(this.#parts.clock.wallMs()).toISOString() };
       return { status: 200, headers: probeHeaders, body: new TextEncoder().encode(`${JSON.stringify(probed)}\n`) };
     }
-    if (receiver === undefined) return textAnswer(self, 503, "the member is starting");
+    if (receiver === undefined) return textResponse(self, 503, "the member is starting");
     if (request.path === "/raft") return this.#posted(request, { body, receiver });
-    if (request.method !== "GET" && request.method !== "POST") return textAnswer(self, 405, "Method Not Allowed");
+    if (request.method !== "GET" && request.method !== "POST") return textResponse(self, 405, "Method Not Allowed");
     // Data of two clusters differ by right; no other answer depends on who asks.
     const clusterId = request.headers["x-etcd-cluster-id"] ?? "";
     if (request.path === "/members/hashkv" && clusterId !== "" && clusterId !== formatId(self.clusterId))
       return this.#refuse(request, { status: 412, text: refusals.clusterId });
     const answer = await receiver.onRequest({ method: request.method, path: request.path, body });
-    return { ...answer, headers: { ...answerHeaders(self), ...answer.headers } };
+    return { ...answer, headers: { ...responseHeaders(self), ...answer.headers } };
   }
 
-  async onUpload(request: ArrivedRequest, body: AsyncIterable<Uint8Array>): Promise<LinkAnswer> {
+  async onUpload(request: ArrivedRequest, body: AsyncIterable<Uint8Array>): Promise<LinkResponse> {
     const { self, log } = this.#parts;
     const receiver = this.#parts.receiver();
-    if (receiver === undefined) return textAnswer(self, 503, "the member is starting");
+    if (receiver === undefined) return textResponse(self, 503, "the member is starting");
     const problem = incompatibility(request.headers, self);
     if (problem !== undefined) return this.#refuse(request, { status: 412, text: problem });
     this.#meet(request, receiver);
@@ -93,11 +93,11 @@ export class RaftEndpoint implements PeerEndpoint {
       if (!isDatabase && (format !== snapshotFormat || carriesTree(message)))
         return this.#refuse(request, { status: 400, text: unknownForm });
       await this.#receive(message, { receiver, content: remaining(rest, content), isDatabase });
-      return emptyAnswer(self, 204);
+      return emptyResponse(self, 204);
     } catch (error) {
       const text = error instanceof Error ? error.message : String(error);
       log.warn("failed to receive a database snapshot", { "remote-addr": request.remoteAddress, error: text });
-      return textAnswer(self, isMalformed(error) ? 400 : 500, `failed to save KV snapshot (${text})`);
+      return textResponse(self, isMalformed(error) ? 400 : 500, `failed to save KV snapshot (${text})`);
     }
   }
 
@@ -131,17 +131,17 @@ export class RaftEndpoint implements PeerEndpoint {
     }
   }
 
-  #findStream(request: ArrivedRequest): { peer: Peer; kind: StreamKind } | LinkAnswer {
+  #findStream(request: ArrivedRequest): { peer: Peer; kind: StreamKind } | LinkResponse {
     const { self } = this.#parts;
     const receiver = this.#parts.receiver();
-    if (receiver === undefined) return textAnswer(self, 503, "the member is starting");
+    if (receiver === undefined) return textResponse(self, 503, "the member is starting");
     const problem = incompatibility(request.headers, self);
     if (problem !== undefined) return this.#refuse(request, { status: 412, text: problem });
     const [, kindText, idText] = /^\/raft\/stream\/([^/]+)\/([^/]+)$/.exec(request.path) ?? [];
     const kind = streamKinds.find((one) => one === kindText);
-    if (kind === undefined) return textAnswer(self, 404, "invalid path");
+    if (kind === undefined) return textResponse(self, 404, "invalid path");
     const from = parseId(idText ?? "");
-    if (from === undefined) return textAnswer(self, 404, "invalid from");
+    if (from === undefined) return textResponse(self, 404, "invalid from");
     if (receiver.isRemoved(from)) return this.#refuse(request, { status: 410, text: refusals.removedStream });
     this.#meet(request, receiver);
     const peer = this.#parts.peer(from);
@@ -152,9 +152,9 @@ export class RaftEndpoint implements PeerEndpoint {
     return { peer, kind };
   }
 
-  #posted(request: ArrivedRequest, { body, receiver }: { body: Uint8Array; receiver: PeerReceiver }): LinkAnswer {
+  #posted(request: ArrivedRequest, { body, receiver }: { body: Uint8Array; receiver: PeerReceiver }): LinkResponse {
     const { self } = this.#parts;
-    if (request.method !== "POST") return textAnswer(self, 405, "Method Not Allowed");
+    if (request.method !== "POST") return textResponse(self, 405, "Method Not Allowed");
     const problem = incompatibility(request.headers, self);
     if (problem !== undefined) return this.#refuse(request, { status: 412, text: problem });
     this.#meet(request, receiver);
@@ -175,11 +175,11 @@ export class RaftEndpoint implements PeerEndpoint {
     if (peer?.release === undefined) peer?.heard(request.headers);
     this.#parts.stats.received(message);
     receiver.onMessages([message]);
-    return emptyAnswer(self, 204);
+    return emptyResponse(self, 204);
   }
 
   /**
-   * Adds a sender that is not known yet: it joined while this member was away and may lead by now, and could never be answered without its
+   * Adds a sender that is not known yet: it joined while this member was down and may lead by now, and could never be answered without its
    * addresses.
    */
   #meet({ headers }: ArrivedRequest, receiver: PeerReceiver): void {
@@ -199,10 +199,10 @@ export class RaftEndpoint implements PeerEndpoint {
     return undefined;
   }
 
-  #refuse(request: ArrivedRequest, { status, text }: { status: number; text: string }): LinkAnswer {
+  #refuse(request: ArrivedRequest, { status, text }: { status: number; text: string }): LinkResponse {
     const from = request.headers["x-server-from"] ?? "unknown";
     const key = `${from} ${status} ${text}`;
-    if (!this.#logged.has(key) && this.#logged.size < refusalsKept) {
+    if (!this.#logged.has(key) && this.#logged.size < loggedRefusalsMax) {
       this.#logged.add(key);
       this.#parts.log.warn("rejected a peer request (logged once)", {
         "remote-peer-id": from,
@@ -214,7 +214,7 @@ export class RaftEndpoint implements PeerEndpoint {
         reason: text,
       });
     }
-    return textAnswer(this.#parts.self, status, text);
+    return textResponse(this.#parts.self, status, text);
   }
 }
 

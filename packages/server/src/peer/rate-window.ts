@@ -1,11 +1,11 @@
 /**
- * How many requests, and bytes, a second: over the last 200 requests, as etcd's `/v2/stats/self` tells it. When the last of
- * them is more than a second old there is no rate.
+ * Requests and bytes per second over the last 200 requests, as etcd's `/v2/stats/self` reports them. There is no rate if the last request is
+ * more than a second old.
  */
 const capacity = 200;
 const staleMs = 1_000;
 
-/** Both rates, 0 while there is too little to tell. */
+/** Both rates; 0 while there are too few samples. */
 export interface Rates {
   readonly packagesPerSecond: number;
   readonly bytesPerSecond: number;

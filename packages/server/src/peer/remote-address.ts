@@ -42,7 +42,7 @@ interface Asked {
   readonly lookup: HostLookup;
   readonly remote: string;
   readonly hosts: readonly string[];
-  /** Look-ups without an answer: the last one is told. */
+  /** Failed lookups; the last one is reported. */
   readonly failures: string[];
 }
 

@@ -1,8 +1,7 @@
 /**
- * Sends one snapshot: a POST whose body is the announcing message in a frame, then the content as it comes. The content is etcd's
- * database file when the message carries the v2 tree. Otherwise it is this project's own form, which a header names; members that know
- * it say so when they are probed. Nobody else is sent it: a Go member would put whatever comes in the place of its store, and then
- * neither go on nor start again.
+ * Sends one snapshot: a POST whose body is the announcing message in a frame, then the content as it comes. The content is etcd's database
+ * file when the message carries the v2 tree. Otherwise it is this project's own form, which a header names; members that know it say so when
+ * they are probed. No other member receives it: a Go member would replace its store with it, and could then neither continue nor restart.
  */
 import type { Message } from "@etcd-ts/raft";
 import { formatId } from "../membership/index.ts";

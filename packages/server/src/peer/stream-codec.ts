@@ -1,7 +1,7 @@
 /**
  * The common interface of the two kinds of streams between members, and the codec of the general one.
  * A frame of the message stream: | 8 bytes length, big endian | raftpb.Message |.
- * A message of type heartbeat from and to nobody keeps a silent stream alive; it is not for the consensus core.
+ * A message of type heartbeat from and to ID 0 keeps a silent stream alive; it is not for the consensus core.
  * Source: etcd's rafthttp, as seen on the wire.
  */
 import { allocateBytes, raftpb } from "@etcd-ts/proto";
@@ -18,7 +18,7 @@ export const frameBytesMax = 512 * 1024 * 1024;
 
 /** Encodes the messages of one stream. */
 export interface StreamEncoder {
-  /** The bytes of a message, in one or more pieces that nobody changes afterwards. */
+  /** The bytes of a message, in one or more pieces that must not be modified afterwards. */
   encode(message: Message, into: Uint8Array[]): void;
   /** The bytes that keep the stream alive. */
   readonly keepAlive: Uint8Array;

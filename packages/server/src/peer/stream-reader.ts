@@ -1,13 +1,13 @@
 /**
- * Keeps one kind of stream from a peer open: asks for it, reads messages from it, and asks again when it ends, with
- * growing pauses while that fails. What refused or broke it is told once per change.
+ * Keeps one kind of stream from a peer open: requests it, reads its messages, and reconnects with backoff when it ends. An error is logged
+ * only if it differs from the previous one.
  */
 import type { Message } from "@etcd-ts/raft";
 import { formatId } from "../membership/index.ts";
 import type {
   Clock,
-  LinkAnswer,
   LinkHeaders,
+  LinkResponse,
   OpenedStream,
   PeerConnector,
   PeerIdentity,
@@ -44,7 +44,7 @@ export interface StreamReaderEvents {
   onFailed(reason: string): void;
   /** Called when the peer's bytes follow no format; the stream ends. */
   onBroken(reason: string): void;
-  /** Nobody listens at the peer's address. */
+  /** The peer's address refused the connection. */
   onNobody(): void;
   /** The peer says that this member was removed. */
   onRemoved(): void;
@@ -127,7 +127,7 @@ export class StreamReader {
     if (messages.length > 0) this.#events.onMessages(messages, chunk.length);
   }
 
-  #ended(refusal: LinkAnswer | undefined, error: Error | undefined): void {
+  #ended(refusal: LinkResponse | undefined, error: Error | undefined): void {
     const wasOpen = this.#open;
     this.#open = false;
     this.#stream = undefined;
@@ -146,7 +146,7 @@ export class StreamReader {
   }
 }
 
-function refusalText(refusal: LinkAnswer): string {
+function refusalText(refusal: LinkResponse): string {
   if (refusal.status === 404) return "the peer does not know this member (yet)";
   const clusterId = refusal.headers["x-etcd-cluster-id"];
   const whose = refusal.status === 412 && clusterId !== undefined ? ` (its cluster is ${clusterId})` : "";

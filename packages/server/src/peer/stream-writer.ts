@@ -1,8 +1,8 @@
 /**
  * Writes one kind of stream to a peer, once the peer has asked for it. Messages of one event-loop turn leave together in
- * one write. A newer stream takes the place of an older one: the peer asks anew when it believes the old one broken.
+ * one write. A newer stream takes the place of an older one: the peer reconnects when it considers the old one broken.
  *
- * Bound: at most `queuedBytesMax` wait; a message beyond is refused and the sender told, which makes the consensus core slow down.
+ * Bound: at most `queuedBytesMax` wait; a message beyond is rejected and reported to the sender, which makes the consensus core slow down.
  */
 import type { Message } from "@etcd-ts/raft";
 import type { StreamSink } from "../ports/index.ts";

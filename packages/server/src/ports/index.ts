@@ -41,9 +41,9 @@ export type { PageFile, PageFiles } from "./page-files.ts";
 export { type Passwords, PasswordsBusyError } from "./passwords.ts";
 export type {
   ArrivedRequest,
-  LinkAnswer,
   LinkHeaders,
   LinkRequest,
+  LinkResponse,
   OpenedStream,
   PeerConnector,
   PeerEndpoint,

@@ -7,7 +7,7 @@
 export type LinkHeaders = Readonly<Record<string, string | undefined>>;
 
 /** The complete response to a request. */
-export interface LinkAnswer {
+export interface LinkResponse {
   readonly status: number;
   readonly headers: LinkHeaders;
   readonly body: Uint8Array;
@@ -25,7 +25,7 @@ export interface LinkRequest {
 
 /** Why a stream ended. No field is set if the peer closed it normally. */
 export interface StreamEnd {
-  readonly refusal?: LinkAnswer;
+  readonly refusal?: LinkResponse;
   readonly error?: Error;
   /** Whether the connection was refused: nothing listens at the address. */
   readonly nobodyListens?: boolean;
@@ -57,7 +57,7 @@ export interface PeerConnector {
     events: StreamEvents,
   ): OpenedStream;
   /** Sends one request; rejects if no complete response arrives within the timeout. */
-  request(url: string, request: LinkRequest): Promise<LinkAnswer>;
+  request(url: string, request: LinkRequest): Promise<LinkResponse>;
   /** Closes idle connections and aborts active ones. */
   close(): void;
 }
@@ -88,9 +88,9 @@ export interface PeerEndpoint {
    */
   onStream(
     request: ArrivedRequest,
-  ): { readonly refusal: LinkAnswer } | { readonly headers: LinkHeaders; attach(sink: StreamSink): () => void };
+  ): { readonly refusal: LinkResponse } | { readonly headers: LinkHeaders; attach(sink: StreamSink): () => void };
   /** Handles a request whose body is fully buffered. */
-  onRequest(request: ArrivedRequest, body: Uint8Array): Promise<LinkAnswer>;
+  onRequest(request: ArrivedRequest, body: Uint8Array): Promise<LinkResponse>;
   /** Handles a request whose body is streamed. */
-  onUpload(request: ArrivedRequest, body: AsyncIterable<Uint8Array>): Promise<LinkAnswer>;
+  onUpload(request: ArrivedRequest, body: AsyncIterable<Uint8Array>): Promise<LinkResponse>;
 }

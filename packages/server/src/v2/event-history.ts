@@ -1,6 +1,6 @@
 /**
  * The last 1,000 events, for watches that begin in the past. Since every change has one event and one index, an event
- * is found by its index; renewals keep their place but match nobody. Source: etcd's v2 API document, "Waiting for a
+ * is found by its index; renewals keep their place but match no watch. Source: etcd's v2 API document, "Waiting for a
  * change".
  */
 import { assert } from "../lib/assert.ts";
@@ -13,7 +13,7 @@ export const historyEventsMax = 1000;
  * The releases whose way to watch differs. In the history, 0.2 looks for the path as the beginning of a text, recursive or not, and never says
  * that events are gone; later releases look for paths; from 2.0 on the removal of a directory above counts; 2.3 finds a
  * recursive watch's own path only in the first event it looks at. To waiting watchers, 0.2 delivers hidden keys, and does
- * not tell those below a directory that it expired.
+ * not notify watchers below a directory that it expired.
  */
 export type WatchRules = "0.2" | "0.4" | "2.3" | "3.4";
 

@@ -7,7 +7,7 @@ import { compareKeys } from "./paths.ts";
 
 /** The size of a listing that takes well under a millisecond to write, in characters. */
 const sliceChars = 64 * 1024;
-/** The characters of a node's JSON beside its key and value. */
+/** The characters of a node's JSON in addition to its key and value. */
 const nodeChars = 60;
 const sortWork = { keysMax: 1024 };
 

@@ -1,6 +1,6 @@
 /**
  * Records of text as bytes, cut from slabs: an allocation for every record costs more than filling it, and the store asks for
- * the address of every buffer anew. A slab lives as long as any record in it, so records larger than a part of one stand alone.
+ * the address of every buffer each time. A slab lives as long as any record in it, so records larger than a part of one stand alone.
  */
 
 const slabSizeBytes = 64 * 1024;

@@ -1,6 +1,6 @@
 /**
  * Writes the key space in etcd's own form (see `etcd-snapshot.ts`), piece by piece and without recursion: no tree is too deep
- * for it, and none so large that it has to be one text. Whoever draws the pieces decides how much is done at a time.
+ * for it, and none so large that it has to be one text. The consumer decides how much is done at a time.
  */
 import { quote } from "../lib/go-json.ts";
 import { historyEventsMax } from "./event-history.ts";

@@ -31,7 +31,7 @@ export function snapshotRecords(data: Uint8Array): SnapshotRecords {
 /** Returns the records of a new tree to which the requests were applied, without a history. */
 export function recordsOfRequests(requests: readonly Request[]): SnapshotRecords {
   return recordsOf((tree) => {
-    tree.foundNamespaces();
+    tree.createNamespaces();
     const parts = { tree, stats: createStats(), nowNs: 0n, onChange() {} };
     for (const request of requests) applyWrite(request, parts);
   }, []);

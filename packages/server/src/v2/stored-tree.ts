@@ -33,7 +33,7 @@ const slice = { limit: 200, bytesMax: 256 * 1024 };
 const initialNodes = 1024;
 const none = -1;
 
-/** Statistics to write beside the tree, and the release that will read it. */
+/** Statistics to write together with the tree, and the release that will read it. */
 export interface TreeReader {
   readonly stats?: V2Stats;
   /** Release that will read it; absent: any that knows v2. */

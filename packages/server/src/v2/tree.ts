@@ -27,7 +27,7 @@ export interface TreeWrite {
   readonly recursive: boolean;
   /** Unix nanoseconds; 0 for none. */
   readonly expiration: bigint;
-  /** Renews the time to live, keeps the value, wakes nobody. */
+  /** Renews the TTL, keeps the value, and notifies no watcher. */
   readonly refresh: boolean;
   /** The moment of the request, for the remaining times in its event. */
   readonly nowNs: bigint;
@@ -101,7 +101,7 @@ export class V2Tree {
   }
 
   /** Makes the namespaces every tree has. */
-  foundNamespaces(): void {
+  createNamespaces(): void {
     this.#observer.changed(this.#root);
     for (const path of [namespaces.members, namespaces.keys])
       this.#attach({ path, value: "", dir: true, expiration: 0n, createdIndex: 0 }, this.#root);

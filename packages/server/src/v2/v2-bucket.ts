@@ -37,7 +37,7 @@ const nodeCharsMax = 16 * 1024 * 1024;
 const waitingNodesMax = 12_000;
 /** Staged in one turn: 2 to 4 ms of small nodes. */
 const sliceChars = 256 * 1024;
-/** Characters that a node counts beside its path and value. */
+/** Characters that a node counts in addition to its path and value. */
 const nodeChars = 64;
 /** For so many slices a commit waits while nodes go on changing. */
 const slicesMax = 1_000;

@@ -1,4 +1,4 @@
-/** The v2 key space's metrics, by etcd's names. They are read when somebody scrapes, from counts that are kept anyway. */
+/** The v2 key space's metrics, by etcd's names. They are read at scrape time, from counts that are kept anyway. */
 import type { Metrics } from "../ports/index.ts";
 import type { CountedOperation, V2Stats } from "./stats.ts";
 

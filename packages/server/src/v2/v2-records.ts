@@ -23,7 +23,7 @@ export class V2CorruptError extends Error {
   override readonly name = "V2CorruptError";
 }
 
-/** The first bytes of keys, by which records are told apart. */
+/** The first bytes of keys, which identify the kind of record. */
 export const recordTags = { node: 0x6e, event: 0x65 } as const;
 const nodeKeyBytes = 9;
 /** Of the index of a snapshot that was restored. */
@@ -95,7 +95,7 @@ export function decodeNode(key: Uint8Array, bytes: Uint8Array, directories: Map<
 /** How `nodeRecord` writes a node; what the texts of name and value hold is not looked at. */
 const nodeForm = /^\[\d+,("(?:[^"\\]|\\.)*"),(\d+),(\d+),"(-?\d*)",(true|false),(".*")\]$/s;
 
-/** A node for whoever writes JSON from it: name and value as JSON, with their quotes, which costs a fraction of reading them. */
+/** A node for direct JSON output: name and value as JSON, with their quotes, which costs a fraction of reading them. */
 export interface NodeTexts {
   readonly nameJson: string;
   readonly createdIndex: number;

@@ -63,7 +63,7 @@ export class V2Store {
     return store;
   }
 
-  /** Reads everything anew, for the live store's content was replaced. Watches end: nobody knows what they missed. */
+  /** Reloads everything after the live store's content was replaced. Ends all watches, because they may have missed events. */
   reload(): void {
     this.#hub.endAll();
     this.#bucket.forget();
@@ -74,7 +74,7 @@ export class V2Store {
 
   #load(): void {
     const loaded = loadV2Bucket(this.#backend);
-    if (loaded === undefined) this.#tree.foundNamespaces();
+    if (loaded === undefined) this.#tree.createNamespaces();
     else this.#replace(loaded);
   }
 
@@ -114,7 +114,7 @@ export class V2Store {
     return this.#watchRequests;
   }
 
-  /** Applies a request of the log. Throws `UnknownV2MethodError` for a method nobody knows; nothing changes then. */
+  /** Applies a request of the log. Throws `UnknownV2MethodError` for an unknown method; nothing changes then. */
   apply(request: Request): V2Result {
     if (request.time !== 0n) this.#nowNs = request.time;
     const parts = { tree: this.#tree, stats: this.#stats, nowNs: this.#nowNs, onChange: this.#onChange };

@@ -73,7 +73,7 @@ export class HubWatcher implements V2Watcher {
     this.#waiting = undefined;
   }
 
-  /** Hands an event over; whoever has no room for it is ended. */
+  /** Delivers an event; ends a watcher whose queue is full. */
   push(event: V2Event): void {
     if (this.#ended) return;
     if (this.#queue.length >= watcherQueueMax) {

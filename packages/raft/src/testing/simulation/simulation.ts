@@ -120,7 +120,7 @@ export class Simulation {
       maxInflightMsgs: 1 + random.below(4),
       maxSizePerMsg: random.pick([0, 20, 1000]),
       maxCommittedSizePerReady: random.pick([1, 30, 1000]),
-      tellsTermWithReads: random.percent(50),
+      forwardsTermWithReads: random.percent(50),
     };
   }
 

@@ -8,9 +8,9 @@ import { type AgentOptions, Agent as HttpsAgent, request as httpsRequest, type R
 import type { TcpNetConnectOpts } from "node:net";
 import { isSecure, isUnix, type MemberUrl, parseUrl } from "../../membership/index.ts";
 import {
-  type LinkAnswer,
   type LinkHeaders,
   type LinkRequest,
+  type LinkResponse,
   type OpenedStream,
   type PeerConnector,
   type StreamEvents,
@@ -136,7 +136,7 @@ export class HttpPeerConnector implements PeerConnector {
     return { close: () => end({}) };
   }
 
-  request(url: string, { method, path, headers, body, timeoutMs }: LinkRequest): Promise<LinkAnswer> {
+  request(url: string, { method, path, headers, body, timeoutMs }: LinkRequest): Promise<LinkResponse> {
     return new Promise((resolve, reject) => {
       const fixed = body instanceof Uint8Array ? { "Content-Length": String(body.length) } : {};
       const outgoing = this.#request(url, { method, path, headers: { ...headers, ...fixed } });
@@ -256,7 +256,7 @@ function drained(outgoing: ClientRequest): Promise<void> {
   });
 }
 
-function collect(incoming: IncomingMessage): Promise<LinkAnswer> {
+function collect(incoming: IncomingMessage): Promise<LinkResponse> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let size = 0;

@@ -10,7 +10,7 @@ import {
 } from "node:http";
 import { createServer, type Server, type Socket } from "node:net";
 import { remoteAddressOf } from "@etcd-ts/wire/node";
-import type { ArrivedRequest, Clock, LinkAnswer, LinkHeaders, Logger, PeerEndpoint } from "../../ports/index.ts";
+import type { ArrivedRequest, Clock, LinkHeaders, LinkResponse, Logger, PeerEndpoint } from "../../ports/index.ts";
 import { boundAddress, listenOn } from "../net/bound-address.ts";
 import { connectionShares, descriptorLimit } from "../net/connection-limit.ts";
 import { type ConnectionUse, EvictingLimit } from "../net/evicting-limit.ts";
@@ -192,7 +192,7 @@ export class PeerListener {
   }
 }
 
-const text = (status: number, reason: string): LinkAnswer => ({
+const text = (status: number, reason: string): LinkResponse => ({
   status,
   headers: { "Content-Type": "text/plain; charset=utf-8" },
   body: Buffer.from(`${reason}\n`),
@@ -203,7 +203,11 @@ const notAllowed = text(405, "Method Not Allowed");
 const failed = text(500, "Internal Server Error");
 
 /** Passes an upload to the endpoint, and discards what that leaves unread: it would block the sender's retry on the same connection. */
-async function upload(endpoint: PeerEndpoint, request: ArrivedRequest, message: IncomingMessage): Promise<LinkAnswer> {
+async function upload(
+  endpoint: PeerEndpoint,
+  request: ArrivedRequest,
+  message: IncomingMessage,
+): Promise<LinkResponse> {
   const body: AsyncIterableIterator<Uint8Array> = message.iterator({ destroyOnReturn: false });
   try {
     return await endpoint.onUpload(request, body);
@@ -213,7 +217,7 @@ async function upload(endpoint: PeerEndpoint, request: ArrivedRequest, message: 
   }
 }
 
-function answer(response: ServerResponse, { status, headers, body }: LinkAnswer): void {
+function answer(response: ServerResponse, { status, headers, body }: LinkResponse): void {
   if (response.headersSent || response.destroyed) return void response.destroy();
   const length = status === 204 ? {} : { "Content-Length": String(body.length) };
   response.writeHead(status, { ...plainHeaders(headers), ...length });

@@ -3,8 +3,8 @@ import { after, test } from "node:test";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import { MessageEncoder, PeerTransport } from "../../peer/index.ts";
 import {
-  type LinkAnswer,
   type LinkHeaders,
+  type LinkResponse,
   type NetworkUnderTest,
   type OpenedStream,
   peerNetworkContract,
@@ -149,7 +149,7 @@ test("streams are refused with etcd's statuses and texts", async () => {
   const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_000 });
   closing.push(async () => connector.close());
   for (const { what, path, headers, status, text } of refused) {
-    const answer = await new Promise<LinkAnswer | undefined>((resolve) => {
+    const answer = await new Promise<LinkResponse | undefined>((resolve) => {
       const request = { path, headers: { ...baseHeaders, "X-Raft-To": "2", ...headers }, silenceMs: 5_000 };
       connector.openStream(two.url, request, { onOpen() {}, onData() {}, onEnd: ({ refusal }) => resolve(refusal) });
     });

@@ -14,8 +14,8 @@ import {
 } from "node:net";
 import { joined } from "../../lib/bytes.ts";
 import {
-  type LinkAnswer,
   type LinkHeaders,
+  type LinkResponse,
   type OpenedStream,
   type StreamEvents,
   silenceReason,
@@ -53,7 +53,7 @@ export function openPlainStream(request: PlainStreamRequest, events: PlainStream
 }
 
 /** An error response, with the expected length of its body. */
-type Refusal = LinkAnswer & { readonly length: number };
+type Refusal = LinkResponse & { readonly length: number };
 
 class PlainStream implements OpenedStream {
   readonly #events: PlainStreamEvents;

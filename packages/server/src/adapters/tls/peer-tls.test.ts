@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { createServer } from "node:tls";
-import { type LinkAnswer, type LogFields, silentLogger } from "../../ports/index.ts";
+import { type LinkResponse, type LogFields, silentLogger } from "../../ports/index.ts";
 import { FakeClock } from "../../testing/index.ts";
 import { HttpPeerConnector } from "../http/http-peer-connector.ts";
 import { PeerListener } from "../http/peer-listener.ts";
@@ -65,7 +65,7 @@ function mutual(name: string, more: Partial<PeerTlsConfig> = {}): PeerTlsConfig 
   };
 }
 
-const answer: LinkAnswer = { status: 200, headers: {}, body: new Uint8Array(0) };
+const answer: LinkResponse = { status: 200, headers: {}, body: new Uint8Array(0) };
 
 /** A member's listener and connector; `undefined`: without TLS. */
 async function member(config: PeerTlsConfig | undefined) {

@@ -49,7 +49,7 @@ export interface V3Parts {
   /** Searches the audit log; absent if there is none. */
   readonly searchAudit?: AuditSearch | undefined;
   /** Receives a function that ends all long-lived streams, to be called during graceful shutdown. */
-  readonly onParting?: (endStreams: () => void) => void;
+  readonly onShutdown?: (endStreams: () => void) => void;
 }
 
 /**
@@ -63,7 +63,7 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   const { tokens, local } = callers;
   const gate = new CallGate(isOf34(member) ? methodsOf34(server) : server, { member, callers, log });
   const calls = new LocalCalls(gate.handlers);
-  parts.onParting?.(() => gate.endStreams());
+  parts.onShutdown?.(() => gate.endStreams());
   const router = { gate, log, callers };
   if (login !== undefined) registerAuth(router, { member, passwords: login.passwords, tokens, local });
   registerKv(router, { member, reads });

@@ -98,7 +98,7 @@ export class ClientServer {
       callers,
       openSha256,
       searchAudit: parts.searchAudit,
-      onParting: (endStreams) => {
+      onShutdown: (endStreams) => {
         this.#endStreams = endStreams;
       },
     });

@@ -1,7 +1,14 @@
 /** Builds the cluster discovery used at bootstrap from the `--discovery…` flags. */
 import { NodeDns, NodeWebClient, rpcEndpoint } from "../../adapters/index.ts";
 import type { ServerConfig, V3DiscoveryConfig } from "../../config/index.ts";
-import { clusterFromSrv, clusterFullText, GrpcKeys, joinByPeers, meetInV2, meetInV3 } from "../../discovery/index.ts";
+import {
+  clusterFromSrv,
+  clusterFullText,
+  discoverV2,
+  discoverV3,
+  GrpcKeys,
+  joinByPeers,
+} from "../../discovery/index.ts";
 import type { Clock, ClusterDiscovery, DiscoveringMember, DnsResolver, Logger, PeerClient } from "../../ports/index.ts";
 
 /** Returns the DNS resolver and the cluster discovery, which is undefined if no discovery flag is set. */
@@ -31,13 +38,13 @@ function discoveryOf(config: ServerConfig, ports: DiscoveryPorts): ClusterDiscov
       return { kind: "look-up", lookUp: () => clusterFromSrv(ports, question) };
     }
     case "v2":
-      return { kind: "join", token: discovery.url, join: (self) => meetThroughV2(discovery, { ports, self }) };
+      return { kind: "join", token: discovery.url, join: (self) => joinV2Discovery(discovery, { ports, self }) };
     case "peers": {
       const self = { name, peerUrl: advertisePeerUrls[0] ?? "", clientUrl: config.advertiseClientUrls[0] ?? "" };
       return { kind: "look-up", lookUp: () => joinByPeers(ports, discovery.urls, self) };
     }
     case "v3":
-      return { kind: "join", token: discovery.token, join: (self) => meetThroughV3(discovery, { ports, self }) };
+      return { kind: "join", token: discovery.token, join: (self) => joinV3Discovery(discovery, { ports, self }) };
     default:
       return discovery satisfies never;
   }
@@ -49,12 +56,12 @@ type V2Discovery = Extract<ServerConfig["discovery"], { kind: "v2" }>;
  * Joins through v2 discovery. If the cluster is full, etcd 3.4 can fall back to being a v2 proxy; this server fails
  * instead.
  */
-async function meetThroughV2(
+async function joinV2Discovery(
   { url, proxy, fallsBack }: V2Discovery,
   { ports, self }: { ports: DiscoveryPorts; self: DiscoveringMember },
 ): Promise<string> {
   try {
-    return await meetInV2({ ...ports, web: new NodeWebClient({ proxy }) }, url, self);
+    return await discoverV2({ ...ports, web: new NodeWebClient({ proxy }) }, url, self);
   } catch (error) {
     const { message } = error as Error;
     if (!fallsBack || message !== clusterFullText) throw error;
@@ -62,14 +69,14 @@ async function meetThroughV2(
   }
 }
 
-async function meetThroughV3(
+async function joinV3Discovery(
   config: V3DiscoveryConfig,
   { ports, self }: { ports: DiscoveryPorts; self: DiscoveringMember },
 ): Promise<string> {
   const endpoints = config.endpoints.map((endpoint) => rpcEndpoint(endpoint, config));
   const keys = new GrpcKeys(ports, { ...config, endpoints });
   try {
-    return await meetInV3({ ...ports, keys }, config.token, self);
+    return await discoverV3({ ...ports, keys }, config.token, self);
   } finally {
     keys.close();
   }

@@ -17,7 +17,7 @@ import type {
   Clock,
   HttpHandler,
   HttpRequest,
-  LinkAnswer,
+  LinkResponse,
   Logger,
   Metrics,
   PeerClient,
@@ -104,12 +104,12 @@ export class PeerServer {
 
   /** Responds to all later requests with 404, for standby mode. */
   serveNothing(): void {
-    const refusal: LinkAnswer = {
+    const refusal: LinkResponse = {
       status: 404,
       headers: plainText,
       body: new TextEncoder().encode("404 page not found\n"),
     };
-    const refuse = async (): Promise<LinkAnswer> => refusal;
+    const refuse = async (): Promise<LinkResponse> => refusal;
     const endpoint: PeerEndpoint = { onStream: () => ({ refusal }), onUpload: refuse, onRequest: refuse };
     for (const listener of this.#listeners) listener.serve(endpoint);
   }

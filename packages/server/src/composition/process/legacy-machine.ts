@@ -7,7 +7,7 @@ import { NodeWebClient, PromMetrics } from "../../adapters/index.ts";
 import type { DiscoveryConfig, ServerConfig } from "../../config/index.ts";
 import {
   ClusterFullError,
-  FirstComer,
+  LegacyDiscovery,
   readStandbyFile,
   removeStandbyFile,
   StandBy,
@@ -39,7 +39,7 @@ class LegacyMachine implements Running {
   #running: Running | undefined;
   /** Serializes transitions between server and standby; settles when the last one is done. */
   #change: Promise<void> = Promise.resolve();
-  #comer: FirstComer | undefined;
+  #discovery: LegacyDiscovery | undefined;
   #isStopping = false;
 
   constructor(parts: ServerParts) {
@@ -62,7 +62,7 @@ class LegacyMachine implements Running {
 
   async stop(graceMs: number): Promise<void> {
     this.#isStopping = true;
-    this.#comer?.stop();
+    this.#discovery?.stop();
     await this.#change.catch(() => {});
     await this.#running?.stop(graceMs);
   }
@@ -75,15 +75,15 @@ class LegacyMachine implements Running {
     const { config, ports, log } = this.#parts;
     const { name } = config;
     const peerUrl = config.advertisePeerUrls[0] ?? "";
-    const comer = new FirstComer({ ...ports, web: new NodeWebClient({ proxy }) }, { url, name, peerUrl });
-    this.#comer = comer;
+    const discovery = new LegacyDiscovery({ ...ports, web: new NodeWebClient({ proxy }) }, { url, name, peerUrl });
+    this.#discovery = discovery;
     if (await Wal.exists(ports.disk, memberPaths(config).wal)) {
-      void comer.renew();
+      void discovery.renew();
       return bootstrap(config);
     }
     try {
-      const others = await comer.peers();
-      comer.keep();
+      const others = await discovery.peers();
+      discovery.keep();
       return others.length === 0 ? bootstrap(config) : joining(config, others);
     } catch (error) {
       const reason = `cannot register with the discovery service ${url}: ${(error as Error).message}`;

@@ -33,10 +33,10 @@ import { Downgrades } from "./downgrades.ts";
 import { ExtensionFence, type ExtensionFenceParts } from "./extension-fence.ts";
 import { Isolation, type IsolationParts } from "./isolation.ts";
 import { LeaseCalls } from "./lease-calls.ts";
+import { logMembershipChanges } from "./log-membership-changes.ts";
 import { MemberPeers } from "./member-peers.ts";
 import { MembershipChanges } from "./membership-changes.ts";
 import { proposeVersion } from "./publish.ts";
-import { tellChanges } from "./tell-changes.ts";
 
 const versionPollMs = 5;
 /** Delay between this member's removal and its shutdown, so that its peers can learn that the removal is committed. */
@@ -209,7 +209,7 @@ export class MemberCluster {
   follow(before: readonly ReadonlyMember[]): void {
     const { member, ports } = this.#parts;
     const { clusterId, memberId, membership } = member;
-    tellChanges({ log: ports.log, clusterId, memberId }, { before, now: membership.members });
+    logMembershipChanges({ log: ports.log, clusterId, memberId }, { before, now: membership.members });
     this.#peers.follow(before);
     this.#leaveIfRemoved();
   }

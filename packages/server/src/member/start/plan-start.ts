@@ -7,8 +7,8 @@ import { compareMinor } from "../../lib/compare-minor.ts";
 import {
   bootstrapCluster,
   checkBootstrap,
+  checkDiscoveredCluster,
   checkJoin,
-  checkMeeting,
   clusterIdOf,
   compareResolved,
   decodeMembers,
@@ -50,7 +50,7 @@ export async function planStart(
   { resuming }: { readonly resuming: boolean },
 ): Promise<StartPlan> {
   const { discovery } = ports;
-  if (discovery?.kind === "join") return planMeeting(ports, options, { discovery, resuming });
+  if (discovery?.kind === "join") return planDiscovery(ports, options, { discovery, resuming });
   const cluster = accepted(parseOwnCluster(await initialClusterOf(ports, options), options.name));
   return options.initialClusterState === "existing"
     ? planJoin(ports, { options, cluster })
@@ -120,17 +120,17 @@ async function comparedAddresses({ dns, clock }: StartPorts, { options, cluster 
   return mismatch === undefined ? { name, advertisePeerUrls: listed } : { name, advertisePeerUrls, mismatch };
 }
 
-interface Meeting {
+interface DiscoveryStart {
   readonly discovery: Extract<ClusterDiscovery, { kind: "join" }>;
   readonly resuming: boolean;
 }
 
 /** Plans a bootstrap through a discovery service. Each member computes its ID from its own configuration before it learns of the others. */
-async function planMeeting(ports: StartPorts, options: MemberOptions, meeting: Meeting): Promise<StartPlan> {
+async function planDiscovery(ports: StartPorts, options: MemberOptions, start: DiscoveryStart): Promise<StartPlan> {
   if (options.initialClusterState === "existing") {
     throw new Error("discovery URL should not be set when joining existing initial cluster");
   }
-  const { discovery, resuming } = meeting;
+  const { discovery, resuming } = start;
   const { name, advertisePeerUrls } = options;
   const alone = accepted(parseOwnCluster(advertisePeerUrls.map((url) => `${name}=${url}`).join(","), name));
   const { members } = accepted(bootstrapCluster(alone, discovery.token));
@@ -139,7 +139,7 @@ async function planMeeting(ports: StartPorts, options: MemberOptions, meeting: M
     .join({ memberId, entry: formatInitialCluster(alone), resuming })
     .catch((error: Error) => Promise.reject(new Error(`failed to join discovery cluster (${error.message})`)));
   const cluster = accepted(parseInitialCluster(met));
-  const problem = checkMeeting(cluster, options);
+  const problem = checkDiscoveredCluster(cluster, options);
   if (problem !== undefined) throw new Error(problem);
   ports.log.info("discovered the initial cluster members", { "initial-cluster": formatInitialCluster(cluster) });
   await checkNotBootstrapped(ports, { others: othersOf(cluster, name), memberId });

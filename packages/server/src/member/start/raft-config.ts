@@ -35,6 +35,6 @@ export function raftConfigOf({ ports, options, storage }: RaftConfigParts): Raft
     maxUncommittedEntriesSize: uncommittedBytesMax,
     checkQuorum: true,
     preVote: options.preVote,
-    tellsTermWithReads: true,
+    forwardsTermWithReads: true,
   };
 }

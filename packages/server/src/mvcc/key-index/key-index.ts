@@ -43,7 +43,7 @@ export interface CompactOptions {
   readonly drop: (main: number, sub: number, tombstone: boolean) => void;
 }
 
-/** The way down to the leaf found last, one step per level. Reused: whoever needs it uses it at once. */
+/** The path to the leaf found last, one step per level. The next search overwrites it. */
 class Path {
   readonly branches: Branch[] = [];
   readonly indexes: number[] = [];
@@ -419,7 +419,7 @@ export class KeyIndex {
       }
       leaf.setHistory(slot, this.#histories.dropFirst(handle, now));
       dropped += now;
-      // Nothing is left of a key but a tombstone that nobody watches from.
+      // Nothing is left of a key but a tombstone that no watch can start from.
       const isGone = now === due && leaf.isDead(slot) && leaf.modRevision(slot) < revision;
       if (!isGone) continue;
       drop(leaf.modRevision(slot), leaf.sub(slot), true);

@@ -9,7 +9,7 @@
  *
  *   heads   (1 per position, in key order)   see `headOf`; behind the first `prefix` bytes, which all keys share
  *
- * Slots 0..count-1 are in use. The fields are public for the index beside this file, which is the only user.
+ * Slots 0..count-1 are in use. The fields are public for the index in this folder, which is the only user.
  */
 import { assert } from "../../lib/assert.ts";
 import { headOf, SharedPrefix } from "./shared-prefix.ts";
@@ -228,7 +228,7 @@ export class Leaf {
     return slot;
   }
 
-  /** Sets the head of a new key, and all others anew if it does not share what they have in common. */
+  /** Sets the head of a new key, and recomputes all heads if it lacks their common prefix. */
   #narrow(position: number, key: Uint8Array): void {
     if (this.count === 1 && this.prefix === 0) this.prefix = key.length;
     const other = this.order[position === 0 ? this.count - 1 : 0]!;

@@ -1,7 +1,7 @@
 /**
  * Searching without reading again what keys share: with keys like `/registry/pods/…` that is most of their bytes. On the way down
  * the index a `SharedPrefix` keeps how much of the searched key is settled; within a node, whose keys have still more in common,
- * heads tell apart what follows.
+ * heads distinguish what follows.
  */
 
 /**

@@ -1,12 +1,12 @@
 /**
- * Compaction: forgetting old versions, in the background and in slices. What a compaction at revision R drops is decided
+ * Compaction: removing old versions, in the background and in slices. What a compaction at revision R drops is decided
  * by the index alone: of each key every change at or before R but the newest, and that one too if it is a tombstone from
  * before R. A tombstone at exactly R stays for those who watch from R on (etcd-io/etcd#18089, #19179).
  *
  *   compact(R): scheduled = R (staged with the log entry) → hash → index → records, oldest first → finished = R → commit → done
  *
- * After a restart between the two marks the index holds again what is still stored, and the compaction runs anew. The hash is of all
- * records since the last compaction, so one that runs anew takes none: some of them may be gone.
+ * After a restart between the two marks the index holds again what is still stored, and the compaction runs again. The hash is of all
+ * records since the last compaction, so a repeated one computes none: some of them may be gone.
  */
 import { etcdError } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
@@ -76,9 +76,9 @@ interface Job {
 export class Compactor {
   readonly #parts: CompactorParts;
   readonly #throttle: CompactionThrottle;
-  /** Compactions to be done; the first is under way. */
+  /** Queued compactions; the first is in progress. */
   readonly #jobs: Job[] = [];
-  /** Work that is left of the batch under way. */
+  /** Remaining work of the current batch. */
   #batchLeft = 0;
   /** Deletions that are staged since the last commit that this compactor waited for. */
   #uncommitted = 0;
@@ -152,7 +152,7 @@ export class Compactor {
         reject,
       });
     });
-    // A failed commit shows itself to everybody; nobody has to wait for this one.
+    // A failed commit is reported to all users of the backend, so this one need not be awaited.
     done.catch(() => {});
     if (this.#jobs.length === 1) this.#begin(this.#jobs[0]!);
     return done;
@@ -176,7 +176,7 @@ export class Compactor {
     this.#beginBatch();
   }
 
-  /** Lets requests go first, then does as much as the pace allows between two pauses. */
+  /** Yields to requests, then does as much work as the throttle allows between two pauses. */
   #beginBatch(pauseMs = Math.min(this.#throttle.pauseMs, waitMsMax)): void {
     this.#batchLeft = this.#throttle.batchMax;
     this.#timer = this.#parts.clock.setTimer(pauseMs, () => this.#slice());

@@ -7,7 +7,7 @@
 export class Pins {
   readonly #counts = new Map<number, number>();
 
-  /** Number of reads under way. */
+  /** Number of reads in progress. */
   get size(): number {
     let sum = 0;
     for (const count of this.#counts.values()) sum += count;

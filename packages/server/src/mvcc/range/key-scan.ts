@@ -6,7 +6,7 @@ import type { KeyIndex } from "../key-index/key-index.ts";
 import type { RangePlan } from "./range-plan.ts";
 import { VersionList } from "./version-list.ts";
 
-/** One walk over an interval, which can begin anew. */
+/** A restartable scan of an interval. */
 export class KeyScan {
   readonly #index: KeyIndex;
   readonly #plan: RangePlan;

@@ -1,5 +1,5 @@
 /**
- * Judges a range request once: which interval at which revision, whether keys can be given in the order of the index, and if
+ * Plans a range request once: which interval at which revision, whether keys can be given in the order of the index, and if
  * not, how they are filtered and ordered. The rules and their oddities are etcd's:
  *
  * - a revision of 0 or below is the current one; above it is a future one, below the compacted one a compacted one;
@@ -15,7 +15,7 @@ import { type RecordOrder, recordOrder } from "./record-order.ts";
 
 const sortOrders = new Set<number>(Object.values(SortOrder));
 
-/** The revisions a read is judged by. */
+/** The revisions that a read is validated against. */
 export interface ReadRevisions {
   readonly current: number;
   /** Below it nothing can be read; 0 before the first compaction. */
@@ -24,7 +24,7 @@ export interface ReadRevisions {
   readonly isIndexAhead?: boolean;
 }
 
-/** A range request after it was judged. */
+/** A validated range request, and how to execute it. */
 export interface RangePlan {
   readonly interval: KeyInterval;
   /** The revision to read at. */

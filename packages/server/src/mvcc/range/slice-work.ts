@@ -15,7 +15,7 @@ export interface SliceBudget {
   readonly keysMax: number;
 }
 
-/** Counts down the budget of the current slice; sources read it anew after each yield. */
+/** Counts down the budget of the current slice; sources read it again after each yield. */
 export class SliceWork {
   /** Keys to look at, and items to sort, about. */
   keysMax = 0;

@@ -7,7 +7,7 @@ const runLength = 512;
 
 /**
  * Returns the items sorted, and takes over the array it is given. Yields whenever it has moved about `keysMax` items, which is
- * read anew after each yield.
+ * read again after each yield.
  */
 export function* sortInSlices<T>(
   items: T[],

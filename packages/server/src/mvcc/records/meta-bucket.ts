@@ -32,7 +32,7 @@ export function readCompactRevision(backend: Pick<Backend, "get">): number {
   return Math.max(...stored.map((bytes) => (bytes === undefined ? 0 : decodeRevisionKey(bytes).main)));
 }
 
-/** Stages the entry that a store holds last, for whoever fills one. */
+/** Stages the position of the last applied entry, for code that fills a store. */
 export function writeApplied(
   backend: Backend,
   { index, term }: { readonly index: number; readonly term: number },
@@ -40,7 +40,7 @@ export function writeApplied(
   new MetaBucket(backend).setApplied(index, term);
 }
 
-/** Returns the same as entries of a store, for whoever replaces one. */
+/** Returns the same as store entries, for code that replaces a store. */
 export function appliedPairs({ index, term }: { readonly index: number; readonly term: number }): BackendPair[] {
   return [
     { bucket: buckets.meta, key: consistentIndexName.slice(), value: encodeUint64(index) },
@@ -48,7 +48,7 @@ export function appliedPairs({ index, term }: { readonly index: number; readonly
   ];
 }
 
-/** Stages a compaction for whoever fills a store: it is carried out when the store is opened, and writes go on behind its revision. */
+/** Stages a compaction for code that fills a store: it is carried out when the store is opened, and writes go on behind its revision. */
 export function writeScheduledCompaction(backend: Backend, revision: number): void {
   new MetaBucket(backend).scheduledCompaction = revision;
 }

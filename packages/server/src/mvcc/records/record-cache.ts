@@ -1,11 +1,10 @@
 /**
- * Records read or written lately, by revision, bounded in bytes: a table with one place per revision modulo its size, where
- * a newcomer replaces whoever stands there. Neighbouring revisions have different places, so the newest records are all
- * in it; nothing is linked, which makes a miss as cheap as a hit. The table doubles, up to its bound, when two revisions want
- * one place; when the bytes run out, places are emptied round robin.
+ * A direct-mapped cache of recently read or written records, bounded in bytes: a record's slot is its revision modulo the table size, and a
+ * new record evicts the one in its slot. Consecutive revisions have different slots, so all the newest records are cached. There are no links,
+ * so a miss is as cheap as a hit. The table doubles on a collision, up to its bound; at the byte limit, slots are evicted round robin.
  */
 
-/** Counted for each record beside its bytes: the view and its place. */
+/** Overhead of each record in addition to its bytes: the view and its slot. */
 const entryOverheadBytes = 150;
 const typicalRecordBytes = 350;
 const placesFirst = 512;

@@ -38,7 +38,7 @@ export class Records {
   readonly #backend: Backend;
   readonly #cache: RecordCache;
   readonly #slab = new RecordSlab();
-  /** The key of the last reading, written anew for each. */
+  /** The key of the last read; each read overwrites it. */
   readonly #lookup = new Uint8Array(17);
   #isRetired = false;
 

@@ -10,7 +10,7 @@ export interface ApplyContext {
   readonly answerBytesMax?: number;
 }
 
-/** An applied request. The response's header carries the revision alone: whoever sends it fills in the rest. */
+/** An applied request. The response's header carries the revision alone: the sender fills in the rest. */
 export interface Applied<Response> {
   readonly response: Response;
   /** Events of the changes; `undefined` when nothing changed. */

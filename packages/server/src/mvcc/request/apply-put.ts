@@ -20,7 +20,7 @@ export function applyPut(
   return { response: { header: revisionHeader(store.currentRevision), prevKv }, changes };
 }
 
-/** Returns why a put of a transaction cannot be done, judged by the state before the transaction. */
+/** Returns why a put of a transaction cannot be done, checked against the state before the transaction. */
 export function refusedPut(store: MvccStore, request: PutRequest, leases: LeaseAttachments): Failure | undefined {
   return refusedIgnore(store, request) ?? refusedLease(request, leases);
 }

@@ -72,7 +72,7 @@ const cases: { name: string; success: RequestOp[]; failure?: RequestOp[]; expect
 ];
 
 for (const { name, success, failure = [], expected } of cases) {
-  test(`checkTxn() judges ${name}: ${expected ?? "fine"}`, () => {
+  test(`checkTxn() checks ${name}: ${expected ?? "fine"}`, () => {
     assert.equal(checkTxn(TxnRequest.create({ success, failure }))?.error, expected);
   });
 }
@@ -87,7 +87,7 @@ test("checkTxn() counts compares, and refuses one without a key", () => {
   );
 });
 
-test("checkTxn() overlooks deletes from a key on when it is told to judge as etcd does", () => {
+test("checkTxn() overlooks deletes from a key on when it checks as etcd does", () => {
   const request = TxnRequest.create({ success: [del("a", "\0"), put("zz")] });
   assert.equal(checkTxn(request, { lenientFromKey: true }), undefined);
 });
@@ -105,7 +105,7 @@ test("checkRange() and checkDeleteRange() refuse an empty key, even with an end"
   assert.equal(checkDeleteRange(DeleteRangeRequest.create({ rangeEnd: bytes("z") }))?.error, "emptyKey");
 });
 
-test("checkRange() refuses sort orders and targets nobody knows, unless told to judge as releases before 3.6", () => {
+test("checkRange() refuses unknown sort orders and targets, unless it checks as releases before 3.6", () => {
   const request = RangeRequest.create({ key: bytes("a"), sortOrder: 9 as RangeRequest["sortOrder"] });
   assert.equal(checkRange(request)?.error, "invalidSortOption");
   assert.equal(checkRange(request, { lenientSort: true }), undefined);

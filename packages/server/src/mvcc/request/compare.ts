@@ -1,7 +1,7 @@
 /**
  * Compares of a transaction. A missing key compares as if all its numbers were 0, but a value compare of it is false
- * whatever the operator. Over an interval every key must hold; an empty one is judged like a missing key. The union member
- * of another target counts as unset, an operator nobody knows as true.
+ * whatever the operator. Over an interval every key must hold; an empty one is treated as a missing key. The union member
+ * of another target counts as unset, an unknown operator as true.
  */
 import { type Compare, CompareResult, CompareTarget, KeyValue } from "@etcd-ts/proto";
 import { compareBytes } from "../../lib/bytes.ts";

@@ -29,11 +29,11 @@ export function takePath(store: MvccStore, request: TxnRequest, tally: Operation
   return { succeeded, operations, nested };
 }
 
-/** Returns the first objection that `judge` has to an operation that will be done. */
-export function findOnPath<T>(path: TxnPath, judge: (operation: RequestOp) => T | undefined): T | undefined {
+/** Returns the first failure that `check` reports for an operation that will be executed. */
+export function findOnPath<T>(path: TxnPath, check: (operation: RequestOp) => T | undefined): T | undefined {
   let depth = 0;
   for (const operation of path.operations) {
-    const found = operation.requestTxn === undefined ? judge(operation) : findOnPath(path.nested[depth++]!, judge);
+    const found = operation.requestTxn === undefined ? check(operation) : findOnPath(path.nested[depth++]!, check);
     if (found !== undefined) return found;
   }
   return undefined;

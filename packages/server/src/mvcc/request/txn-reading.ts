@@ -1,6 +1,6 @@
 /**
- * A transaction that only reads, carried out in slices at one revision: its compares are judged and its ranges opened at once, so
- * that all of them see the same; what the ranges hold is then read bit by bit. Nothing is proposed, nothing is changed.
+ * A transaction that only reads, carried out in slices at one revision: its compares are evaluated and its ranges opened at once, so
+ * that all of them see the same; what the ranges hold is then read incrementally. Nothing is proposed, nothing is changed.
  *
  * Bounds: reading fails when the key-values are longer than `answerBytesMax` together. Until it is done or closed, compaction
  * keeps what it reads.
@@ -22,7 +22,7 @@ interface OpenRead {
   readonly kvs: Uint8Array[];
 }
 
-/** A reading transaction under way; read it to its end or close it. */
+/** An open read-only transaction; read it to its end or close it. */
 export class TxnReading {
   readonly #path: TxnPath;
   readonly #revision: number;
@@ -31,7 +31,7 @@ export class TxnReading {
   #at = 0;
   #bytes = 0;
 
-  /** Judges the compares and opens the ranges, or returns why one cannot be read. */
+  /** Evaluates the compares and opens the ranges, or returns why one cannot be read. */
   static open(store: MvccStore, request: TxnRequest, bytesMax = answerBytesMax): TxnReading | Failure {
     const tally = store.tally();
     const path = takePath(store, request, tally);

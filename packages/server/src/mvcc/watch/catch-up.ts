@@ -104,13 +104,13 @@ export class CatchUp {
   #schedule(): void {
     this.#timer ??= this.#parts.clock.setTimer(0, () => {
       this.#timer = undefined;
-      for (let read = 0; read < runEvents && this.#turns.size > 0; ) read += this.#giveTurn();
+      for (let read = 0; read < runEvents && this.#turns.size > 0; ) read += this.#serveNextStream();
       if (this.#turns.size > 0) this.#schedule();
     });
   }
 
   /** Gives the next stream its turn, which goes to its next watcher; returns the cost in events. */
-  #giveTurn(): number {
+  #serveNextStream(): number {
     const stream = this.#turns.values().next().value!;
     this.#turns.delete(stream);
     const watcher = stream.sendingTo ?? stream.lagging.values().next().value;

@@ -1,6 +1,6 @@
 /**
  * The field `header` of a WatchResponse, encoded once for a revision and shared by all responses that carry it.
- * The ids of a member never change, so that revision, term and leader tell two headers apart.
+ * The ids of a member never change, so that revision, term and leader identify a header.
  */
 import { ResponseHeader } from "@etcd-ts/proto";
 

@@ -1,6 +1,6 @@
 /**
  * The events that watchers may still be waiting for, oldest first. Bounded in number and bytes: what falls out is dropped,
- * and whoever waited for it reads the history instead. So slow watchers together never hold more memory than this.
+ * and a watcher that was waiting for it reads the history instead. So slow watchers together never hold more memory than this.
  */
 import type { SharedEvent } from "./shared-event.ts";
 
@@ -31,7 +31,7 @@ export class RecentEvents {
     this.#head = 0;
   }
 
-  /** Forgets all events, for nobody waits any more. */
+  /** Drops all events, when no watcher is waiting for them. */
   clear(): void {
     if (this.#events.length === 0) return;
     this.#events = [];

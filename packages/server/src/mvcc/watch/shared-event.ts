@@ -33,7 +33,7 @@ export class SharedEvent {
     this.#kv = event.kvRaw;
   }
 
-  /** True when its bytes were dropped: whoever still waits for it must read the history. */
+  /** True when its bytes were dropped: a watcher that still waits for it must read the history. */
   get evicted(): boolean {
     return this.#evicted;
   }

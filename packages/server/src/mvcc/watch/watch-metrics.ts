@@ -1,7 +1,7 @@
 /** The watch metrics, by etcd's names. */
 import type { Counter, Histogram, Metrics } from "../../ports/index.ts";
 
-/** Figures that the hub has anyway, read when somebody scrapes. */
+/** Values that the hub already maintains, read at scrape time. */
 export interface WatchFigures {
   watchers(): number;
   streams(): number;

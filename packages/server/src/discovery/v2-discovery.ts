@@ -1,17 +1,17 @@
 /**
- * `--discovery URL`: founders that do not know each other meet below a key of a v2 key space, which an operator has prepared with
- * the number of them. Each registers itself under its id, in the order of arrival, and waits until there are enough; who comes
- * later is told that the cluster is full. The service is only needed until the cluster is founded.
+ * `--discovery URL`: the initial members find each other below a key of a v2 key space, where an operator has stored the cluster size. Each
+ * registers under its ID and waits until enough members have; later ones fail with "cluster is full". The service is needed only for
+ * bootstrap.
  */
 import { waitMs } from "../lib/wait.ts";
 import { formatId, parseInitialCluster } from "../membership/index.ts";
 import type { Clock, DiscoveringMember, Logger, WebClient } from "../ports/index.ts";
 import { Backoff } from "./backoff.ts";
-import { clusterFullText } from "./meeting-full.ts";
+import { clusterFullText } from "./cluster-full.ts";
 import { type V2Entry, V2Service } from "./v2-service.ts";
 
-/** Collaborators of a meeting over v2: the service's HTTP client, and a clock for the pauses. */
-export interface V2MeetingPorts {
+/** Dependencies of v2 discovery: the service's HTTP client, and a clock for the backoff. */
+export interface V2DiscoveryPorts {
   readonly web: WebClient;
   readonly clock: Clock;
   readonly log: Logger;
@@ -25,13 +25,13 @@ interface Found {
   readonly index: number;
 }
 
-/** Registers this member, waits for the others, and resolves with the initial cluster; rejects in etcd's words. */
-export async function meetInV2(ports: V2MeetingPorts, url: string, self: DiscoveringMember): Promise<string> {
+/** Registers this member, waits for the others, and resolves with the initial cluster; rejects with etcd's error texts. */
+export async function discoverV2(ports: V2DiscoveryPorts, url: string, self: DiscoveringMember): Promise<string> {
   const { log } = ports;
   const service = new V2Service(ports.web, url);
   const name = formatId(self.memberId);
   const backoff = new Backoff(ports);
-  const look = () => backoff.insist("cluster status check", () => lookAt(service, name));
+  const look = () => backoff.retry("cluster status check", () => lookAt(service, name));
   await look();
   await register({ service, backoff }, { ...self, name });
   let found = await look();
@@ -42,16 +42,16 @@ export async function meetInV2(ports: V2MeetingPorts, url: string, self: Discove
       "needed-peers": found.size - found.entries.length,
     });
     const { index } = found;
-    await backoff.insist("waiting for other nodes", () => service.changeBehind(index));
+    await backoff.retry("waiting for other nodes", () => service.waitForChange(index));
     found = await look();
-    // A service that does not know how to wait must not be asked without end.
+    // Avoid a busy loop if the service does not support long polling.
     if (found.index <= index) await waitMs(ports.clock, pauseMs);
   }
   log.info("found all needed peers from discovery server", { "discovery-url": url, "found-peers": found.size });
   return clusterOf(found);
 }
 
-/** Reads the size and who is there; rejects when this member is not and will not be among the first. */
+/** Reads the size and the registered members; rejects when this member is not and will not be among the first. */
 async function lookAt(service: V2Service, self: string): Promise<Found> {
   const size = await service.size();
   const { entries, index } = await service.entries();
@@ -66,9 +66,9 @@ interface Registering {
 }
 
 async function register({ service, backoff }: Registering, self: DiscoveringMember & { name: string }): Promise<void> {
-  // Of a request without an answer nobody knows what it did: a second try may find the first one's work.
+  // A request without a response may have succeeded, so a retry may find the key that it created.
   let mayBeThere = self.resuming;
-  await backoff.insist("register member itself", async () => {
+  await backoff.retry("register member itself", async () => {
     const expected = mayBeThere;
     mayBeThere = true;
     const isNew = await service.create(self.name, self.entry);

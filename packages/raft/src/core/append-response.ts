@@ -1,5 +1,5 @@
-// Answers to appends, on the leader (Raft paper, 5.3): move on and commit what a quorum has, or step back to where the logs
-// agree. The leader acknowledges its own entries here too, once they are durable; on a single member nobody else does.
+// Append responses, on the leader (Raft paper, 5.3): move on and commit what a quorum has, or step back to where the logs
+// agree. The leader acknowledges its own entries here too, once they are durable; on a single member that is the only acknowledgement.
 
 import { type Message, MessageType, newMessage } from "../message.ts";
 import { type Progress, ProgressState } from "../tracker/index.ts";
@@ -9,14 +9,14 @@ import { releasePendingReads } from "./reads.ts";
 import { broadcastAppend, maybeCommit, sendAppend, sendNewEntries } from "./replication.ts";
 
 /** Takes the answer of a follower, or this leader's own once its entries are durable. */
-export function takeAppendAnswer(raft: Raft, from: Progress, message: Message): void {
+export function handleAppendResponse(raft: Raft, from: Progress, message: Message): void {
   from.recentActive = true;
   if (message.reject) takeRejection(raft, from, message);
   else takeAcknowledgement(raft, from, message.index);
 }
 
 /**
- * The follower names its last position that could match. Ours may rule out more: where our terms are higher than the
+ * The follower names its last position that could match. The leader's log may rule out more: where its terms are higher than the
  * follower's, the entries cannot be the same, because terms only grow along a log.
  */
 function takeRejection(raft: Raft, from: Progress, message: Message): void {
@@ -28,7 +28,7 @@ function takeRejection(raft: Raft, from: Progress, message: Message): void {
 }
 
 function takeAcknowledgement(raft: Raft, from: Progress, index: number): void {
-  // An old acknowledgement is news only for a follower being probed: it proves that the probe matched.
+  // An old acknowledgement matters only for a follower being probed: it proves that the probe matched.
   const provesProbe = from.match === index && from.state === ProgressState.probe;
   if (!from.maybeUpdate(index) && !provesProbe) return;
   resumeReplication(raft, from, index);
@@ -56,7 +56,7 @@ function resumeReplication(raft: Raft, from: Progress, index: number): void {
   }
 }
 
-/** Tells a node to stand for election at once (Raft thesis, section 3.10). */
+/** Sends `timeoutNow`, which makes a node campaign immediately (Raft thesis, section 3.10). */
 export function sendTimeoutNow(raft: Raft, to: bigint): void {
   send(raft, newMessage(MessageType.timeoutNow, to));
 }

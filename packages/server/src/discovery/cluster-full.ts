@@ -1,4 +1,4 @@
-/** The refusal for a member that comes to a meeting when enough have come before it. */
+/** The error for a member that registers after the cluster has reached its configured size. */
 
 /** Error text, as etcd words it. */
 export const clusterFullText = "discovery: cluster is full";

@@ -1,19 +1,19 @@
 /**
- * `--discovery-token`: founders that do not know each other meet in the v3 key space of another cluster, where an operator has
- * written down the number of them. The keys are etcd's, so founders of both kinds can meet:
+ * `--discovery-token`: the initial members find each other in the v3 key space of another cluster, where an operator has
+ * stored the cluster size. The keys are etcd's, so Go members can take part:
  *
- *   /_etcd/registry/TOKEN/_config/size           how many found the cluster
- *   /_etcd/registry/TOKEN/members/ID             NAME=URL,… of one founder; the first to come, by create revision, count
+ *   /_etcd/registry/TOKEN/_config/size           the number of initial members
+ *   /_etcd/registry/TOKEN/members/ID             NAME=URL,… of one member; those with the lowest create revisions form the cluster
  */
 import { waitMs } from "../lib/wait.ts";
 import { formatId, parseInitialCluster } from "../membership/index.ts";
 import type { Clock, DiscoveringMember, Logger } from "../ports/index.ts";
 import { Backoff } from "./backoff.ts";
-import { clusterFullText } from "./meeting-full.ts";
+import { clusterFullText } from "./cluster-full.ts";
 import type { V3Entry, V3Keys } from "./v3-keys.ts";
 
-/** Collaborators of a meeting over v3: the service's keys, and a clock for the pauses. */
-export interface V3MeetingPorts {
+/** Dependencies of v3 discovery: the service's keys, and a clock for the backoff. */
+export interface V3DiscoveryPorts {
   readonly keys: V3Keys;
   readonly clock: Clock;
   readonly log: Logger;
@@ -27,15 +27,15 @@ interface Found {
   readonly revision: number;
 }
 
-/** Registers this member, waits for the others, and resolves with the initial cluster; rejects in etcd's words. */
-export async function meetInV3(ports: V3MeetingPorts, token: string, self: DiscoveringMember): Promise<string> {
+/** Registers this member, waits for the others, and resolves with the initial cluster; rejects with etcd's error texts. */
+export async function discoverV3(ports: V3DiscoveryPorts, token: string, self: DiscoveringMember): Promise<string> {
   const { keys, log } = ports;
-  const place = new MeetingPlace(keys, token);
-  const own = place.keyOf(self.memberId);
+  const registry = new Registry(keys, token);
+  const own = registry.keyOf(self.memberId);
   const backoff = new Backoff(ports);
-  const look = () => backoff.insist("cluster status check", () => place.lookFor(own));
+  const look = () => backoff.retry("cluster status check", () => registry.lookFor(own));
   await look();
-  await backoff.insist("register member itself", () => keys.put(own, self.entry));
+  await backoff.retry("register member itself", () => keys.put(own, self.entry));
   log.info("register member itself successfully", { memberKey: own, memberInfo: self.entry });
   let found = await look();
   while (found.entries.length < found.size) {
@@ -44,9 +44,9 @@ export async function meetInV3(ports: V3MeetingPorts, token: string, self: Disco
       "found-peers": found.entries.length,
     });
     const { revision } = found;
-    await backoff.insist("waiting for other members", () => place.changeBehind(revision));
+    await backoff.retry("waiting for other members", () => registry.waitForChange(revision));
     found = await look();
-    // A watch that ends without a change, refused for instance, must not be asked for without end.
+    // Avoid a busy loop if the watch ends without a change, for example because it is refused.
     if (found.revision <= revision) await waitMs(ports.clock, pauseMs);
   }
   log.info("found all needed peers from discovery service", { clusterSize: found.size });
@@ -55,7 +55,7 @@ export async function meetInV3(ports: V3MeetingPorts, token: string, self: Disco
   return text;
 }
 
-class MeetingPlace {
+class Registry {
   readonly #keys: V3Keys;
   readonly #root: string;
   readonly #members: string;
@@ -71,11 +71,11 @@ class MeetingPlace {
     return `${this.#members}/${formatId(memberId)}`;
   }
 
-  changeBehind(revision: number): Promise<void> {
-    return this.#keys.changeBehind(this.#members, revision);
+  waitForChange(revision: number): Promise<void> {
+    return this.#keys.waitForChange(this.#members, revision);
   }
 
-  /** Reads the size and who is there; rejects when the owner of a key is not and will not be among the first. */
+  /** Reads the size and the registered members; rejects when the owner of a key is not and will not be among the first. */
   async lookFor(own: string): Promise<Found> {
     const size = await this.#size();
     const { entries, revision } = await this.#keys.list(this.#members);

@@ -18,7 +18,7 @@ interface Timed {
   readonly sentMs: number;
 }
 
-export class FollowerFigures {
+export class FollowerCounters {
   readonly #id: bigint;
   #timed: Timed[] = [];
   #failCount = 0;

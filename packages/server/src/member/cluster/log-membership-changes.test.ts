@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ReadonlyMember } from "../../membership/index.ts";
-import { tellChanges } from "./tell-changes.ts";
+import { logMembershipChanges } from "./log-membership-changes.ts";
 
 const member = (id: bigint, changes: Partial<ReadonlyMember> = {}): ReadonlyMember => {
   return { id, name: "", peerUrls: [`http://m${id}:2380`], clientUrls: [], isLearner: false, ...changes };
@@ -17,7 +17,7 @@ test("each change of the members is a line of its own in etcd's words; names and
     member(3n),
     member(10n, { isLearner: true }),
   ];
-  tellChanges({ log, clusterId: 255n, memberId: 1n }, { before, now });
+  logMembershipChanges({ log, clusterId: 255n, memberId: 1n }, { before, now });
   assert.deepEqual(lines, [
     "updated member ff 1 2 http://new:2380 false",
     "promote member ff 1 3",

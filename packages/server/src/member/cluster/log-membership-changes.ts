@@ -3,15 +3,15 @@ import { formatId, type ReadonlyMember } from "../../membership/index.ts";
 import type { Logger } from "../../ports/index.ts";
 
 /** The logger, and the IDs to include in each log line. */
-export interface Teller {
+export interface LogContext {
   readonly log: Pick<Logger, "info">;
   readonly clusterId: bigint;
   readonly memberId: bigint;
 }
 
 /** Logs one line for each member that was added, promoted, updated or removed. */
-export function tellChanges(
-  { log, clusterId, memberId }: Teller,
+export function logMembershipChanges(
+  { log, clusterId, memberId }: LogContext,
   { before, now }: { readonly before: readonly ReadonlyMember[]; readonly now: readonly ReadonlyMember[] },
 ): void {
   const teller = { "cluster-id": formatId(clusterId), "local-member-id": formatId(memberId) };

@@ -1,13 +1,12 @@
 /**
- * `-discovery URL` before 2.0: nobody says how many machines there will be. Each writes its peer address below a key of a v2 key
- * space, where it is kept for a week at a time, and whoever then makes the hidden key `_state` founds the cluster; all
- * others join through those that are written there.
+ * `-discovery URL` before 2.0, without a fixed cluster size. Each machine registers its peer URL below a key of a v2 key space, with a TTL of
+ * one week. The machine that creates the hidden key `_state` bootstraps the cluster; the others join through the registered peers.
  */
 import type { Clock, Logger, Timer, WebClient } from "../ports/index.ts";
 import { V2Service } from "./v2-service.ts";
 
-/** Collaborators of discovery: the service's HTTP client, and a clock for the pauses. */
-export interface FirstComerPorts {
+/** Dependencies of discovery: the service's HTTP client, and a clock for renewals. */
+export interface LegacyDiscoveryPorts {
   readonly web: WebClient;
   readonly clock: Clock;
   readonly log: Logger;
@@ -20,25 +19,25 @@ export interface DiscoveredMachine {
   readonly peerUrl: string;
 }
 
-const keptSeconds = 604_800;
-const renewalMs = (keptSeconds / 8) * 1_000;
+const ttlSeconds = 604_800;
+const renewalMs = (ttlSeconds / 8) * 1_000;
 
 /** A machine's entry at the service, renewed while it runs. */
-export class FirstComer {
-  readonly #ports: FirstComerPorts;
+export class LegacyDiscovery {
+  readonly #ports: LegacyDiscoveryPorts;
   readonly #machine: DiscoveredMachine;
   readonly #service: V2Service;
   #timer: Timer | undefined;
   #isOver = false;
 
   /** Throws with one line when the address cannot be that of a service. */
-  constructor(ports: FirstComerPorts, machine: DiscoveredMachine) {
+  constructor(ports: LegacyDiscoveryPorts, machine: DiscoveredMachine) {
     this.#ports = ports;
     this.#machine = machine;
     this.#service = new V2Service(ports.web, machine.url);
   }
 
-  /** The peers to join; empty for the first comer, who founds. Rejects with one line when the service is of no help. */
+  /** Returns the peers to join, or none if this machine must bootstrap the cluster. Rejects with a one-line message if discovery fails. */
   async peers(): Promise<readonly string[]> {
     const { name } = this.#machine;
     await this.#write();
@@ -49,7 +48,7 @@ export class FirstComer {
     throw new Error("Discovery found an initialized cluster but no reachable peers are registered.");
   }
 
-  /** Keeps the entry from now on. A service that is away is asked again when the next renewal is due. */
+  /** Schedules the next renewal. A renewal that fails is retried at the next interval. */
   keep(): void {
     this.#timer?.cancel();
     if (this.#isOver) return;
@@ -74,6 +73,6 @@ export class FirstComer {
 
   #write(): Promise<void> {
     const { name, peerUrl } = this.#machine;
-    return this.#service.set(name, { value: peerUrl, ttlSeconds: keptSeconds });
+    return this.#service.set(name, { value: peerUrl, ttlSeconds });
   }
 }
