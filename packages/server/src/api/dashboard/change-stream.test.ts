@@ -122,3 +122,14 @@ test("streams end with the member, whether they wait or rest", async (t) => {
   assert.equal((await streams.follow({ ...everything, signal: new AbortController().signal }).next()).done, true);
   assert.equal(store.clock.pendingTimers, 0);
 });
+
+test("a revision of several fragments is cut once enough of it is held, and later changes follow", async (t) => {
+  const store = new WatchFixture();
+  const { next, told, hasBegun } = follow(t, store);
+  await hasBegun;
+  store.write(...Array.from({ length: 3_000 }, (_, i) => `a${i}=${"x".repeat(1_000)}`));
+  const { changes, isCut } = await next();
+  assert.deepEqual([changes.length, isCut], [2_000, true]);
+  store.write("a=1");
+  assert.deepEqual(await told(), ["3 new put a=1"]);
+});

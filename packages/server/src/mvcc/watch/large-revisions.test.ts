@@ -47,8 +47,8 @@ class Member {
     return client;
   }
 
-  put(key: string): void {
-    this.#announce(this.store.write(leases, (txn) => txn.put(bytes(key), { value: bytes("v"), lease: 0n })));
+  put(key: string, value = bytes("v")): void {
+    this.#announce(this.store.write(leases, (txn) => txn.put(bytes(key), { value, lease: 0n })));
   }
 
   deleteAll(): void {
@@ -147,6 +147,17 @@ test("watchers share the reading of a large revision, and each gets only its key
   for (const client of single) assert.deepEqual(client.take().map(shapeOf), [[3, 1]]);
   for (const client of none) assert.deepEqual(client.take().map(shapeOf), [[4, 1]]);
   assert.ok(member.readsPerTurn.reduce((sum, count) => sum + count) < 2.1 * manySmall.keys);
+});
+
+test("a large event for many streams is not copied for all of them at once", async () => {
+  const member = new Member({ keys: 1, valueBytes: 1 });
+  const clients = Array.from({ length: 200 }, () => member.watch("k"));
+  member.put("k1", new Uint8Array(200_000));
+  const atOnce = clients.map((client) => client.take());
+  assert.equal(atOnce.flat().length, 20);
+  await member.pass(500);
+  for (const [i, client] of clients.entries())
+    assert.deepEqual([...atOnce[i]!, ...client.take()].map(shapeOf), [[3, 1]]);
 });
 
 test("other responses of the stream wait for the end of a large revision", async () => {

@@ -59,6 +59,8 @@ export interface WatchHubParts {
 const grpcOverheadBytes = 512 * 1024;
 /** More waiting events than this leave before the batch is complete. */
 const flushAtEvents = 16_384;
+/** An event above the default HTTP/2 window is queued even for a prompt reader, so only so many bytes of copies are made at once. */
+const fanOut = { eventBytesMin: 64 * 1024, bytesMax: 4 * 1024 * 1024 } as const;
 
 /** Holds all watches of a member; see the top of this file. */
 export class WatchHub {
@@ -77,6 +79,8 @@ export class WatchHub {
   #revision: number;
   /** Bytes of the watched events of that revision, so far. */
   #revisionBytes = 0;
+  /** Bytes of the copies of its large events, so far. */
+  #fanOutBytes = 0;
   /** Watchers for which that revision is too large to buffer. */
   readonly #diverted = new Set<Watcher>();
 
@@ -152,13 +156,16 @@ export class WatchHub {
     return stream;
   }
 
-  /** Announces the next write revision, after the store applied it. `events` are all of it, in order. With a `span`, they are too many
-   * to read now. */
+  /**
+   * Announces the next write revision, after the store applied it. `events` are all of it, in order. With a `span`, they are too many
+   * to read now, and the watchers of the span read them from the history.
+   */
   notify(revision: number, events: Iterable<StoredEvent>, span?: KeySpan): void {
     assert(revision === this.#revision + 1, () => `revision ${revision} announced after ${this.#revision}`);
     this.#revision = revision;
     if (this.#synced.size === 0) return;
     this.#revisionBytes = 0;
+    this.#fanOutBytes = 0;
     if (span === undefined) for (const event of events) this.#offer(revision, event);
     else this.#divertWatchersOf(span);
     if (this.#diverted.size > 0) this.#streamFromHistory();
@@ -223,7 +230,7 @@ export class WatchHub {
       const { stream } = watcher;
       shared ??= new SharedEvent(revision, event);
       if (watcher.prevKv) shared.loadPrev(event, this.#history, this.#history.compactRevision);
-      if (this.#revisionBytes + shared.sizeBytes > this.#largeBytes) return void this.#diverted.add(watcher);
+      if (!this.#buffers(shared.sizeBytes, stream)) return void this.#diverted.add(watcher);
       if (!stream.hasRoomFor(watcher)) {
         full ??= [];
         full.push(watcher);
@@ -235,6 +242,14 @@ export class WatchHub {
     this.#revisionBytes += shared.sizeBytes;
     this.#recent.add(shared);
     if (full !== undefined) for (const watcher of full) this.#fallBehind(watcher);
+  }
+
+  /** Returns whether an event of the current revision may be buffered for one more watcher, and counts it. */
+  #buffers(sizeBytes: number, stream: WatcherStream): boolean {
+    if (this.#revisionBytes + sizeBytes > this.#largeBytes) return false;
+    if (sizeBytes < fanOut.eventBytesMin || !stream.ready) return true;
+    this.#fanOutBytes += sizeBytes;
+    return this.#fanOutBytes <= fanOut.bytesMax;
   }
 
   #divertWatchersOf(span: KeySpan): void {
