@@ -69,11 +69,12 @@ async function measure(member: ServerProcess, run: ContainerRun): Promise<boolea
   const isMet =
     (await phase("delete, live", { startRevision, events: run.keys, write: deleteAll })) &&
     (await phase("delete, resumed", { startRevision, events: run.keys, write: async () => 0 })) &&
-    (await phase("bursts of puts", {
-      startRevision: startRevision + 1,
-      events: run.bursts * burst.puts,
-      write: putBursts,
-    }));
+    (run.bursts === 0 ||
+      (await phase("bursts of puts", {
+        startRevision: startRevision + 1,
+        events: run.bursts * burst.puts,
+        write: putBursts,
+      })));
   client.close();
   return isMet;
 }
@@ -106,10 +107,11 @@ async function runPhase(member: ServerProcess, phase: Phase & { name: string; wa
   const counts = [watchJson(member.endpoint, phase)];
   for (let i = 0; i < phase.watchers; i++) counts.push(watchGrpc(await connectWire(member.endpoint), phase));
   await sleep(200);
-  const beganMs = performance.now();
+  const [beganMs, cpuUs] = [performance.now(), processFigures(member.pid).cpuUs];
   const refusals = await phase.write();
   const complete = (await Promise.all(counts)).filter((count) => count === phase.events).length;
   const seconds = (performance.now() - beganMs) / 1000;
+  const cpuSeconds = member.alive ? (processFigures(member.pid).cpuUs - cpuUs) / 1e6 : Number.NaN;
   clearInterval(sampler);
   const { slowestMs, isLost } = await stopRenewing();
   console.log(
@@ -118,7 +120,9 @@ async function runPhase(member: ServerProcess, phase: Phase & { name: string; wa
   console.log(
     `  writes refused: ${refusals}; member killed: ${!member.alive}; peak anonymous memory: ${mebibytes(peakBytes)}`,
   );
-  console.log(`  slowest renewal: ${Math.round(slowestMs)} ms; lease lost: ${isLost}`);
+  console.log(
+    `  slowest renewal: ${Math.round(slowestMs)} ms; lease lost: ${isLost}; member CPU time: ${cpuSeconds.toFixed(1)} s`,
+  );
   return complete === counts.length && refusals === 0 && member.alive && !isLost;
 }
 
