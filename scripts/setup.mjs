@@ -73,7 +73,8 @@ export function testFiles(folders) {
   return found.sort();
 }
 
-function sourceOf(compiled) {
+/** Returns the TypeScript source of a compiled test file. */
+export function sourceOf(compiled) {
   const inPackage = compiled.lastIndexOf(`${join("/", "dist", "/")}`);
   return `${compiled.slice(0, inPackage)}/src/${compiled.slice(inPackage + 6, -3)}.ts`;
 }

@@ -5,6 +5,8 @@ import { inspect } from "node:util";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { EtcdServer } from "./index.ts";
 
+// Not a unit test: a server listens on a port.
+
 test("entries, events, leases and locks can be printed and converted to JSON", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();

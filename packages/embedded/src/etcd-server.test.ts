@@ -7,6 +7,8 @@ import { setImmediate as nextRound } from "node:timers/promises";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { EtcdServer } from "./index.ts";
 
+// Not a unit test: a server listens on a port.
+
 async function valueAt(client: EtcdClient, key: string): Promise<string | undefined> {
   return (await client.get(key))?.value;
 }

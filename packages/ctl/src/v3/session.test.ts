@@ -3,6 +3,8 @@ import { test } from "node:test";
 import { ExitError, type Shell } from "../ports/index.ts";
 import { runEtcdctl } from "./etcdctl.ts";
 
+// Not a unit test: it connects to a socket.
+
 test("a watch says once that no member can be reached, and goes on trying", async () => {
   const complaints: string[] = [];
   let triesLeft = 3;

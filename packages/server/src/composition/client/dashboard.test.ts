@@ -4,6 +4,8 @@ import { type TestContext, test } from "node:test";
 import type { SlowRequest } from "../../api/dashboard/index.ts";
 import { EmbeddedWorld, startEmbedded } from "../embedded/start-embedded.ts";
 
+// Not a unit test: a server listens on a port.
+
 const pageHeaders = { "X-Etcd-Dashboard": "1", "Content-Type": "application/json" };
 
 interface Answer {
