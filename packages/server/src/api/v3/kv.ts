@@ -15,6 +15,7 @@ import {
 import type { UnaryCall } from "@etcd-ts/wire";
 import { putCostBytes, type RequestDone, txnCostBytes } from "../../member/index.ts";
 import { type CheckOptions, checkDeleteRange, checkPut, checkTxn, isReadOnly } from "../../mvcc/index.ts";
+import { respondToDelete } from "./delete-response.ts";
 import { failCall } from "./fail-call.ts";
 import type { LongReads } from "./long-reads.ts";
 import { registerRange } from "./range.ts";
@@ -30,7 +31,7 @@ export function registerKv(router: V3Router, { member, reads }: { member: V3Memb
   registerRange(router, { member, reads });
   registerRangeStream(router, { member, reads });
   router.gate.unary(KV.Put.path, (call) => put(router, member, call));
-  router.gate.unary(KV.DeleteRange.path, (call) => deleteRange(router, member, call));
+  router.gate.unary(KV.DeleteRange.path, (call) => deleteRange({ router, member, reads, call }));
   const { maxTxnOps } = member.options;
   const checks: CheckOptions = { maxTxnOps, lenientFromKey: true, lenientSort: isOf34(member) };
   router.gate.unary(KV.Txn.path, (call) => txn({ router, member, reads, call }, checks));
@@ -57,13 +58,13 @@ function put(router: V3Router, member: V3Member, call: UnaryCall): void {
   member.propose("put", call.message, done, router.callers.of(call));
 }
 
-function deleteRange(router: V3Router, member: V3Member, call: UnaryCall): void {
+function deleteRange({ router, member, reads, call }: ReadTxnParts): void {
   const refusal = checkDeleteRange(DeleteRangeRequest.decode(call.message));
   if (refusal !== undefined) throw etcdError(refusal.error);
   const done: RequestDone<"deleteRange"> = (error, response) => {
     if (response === undefined) return failCall(router, call, error);
     response.header = member.header(response.header?.revision ?? 0);
-    call.reply(raw.DeleteRangeResponseRaw.encode(response));
+    respondToDelete({ router, reads, call }, response);
   };
   member.propose("deleteRange", call.message, done, router.callers.of(call));
 }

@@ -3,11 +3,11 @@
  * lack of memory or of room in a queue: the client would take that for a failed write.
  */
 import { etcdError, type ResponseHeader, raw } from "@etcd-ts/proto";
-import type { GrpcStatus } from "@etcd-ts/wire";
+import type { GrpcStatus, UnaryCall } from "@etcd-ts/wire";
 import type { AppliedTxn, TxnParts } from "../../mvcc/index.ts";
 import { AdmittedUnary } from "./admitted-call.ts";
 import { failCall } from "./fail-call.ts";
-import type { LongRead } from "./long-reads.ts";
+import type { LongRead, Writable } from "./long-reads.ts";
 import type { ReadTxnParts } from "./read-txn.ts";
 import { TxnStream } from "./txn-stream.ts";
 
@@ -28,16 +28,7 @@ export function respondToWriteTxn({ router, member, reads, call }: ReadTxnParts,
   function* send(): LongRead {
     try {
       if (stream.measure()) return call.reply(stream.encode());
-      let refusal: GrpcStatus | undefined;
-      if (call instanceof AdmittedUnary) {
-        const onWritable = (resume: () => void) =>
-          call.reportWrite(summary(), (status) => {
-            refusal = status;
-            resume();
-          });
-        yield { onWritable };
-      }
-      if (refusal !== undefined) return call.fail(refusal);
+      if (!(yield* reportWrite(call, summary()))) return;
       yield reads.afterWrites;
       yield* stream.send(call);
     } finally {
@@ -45,6 +36,20 @@ export function respondToWriteTxn({ router, member, reads, call }: ReadTxnParts,
     }
   }
   call.onCancel(reads.run(send(), (error) => failCall(router, call, error), call));
+}
+
+/** Reports a write to the observers ahead of its long response. Returns false, and fails the call, if it must not be acknowledged. */
+export function* reportWrite(call: UnaryCall, summary: Uint8Array): Generator<Writable, boolean, void> {
+  if (!(call instanceof AdmittedUnary)) return true;
+  let refusal: GrpcStatus | undefined;
+  const onWritable = (resume: () => void) =>
+    call.reportWrite(summary, (status) => {
+      refusal = status;
+      resume();
+    });
+  yield { onWritable };
+  if (refusal !== undefined) call.fail(refusal);
+  return refusal === undefined;
 }
 
 /** Encodes the response with an empty operation in place of each deferred range. The audit log reads from it what has changed. */
