@@ -2,8 +2,8 @@
  * Bystanders (`bystander.ts`) under one disturbance after another: large deletes and revocations, pauses, slow and hung disks, restarts,
  * leadership transfers and maintenance. Besides what they check, health probes must pass whenever no election is due.
  *
- * Deleting a key blocks its member for `deleteMs`, so that a few hundred keys stand for millions. Odd seeds have authentication on, and
- * every fourth has a single member.
+ * Deleting a key blocks its member for `deleteMs`, so that a few hundred keys stand for millions. Odd seeds have authentication on,
+ * every fourth has a single member, and every fifth runs on a journal.
  */
 import { authpb, type MethodInfo, PutRequest, RequestOp, services } from "@etcd-ts/proto";
 import { buckets, createOpsMember, type MemberPorts } from "@etcd-ts/server";
@@ -11,6 +11,7 @@ import { SeededRandom } from "@etcd-ts/server/testing";
 import { bytesOf } from "./build-request.ts";
 import { Bystander, bystanderTtl, bystanderUser, watchedRange } from "./bystander.ts";
 import { forwarding, withFiles } from "./forwarding.ts";
+import { JournalSimulation } from "./journal-simulation.ts";
 import { Network } from "./network.ts";
 import type { ProcessClock } from "./process-clock.ts";
 import { memberOptions } from "./simulate.ts";
@@ -88,6 +89,9 @@ class BystanderSimulation {
     this.#random = new SeededRandom(seed);
     const network = new Network(this.#world, seed, peerTimeoutMs);
     const cluster = { bootstrapMembers: seed % 4 === 0 ? 1 : 3, snapshotCount: 50, tickAdvance: true, preVote: true };
+    const around = { world: this.#world, hosts: () => this.#hosts, complain: (text: string) => this.#complain(text) };
+    const journal = seed % 5 === 0 ? new JournalSimulation({ ...around, seed }) : undefined;
+    journal?.heal();
     this.#hosts = Array.from({ length: cluster.bootstrapMembers }, (_, index) => {
       return new SimulatedHost({
         world: this.#world,
@@ -97,6 +101,7 @@ class BystanderSimulation {
         options: { ...memberOptions(cluster, index), walTuning: { segmentSizeBytes: 256 * 1024 } },
         v2Dialect: "3.4",
         mutation: { ...mutation, ports: (ports) => this.#withHangs(withCostlyDeletes(ports), index) },
+        journal,
         onServing() {},
         onEnd() {},
         onRemoved: () => this.#complain(`member ${index} was removed`),

@@ -6,7 +6,6 @@
  * does, and `consumerOf` where the output of the log goes. Nothing runs before `Member.run`.
  */
 import { CompactionRequest } from "@etcd-ts/proto";
-import type { Entry } from "@etcd-ts/raft";
 import { createBackup } from "./backup/create-backup.ts";
 import { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
 import { AutoCompactor } from "./leader/auto-compactor.ts";
@@ -175,11 +174,6 @@ function createRequests(parts: Omit<InnerParts, keyof RequestParts>): RequestPar
     { ...limits, entryBytesMax: options.maxRequestBytes },
   );
   const reads = new ReadRounds({ clock, replicatedLog, lifetime, counters, nonce: random.uint64() }, limits);
-  const slicing = {
-    // Behind an entry of an earlier term, the previous leader's revocations may still be waiting.
-    afterSlice: ({ term }: Entry) => (term === leader.term ? reads.releaseUrgent() : undefined),
-    isOver: () => lifetime.isOver,
-  };
   const applier: EntryApplier = new EntryApplier({
     machine,
     store,
@@ -198,7 +192,10 @@ function createRequests(parts: Omit<InnerParts, keyof RequestParts>): RequestPar
     slowApplies: counters.slowApplies,
     applyTimes: declareApplyTimes(ports.metrics),
     answerTimes,
-    ...(replicatedLog.waitsForConsumer === true && { slicing }),
+    // Behind an entry of an earlier term, the previous leader's revocations may still be waiting.
+    afterSlice: ({ term }) => (term === leader.term ? reads.releaseUrgent() : undefined),
+    resumeBatch: replicatedLog.resumeBatch?.bind(replicatedLog) ?? ((applyRest) => applyRest()),
+    abandonsBatch: () => lifetime.isOver && replicatedLog.resumeBatch === undefined,
     beforeEntry: () => (state.replica.record?.isInstallDue === true ? installCheckpoint(parts) : undefined),
     onApplied: events.entriesApplied.emit,
     onEmptyEntry: events.emptyEntryApplied.emit,

@@ -39,8 +39,11 @@ export interface ReplicatedLog {
   readonly applyLag: number;
   /** Whether this member stores entries that it has not applied yet, committed or not. Absent if it stores no log. */
   readonly hasUnapplied?: boolean;
-  /** Whether the log honours `LogConsumer.paused`, and confirms read indexes meanwhile. */
-  readonly waitsForConsumer?: boolean;
+  /**
+   * Must run `applyRest`, which continues a batch after `LogConsumer.paused`. Present if the log can only record its position after whole
+   * batches, which a member therefore completes before it stops.
+   */
+  resumeBatch?(applyRest: () => void): void;
   /** Sets the consumer. Call it once, before the log is used. */
   attach(consumer: LogConsumer): void;
   /**

@@ -92,6 +92,8 @@ export class JournalCluster implements ClusterOperations {
       network: mailbox,
       lessor: member.lessor,
       confirmLeadership: async () => member.isLeader && (await catchUp(member)) === undefined && member.isLeader,
+      confirmQuorum: async () =>
+        member.isLeader && (await new Promise((done) => member.confirmQuorum(done))) === undefined && member.isLeader,
       proposeCheckpoint: (request, done) => member.proposeWhileLeading("leaseCheckpoint", request, done),
     });
     this.leases = { renew: (id) => this.#leaseCalls.renew(id), timeToLive: (id, what) => this.#timeToLive(id, what) };
@@ -149,11 +151,14 @@ export class JournalCluster implements ClusterOperations {
     return this.#relayed?.(request) ?? answerPeer({ ...state, linearizableRead, ...operations }, request);
   }
 
-  /** Gets a lease's TTL from the leader. Its keys stay out of the journal: they are read locally, where all earlier entries are applied. */
+  /** Gets a lease's TTL from the leader. Its keys stay out of the journal: they are read locally, once all earlier entries are applied. */
   async #timeToLive(id: bigint, { keys }: { readonly keys: boolean }) {
-    const { lessor } = this.#parts.member;
+    const { member } = this.#parts;
+    const { lessor } = member;
     const lease = await this.#leaseCalls.timeToLive(id, { keys: false });
     if (!keys || lease === undefined || lease instanceof Error) return lease;
+    const error = member.store.isWriteSuspended ? await catchUp(member) : undefined;
+    if (error !== undefined) return error;
     return lessor.exists(id) ? { ...lease, keys: lessor.keys(id) } : undefined;
   }
 

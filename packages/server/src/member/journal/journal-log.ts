@@ -2,6 +2,8 @@
  * Implements the replicated log with a journal in a database. Proposals go through the `Appender`, and committed entries and read
  * indexes come from the `Tail`. Messages, and leader-only entries committed after their term, are delivered as empty entries.
  *
+ * While a large entry is applied in slices, later entries queue up, and messages and terms overtake them, as they do under Raft.
+ *
  * The journal is polled on every tick. `PollSchedule` decides what makes that faster: hints or further polls.
  */
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
@@ -26,6 +28,18 @@ import { PollSchedule } from "./poll-schedule.ts";
 import { WriteMonitor } from "./write-monitor.ts";
 
 const warningPauseMs = 5_000;
+/** How much is read while the local store is busy. Renewals and the contact with the journal need reading to go on. */
+const busyBytesMax = 16 * 1024 * 1024;
+/** The memory of an entry apart from its data. */
+const entryOverheadBytes = 128;
+
+/** Entries that were read and are not all applied. */
+interface Delivery {
+  readonly entries: readonly Entry[];
+  /** The position after them. */
+  readonly last: JournalPosition;
+  readonly committedAfterMs: number;
+}
 
 /** Reads and writes the journal position of the local state, which is stored together with that state. */
 export interface PositionRecord {
@@ -50,7 +64,7 @@ export interface JournalLogParts {
   /** Without a successful read, or without a commit, for this long, the server has no leader. */
   readonly contactTimeoutMs: number;
   readonly requestTimeoutMs: number;
-  /** Returns whether the local store is too far behind to take more entries. */
+  /** Returns whether the local store is behind, so that little more should be read. */
   isPaused(): boolean;
   /** Resolves with whether the last applied batch is known to come from this database. */
   isOrigin(): Promise<boolean>;
@@ -60,7 +74,7 @@ export interface JournalLogParts {
   onCommitDue(committed: Promise<void>): void;
   /** Returns the number of live servers, including this one. */
   serverCount(): number;
-  /** Receives a message from a server, after the entries before it have been applied. */
+  /** Receives a message from a server. The entries before it are applied, unless they wait for a large one. */
   onMessage(data: Uint8Array): void;
   /** Called when proposals that were dropped because the queue was full can be retried. */
   onReady(): void;
@@ -75,6 +89,12 @@ export class JournalLog implements ReplicatedLog {
   readonly #tail: Tail;
   readonly #polls: PollSchedule;
   readonly #writes: WriteMonitor;
+  /** The first one is being applied. Empty between turns, unless the consumer is paused. */
+  readonly #deliveries: Delivery[] = [];
+  /** The stored position before the first delivery. */
+  #positionBefore: JournalPosition;
+  /** Bytes that were read since the local store became busy. */
+  #busyBytes = 0;
   #attached: LogConsumer | undefined;
   #head: JournalHead;
   /** The server has caught up once it has applied this index: the head of its first read after it lost contact. */
@@ -91,6 +111,7 @@ export class JournalLog implements ReplicatedLog {
     this.#parts = parts;
     this.leader = parts.leader;
     this.#head = parts.head;
+    this.#positionBefore = parts.position.read();
     this.#milestone = { index: parts.head.index, timeMs: parts.clock.nowMs() };
     const { database, writer, metrics } = parts;
     const shared = {
@@ -102,6 +123,7 @@ export class JournalLog implements ReplicatedLog {
     this.#tail = new Tail(
       {
         ...shared,
+        isPaused: () => this.#isBusy && this.#busyBytes >= busyBytesMax,
         deliver: (batches) => this.#deliverInParts(batches),
         loadCheckpoint: (head) => this.#loadCheckpoint(head),
         onHead: (head, askedMs) => this.#onHead(head, askedMs),
@@ -163,8 +185,16 @@ export class JournalLog implements ReplicatedLog {
     return this.#attached;
   }
 
+  get #isBusy(): boolean {
+    return this.#deliveries.length > 0 || this.#parts.isPaused();
+  }
+
   attach(consumer: LogConsumer): void {
     this.#attached = consumer;
+  }
+
+  resumeBatch(applyRest: () => void): void {
+    if (this.#applyFirst(applyRest)) this.#applyQueued();
   }
 
   /** Reads the journal without waiting for the next tick. */
@@ -263,9 +293,9 @@ export class JournalLog implements ReplicatedLog {
     this.#passMilestone(index);
     this.#milestone ??= { index: head.index, timeMs: askedMs };
     this.#passMilestone(index);
-    if (index >= head.index) this.leader.observe(head);
+    if (index >= head.index || this.#deliveries.length > 0) this.leader.observe(head);
     this.#catchUpIndex ??= head.index;
-    if (index >= this.#catchUpIndex && this.isWritable) this.leader.caughtUp();
+    if (this.#consumer.appliedIndex() >= this.#catchUpIndex && this.isWritable) this.leader.caughtUp();
     this.#polls.onRead();
   }
 
@@ -286,24 +316,49 @@ export class JournalLog implements ReplicatedLog {
   }
 
   #deliver(batches: readonly VerifiedBatch[]): void {
-    const { position, head: headAtStart, onMessage, asCommittedAfter } = this.#parts;
+    const { head: headAtStart, onMessage } = this.#parts;
     const messages: Uint8Array[] = [];
     const entries = entriesOf(batches, (index, message) => {
       if (index > headAtStart.index) messages.push(message);
     });
     const last = batches.at(-1)!;
-    const before = position.read();
-    position.write(last);
-    try {
-      asCommittedAfter(this.#completeMs, () => this.#consumer.apply(entries));
-    } finally {
-      // An entry could not be applied. The next start must read its batch again.
-      if (this.#consumer.appliedIndex() !== last.index) position.write(before);
+    if (!this.#isBusy) this.#busyBytes = 0;
+    else for (const { data } of entries) this.#busyBytes += data.length + entryOverheadBytes;
+    if (this.#deliveries.push({ entries, last, committedAfterMs: this.#completeMs }) === 1) {
+      this.#applyQueued();
+      this.#consumer.paused?.()?.catch(this.#parts.onFatal);
     }
     if (this.#isStopped) return;
     this.leader.observe(last);
     for (const message of messages) onMessage(message);
     this.#polls.onChanged();
+  }
+
+  #applyQueued(): void {
+    const { position } = this.#parts;
+    while (this.#deliveries.length > 0 && !this.#isStopped) {
+      const { entries, last } = this.#deliveries[0]!;
+      this.#positionBefore = position.read();
+      // A backend commit can begin as soon as the last entry is applied, but not before.
+      position.write(last);
+      if (!this.#applyFirst(() => this.#consumer.apply(entries))) return;
+    }
+  }
+
+  /** Begins or continues the first delivery, and returns whether all of it is applied. */
+  #applyFirst(apply: () => void): boolean {
+    const { position, asCommittedAfter } = this.#parts;
+    const { last, committedAfterMs } = this.#deliveries[0]!;
+    try {
+      asCommittedAfter(committedAfterMs, apply);
+    } finally {
+      // An entry could not be applied. The next start must read its batch again.
+      if (this.#consumer.appliedIndex() !== last.index && this.#consumer.paused?.() === undefined)
+        position.write(this.#positionBefore);
+    }
+    if (this.#consumer.appliedIndex() !== last.index) return false;
+    this.#deliveries.shift();
+    return true;
   }
 
   async #loadCheckpoint(head: JournalHead): Promise<JournalPosition> {
@@ -312,6 +367,7 @@ export class JournalLog implements ReplicatedLog {
     const { term } = head;
     this.#head = head;
     this.#lose();
+    await this.#consumer.paused?.();
     const snapshot = { data: noBytes, metadata: { index, term, confState: emptyConfState() } };
     await this.#consumer.installSnapshot(snapshot, { term, vote: noNode, commit: index });
     return this.#parts.position.read();

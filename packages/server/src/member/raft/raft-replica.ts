@@ -24,7 +24,6 @@ export interface RaftReplicaParts extends Omit<RaftDriverParts, "node" | "consum
 /** This member's replica of the Raft log. `ReplicatedLog` and `RaftControl` document its methods. */
 export class RaftReplica implements ReplicatedLog, RaftControl {
   readonly leader: LeaderView;
-  readonly waitsForConsumer = true;
   readonly #node: RawNode;
   readonly #driver: RaftDriver;
   readonly #raftLog: RaftReplicaParts["raftLog"];

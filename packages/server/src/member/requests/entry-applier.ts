@@ -63,13 +63,12 @@ export interface EntryApplierParts {
   readonly snapshotter: Pick<Snapshotter, "applied">;
   /** Starts work that must finish before the next entry is applied; returns undefined if there is none. */
   beforeEntry?(): Promise<void> | undefined;
-  /** Present if the log lets a large entry be applied in slices, with other work between them. */
-  readonly slicing?: {
-    /** Called after each slice but the last. */
-    afterSlice(entry: Entry): void;
-    /** Returns whether the member is stopping, so that the entries after a sliced one are left to the next start. */
-    isOver(): boolean;
-  };
+  /** Called after each slice of a large entry but the last. */
+  afterSlice(entry: Entry): void;
+  /** Must run `applyRest`, which continues a batch after a pause. */
+  resumeBatch(applyRest: () => void): void;
+  /** Returns whether the entries after a pause are left to the next start, because the member is stopping. */
+  abandonsBatch(): boolean;
   /** Receives every entry once, in the turn in which it was applied. The state is that after the last one. */
   onApplied(entries: readonly Entry[]): void;
   /** Called after entries changed the membership; `before` is the previous member list. */
@@ -147,7 +146,7 @@ export class EntryApplier {
   }
 
   #applyAll(entries: readonly Entry[], first: number): void {
-    const { clock, machine, store, pending, slicing, onEmptyEntry } = this.#parts;
+    const { clock, machine, store, pending, onEmptyEntry } = this.#parts;
     let startMs = clock.nowMs();
     for (let at = first; at < entries.length; at++) {
       const entry = entries[at]!;
@@ -159,7 +158,7 @@ export class EntryApplier {
       if (entry.type !== EntryType.normal) this.#changeMembership(entry, held);
       else if (entry.data.length === 0) onEmptyEntry();
       else if (!held) {
-        const begun = slicing === undefined ? machine.apply(entry, pending) : machine.begin(entry, pending);
+        const begun = machine.begin(entry, pending);
         if (!Array.isArray(begun)) {
           this.#paused = this.#applySlices(entries.slice(at), begun, startMs);
           return;
@@ -175,17 +174,17 @@ export class EntryApplier {
    * no backend commit falls between two entries of a batch.
    */
   async #applySlices(entries: readonly Entry[], slices: Slices<AppliedRequest>, startMs: number): Promise<void> {
-    const { clock, slicing } = this.#parts;
+    const { clock, afterSlice, resumeBatch, abandonsBatch } = this.#parts;
     const entry = entries[0]!;
     let step: IteratorResult<undefined, AppliedRequest>;
     do {
-      slicing?.afterSlice(entry);
+      afterSlice(entry);
       await waitMs(clock, 0);
       step = slices.next();
     } while (step.done !== true);
     this.#paused = undefined;
     this.#complete(entry, step.value, startMs);
-    this.#applyFrom(slicing?.isOver() === true ? [entry] : entries, 1);
+    resumeBatch(() => this.#applyFrom(abandonsBatch() ? [entry] : entries, 1));
     return this.paused;
   }
 
@@ -217,7 +216,7 @@ export class EntryApplier {
   #pause(work: Promise<void>, rest: readonly Entry[]): void {
     this.#paused = work.then(() => {
       this.#paused = undefined;
-      if (this.#parts.slicing?.isOver() !== true) this.apply(rest);
+      if (!this.#parts.abandonsBatch()) this.#parts.resumeBatch(() => this.apply(rest));
       return this.paused;
     });
   }

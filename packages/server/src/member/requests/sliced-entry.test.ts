@@ -1,11 +1,13 @@
 /** What is read, saved and recovered while a large entry is applied. Leases and probes are covered by the simulation's bystander. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
+import { DeleteRangeRequest, LeaseGrantRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
 import { isFailure, readAppliedIndex } from "../../mvcc/index.ts";
 import { type BackendView, buckets } from "../../ports/index.ts";
 import { MemoryArchive } from "../../testing/index.ts";
+import { readPosition } from "../journal/position-record.ts";
 import type { Member } from "../member.ts";
+import { FakeJournalCluster } from "../testing/fake-journal-cluster.ts";
 import { countOf, FakeCluster, FakeHost, text } from "../testing/index.ts";
 
 const keyCount = 120;
@@ -95,6 +97,27 @@ test("a Raft snapshot that is requested in the middle holds whole entries", asyn
   assert.ok(member.store.isWriteSuspended);
   await assertEqualAfterDelete(cluster);
   assert.deepEqual(installedCounts, [2]);
+});
+
+test("journal servers renew leases in the middle, and store a position that matches their state", async () => {
+  const cluster = await new FakeJournalCluster(options).found(3);
+  const members = cluster.hosts.map(({ member }) => member!);
+  await cluster.finish(Promise.all(members.map((member) => member.published())));
+  const first = members[0]!;
+  first.propose("leaseGrant", LeaseGrantRequest.encode({ id: 1n, ttl: 10 }), ignore);
+  await fill(cluster, first);
+  await beginDelete(cluster, first);
+  const saving = first.stateReader.view();
+  const ttls = await cluster.finish(Promise.all(members.map((member) => member.cluster.leases.renew(1n))));
+  assert.deepEqual(ttls, [10, 10, 10]);
+  assert.ok(members.every(({ store }) => store.isWriteSuspended));
+  await cluster.kill(cluster.hosts[1]!);
+  const stopping = members[2]!.stop();
+  const view = await cluster.finish(saving);
+  assert.equal(readPosition(view)?.index, readAppliedIndex(view));
+  await cluster.finish(stopping);
+  for (const host of cluster.hosts.slice(1)) await cluster.run(host);
+  await assertEqualAfterDelete(cluster);
 });
 
 async function assertEqualAfterDelete(cluster: FakeCluster): Promise<void> {
