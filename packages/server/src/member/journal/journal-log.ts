@@ -36,7 +36,7 @@ const entryOverheadBytes = 128;
 /** Entries that were read and are not all applied. */
 interface Delivery {
   readonly entries: readonly Entry[];
-  /** The position after them. */
+  /** The journal position after the last entry. */
   readonly last: JournalPosition;
   readonly committedAfterMs: number;
 }
