@@ -27,9 +27,15 @@ export class Subscription {
   /** Events of a revision whose last fragment has not arrived. */
   partial: Event[] = [];
   isCancelled = false;
-  /** The cluster that `nextRevision` refers to, and the highest revision that it is known to have reached. */
+  /**
+   * The cluster that `nextRevision` refers to, and the highest revision that it is known to have reached.
+   * @internal
+   */
   seen: HistoryPoint | undefined;
-  /** Whether a linearizable read has just shown that the cluster still has `reachedRevision`, so that a member below it only lags. */
+  /**
+   * Whether a linearizable read has just shown that the cluster still has `reachedRevision`, so that a member below it only lags.
+   * @internal
+   */
   isConfirmed = false;
 
   constructor(request: WatchCreateRequest, listener: WatchListener) {
@@ -42,12 +48,18 @@ export class Subscription {
     this.nextRevision = checked.startRevision;
   }
 
-  /** The revision that the watch has passed and the cluster has reached; a watch may start in the future. */
+  /**
+   * The revision that the watch has passed and the cluster has reached; a watch may start in the future.
+   * @internal
+   */
   get reachedRevision(): number {
     return Math.min(this.nextRevision - 1, this.seen?.revision ?? 0);
   }
 
-  /** Records the header of a response to this watch. */
+  /**
+   * Records the header of a response to this watch.
+   * @internal
+   */
   observe(header: HistoryPoint | undefined): void {
     if (header === undefined) return;
     const { clusterId = 0n, revision = 0 } = this.seen ?? {};
