@@ -4,6 +4,7 @@
  */
 import type { SeededRandom } from "../harness/index.ts";
 import { type Episode, episodes, orderOf } from "./episodes.ts";
+import { maintenanceEpisodes } from "./maintenance-episodes.ts";
 import { mixedEpisodes, mixedOrder } from "./mixed-episodes.ts";
 import type { OtherServer } from "./stage.ts";
 
@@ -15,6 +16,8 @@ export interface Cast {
   readonly hasEtcd: boolean;
   /** Whether all of them serve v2. */
   readonly hasV2: boolean;
+  /** Mode of the bystander: `faults` tolerates unavailable members, `maintenance` no failed request. Undefined: no bystander. */
+  readonly bystander: "faults" | "maintenance" | undefined;
   readonly episodes: ReadonlyMap<string, Episode>;
   /** Returns the names of the episodes in the order of a round. */
   order(random: SeededRandom): string[];
@@ -26,17 +29,27 @@ export interface CastOptions {
   readonly exec?: OtherServer | undefined;
   /** The program of the second and the third founder. */
   readonly beside?: OtherServer | undefined;
+  /** Whether the episodes are maintenance instead of faults. */
+  readonly isMaintenance: boolean;
   readonly times: number;
 }
 
 const neighbours = ["m2", "m3"];
 
 /** Returns the cast that these settings ask for. */
-export function castOf({ exec, beside, times }: CastOptions): Cast {
+export function castOf({ exec, beside, isMaintenance, times }: CastOptions): Cast {
   const other = beside ?? exec;
-  const shared = { hasEtcd: other !== undefined, hasV2: other?.flags.includes("--enable-v2") ?? true };
-  if (beside === undefined)
-    return { ...shared, programOf: () => exec, episodes, order: (random) => orderOf(random, times) };
-  const programOf = (name: string) => (neighbours.includes(name) ? beside : undefined);
-  return { ...shared, programOf, episodes: mixedEpisodes, order: mixedOrder };
+  const programOf = (name: string) => (beside === undefined ? exec : neighbours.includes(name) ? beside : undefined);
+  const shared = { programOf, hasEtcd: other !== undefined, hasV2: other?.flags.includes("--enable-v2") ?? true };
+  if (isMaintenance) {
+    const names = Array.from({ length: times }, () => [...maintenanceEpisodes.keys()]).flat();
+    return {
+      ...shared,
+      bystander: "maintenance",
+      episodes: maintenanceEpisodes,
+      order: (random) => random.shuffled(names),
+    };
+  }
+  if (beside !== undefined) return { ...shared, bystander: "faults", episodes: mixedEpisodes, order: mixedOrder };
+  return { ...shared, bystander: "faults", episodes, order: (random) => orderOf(random, times) };
 }

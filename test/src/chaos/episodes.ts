@@ -69,6 +69,15 @@ async function fillDisk(stage: Stage, isLeader: boolean): Promise<void> {
   await stage.run(victim);
 }
 
+/** Every member leads in turn. Writes that are forwarded during a transfer time out. */
+async function transferLeadership(stage: Stage): Promise<void> {
+  const { leader, followers } = await stage.roles();
+  for (const member of [...followers, leader]) {
+    await stage.cluster.lead(member);
+    await stage.measure("leadership transfer", stage.cluster.members, handoverMs);
+  }
+}
+
 /** Restarts all members in order, one after the other. */
 async function rollingRestart(stage: Stage): Promise<void> {
   for (const member of [...stage.cluster.members]) {
@@ -106,6 +115,7 @@ export async function replace(stage: Stage, old: ClusterMember): Promise<void> {
   ]);
   const { header } = await old.client.call("Maintenance.Status", {}, 2_000);
   const others = stage.cluster.members.filter((one) => one !== old);
+  stage.announce(others);
   await eventually("the old member is removed", async () => {
     await client.call("Cluster.MemberRemove", { ID: header.memberId }, 5_000).catch((error) => {
       if (!String(error).includes("member not found")) throw error;
@@ -166,6 +176,7 @@ export const episodes: ReadonlyMap<string, Episode> = new Map<string, Episode>([
   ],
   ["fill the leader's disk", (stage) => fillDisk(stage, true)],
   ["fill a follower's disk", (stage) => fillDisk(stage, false)],
+  ["transfer the leadership", transferLeadership],
   ["restart all in turn", rollingRestart],
   ["replace all in turn", replaceAll],
 ]);

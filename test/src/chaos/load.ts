@@ -3,16 +3,18 @@
  * one fails. The requests are those of the simulation: puts, deletes, transactions, reads of all kinds, leases, compactions.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { RequestOp } from "@etcd-ts/proto";
 import type { SeededRandom } from "../harness/index.ts";
 import { type CallSpec, createPlan, requestOf, type Step } from "../sim/index.ts";
 import { forgetEtcdsMistake, withoutEtcdsMistakes } from "./etcd-mistakes.ts";
-import type { Recorder, Seat } from "./recorder.ts";
+import { bystanderPrefix, type Recorder, type Seat } from "./recorder.ts";
 
 const clientCount = 6;
 const pauseMs = 12;
 const timeoutMs = 2_000;
 /** Seconds of a simulated schedule whose requests last for more than any round. */
 const planSeconds = 3_000;
+const afterBystander = Uint8Array.of(bystanderPrefix.charCodeAt(0) + 1);
 
 /** Collaborators and settings of a load. */
 export interface LoadParts {
@@ -55,6 +57,8 @@ export class Load {
       if (seat === undefined) continue;
       const { spec, step } = next.value;
       const drawn = requestOf(spec, recorder);
+      if (drawn.kind === "delete") spareBystander({ requestDeleteRange: drawn.request });
+      if (drawn.kind === "txn") spareBystander({ requestTxn: drawn.request });
       const asked = hasEtcd ? withoutEtcdsMistakes(drawn) : drawn;
       if (asked === undefined) continue;
       const call = await recorder.send(asked, { seat, step, timeoutMs });
@@ -62,6 +66,12 @@ export class Load {
       if (call.error !== undefined) seat = this.#parts.pick();
     }
   }
+}
+
+/** Makes deletes of the whole key space begin after the bystander's keys. */
+function spareBystander({ requestDeleteRange, requestTxn }: Partial<RequestOp>): void {
+  if (requestDeleteRange?.key[0] === 0) requestDeleteRange.key = afterBystander;
+  if (requestTxn !== undefined) [...requestTxn.success, ...requestTxn.failure].forEach(spareBystander);
 }
 
 type Spec = Exclude<CallSpec, { kind: "defragment" }>;

@@ -8,6 +8,9 @@ import { type MethodInfo, services } from "@etcd-ts/proto";
 import * as grpc from "@grpc/grpc-js";
 import { type Answer, type AnyCall, type History, methods, type Request, type WatchLog } from "../sim/index.ts";
 
+/** Prefix of the bystander's keys, which sorts below every key of the load. */
+export const bystanderPrefix = "/bystander/";
+
 /** One life of a member, and the connection to it. */
 export class Seat {
   readonly name: string;
@@ -76,7 +79,7 @@ function codecOf<I, O>(method: MethodInfo<I, O>): [encode: (message: I) => Buffe
 
 /** The history while it is written. */
 export class Recorder {
-  readonly history: History = { calls: [], observer: logOf(-1), watches: [] };
+  readonly history: History = { calls: [], observer: logOf(-1), watches: [], unrecordedPrefix: bystanderPrefix };
   #sequence = 0;
   /** Highest revision that any client was told. */
   latest = 1;

@@ -3,7 +3,7 @@ import { cpSync, existsSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { eventually, SeededRandom } from "../harness/index.ts";
+import { describeBystander, eventually, SeededRandom } from "../harness/index.ts";
 import { checkHistory, requestOf, shortTtlSeconds, show } from "../sim/index.ts";
 import type { Arena } from "./arena.ts";
 import type { Cast } from "./cast.ts";
@@ -50,7 +50,7 @@ export async function runRound({ arena, seed, only, cast, print }: RoundParts): 
   const order = cast.order(random).filter((name) => only.length === 0 || only.some((one) => name.includes(one)));
   try {
     await stage.start();
-    await underLoad(stage, { seed, cast }, async () => {
+    await underLoad(stage, { seed, cast, print }, async () => {
       for (const name of order) await play(stage, { name, episode: cast.episodes.get(name)!, print });
     });
   } catch (error) {
@@ -98,21 +98,41 @@ function saveEvidence({ recorder, cluster }: Stage, complaints: readonly string[
 /** Does something while clients write and watch, and change users and keys of v2; then lets them finish, and looks at everything. */
 async function underLoad(
   stage: Stage,
-  { seed, cast }: { seed: number; cast: Cast },
+  { seed, cast, print }: Pick<RoundParts, "seed" | "cast" | "print">,
   act: () => Promise<void>,
 ): Promise<void> {
   const { recorder, random, cluster } = stage;
   const pick = () => stage.pick();
   const logs = [recorder.history.observer, ...watchLogs(recorder)];
   const watchers = logs.map((log) => new Watcher({ recorder, log, pick }));
-  const load = new Load({ recorder, random, seed, pick, hasEtcd: cast.hasEtcd });
   const side = new SideLoad({ random, pick, hasV2: cast.hasV2 });
+  // Starts after the bystander, whose first watch a compaction must not overtake.
+  const run = (): Promise<void> => {
+    const load = new Load({ recorder, random, seed, pick, hasEtcd: cast.hasEtcd });
+    return act().finally(() => load.stop());
+  };
   try {
-    await act().finally(() => Promise.all([load.stop(), side.stop()]));
+    await observed(stage, { cast, print }, run).finally(() => side.stop());
     await examine(stage);
     for (const text of await side.examine(stage.seatsOf(cluster.members))) stage.complain(text);
   } finally {
     for (const watcher of watchers) watcher.close();
+  }
+}
+
+/** Runs `act` next to the cast's bystander. Its problems are complaints, unless Go members take part: those do lose leases. */
+async function observed(
+  stage: Stage,
+  { cast, print }: Pick<RoundParts, "cast" | "print">,
+  act: () => Promise<void>,
+): Promise<void> {
+  if (cast.bystander === undefined) return act();
+  const report = await stage.withBystander(cast.bystander === "faults", act);
+  print(describeBystander(report));
+  for (const text of report.excused) print(`  excused: ${text}`);
+  for (const text of report.problems) {
+    if (cast.hasEtcd) print(`  not judged: ${text}`);
+    else stage.complain(`bystander: ${text}`);
   }
 }
 

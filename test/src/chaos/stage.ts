@@ -7,6 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
+  Bystander,
+  type BystanderReport,
   type ClusterMember,
   eventually,
   makeSmallDisk,
@@ -17,7 +19,7 @@ import {
 import type { Arena } from "./arena.ts";
 import type { Measured } from "./outages.ts";
 import { probe } from "./probe.ts";
-import { type Recorder, Seat } from "./recorder.ts";
+import { bystanderPrefix, type Recorder, Seat } from "./recorder.ts";
 
 const diskBytes = 420 * 1024 * 1024;
 const commonFlags = ["--log-level", "info", "--snapshot-count", "500"];
@@ -54,6 +56,7 @@ export class Stage {
   readonly #hosts = new Map<string, number>();
   readonly #dir = mkdtempSync(join(tmpdir(), "etcd-chaos-"));
   #lives = 0;
+  #bystander: Bystander | undefined;
 
   constructor(parts: StageParts) {
     this.arena = parts.arena;
@@ -92,8 +95,7 @@ export class Stage {
   #seat(member: ClusterMember): void {
     const host = this.#hosts.get(member.name) ?? this.#hosts.size;
     this.#hosts.set(member.name, host);
-    const endpoint = `${member.place.host}:${member.ports[0]}`;
-    const seat = new Seat({ name: member.name, host, life: ++this.#lives, endpoint });
+    const seat = new Seat({ name: member.name, host, life: ++this.#lives, endpoint: endpointOf(member) });
     this.#seats.set(member.name, seat);
     void member.process!.exited.then(() => this.#leave(seat));
   }
@@ -101,6 +103,25 @@ export class Stage {
   #leave(seat: Seat): void {
     seat.close();
     if (this.#seats.get(seat.name) === seat) this.#seats.delete(seat.name);
+  }
+
+  /** Runs `act` while a bystander uses the cluster, and resolves to its report. */
+  async withBystander(expectsFaults: boolean, act: () => Promise<void>): Promise<BystanderReport> {
+    const endpoints = this.cluster.members.map(endpointOf);
+    const bystander = await Bystander.start({ endpoints, prefix: bystanderPrefix, expectsFaults });
+    this.#bystander = bystander;
+    try {
+      await act();
+    } catch (error) {
+      await bystander.stop().catch(() => {});
+      throw error;
+    }
+    return await bystander.stop();
+  }
+
+  /** Gives the bystander other endpoints, as an operator would before removing a member. */
+  announce(members: readonly ClusterMember[]): void {
+    this.#bystander?.follow(members.map(endpointOf));
   }
 
   /** Any member that lives, for clients. */
@@ -163,4 +184,8 @@ export class Stage {
     this.disk.remove();
     rmSync(this.#dir, { recursive: true, force: true });
   }
+}
+
+function endpointOf({ place, ports }: ClusterMember): string {
+  return `${place.host}:${ports[0]}`;
 }

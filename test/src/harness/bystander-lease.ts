@@ -43,7 +43,7 @@ export class BystanderLease {
   tick(): void {
     if (this.#held === undefined) return void this.#acquire();
     const isPending = this.#pendingSinceMs !== undefined;
-    if (performance.now() - this.#sentMs < this.#ttlMs / (isPending ? 8 : 4)) return;
+    if (this.#overdueMs < 0) return;
     if (isPending || this.#contact === undefined) this.#contact = this.#view.after(this.#contact);
     this.#noteLateness();
     this.#pendingSinceMs ??= this.#view.nowMs;
@@ -76,7 +76,10 @@ export class BystanderLease {
     if (lease !== undefined) {
       // The key that etcd's lock recipe writes.
       const key = this.#view.key(`lock/${BigInt(lease.ID).toString(16)}`);
-      if ((await this.#view.call("KV.Put", { key, lease: lease.ID })) !== undefined) this.#held = { id: lease.ID, key };
+      // Renewals begin only after this put, so the lease may expire while it waits.
+      const mayHaveExpired = () => performance.now() - askedMs > this.#ttlMs;
+      const put = await this.#view.call("KV.Put", { key, lease: lease.ID }, mayHaveExpired);
+      if (put !== undefined) this.#held = { id: lease.ID, key };
       this.#sentMs = askedMs;
     }
     this.#isAcquiring = false;
@@ -108,8 +111,14 @@ export class BystanderLease {
     this.#pendingSinceMs = undefined;
   }
 
+  /** Time since the next renewal became due; negative before. */
+  get #overdueMs(): number {
+    return performance.now() - this.#sentMs - this.#ttlMs / (this.#pendingSinceMs === undefined ? 4 : 8);
+  }
+
+  /** With this much delay at each of three members, a renewal still reaches the last one within the TTL. */
   #noteLateness(): void {
-    if (performance.now() - this.#sentMs > this.#ttlMs / 2) this.#lateMs = performance.now();
+    if (this.#overdueMs > this.#ttlMs / 8) this.#lateMs = performance.now();
   }
 
   #lose(held: Held, text: string): void {

@@ -66,15 +66,15 @@ export class BystanderView {
     return this.contacts[(index + 1) % this.contacts.length]!;
   }
 
-  /** Calls a method at a healthy member if there is one. Resolves to undefined if that fails, and records a refusal. */
-  async call(method: string, request: Message): Promise<Message> {
+  /** Calls a method at a healthy member if there is one. Resolves to undefined if that fails, and records a refusal unless `isExcused`. */
+  async call(method: string, request: Message, isExcused = () => false): Promise<Message> {
     const healthy = this.contacts.filter(({ health }) => health === "healthy");
     const choice = healthy.length > 0 ? healthy : this.contacts;
     const contact = choice[Math.floor(this.nowMs / tickMs) % choice.length]!;
     try {
       return await contact.client.call(method, request, callTimeoutMs);
     } catch (error) {
-      this.failed(`${method} at ${contact.endpoint}`, error);
+      if (!isExcused()) this.failed(`${method} at ${contact.endpoint}`, error);
       return undefined;
     }
   }

@@ -118,4 +118,6 @@ export interface History {
   /** Watches everything from the first revision on; its log is what the other checks build on. */
   readonly observer: WatchLog;
   readonly watches: WatchLog[];
+  /** Prefix of the keys of a client whose calls are not recorded. Revisions that change only such keys need no author. */
+  readonly unrecordedPrefix?: string;
 }

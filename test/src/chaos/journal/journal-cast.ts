@@ -101,6 +101,7 @@ export function castWith(faults: ReadonlyMap<string, Episode>, times = 1): Cast 
     programOf: () => undefined,
     hasEtcd: false,
     hasV2: true,
+    bystander: "faults",
     episodes: faults,
     order: (random) => random.shuffled(names),
   };

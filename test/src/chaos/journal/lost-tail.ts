@@ -66,7 +66,8 @@ export async function checkLossIsReported({ arena, seed, print }: LostTailParts)
     await wipe(stage, stage.cluster.members, () => arena.failOver());
     await sleep(2_000);
   };
-  const cast = castWith(new Map([["lose entries and all witnesses", loseEntries]]));
+  // Without a bystander, whose complaints would hide that the checkers have none.
+  const cast = { ...castWith(new Map([["lose entries and all witnesses", loseEntries]])), bystander: undefined };
   const { complaints } = await runRound({ arena, seed, only: [], cast, print });
   const first = complaints.find((text) => /revision/.test(text));
   assert.ok(first !== undefined, "the checkers accepted a history with lost writes");

@@ -36,11 +36,13 @@ class AuthorFinder implements Authors {
   readonly #writes: WriteCall[];
   readonly #model: KeyModel;
   readonly #timeline: Timeline;
+  readonly #unrecordedPrefix: string | undefined;
 
   constructor(history: History, model: KeyModel, timeline: Timeline) {
     this.#writes = history.calls.filter(isWrite);
     this.#model = model;
     this.#timeline = timeline;
+    this.#unrecordedPrefix = history.unrecordedPrefix;
   }
 
   placeAcknowledged(): void {
@@ -53,7 +55,7 @@ class AuthorFinder implements Authors {
   placeOthers(): void {
     const open: number[] = [];
     for (let revision = 2; revision <= this.#model.latest; revision++) {
-      if (!this.authors.has(revision)) open.push(revision);
+      if (!this.authors.has(revision) && !this.#isUnrecorded(revision)) open.push(revision);
     }
     const candidates = new Map(open.map((revision) => [revision, this.#candidates(revision)]));
     const taken = new Map<string, number>();
@@ -62,6 +64,12 @@ class AuthorFinder implements Authors {
       const events = this.#model.events(revision).map(({ key, kv }) => `${kv === undefined ? "delete" : "put"} ${key}`);
       this.complaints.push(`nobody can have made revision ${revision} (${events.join(", ")})`);
     }
+  }
+
+  #isUnrecorded(revision: number): boolean {
+    const prefix = this.#unrecordedPrefix;
+    const events = this.#model.events(revision);
+    return prefix !== undefined && events.length > 0 && events.every(({ key }) => key.startsWith(prefix));
   }
 
   #place(call: WriteCall): void {
