@@ -306,7 +306,7 @@ export class Member {
 
   /** Transfers leadership if this member is the leader. Call it before disconnecting clients, so that they find a leader elsewhere. */
   async handOver(): Promise<void> {
-    if (this.failure === undefined) await this.cluster.leadership.giveAway();
+    if (this.failure === undefined) await this.cluster.leadership.transferToSuccessor();
   }
 
   /** Shuts down gracefully: transfers leadership, rejects new requests, commits staged writes and closes the files. */

@@ -12,7 +12,7 @@ import type { WantedEntries } from "../wal/index.ts";
 import type { Downgrades } from "./cluster/downgrades.ts";
 import type { Isolation } from "./cluster/isolation.ts";
 import type { LeaseCalls } from "./cluster/lease-calls.ts";
-import type { MemberSight } from "./cluster/member-cluster.ts";
+import type { PeerConnection } from "./cluster/member-cluster.ts";
 import type { MembershipChanges } from "./cluster/membership-changes.ts";
 import type { LeaderHistory } from "./election/leader-history.ts";
 import type { Leadership } from "./election/leadership.ts";
@@ -43,7 +43,7 @@ export interface ClusterOperations {
   readonly changes: Pick<MembershipChanges, "add" | "remove" | "update" | "promote">;
   readonly leases: Pick<LeaseCalls, "renew" | "timeToLive">;
   readonly downgrades: Pick<Downgrades, "validate" | "enable" | "cancel">;
-  readonly leadership: Pick<Leadership, "moveTo" | "giveAway">;
+  readonly leadership: Pick<Leadership, "moveTo" | "transferToSuccessor">;
   readonly leaders: LeaderHistory;
   readonly isolation: Pick<Isolation, "isActive" | "begin" | "end" | "onEnd">;
   /** Absent if members reach each other at their peer URLs. */
@@ -51,7 +51,7 @@ export interface ClusterOperations {
   /** Called when this member becomes the leader. */
   lead(): void;
   /** Returns the locally known state of another member, without sending a request. */
-  sightOf(id: bigint): MemberSight;
+  connectionOf(id: bigint): PeerConnection;
   /** Returns the last log index that each member is known to have. The map may be empty unless this member is the leader. */
   heldIndexes(): ReadonlyMap<bigint, number>;
   /** Returns whether any member is known to run a Go etcd older than `release`. */

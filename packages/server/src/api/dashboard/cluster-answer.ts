@@ -75,7 +75,7 @@ function memberAnswer(one: ReadonlyMember, report: MemberReport | undefined, vie
   return {
     id,
     name: one.name,
-    version: known?.version ?? member.cluster.sightOf(one.id).release?.version ?? null,
+    version: known?.version ?? member.cluster.connectionOf(one.id).release?.version ?? null,
     peerUrls: one.peerUrls,
     clientUrls: one.clientUrls,
     role: isLeader ? "leader" : one.isLearner ? "learner" : "follower",

@@ -111,7 +111,7 @@ export class ClusterWatch {
   #compareContact({ id, name }: ReadonlyMember): void {
     const { member, clock, isSilent } = this.#parts;
     const nowMs = clock.wallMs();
-    const isReachable = member.cluster.sightOf(id).isConnected && !isSilent(id);
+    const isReachable = member.cluster.connectionOf(id).isConnected && !isSilent(id);
     const known = this.#known.get(id) ?? { state: "awaited", isReachable, sinceMs: nowMs };
     const forMs = nowMs - known.sinceMs;
     // One that was added has a name only when it has started.

@@ -28,7 +28,7 @@ export function reportOf(member: DashboardMember, auditFailure?: string): Member
   const { commit, applied } = member.raftStatus();
   const { sizeBytes, sizeInUseBytes } = member.sizes;
   const latencies = membership.members.flatMap(({ id }) => {
-    const roundTripMs = id === memberId ? undefined : cluster.sightOf(id).roundTripMs;
+    const roundTripMs = id === memberId ? undefined : cluster.connectionOf(id).roundTripMs;
     return roundTripMs === undefined ? [] : [[formatId(id), Math.round(roundTripMs * 100) / 100]];
   });
   return {

@@ -81,7 +81,7 @@ export interface MemberClusterParts {
 }
 
 /** The connection state of a peer, as observed from its traffic. */
-export interface MemberSight {
+export interface PeerConnection {
   readonly isConnected: boolean;
   readonly release: PeerRelease | undefined;
   /** The round-trip time; undefined until it has been measured. */
@@ -220,7 +220,7 @@ export class MemberCluster {
   }
 
   /** Returns the locally known connection state of a peer, without sending a request. */
-  sightOf(id: bigint): MemberSight {
+  connectionOf(id: bigint): PeerConnection {
     const { network } = this.#parts;
     const isConnected = network.activeSinceMs(id) !== undefined;
     return { isConnected, release: network.releaseOf(id), roundTripMs: network.roundTripMs?.(id) };

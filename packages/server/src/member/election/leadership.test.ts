@@ -71,32 +71,32 @@ function fixture() {
 test("leadership is given to the voter that has been connected longest, when all hold what is committed", async () => {
   const { state, matches, leadership, finish } = fixture();
   matches.set(2n, 150).set(3n, 170);
-  await finish(leadership.giveAway());
+  await finish(leadership.transferToSuccessor());
   assert.deepEqual([state.transfers, state.leader], [[2n], 2n]);
 });
 
 test("a voter that holds more of what is committed is preferred to one that has been connected longer", async () => {
   const { state, matches, leadership, finish } = fixture();
   matches.set(2n, 99);
-  await finish(leadership.giveAway());
+  await finish(leadership.transferToSuccessor());
   assert.deepEqual(state.transfers, [3n]);
 });
 
 test("nobody gets leadership who is not connected, and learners never do", async () => {
   const { state, since, leadership, finish } = fixture();
   since.delete(2n);
-  await finish(leadership.giveAway());
+  await finish(leadership.transferToSuccessor());
   assert.deepEqual(state.transfers, [3n]);
   state.leader = 1n;
   since.delete(3n);
-  await finish(leadership.giveAway());
+  await finish(leadership.transferToSuccessor());
   assert.deepEqual([state.transfers, state.leader], [[3n], 1n]);
 });
 
 test("a successor that does not take over within an election timeout is passed over for the next", async () => {
   const { state, clock, obedient, leadership, finish } = fixture();
   obedient.delete(2n);
-  await finish(leadership.giveAway());
+  await finish(leadership.transferToSuccessor());
   assert.deepEqual([state.transfers, state.leader], [[2n, 3n], 3n]);
   assert.ok(clock.nowMs() <= 1_000 + 1_000 + 200);
 });
@@ -104,8 +104,8 @@ test("a successor that does not take over within an election timeout is passed o
 test("giving away ends when nobody takes it, and a second request joins the first", async () => {
   const { state, obedient, leadership, finish } = fixture();
   obedient.clear();
-  const first = leadership.giveAway();
-  assert.equal(leadership.giveAway(), first);
+  const first = leadership.transferToSuccessor();
+  assert.equal(leadership.transferToSuccessor(), first);
   await finish(first);
   assert.deepEqual([state.transfers, state.leader], [[2n, 3n], 1n]);
 });
@@ -113,7 +113,7 @@ test("giving away ends when nobody takes it, and a second request joins the firs
 test("a follower gives nothing away", async () => {
   const { state, leadership, finish } = fixture();
   state.leader = 3n;
-  await finish(leadership.giveAway());
+  await finish(leadership.transferToSuccessor());
   assert.deepEqual(state.transfers, []);
 });
 

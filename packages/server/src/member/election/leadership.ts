@@ -9,7 +9,7 @@ import { formatId, type Membership } from "../../membership/index.ts";
 import type { Clock, Logger, PeerNetwork } from "../../ports/index.ts";
 
 const lookEveryMs = 20;
-/** Maximum number of transfer attempts in one `giveAway` call. */
+/** Maximum number of transfer attempts in one `transferToSuccessor` call. */
 const triesMax = 2;
 
 /** Dependencies of `Leadership`: the voters, their connection state, and the Raft core's transfer operation. */
@@ -30,7 +30,7 @@ export interface LeadershipParts {
 /** Transfers leadership to another member and waits for the transfer to complete. */
 export class Leadership {
   readonly #parts: LeadershipParts;
-  #giving: Promise<void> | undefined;
+  #transferring: Promise<void> | undefined;
   #lastFailed: bigint | undefined;
 
   constructor(parts: LeadershipParts) {
@@ -50,11 +50,11 @@ export class Leadership {
    * Transfers leadership to the best available voter, before a shutdown or after a stall. It prefers the voter with the most
    * committed entries, then the one that has been connected longest. A failure is only logged.
    */
-  giveAway(): Promise<void> {
-    this.#giving ??= this.#giveAway().finally(() => {
-      this.#giving = undefined;
+  transferToSuccessor(): Promise<void> {
+    this.#transferring ??= this.#transferToSuccessor().finally(() => {
+      this.#transferring = undefined;
     });
-    return this.#giving;
+    return this.#transferring;
   }
 
   /**
@@ -65,14 +65,14 @@ export class Leadership {
   async release(id: bigint): Promise<void> {
     const { memberId, membership, clock, electionMs, leaderId, transfer } = this.#parts;
     if (leaderId() !== id) return;
-    if (id === memberId) return this.giveAway();
+    if (id === memberId) return this.transferToSuccessor();
     if (!membership.voters.some((voter) => voter.id === memberId)) return;
     const startedMs = clock.nowMs();
     transfer(memberId);
     while (leaderId() !== memberId && clock.nowMs() - startedMs < electionMs) await waitMs(clock, lookEveryMs);
   }
 
-  async #giveAway(): Promise<void> {
+  async #transferToSuccessor(): Promise<void> {
     const { memberId, leaderId, membership, log, electionMs } = this.#parts;
     for (let tries = 0; tries < triesMax && leaderId() === memberId && membership.voters.length > 1; tries++) {
       const target = this.#successor();

@@ -14,7 +14,7 @@ function fixture() {
     isLeader: () => state.isLeader,
     hasSuccessor: () => state.voters > 1,
     keyCount: () => state.keys,
-    giveAway: () => void state.given++,
+    transferToSuccessor: () => void state.given++,
   });
   const append = () => guard.appendBegan();
   const finish = () => guard.appendEnded();

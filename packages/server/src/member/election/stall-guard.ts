@@ -24,7 +24,7 @@ export interface StallGuardParts {
   /** Returns the number of keys in the store. */
   keyCount(): number;
   /** Starts a leadership transfer without waiting for the result. */
-  giveAway(): void;
+  transferToSuccessor(): void;
 }
 
 /** Transfers leadership when the leader's disk or event loop stalls. */
@@ -88,8 +88,8 @@ export class StallGuard {
       return;
     }
     const isStuck = this.#appends > 0 && nowMs - this.#appendsSinceMs > electionMs;
-    if (this.#loopStalled) this.#giveAway("the event loop stalled", nowMs);
-    else if (isStuck) this.#giveAway("a WAL write stalled", nowMs);
+    if (this.#loopStalled) this.#transferToSuccessor("the event loop stalled", nowMs);
+    else if (isStuck) this.#transferToSuccessor("a WAL write stalled", nowMs);
     this.#loopStalled = false;
   }
 
@@ -99,13 +99,13 @@ export class StallGuard {
     return clock.nowMs() - (clock.leaptMs ?? 0);
   }
 
-  #giveAway(reason: string, nowMs: number): void {
-    const { log, electionMs, isLeader, hasSuccessor, giveAway } = this.#parts;
+  #transferToSuccessor(reason: string, nowMs: number): void {
+    const { log, electionMs, isLeader, hasSuccessor, transferToSuccessor } = this.#parts;
     if (!isLeader() || nowMs - this.#triedMs < electionMs) return;
     this.#triedMs = nowMs;
     if (!hasSuccessor())
       return log.warn("the only voting member stalled for longer than the election timeout", { reason });
     log.warn("leader stalled for longer than the election timeout; transferring leadership", { reason });
-    giveAway();
+    transferToSuccessor();
   }
 }

@@ -8,7 +8,7 @@ import { ended } from "../../lib/ended.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type PeerAnswer, type PeerRelease, type PeerRequest, releaseHeader } from "../../ports/index.ts";
 import { LeaseCalls } from "../cluster/lease-calls.ts";
-import type { MemberSight } from "../cluster/member-cluster.ts";
+import type { PeerConnection } from "../cluster/member-cluster.ts";
 import { answerPeer } from "../cluster/peer-requests.ts";
 import { LeaderHistory } from "../election/leader-history.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
@@ -97,7 +97,10 @@ export class JournalCluster implements ClusterOperations {
       proposeCheckpoint: (request, done) => member.proposeWhileLeading("leaseCheckpoint", request, done),
     });
     this.leases = { renew: (id) => this.#leaseCalls.renew(id), timeToLive: (id, what) => this.#timeToLive(id, what) };
-    this.leadership = { moveTo: (target) => this.#moveLeader(target), giveAway: () => this.#giveAway() };
+    this.leadership = {
+      moveTo: (target) => this.#moveLeader(target),
+      transferToSuccessor: () => this.#transferToSuccessor(),
+    };
     // No request passes through the leader, so no timeout is due to a lost connection to it.
     const network = { activeSinceMs: () => Number.NEGATIVE_INFINITY };
     this.leaders = new LeaderHistory({ ...shared, ...options, network });
@@ -128,7 +131,7 @@ export class JournalCluster implements ClusterOperations {
     this.#versions.stop();
   }
 
-  sightOf(id: bigint): MemberSight {
+  connectionOf(id: bigint): PeerConnection {
     const info = this.#parts.servers.others.get(id);
     return { isConnected: info !== undefined, release: releaseIn(info), roundTripMs: undefined };
   }
@@ -180,7 +183,7 @@ export class JournalCluster implements ClusterOperations {
   }
 
   /** Transfers leadership to another server. A failure is harmless: another server claims the next term when this one's row is gone. */
-  async #giveAway(): Promise<void> {
+  async #transferToSuccessor(): Promise<void> {
     const { memberId, membership, options } = this.#parts.member;
     const successor = membership.members.find(({ id }) => id !== memberId);
     if (successor !== undefined) await this.#moveLeader(successor.id, options.electionMs);

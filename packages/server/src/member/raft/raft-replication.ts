@@ -103,7 +103,7 @@ function connect(member: Member, parts: RaftParts & { readonly snapshots: Snapsh
   events.leaderElected.subscribe(() => parts.reads.leaderChanged());
   events.leaderChanged.subscribe(() => cluster.leaderChanged());
   events.termChanged.subscribe(() => cluster.leaderChanged());
-  events.leaderStalled.subscribe(() => void cluster.leadership.giveAway());
+  events.leaderStalled.subscribe(() => void cluster.leadership.transferToSuccessor());
   events.snapshotNeeded.subscribe((message) => {
     parts.catchUps.began(message.to);
     snapshots.send(message);
@@ -166,7 +166,7 @@ function createCore(parts: BasicParts & RaftResources): RaftCore {
     isLeader: () => leader.isSelf,
     hasSuccessor: () => state.membership.voters.length > 1,
     keyCount: () => state.store.keyCount,
-    giveAway: events.leaderStalled.emit,
+    transferToSuccessor: events.leaderStalled.emit,
   });
   const { heartbeatMs } = options;
   const heartbeats = new HeartbeatMonitor({ clock, log, heartbeatMs, failures: counters.heartbeatSendFailures });
