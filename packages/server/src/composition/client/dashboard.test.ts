@@ -140,9 +140,10 @@ test("without the dashboard there is nothing at its address", async (t) => {
 
 test("browsing keys counts toward rate limits, also without users", async (t) => {
   const { ask } = await serve(t);
-  await ask("/dashboard/api/v3/rate-limit/set", { name: "default", reads: 1 });
-  const statuses = await Promise.all(["children", "search", "search"].map((path) => ask(`/dashboard/api/${path}`)));
-  assert.ok(statuses.some(({ status }) => status === 429));
+  await put(ask, "a-key-that-takes-long-to-pay-off");
+  await ask("/dashboard/api/v3/rate-limit/set", { name: "default", read_bytes: 1 });
+  await ask("/dashboard/api/v3/kv/range", { key: btoa("a-key-that-takes-long-to-pay-off") });
+  for (const path of ["children", "search"]) assert.equal((await ask(`/dashboard/api/${path}`)).status, 429);
 });
 
 test("with users, everybody logs in, and sees the keys that they may read", async (t) => {
