@@ -1,10 +1,19 @@
 /** Archives that earlier releases wrote open whole. The expected hashes are those that the release's server reported. */
 import assert from "node:assert/strict";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { isFailure } from "../../mvcc/index.ts";
 import { type Backend, type Bucket, buckets } from "../../ports/index.ts";
-import { type ArchiveSource, listArchive, verifyArchive, withArchivePoint } from "./archive-tools.ts";
+import {
+  type ArchiveSource,
+  type ListedTimeline,
+  listArchive,
+  verifyArchive,
+  withArchivePoint,
+} from "./archive-tools.ts";
 
 const testdata = fileURLToPath(new URL("../../../src/composition/offline/testdata", import.meta.url));
 
@@ -76,3 +85,25 @@ for (const { name, keyFile, snapshotCounts, hashes } of archives) {
     assert.deepEqual([early.hash, early.isAuthEnabled, early.v2], [hashes.early, false, ["one", undefined]]);
   });
 }
+
+test("a restore into LMDB starts again if retention deletes its segments after it has applied some", async (t) => {
+  const { name, hashes } = archives[0]!;
+  const folder = mkdtempSync(join(tmpdir(), "etcd-pruned-"));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const [{ timeline, ranges }] = (await listArchive({ url: `file://${testdata}/${name}` })) as [ListedTimeline];
+  const [oldest, newest] = [ranges[0]!.checkpoint, ranges.at(-1)!.checkpoint];
+  const copy = (isWanted: (path: string) => boolean) => {
+    rmSync(join(folder, timeline), { recursive: true, force: true });
+    const filter = (path: string) => !/\.(checkpoint|segment)$/.test(path) || isWanted(path);
+    cpSync(join(testdata, name, timeline), join(folder, timeline), { recursive: true, filter });
+  };
+  copy((path) => path.endsWith(".segment") || path.endsWith(oldest.name));
+  const phases: string[] = [];
+  const onProgress = ({ phase }: { readonly phase: string }) => {
+    if (phase === phases.at(-1)) return;
+    if (phases.push(phase) === 2) copy((path) => Number.parseInt(basename(path), 10) >= newest.index);
+  };
+  const { hash, users } = await contentOf({ url: `file://${folder}`, onProgress, warn: assert.fail });
+  assert.deepEqual([hash, users], [hashes.parent, ["ann", "root"]]);
+  assert.deepEqual(phases, ["snapshot", "changes", "snapshot", "changes"]);
+});
