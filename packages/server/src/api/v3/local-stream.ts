@@ -9,6 +9,8 @@ import type { Caller } from "./caller.ts";
 import type { CallEnded } from "./observed-call.ts";
 
 const waitingBytesMax = 1 << 20;
+/** The same for the pieces of a response. The caller converts all that wait in one turn of the event loop. */
+const waitingPieceBytesMax = 64 << 10;
 const framePrefixBytes = 5;
 /** A message that is sent in pieces is gathered up to this size, which holds the largest default put with its previous value. */
 const gatheredBytesMax = 4 << 20;
@@ -210,7 +212,7 @@ class HandlerEnd implements StreamCall {
   #queue(message: Uint8Array | ResponsePiece): boolean {
     this.#responses.push(message);
     this.#waitingBytes += lengthOf(message);
-    this.#isHeldBack = this.#waitingBytes > waitingBytesMax;
+    this.#isHeldBack = this.#waitingBytes > (message instanceof ResponsePiece ? waitingPieceBytesMax : waitingBytesMax);
     this.#wake();
     return !this.#isHeldBack;
   }

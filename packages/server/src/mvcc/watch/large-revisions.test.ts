@@ -97,7 +97,7 @@ const manySmall = { keys: 20_000, valueBytes: 1 };
 
 for (const [name, shape, readsMax] of [
   ["large values", fewLarge, 16],
-  ["many keys", manySmall, 5_000],
+  ["many keys", manySmall, 1_500],
 ] as const) {
   test(`a delete of ${name} arrives in one response, live and from the history, and is read in slices`, async () => {
     const member = new Member(shape);

@@ -5,7 +5,7 @@
 import { keyString } from "../../lib/key-string.ts";
 import type { PlacedEvent } from "../stored-event.ts";
 import { SharedEvent } from "./shared-event.ts";
-import { costOfEvent, sliceEvents } from "./slice-cost.ts";
+import { costOfEvent, prevCost, sliceEvents } from "./slice-cost.ts";
 import type { WatchHistory } from "./watch-history.ts";
 import type { Watcher } from "./watcher.ts";
 import { WatcherIndex } from "./watcher-index.ts";
@@ -78,7 +78,7 @@ export class RevisionScan {
   #measureEvent(event: PlacedEvent): number {
     const { history, revision, floor, fragmentBytes } = this.#options;
     const shared = new SharedEvent(revision, event);
-    let visits = 0;
+    let [visits, lookupCost] = [0, 0];
     this.#index.forEachOf(keyString(event.key), (watcher) => {
       visits++;
       if (!watcher.wants(revision, event.type)) return;
@@ -88,7 +88,10 @@ export class RevisionScan {
         share = { withPrev, firstSub: event.sub, lastSub: event.sub, eventCount: 0, responseBytes: [0] };
         this.#shares.set(watcher, share);
       }
-      if (share.withPrev) shared.loadPrev(event, history, floor);
+      if (share.withPrev) {
+        shared.loadPrev(event, history, floor);
+        lookupCost = prevCost;
+      }
       const bytes = shared.fieldBytes(share.withPrev);
       const last = share.responseBytes.length - 1;
       const isFull = share.eventCount > 0 && headBytesMax + share.responseBytes[last]! + bytes >= fragmentBytes;
@@ -97,6 +100,6 @@ export class RevisionScan {
       share.lastSub = event.sub;
       share.eventCount++;
     });
-    return costOfEvent(shared.sizeBytes) + Math.floor(visits / visitsPerEvent);
+    return costOfEvent(shared.sizeBytes) + lookupCost + Math.floor(visits / visitsPerEvent);
   }
 }

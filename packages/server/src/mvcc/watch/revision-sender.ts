@@ -11,7 +11,7 @@ import type { Outbox } from "./outbox.ts";
 import { headOfResponse } from "./response-writer.ts";
 import type { RevisionShare } from "./revision-scan.ts";
 import { SharedEvent } from "./shared-event.ts";
-import { costOfEvent, sliceEvents } from "./slice-cost.ts";
+import { costOfEvent, prevCost, sliceEvents } from "./slice-cost.ts";
 import type { WatchHistory } from "./watch-history.ts";
 import { watchesKey } from "./watched-range.ts";
 import type { Watcher } from "./watcher.ts";
@@ -73,7 +73,7 @@ export class EventChunks {
         if (withPrev) shared.loadPrev(event, this.#history, revision - 1);
         fields.push(shared.field(withPrev));
       }
-      cost += costOfEvent(shared.sizeBytes);
+      cost += costOfEvent(shared.sizeBytes) + (withPrev ? prevCost : 0);
       nextSub = event.sub + 1;
       if (cost >= sliceEvents || nextSub > lastSub) break;
     }

@@ -4,6 +4,8 @@
 export const sliceEvents = 512;
 /** An event counts once more for each so many bytes, which bounds a run of large ones to about a mebibyte. */
 export const eventBytes = 256;
+/** Looking up a previous value in a large revision, where it is rarely cached. */
+export const prevCost = 3;
 
 /** Returns the cost of reading or encoding an event of this size. */
 export function costOfEvent(sizeBytes: number): number {
