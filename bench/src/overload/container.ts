@@ -54,21 +54,21 @@ async function measure(member: ServerProcess, run: ContainerRun): Promise<boolea
   const phase = (name: string, load: Phase) => runPhase(member, { name, watchers: run.watchers, ...load });
   await fill(client, run);
   const startRevision = (await revision()) + 1;
+  const failures: string[] = [];
+  const failed = (error: unknown) => failures.push(String(error));
   const deleteAll = () =>
-    ask(client, services.KV.DeleteRange, watched).then(
-      () => 0,
-      () => 1,
-    );
+    ask(client, services.KV.DeleteRange, watched)
+      .catch(failed)
+      .then(() => failures);
   const putBursts = async () => {
-    let refusals = 0;
-    const put = (_: unknown, i: number) => putRandom(client, `/d/${i}`, burst.valueBytes).catch(() => refusals++);
+    const put = (_: unknown, i: number) => putRandom(client, `/d/${i}`, burst.valueBytes).catch(failed);
     for (let i = 0; i < run.bursts; i++, await sleep(burst.pauseMs))
       await Promise.all(Array.from({ length: burst.puts }, put));
-    return refusals;
+    return failures;
   };
   const isMet =
     (await phase("delete, live", { startRevision, events: run.keys, write: deleteAll })) &&
-    (await phase("delete, resumed", { startRevision, events: run.keys, write: async () => 0 })) &&
+    (await phase("delete, resumed", { startRevision, events: run.keys, write: async () => [] })) &&
     (run.bursts === 0 ||
       (await phase("bursts of puts", {
         startRevision: startRevision + 1,
@@ -91,11 +91,11 @@ async function fill(client: LoadClient, { keys, valueBytes }: ContainerRun): Pro
   });
 }
 
-/** The events that each watcher must get, and the writes that cause them, which resolve with the number that failed. */
+/** The events that each watcher must get, and the writes that cause them, which resolve with the errors of those that failed. */
 interface Phase {
   readonly startRevision: number;
   readonly events: number;
-  write(): Promise<number>;
+  write(): Promise<readonly string[]>;
 }
 
 async function runPhase(member: ServerProcess, phase: Phase & { name: string; watchers: number }): Promise<boolean> {
@@ -108,7 +108,7 @@ async function runPhase(member: ServerProcess, phase: Phase & { name: string; wa
   for (let i = 0; i < phase.watchers; i++) counts.push(watchGrpc(await connectWire(member.endpoint), phase));
   await sleep(200);
   const [beganMs, cpuUs] = [performance.now(), processFigures(member.pid).cpuUs];
-  const refusals = await phase.write();
+  const failures = await phase.write();
   const complete = (await Promise.all(counts)).filter((count) => count === phase.events).length;
   const seconds = (performance.now() - beganMs) / 1000;
   const cpuSeconds = member.alive ? (processFigures(member.pid).cpuUs - cpuUs) / 1e6 : Number.NaN;
@@ -118,12 +118,13 @@ async function runPhase(member: ServerProcess, phase: Phase & { name: string; wa
     `${phase.name}: ${complete} of ${counts.length} watchers got all ${phase.events} events in ${seconds.toFixed(1)} s`,
   );
   console.log(
-    `  writes refused: ${refusals}; member killed: ${!member.alive}; peak anonymous memory: ${mebibytes(peakBytes)}`,
+    `  writes failed: ${failures.length}; member killed: ${!member.alive}; peak anonymous memory: ${mebibytes(peakBytes)}`,
   );
   console.log(
     `  slowest renewal: ${Math.round(slowestMs)} ms; lease lost: ${isLost}; member CPU time: ${cpuSeconds.toFixed(1)} s`,
   );
-  return complete === counts.length && refusals === 0 && member.alive && !isLost;
+  for (const failure of new Set(failures)) console.log(`    ${failure}`);
+  return complete === counts.length && failures.length === 0 && member.alive && !isLost;
 }
 
 /** Resolves with the number of events received, when all have arrived or the stream ends. Closes the client. */
