@@ -20,7 +20,7 @@ import {
   postgresUser,
 } from "../harness/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
-import { serve } from "./journal-fixture.ts";
+import { refusal, serve } from "./journal-fixture.ts";
 
 const files = postgresDirectory();
 const file = (name: string) => join(files, name);
@@ -38,11 +38,11 @@ const tls = {
 const statistics = { shared_preload_libraries: "pg_stat_statements", "pg_stat_statements.track_planning": "on" };
 const postgres = await PostgresProcess.start({ fsync: "off", ...tls, ...statistics });
 const [poolerPort] = await freePorts(1);
-writeFileSync(file("users.txt"), '"postgres" ""\n');
+writeFileSync(file("users.txt"), '"postgres" ""\n"second" "p"\n');
 writeFileSync(
   file("pgbouncer.ini"),
   `[databases]\n* = host=127.0.0.1 port=${postgres.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = ${poolerPort}\n` +
-    `unix_socket_dir =\nauth_type = trust\nauth_file = ${file("users.txt")}\npool_mode = transaction\ndefault_pool_size = 2\n`,
+    `unix_socket_dir =\nauth_type = trust\nauth_file = ${file("users.txt")}\npool_mode = transaction\nignore_startup_parameters = options\ndefault_pool_size = 2\n`,
 );
 const pooler = spawn(postgresProgram("pgbouncer"), [file("pgbouncer.ini")], { ...postgresUser, stdio: "ignore" });
 process.on("exit", () => pooler.kill("SIGKILL"));
@@ -89,6 +89,17 @@ test("two servers work through PgBouncer in transaction mode, by polling", async
   await one.put("a", "1");
   for await (const { events } of watch) if (events[0]?.kv.value.toString() === "1") break;
   assert.equal(await other.get("a"), "1");
+});
+
+test("behind PgBouncer, a server whose schema option is dropped refuses to join the journal in public", async (t) => {
+  const database = await postgres.createDatabase();
+  const first = await serve(t, { url: pooled(database) });
+  await first.put("owner", "first");
+  await postgres.query("CREATE USER second SUPERUSER PASSWORD 'p'; CREATE SCHEMA cluster2", database);
+  assert.match(await refusal(t, { url: `${pooled(database)}?options=-csearch_path%3Dcluster2` }), /ALTER ROLE/);
+  await postgres.query("ALTER ROLE second SET search_path = cluster2");
+  const second = await serve(t, { url: pooled(database).replace("postgres@", "second@") });
+  assert.equal(await second.get("owner"), undefined);
 });
 
 test("a direct connection delivers hints", async (t) => {

@@ -199,3 +199,36 @@ test("without its synchronous standby a server is unhealthy, names the cause, an
   await eventually("/health passes", async () => (await statusOf("health")) === 200 || undefined);
   assert.ok(Number((await client.call("Lease.LeaseTimeToLive", { ID })).TTL) > 0);
 });
+
+test("a server of a physical clone that is pointed at production stops only itself", async (t) => {
+  const database = await postgres.createDatabase();
+  const production = await serve(t, { url: postgres.url(database) });
+  await production.put("owner", "production");
+  const copy = await postgres.copy({ isStandby: false });
+  t.after(() => copy.stop());
+  const dataDir = scratch(t);
+  const staging = await serve(t, { url: copy.url(database), dataDir });
+  await staging.put("owner", "staging");
+  await staging.server.stop();
+  assert.match(await refusal(t, { url: postgres.url(database), dataDir }), /only this server stops/);
+  await production.put("later", "1");
+  assert.equal(await production.get("owner"), "production");
+});
+
+test("an idle leader that loses the right to append is unhealthy, and another server expires its leases", async (t) => {
+  const database = await postgres.createDatabase();
+  const url = postgres.url(database);
+  await (await serve(t, { url })).server.stop();
+  await postgres.query(
+    "CREATE USER revoked PASSWORD 'p'; GRANT ALL ON ALL TABLES IN SCHEMA public TO revoked",
+    database,
+  );
+  const leader = await serve(t, { url: url.replace("postgres@", "revoked:p@") });
+  const other = await serve(t, { url });
+  await postgres.query("REVOKE INSERT ON etcd_batches FROM revoked", database);
+  const health = async () => (await fetch(`http://${leader.server.endpoint}/health`).catch(() => undefined))?.status;
+  await eventually("/health fails", async () => (await health()) !== 200 || undefined);
+  const { ID } = await other.client.call("Lease.LeaseGrant", { TTL: 2 });
+  await other.client.call("KV.Put", { key: Buffer.from("lock"), value: Buffer.from("1"), lease: ID });
+  await eventually("the lease expires", async () => (await other.get("lock")) === undefined || undefined);
+});

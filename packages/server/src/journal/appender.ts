@@ -14,6 +14,7 @@ import {
   type AppendRequest,
   type AppendResult,
   type JournalDatabase,
+  type JournalOrigin,
   type JournalTerm,
   JournalUnavailableError,
   type StoredBatch,
@@ -36,6 +37,8 @@ export interface AppenderParts {
   readonly giveUpMs: number;
   /** Returns the last index that this server has read. */
   readIndex(): number;
+  /** Returns the database in which this server last verified its history. */
+  origin(): JournalOrigin | undefined;
   /** Returns whether the next batch must send a hint to the other servers. */
   sendsHint(): boolean;
   /** Called when an append has ended: with the batch if this attempt stored it, otherwise only the journal knows the outcome. */
@@ -144,11 +147,11 @@ export class Appender {
   }
 
   async #append(request: AppendRequest): Promise<AppendResult | "unknown"> {
-    const { database, clock, giveUpMs, onUnavailable } = this.#parts;
+    const { database, clock, giveUpMs, origin, onUnavailable } = this.#parts;
     const deadlineMs = clock.nowMs() + giveUpMs;
     for (let pauseMs = firstRetryMs; ; pauseMs = Math.min(2 * pauseMs, retryMsMax)) {
       try {
-        return await database.append(request);
+        return await database.append({ ...request, origin: origin() });
       } catch (error) {
         if (this.#isStopped) return "unknown";
         if (!(error instanceof JournalUnavailableError)) throw error;

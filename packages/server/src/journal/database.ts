@@ -46,6 +46,18 @@ export interface StoredBatch extends JournalPosition, JournalTerm {
   readonly data: Uint8Array;
 }
 
+/** The running database that served a reading. */
+export interface JournalOrigin {
+  /** Identifies the tables. Physical copies and standbys share it; a database that was loaded from a dump does not. */
+  readonly tables: string;
+  /** Increases when a standby is promoted. */
+  readonly timeline: number;
+  /** When the database server started, in Unix milliseconds on its own clock. */
+  readonly startedMs: number;
+  /** An opaque key that changes whenever one of the other fields does. */
+  readonly instance: string;
+}
+
 /** A batch to append. `writer` and `sequence` identify it: it is stored at most once, however often it is sent. */
 export interface AppendRequest {
   readonly clusterId: bigint;
@@ -60,6 +72,11 @@ export interface AppendRequest {
    * beyond it: an earlier attempt could then no longer be recognized.
    */
   readonly afterIndex: number;
+  /**
+   * The database in which the writer has verified its history. If the append reaches another, it stores nothing and rejects with
+   * `JournalUnavailableError`. Undefined accepts any.
+   */
+  readonly origin?: JournalOrigin | undefined;
   /** Begins this term. The append is refused unless the current term is the one before it. */
   readonly claim: JournalTerm | undefined;
   /** Whether to send a hint to the other servers. */
@@ -74,6 +91,8 @@ export interface JournalReading {
   readonly head: JournalHead;
   /** Consecutive batches. They may end before the head, to bound the size of a reading. */
   readonly batches: readonly StoredBatch[];
+  /** Undefined if the database cannot identify itself. */
+  readonly origin: JournalOrigin | undefined;
 }
 
 /** A server's row in the list of live servers. */
@@ -121,11 +140,9 @@ export interface JournalDatabase {
   /** Creates an empty journal unless there is one. Concurrent calls are safe: the first one decides. */
   create(initial: Pick<JournalHead, "clusterId" | "hash" | "stopReason">): Promise<void>;
   append(request: AppendRequest): Promise<AppendResult>;
-  /** Commits a write that changes nothing, over the connection and with the durability of an append. */
+  /** Commits a write that changes nothing, over the connection and with the privileges and durability of an append. */
   probeWrite(): Promise<void>;
   read(afterIndex: number): Promise<JournalReading>;
-  /** Identifies the tables. It survives a failover, and differs in a database loaded from a dump. Undefined if it cannot be told. */
-  readOrigin(): Promise<string | undefined>;
   /** Sets the stop reason, unless there is one. */
   stopJournal(clusterId: bigint, reason: string): Promise<void>;
   /** Writes this server's row. Returns the rows of all other live servers, or "taken" if another session owns the ID. */

@@ -10,6 +10,7 @@ export type {
   Heartbeat,
   JournalDatabase,
   JournalHead,
+  JournalOrigin,
   JournalPosition,
   JournalReading,
   JournalTerm,

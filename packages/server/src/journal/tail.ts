@@ -13,6 +13,7 @@ import {
   type JournalDatabase,
   JournalError,
   type JournalHead,
+  type JournalOrigin,
   type JournalPosition,
   type JournalReading,
   type JournalTerm,
@@ -20,6 +21,7 @@ import {
   type StoredBatch,
 } from "./database.ts";
 import { checkHead, stoppedError } from "./head-check.ts";
+import { descendsFrom } from "./origin.ts";
 
 /** A batch that continues the hash chain. Its position is that of its last record. */
 export interface VerifiedBatch extends JournalPosition, JournalTerm {
@@ -38,8 +40,8 @@ export interface TailParts {
   readonly readBytes: Counter;
   /** Returns whether reading must wait, because the local store has not kept up. */
   isPaused(): boolean;
-  /** Resolves with whether the last applied batch is known to come from this database, and not from a copy of it. */
-  isOrigin(): Promise<boolean>;
+  /** Returns the database that the last applied batch came from, if that is known. */
+  appliedOrigin(): JournalOrigin | undefined;
   deliver(batches: readonly VerifiedBatch[]): void;
   /** Replaces the state with the head's checkpoint and returns its position. A `JournalUnavailableError` causes a retry. */
   loadCheckpoint(head: JournalHead): Promise<JournalPosition>;
@@ -57,6 +59,9 @@ export class Tail {
   readonly #parts: TailParts;
   #position: JournalPosition;
   #knownIndex: number;
+  #origin: JournalOrigin | undefined;
+  /** The database of the last reading, verified or not. */
+  #readOrigin: JournalOrigin | undefined;
   #waiting: ((index: number) => void)[] = [];
   #isWanted = false;
   #running: Promise<void> | undefined;
@@ -77,6 +82,11 @@ export class Tail {
   /** The highest index that is known to be committed. */
   get knownIndex(): number {
     return Math.max(this.#knownIndex, this.#position.index);
+  }
+
+  /** The database that was last found to contain everything delivered so far. The batches being delivered come from it. */
+  get origin(): JournalOrigin | undefined {
+    return this.#origin;
   }
 
   /** Reads the journal, after the read in progress if there is one. */
@@ -130,14 +140,20 @@ export class Tail {
     const askedMs = clock.nowMs();
     const reading = await database.read(from.index);
     if (this.#isStopped) return;
-    const { head } = reading;
+    const { head, origin } = reading;
+    this.#readOrigin = origin;
     for (const { data } of reading.batches) readBytes.inc(data.length);
     checkHead(head, { clusterId, location: database.location });
     this.#knownIndex = head.index;
     if (head.trimmedIndex <= from.index) {
       const batches = this.#verify(from, reading);
-      this.#deliver(this.#undelivered(batches));
-    } else if (head.trimmedIndex > this.#position.index) await this.#load(head);
+      const undelivered = this.#undelivered(batches);
+      this.#origin = origin;
+      this.#deliver(undelivered);
+    } else if (head.trimmedIndex > this.#position.index) {
+      await this.#load(head);
+      this.#origin = origin;
+    }
     if (this.#isStopped) return;
     if (this.#position.index < head.index) this.#isWanted = true;
     onHead(head, askedMs);
@@ -191,11 +207,11 @@ export class Tail {
   }
 
   async #report(error: Error): Promise<void> {
-    const { database, clusterId, serverName, isOrigin, onUnavailable, onFatal } = this.#parts;
+    const { database, clusterId, serverName, appliedOrigin, onUnavailable, onFatal } = this.#parts;
     if (error instanceof JournalUnavailableError) return onUnavailable(error);
     this.#isStopped = true;
     if (!(error instanceof HistoryLostError)) return onFatal(error);
-    if (!(await isOrigin().catch(() => false))) {
+    if (!descendsFrom(this.#readOrigin, appliedOrigin())) {
       const message =
         `this server ${error.message}. Its data directory may come from another copy of the database than ${database.location}, ` +
         "so only this server stops. Check --journal-url. If this database was restored, keep the directory, which has newer data, " +

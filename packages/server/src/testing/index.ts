@@ -3,7 +3,7 @@ export { MemoryNetwork, type NetworkFaults } from "../adapters/memory/index.ts";
 export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";
 export { extensionKinds } from "../apply/index.ts";
 export { type FlagRow, flagRows } from "../config/index.ts";
-export { type JournalDatabase, JournalUnavailableError } from "../journal/index.ts";
+export { type JournalDatabase, type JournalOrigin, JournalUnavailableError } from "../journal/index.ts";
 export { type JournalLink, journalDatabaseContract, MemoryJournal } from "../journal/testing/index.ts";
 export { startJournalMember } from "../member/index.ts";
 export { objectStoreContract } from "../ports/index.ts";

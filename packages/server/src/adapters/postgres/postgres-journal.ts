@@ -11,6 +11,7 @@ import {
   type JournalDatabase,
   JournalError,
   type JournalHead,
+  type JournalOrigin,
   type JournalReading,
   JournalUnavailableError,
   journalFormat,
@@ -21,7 +22,17 @@ import { compress, decompress } from "./compression.ts";
 import type { OpenConnection } from "./connect.ts";
 import { Connection, type Primary, type Statement, StatementError } from "./connection.ts";
 import { readConnectionSettings } from "./connection-settings.ts";
-import { type BatchRow, batchOf, type HeadRow, headOf, type ReadRow, signed, unsigned } from "./rows.ts";
+import {
+  type BatchRow,
+  batchOf,
+  type HeadRow,
+  headOf,
+  type OriginRow,
+  originOf,
+  type ReadRow,
+  signed,
+  unsigned,
+} from "./rows.ts";
 import { checkSchemas, type Schemas } from "./schema-check.ts";
 import { createTables, hintChannel, lockTimeoutMs, optional, statementsFor, tables, trimStep } from "./statements.ts";
 
@@ -31,7 +42,12 @@ const sqlStates = {
   noTable: "42P01",
   noPrivilege: "42501",
   noSchema: "3F000",
+  noFunction: "42883",
+  notSupported: "0A000",
 };
+/** The errors of a hosted database that withholds a system function. */
+const hiddenStates = [sqlStates.noPrivilege, sqlStates.noFunction, sqlStates.notSupported];
+const replacedMessage = "the database has been restarted or replaced since the last read";
 const silenceMs = lockTimeoutMs + 1_000;
 const bulkSilenceMs = 120_000;
 const bulkIdleMs = 2_000;
@@ -56,6 +72,8 @@ export class PostgresJournal implements JournalDatabase {
   #isPostgres = false;
   #isListening = false;
   #clusterId = 0n;
+  /** The database of the last read. */
+  #origin: JournalOrigin | undefined;
   #onHint: Parameters<JournalDatabase["onHint"]>[0] = () => {};
 
   /** Does not connect yet. Throws a `JournalError` if the URL or a `PG*` variable is invalid. */
@@ -116,12 +134,15 @@ export class PostgresJournal implements JournalDatabase {
   }
 
   async append(request: AppendRequest): Promise<AppendResult> {
-    const { clusterId, writer, sequence, entryCount, data, digest, afterIndex, claim, notifies } = request;
+    const { clusterId, writer, sequence, entryCount, data, digest, afterIndex, claim, notifies, origin } = request;
     const batch = [signed(clusterId), signed(writer), sequence, entryCount, compress(data), digest];
     const values = [...batch, afterIndex, claim?.term, claim && signed(claim.holder), notifies, data.length];
     try {
-      const [row] = await this.#writer.query<BatchRow>(this.#sql.append, values);
-      return row === undefined ? "refused" : batchOf(row);
+      const [row] = await this.#writer.query<BatchRow>(this.#sql.append, [...values, origin?.instance]);
+      if (row !== undefined) return batchOf(row);
+      const [reached] = await this.#writer.query<Pick<ReadRow, "instance">>(this.#sql.instance);
+      if (origin === undefined || origin.instance === reached?.instance) return "refused";
+      throw new JournalUnavailableError(replacedMessage);
     } catch (error) {
       if (hasState(error, sqlStates.uniqueViolation)) return "duplicate";
       throw await this.#afterFailedWrite(error);
@@ -132,10 +153,6 @@ export class PostgresJournal implements JournalDatabase {
     await this.#writer
       .query(this.#sql.probeWrite)
       .catch(async (error) => Promise.reject(await this.#afterFailedWrite(error)));
-  }
-
-  async readOrigin(): Promise<string | undefined> {
-    return (await this.#tryOptional<{ origin: string }>(optional.origin))?.[0]?.origin;
   }
 
   async read(afterIndex: number): Promise<JournalReading> {
@@ -155,7 +172,8 @@ export class PostgresJournal implements JournalDatabase {
       const batch = batchOf({ last_index: batch_index, hash: batch_hash, term: batch_term, holder: batch_holder });
       return [{ ...batch, data: decompress(data, Number(size)) }];
     });
-    return { head: headOf(first), batches: batches.sort((left, right) => left.index - right.index) };
+    batches.sort((left, right) => left.index - right.index);
+    return { head: headOf(first), batches, origin: await this.#originOf(first) };
   }
 
   async stopJournal(clusterId: bigint, reason: string): Promise<void> {
@@ -216,6 +234,20 @@ export class PostgresJournal implements JournalDatabase {
   async close(): Promise<void> {
     clearTimeout(this.#bulkTimer);
     for (const connection of [this.#writer, this.#reader, this.#control, this.#bulk]) connection.close();
+  }
+
+  /** Returns the origin of a reading. It takes a statement only after the database has changed. */
+  async #originOf({ instance }: ReadRow): Promise<JournalOrigin | undefined> {
+    if (instance === null) return undefined;
+    if (instance === this.#origin?.instance) return this.#origin;
+    const [row] = await this.#reader.query<OriginRow>(optional.origin).catch((error) => {
+      if (hiddenStates.some((state) => hasState(error, state))) return [];
+      throw error;
+    });
+    if (row !== undefined && row.instance !== instance) throw new JournalUnavailableError(replacedMessage);
+    // A database that hides its identity is recognized only until it restarts.
+    this.#origin = row === undefined ? { tables: instance, timeline: 0, startedMs: 0, instance } : originOf(row);
+    return this.#origin;
   }
 
   async #queryBulk<Row>(statement: Statement, values?: readonly unknown[]): Promise<Row[]> {

@@ -1,5 +1,5 @@
 /** Converts rows of the journal's tables, as the driver returns them, to the types of the port. A bigint column arrives as text. */
-import type { JournalHead, StoredBatch } from "../../journal/index.ts";
+import type { JournalHead, JournalOrigin, StoredBatch } from "../../journal/index.ts";
 
 /** The columns that the head and a batch have in common. */
 export interface BatchRow {
@@ -25,12 +25,21 @@ export interface HeadRow extends BatchRow {
 
 /** The head joined with one batch. The batch's columns are null if there is none. */
 export interface ReadRow extends HeadRow {
+  readonly instance: string | null;
   readonly batch_index: string;
   readonly batch_hash: Buffer;
   readonly batch_term: string;
   readonly batch_holder: string;
   readonly size: string;
   readonly data: Buffer | null;
+}
+
+/** The identity of the running database. The timeline is hexadecimal, and the start is in seconds. */
+export type OriginRow = Readonly<Record<"tables" | "instance" | "timeline" | "started", string>>;
+
+/** Returns the origin that a row describes. */
+export function originOf({ tables, instance, timeline, started }: OriginRow): JournalOrigin {
+  return { tables, instance, timeline: Number.parseInt(timeline, 16), startedMs: Math.round(Number(started) * 1000) };
 }
 
 /** Returns an unsigned 64-bit ID as the value of a bigint column. */

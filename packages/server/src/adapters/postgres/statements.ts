@@ -40,6 +40,8 @@ export const trimStep = 20_000;
 const withLockTimeout = `set_config('lock_timeout', '${lockTimeoutMs}', true) <> ''`;
 /** A lost heartbeat is harmless, so its commit waits neither for the disk nor for a standby. */
 const withoutWaiting = `${withLockTimeout} AND set_config('synchronous_commit', 'off', true) <> ''`;
+/** Differs between any two running databases, also physical copies. It is cheap, unlike the rest of `optional.origin`. */
+const instanceOfHead = "pg_relation_filepath(head.tableoid) || '@' || extract(epoch FROM pg_postmaster_start_time())";
 const isOwnDraft = "id = 1 AND cluster_id = $1 AND term = $2 AND draft_id = $3";
 
 /** The statements of one engine, by operation. */
@@ -48,26 +50,33 @@ export type Statements = ReturnType<typeof statementsFor>;
 /** Returns the statements. With `isPostgres` they also send hints and bound their wait for locks. */
 export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) {
   const bounded = isPostgres ? withLockTimeout : "true";
+  const instance = isPostgres ? instanceOfHead : "NULL::text";
   const hint = `CASE WHEN $10::boolean THEN pg_notify('${hintChannel}', $1::text || ':' || $2::text || ':' || last_index::text) END`;
   return {
     // The update's row lock orders concurrent appends. A repeated batch violates the unique constraint, which undoes the update.
     append: {
       name: "etcd_append",
       text: `WITH head AS (
-        UPDATE etcd_head SET last_index = last_index + $4::bigint, hash = sha256(hash || $6::bytea),
+        UPDATE etcd_head head SET last_index = last_index + $4::bigint, hash = sha256(hash || $6::bytea),
           appended_bytes = appended_bytes + $11::bigint, term = coalesce($8::bigint, term), holder = coalesce($9::bigint, holder)
         WHERE id = 1 AND cluster_id = $1::bigint AND stop_reason IS NULL AND $7::bigint BETWEEN trimmed_index AND last_index
-          AND term + 1 = coalesce($8::bigint, term + 1) AND ${bounded}
+          AND term + 1 = coalesce($8::bigint, term + 1) AND ($12::text IS NULL OR $12::text = ${instance}) AND ${bounded}
         RETURNING last_index, hash, term, holder)
       INSERT INTO etcd_batches (last_index, hash, term, holder, writer, sequence, size, data)
       SELECT last_index, hash, term, holder, $2::bigint, $3::bigint, $11::bigint, $5::bytea FROM head
       RETURNING last_index, hash, term, holder, ${isPostgres ? hint : "$10::boolean"} AS hint`,
     },
-    probeWrite: { name: "etcd_probe", text: `UPDATE etcd_head SET format = format WHERE id = 1 AND ${bounded}` },
+    // The insert adds no row, but needs the privilege and the table lock that an append needs.
+    probeWrite: {
+      name: "etcd_probe",
+      text: `WITH head AS (UPDATE etcd_head SET format = format WHERE id = 1 AND ${bounded})
+      INSERT INTO etcd_batches (last_index) SELECT 0 WHERE false`,
+    },
+    instance: { text: `SELECT ${instance} AS instance FROM etcd_head head` },
     head: { text: "SELECT *, current_setting('transaction_read_only') AS read_only FROM etcd_head WHERE id = 1" },
     read: {
       name: "etcd_read",
-      text: `SELECT head.*, current_setting('transaction_read_only') AS read_only,
+      text: `SELECT head.*, current_setting('transaction_read_only') AS read_only, ${instance} AS instance,
         batch.last_index AS batch_index, batch.hash AS batch_hash, batch.term AS batch_term, batch.holder AS batch_holder, batch.size, batch.data
       FROM etcd_head head LEFT JOIN (
         SELECT next.*, sum(size) OVER (ORDER BY last_index) - size AS bytes_before
@@ -132,16 +141,19 @@ function checkpointStatements(bounded: string) {
 /** Statements whose failure is ignored. */
 export const optional = {
   /** Succeeds on an engine that has the functions that `isPostgres` stands for. */
-  probe: { text: `SELECT ${withoutWaiting}, 'pg_notify(text, text)'::regprocedure` },
+  probe: {
+    text: `SELECT ${withoutWaiting}, 'pg_notify(text, text)'::regprocedure, pg_relation_filepath(0), pg_postmaster_start_time()`,
+  },
   /** The first schema of the `search_path` that exists, and the one in which the journal's statements find their tables. */
   schemas: {
     text: `SELECT current_schema() AS first,
       (SELECT nspname FROM pg_class JOIN pg_namespace space ON space.oid = relnamespace WHERE pg_class.oid = to_regclass('etcd_head')) AS found`,
   },
-  /** Physical replication keeps all three numbers. Loading a dump, or copying a template database, changes at least one. */
+  /** Physical replication keeps all three numbers of `tables`. Loading a dump, or copying a template database, changes at least one. */
   origin: {
-    text: `SELECT concat_ws('/', system_identifier, pg_database.oid, 'etcd_head'::regclass::oid) AS origin
-      FROM pg_control_system(), pg_database WHERE datname = current_database()`,
+    text: `SELECT concat_ws('/', system_identifier, pg_database.oid, head.tableoid) AS tables, ${instanceOfHead} AS instance,
+        left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline, extract(epoch FROM pg_postmaster_start_time()) AS started
+      FROM pg_control_system(), pg_database, etcd_head head WHERE datname = current_database()`,
   },
   awaitedStandbys: {
     text: "SELECT current_setting('synchronous_standby_names') AS names FROM pg_stat_activity WHERE wait_event = 'SyncRep' LIMIT 1",

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { OpenDigest } from "../../ports/index.ts";
 import { sha256 } from "../batch.ts";
-import type { AppendRequest, JournalDatabase } from "../database.ts";
+import { type AppendRequest, type JournalDatabase, JournalUnavailableError } from "../database.ts";
 
 /** The implementation of the port that is under test. */
 export interface JournalDatabaseSubject {
@@ -54,6 +54,15 @@ async function checkpointAt(database: JournalDatabase, index: number) {
 }
 
 const checks: Record<string, (fixture: Fixture) => Promise<void>> = {
+  "an append reaches only the database that the writer has read": async ({ one, other, batch }) => {
+    const origin = (await one.read(0)).origin!;
+    assert.deepEqual((await other.read(0)).origin, origin);
+    await assert.rejects(one.append(batch(1, { origin: { ...origin, instance: "copy" } })), JournalUnavailableError);
+    await one.probeWrite();
+    assert.equal((await one.read(0)).head.index, 0);
+    assert.equal(await one.append(batch(1, { origin, afterIndex: 1 })), "refused");
+    assert.equal(typeof (await one.append(batch(1, { origin }))), "object");
+  },
   "a second create changes nothing": async ({ one }) => {
     await one.create({ clusterId: 5n, hash: new Uint8Array(32), stopReason: "no" });
     const head = (await one.open())!;

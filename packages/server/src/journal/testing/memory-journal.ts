@@ -10,7 +10,9 @@ import {
   type JournalDatabase,
   JournalError,
   type JournalHead,
+  type JournalOrigin,
   type JournalReading,
+  JournalUnavailableError,
   journalFormat,
   type ServerRecord,
   type StoredBatch,
@@ -42,8 +44,8 @@ export interface JournalTables {
 export class MemoryJournal {
   /** Assign an earlier `structuredClone` of it to lose the tail, as a failover to an asynchronous standby does. */
   tables: JournalTables = { head: undefined, draftId: 0, batches: [], chunks: [], servers: [] };
-  /** Change it together with `tables` to put a copy of the database in its place. */
-  origin = "original";
+  /** Change it together with `tables` to put a copy or a standby of the database in its place. */
+  origin: Omit<JournalOrigin, "instance"> = { tables: "original", timeline: 1, startedMs: 0 };
   readonly #clock: { nowMs(): number };
   readonly #openDigest: OpenDigest;
   readonly #listeners = new Set<(hint: Hint) => void>();
@@ -65,10 +67,14 @@ export class MemoryJournal {
       },
       open: () => carry(() => this.tables.head),
       create: (initial) => carry(() => this.#create(initial)),
-      append: (request) => carry(() => this.#append(request)),
+      append: async (request) => {
+        const isElsewhere = () => request.origin !== undefined && request.origin.instance !== this.#origin.instance;
+        const result = await carry(() => (isElsewhere() ? undefined : this.#append(request)));
+        if (result === undefined) throw new JournalUnavailableError("the database has been restarted or replaced");
+        return result;
+      },
       read: (afterIndex) => carry(() => this.#read(afterIndex)),
       probeWrite: () => carry(() => {}),
-      readOrigin: () => carry(() => this.origin),
       stopJournal: (clusterId, reason) => carry(() => this.#stop(clusterId, reason)),
       heartbeat: (heartbeat) => carry(() => this.#heartbeat(heartbeat)),
       removeServers: (self) => carry(() => this.#removeServers(self)),
@@ -80,6 +86,11 @@ export class MemoryJournal {
       trim: () => carry(() => this.#trim()),
       close: async () => void this.#listeners.delete(listener),
     };
+  }
+
+  get #origin(): JournalOrigin {
+    const { tables, timeline, startedMs } = this.origin;
+    return { tables, timeline, startedMs, instance: `${tables}/${timeline}/${startedMs}` };
   }
 
   get #head(): JournalHead {
@@ -119,7 +130,7 @@ export class MemoryJournal {
     const batches = later
       .slice(0, readBatchesMax)
       .map(({ id: _, ...batch }) => ({ ...batch, data: batch.data.slice() }));
-    return { head, batches };
+    return { head, batches, origin: this.#origin };
   }
 
   #stop(clusterId: bigint, reason: string): void {

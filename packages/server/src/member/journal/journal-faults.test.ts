@@ -67,11 +67,14 @@ test("a server of an existing cluster creates no journal", async () => {
   assert.equal(cluster.journal.tables.head, undefined);
 });
 
-for (const [origin, isStopped] of [
-  ["original", true],
-  ["copy", false],
+for (const [what, origin, isStopped] of [
+  ["the same database", {}, true],
+  ["a restored base backup", { startedMs: 1 }, true],
+  ["a promoted standby", { timeline: 2, startedMs: -1 }, true],
+  ["a loaded dump", { tables: "copy" }, false],
+  ["the original of its physical copy", { startedMs: -1 }, false],
 ] as const) {
-  test(`a server that is ahead of the ${origin} database stops ${isStopped ? "the journal" : "only itself"}`, async () => {
+  test(`a server that is ahead of ${what} stops ${isStopped ? "the journal" : "only itself"}`, async () => {
     const cluster = new FakeJournalCluster();
     const { journal } = cluster;
     const host = cluster.add("a");
@@ -80,7 +83,7 @@ for (const [origin, isStopped] of [
     const dump = structuredClone(journal.tables);
     member.proposeWhileLeading("leaseCheckpoint", new Uint8Array(0), () => {});
     await cluster.until(() => member.appliedIndex > dump.head!.index);
-    Object.assign(journal, { tables: dump, origin });
+    Object.assign(journal, { tables: dump, origin: { ...journal.origin, ...origin } });
     await cluster.until(() => host.ends.length > 0);
     assert.equal(journal.tables.head!.stopReason !== undefined, isStopped);
   });

@@ -12,6 +12,7 @@ import {
   decodeBatch,
   type JournalDatabase,
   type JournalHead,
+  type JournalOrigin,
   type JournalPosition,
   type JournalUnavailableError,
   recordKinds,
@@ -44,7 +45,7 @@ interface Delivery {
 /** Reads and writes the journal position of the local state, which is stored together with that state. */
 export interface PositionRecord {
   read(): JournalPosition;
-  write(position: JournalPosition): void;
+  write(position: JournalPosition, origin: JournalOrigin | undefined): void;
 }
 
 /** Dependencies and callbacks of `JournalLog`. */
@@ -66,8 +67,8 @@ export interface JournalLogParts {
   readonly requestTimeoutMs: number;
   /** Returns whether the local store is behind, so that little more should be read. */
   isPaused(): boolean;
-  /** Resolves with whether the last applied batch is known to come from this database. */
-  isOrigin(): Promise<boolean>;
+  /** Returns the database that the last applied batch came from, if that is known. */
+  appliedOrigin(): JournalOrigin | undefined;
   /** Must run `apply`, which applies entries that were committed at some time after `timeMs`. */
   asCommittedAfter(timeMs: number, apply: () => void): void;
   /** Called when this server has not committed for a while. The promise resolves when it has. */
@@ -84,6 +85,8 @@ export interface JournalLogParts {
 /** One server's view of the journal. `ReplicatedLog` documents the methods that it declares. */
 export class JournalLog implements ReplicatedLog {
   readonly leader: JournalLeader;
+  /** Resolves once a read has shown that the journal contains this server's history. */
+  readonly verified: Promise<void>;
   readonly #parts: JournalLogParts;
   readonly #appender: Appender;
   readonly #tail: Tail;
@@ -95,6 +98,7 @@ export class JournalLog implements ReplicatedLog {
   #positionBefore: JournalPosition;
   /** Bytes that were read since the local store became busy. */
   #busyBytes = 0;
+  #onVerified = (): void => {};
   #attached: LogConsumer | undefined;
   #head: JournalHead;
   /** The server has caught up once it has applied this index: the head of its first read after it lost contact. */
@@ -110,6 +114,9 @@ export class JournalLog implements ReplicatedLog {
   constructor(parts: JournalLogParts) {
     this.#parts = parts;
     this.leader = parts.leader;
+    this.verified = new Promise((resolve) => {
+      this.#onVerified = resolve;
+    });
     this.#head = parts.head;
     this.#positionBefore = parts.position.read();
     this.#milestone = { index: parts.head.index, timeMs: parts.clock.nowMs() };
@@ -141,6 +148,7 @@ export class JournalLog implements ReplicatedLog {
       ...shared,
       giveUpMs: parts.requestTimeoutMs,
       readIndex: () => this.#tail.knownIndex,
+      origin: () => this.#tail.origin,
       sendsHint: () => this.#polls.sendsHint,
       onOutcome: (isCommitted) => this.#writes.onAppend(isCommitted),
       onAppended: (batch, tookMs) => {
@@ -297,6 +305,7 @@ export class JournalLog implements ReplicatedLog {
     this.#catchUpIndex ??= head.index;
     if (this.#consumer.appliedIndex() >= this.#catchUpIndex && this.isWritable) this.leader.caughtUp();
     this.#polls.onRead();
+    this.#onVerified();
   }
 
   #passMilestone(index: number): void {
@@ -340,7 +349,7 @@ export class JournalLog implements ReplicatedLog {
       const { entries, last } = this.#deliveries[0]!;
       this.#positionBefore = position.read();
       // A backend commit can begin as soon as the last entry is applied, but not before.
-      position.write(last);
+      position.write(last, this.#tail.origin);
       if (!this.#applyFirst(() => this.#consumer.apply(entries))) return;
     }
   }
@@ -354,7 +363,7 @@ export class JournalLog implements ReplicatedLog {
     } finally {
       // An entry could not be applied. The next start must read its batch again.
       if (this.#consumer.appliedIndex() !== last.index && this.#consumer.paused?.() === undefined)
-        position.write(this.#positionBefore);
+        position.write(this.#positionBefore, this.#tail.origin);
     }
     if (this.#consumer.appliedIndex() !== last.index) return false;
     this.#deliveries.shift();

@@ -31,8 +31,6 @@ export interface JournalResources {
   readonly openDigest: OpenDigest;
   /** The journal head as it was read at startup. */
   readonly head: JournalHead;
-  /** The database's origin as it was read at startup. */
-  readonly origin: string | undefined;
   readonly membership: LiveMembership;
   /** The minimum time between two checkpoints. */
   readonly checkpointIntervalMs: number;
@@ -94,12 +92,12 @@ function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
     leader: new JournalLeader({ memberId, clock, log, changes: counters.leaderChanges, ...callbacks }, head),
     position: {
       read: () => readPosition(state.backend) ?? start,
-      write: (position) => {
+      write: (position, origin) => {
         writePosition(state.backend, position);
-        writeOrigin(state.backend, inputs.origin);
+        writeOrigin(state.backend, origin);
       },
     },
-    isOrigin: async () => (await database.readOrigin()) === readOrigin(state.backend),
+    appliedOrigin: () => readOrigin(state.backend),
     // A login carries no time, so its token's TTL counts from the earliest moment at which it can have been committed.
     asCommittedAfter: (timeMs, apply) => state.auth.tokens.backdate(timeMs, apply),
     serverName: `${options.name} (${memberId.toString(16)})`,
@@ -186,8 +184,8 @@ function connect(member: Member, parts: JournalParts & Peers): Replication {
     status: () => statusOf(member, journal),
     start: () => {
       journal.poll();
-      // The first heartbeat follows the first read, so that it can claim a vacant term.
-      void journal.idle().then(() => servers.beat());
+      // The first heartbeat follows the first read, so that it can claim a vacant term, and a diverged clone displaces nobody.
+      void journal.verified.then(() => servers.beat());
     },
     publish: (clientUrls) => publish(member, { ...parts, clientUrls }),
     tick: () => {

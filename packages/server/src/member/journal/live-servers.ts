@@ -53,7 +53,8 @@ export class LiveServers {
   #others = new Map<bigint, ServerInfo>();
   #clientUrls: readonly string[] | undefined;
   #announcementCount = 0;
-  #isRegistered = false;
+  /** When this process last replaced the row of another; undefined if the next heartbeat must do so. */
+  #tookOverMs: number | undefined;
   #isStopped = false;
   #timer: Timer | undefined;
   #beating: Promise<boolean> = Promise.resolve(false);
@@ -125,19 +126,15 @@ export class LiveServers {
   }
 
   async #exchange(): Promise<void> {
-    const { database, journal, memberId: id, session, ttlMs } = this.#parts;
+    const { database, journal, clock, memberId: id, session, ttlMs } = this.#parts;
     const { term, id: leaderId, isCurrent } = journal.leader;
     const announcementCount = this.#announcementCount;
     const info = JSON.stringify(this.#self());
-    const rows = await database.heartbeat({ id, session, info, ttlMs, takesOver: !this.#isRegistered });
+    const takesOver = this.#tookOverMs === undefined;
+    const rows = await database.heartbeat({ id, session, info, ttlMs, takesOver });
     if (this.#isStopped) return;
-    if (rows === "taken") {
-      throw new JournalError(
-        `another server has started with this server's ID ${formatId(id)}, on a copy of its data directory. ` +
-          "Start each server with an empty data directory of its own",
-      );
-    }
-    this.#isRegistered = true;
+    if (takesOver) this.#tookOverMs = clock.nowMs();
+    if (rows === "taken") return this.#onTaken();
     const others = new Map(rows.map((row) => [row.id, JSON.parse(row.info) as ServerInfo]));
     // The rows may be older than an announcement that arrived meanwhile.
     if (announcementCount === this.#announcementCount) {
@@ -146,6 +143,17 @@ export class LiveServers {
     }
     const hasLeader = leaderId === id || (others.has(leaderId) && others.get(leaderId)!.isBehind !== true);
     if (isCurrent && !hasLeader) journal.claim(term, id);
+  }
+
+  /** Of two processes with one ID, the established one takes its row back, and the one that has just taken it over stops. */
+  #onTaken(): Promise<void> {
+    const { clock, log, memberId, ttlMs } = this.#parts;
+    const problem = `another server has started with this server's ID ${formatId(memberId)}, on a copy of its data directory`;
+    if (clock.nowMs() - (this.#tookOverMs ?? 0) < ttlMs)
+      throw new JournalError(`${problem}. Start each server with an empty data directory of its own`);
+    log.warn(problem);
+    this.#tookOverMs = undefined;
+    return this.#exchange();
   }
 
   #self(): ServerInfo {

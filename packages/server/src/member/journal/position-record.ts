@@ -2,7 +2,8 @@
  * Stores the journal position in the "meta" bucket: 8 bytes of index, then the chain hash. It is committed together with the
  * entries that led to it, so a restarted server, and one that has loaded a checkpoint, can verify the batches that follow.
  */
-import type { JournalPosition } from "../../journal/index.ts";
+import type { JournalOrigin, JournalPosition } from "../../journal/index.ts";
+import { equalBytes } from "../../lib/bytes.ts";
 import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
 
 const key = new TextEncoder().encode("journalPosition");
@@ -30,12 +31,15 @@ export function readPosition(backend: Pick<Backend, "get">): JournalPosition | u
   return { index, hash: new Uint8Array(value.subarray(8)) };
 }
 
-/** Stages a write of the origin (see `JournalDatabase.readOrigin`) of the batches being applied, unless it is stored already. */
-export function writeOrigin(backend: Pick<Backend, "get" | "put">, origin = ""): void {
-  if (readOrigin(backend) !== origin) backend.put(buckets.meta, originKey.slice(), new TextEncoder().encode(origin));
+/** Stages a write of the origin of the batches being applied, unless it is stored already. */
+export function writeOrigin(backend: Pick<Backend, "get" | "put">, origin: JournalOrigin | undefined): void {
+  const value = new TextEncoder().encode(origin === undefined ? "" : JSON.stringify(origin));
+  const stored = backend.get(buckets.meta, originKey);
+  if (stored === undefined || !equalBytes(stored, value)) backend.put(buckets.meta, originKey.slice(), value);
 }
 
-/** Returns the origin of the last applied batch. It is empty if unknown. */
-export function readOrigin(backend: Pick<Backend, "get">): string {
-  return new TextDecoder().decode(backend.get(buckets.meta, originKey));
+/** Returns the origin of the last applied batch, or undefined if it is unknown. */
+export function readOrigin(backend: Pick<Backend, "get">): JournalOrigin | undefined {
+  const text = new TextDecoder().decode(backend.get(buckets.meta, originKey));
+  return text.startsWith("{") ? (JSON.parse(text) as JournalOrigin) : undefined;
 }

@@ -58,7 +58,6 @@ export async function startJournalMember(
   try {
     const kept = await readIdentity(disk, options);
     const head = await whenAvailable(starting, () => openJournal(starting, kept));
-    const origin = await whenAvailable(starting, () => database.readOrigin());
     const identity = kept ?? { clusterId: head.clusterId, memberId: randomId(random) };
     if (kept === undefined) await writeIdentity(disk, { ...options, ...identity });
     let member: Member | undefined;
@@ -75,7 +74,7 @@ export async function startJournalMember(
     const ids = new RequestIds({ memberId: random.uint64(), wallMs: clock.wallMs() + random.below(2 ** 32) * 128 });
     member = createMember(
       { ports, options, identity, lock, state, ids, onFatal, onRemoved: () => {} },
-      journalReplication({ ...start, head, origin, membership }),
+      journalReplication({ ...start, head, membership }),
     );
     member.run();
     return member;
