@@ -3,9 +3,11 @@
  * stops at the first that fails, with the command that repeats it and its steps, as few as were found to be enough. With
  * `--all` it goes on, and names each that fails with its first complaint. With `--quotas` it runs the schedules of
  * `quota-simulation.ts` instead, and with `--journal` the members run on a journal in place of Raft.
+ * `--journal-operator` runs the operator model of `journal-operator.ts`.
  */
 import { numberOption, parseOptions } from "../harness/index.ts";
 import { createPlan, type PlanOptions } from "./create-plan.ts";
+import { runJournalOperatorSeeds } from "./journal-operator.ts";
 import { runQuotaSeeds } from "./quota-simulation.ts";
 import { runSeeds } from "./run-seeds.ts";
 import { describeStep, shrink } from "./shrink.ts";
@@ -19,13 +21,23 @@ const complaintLengthMax = 600;
 
 /** Runs what the arguments ask for; answers the exit code. */
 export async function main(args: readonly string[], print: (line: string) => void): Promise<number> {
-  const options = parseOptions(args, ["seed", "seeds", "seconds", "hosts", "all", "quotas", "journal"]);
+  const options = parseOptions(args, [
+    "seed",
+    "seeds",
+    "seconds",
+    "hosts",
+    "all",
+    "quotas",
+    "journal",
+    "journal-operator",
+  ]);
   const seed = numberOption(options, "seed", 1);
   const seeds = numberOption(options, "seeds", 1);
   const seconds = numberOption(options, "seconds", 30);
   const hosts = numberOption(options, "hosts", 0);
   const journal = options["journal"] === true;
   if (options["quotas"] === true) return runQuotaSeeds({ seed, seeds, seconds }, print);
+  if (options["journal-operator"] === true) return runJournalOperatorSeeds({ seed, seeds }, print);
   if (seeds === 1) return runOne({ seed, seconds, hosts, journal }, print);
   const begunMs = performance.now();
   const goesOn = options["all"] === true;

@@ -1,0 +1,123 @@
+/** The clients of the journal's operator model, and the invariants that they check. */
+import { LeaseGrantRequest } from "@etcd-ts/proto";
+import type { OperatedServer, Site, Surroundings } from "./journal-operator-server.ts";
+
+/** A server that is ready this long after the last fault must commit a write: two election timeouts, and some ticks. */
+export const writableAfterMs = 2_500;
+/** A lease that nobody renews must be gone this long after the last fault: a failover, its extension, the TTL and a margin. */
+export const expiredAfterMs = 7_000;
+const ttl = 2;
+const renewEveryMs = 500;
+/** Time for a request that meets no fault. */
+const requestMs = 300;
+
+/** Uses production as applications do, and reports what they must never see. */
+export class OperatorChecks {
+  readonly #around: Surroundings;
+  readonly #production: Site;
+  readonly #servers: readonly OperatedServer[];
+  readonly #acknowledged: string[] = [];
+  #keyCount = 0;
+  #leaseCount = 0;
+  #renewed: bigint | undefined;
+  #abandoned: bigint | undefined;
+
+  constructor(around: Surroundings, servers: readonly OperatedServer[]) {
+    this.#around = around;
+    this.#production = around.sites[0]!;
+    this.#servers = servers;
+  }
+
+  /** The servers that production's clients use. */
+  get #serving(): OperatedServer[] {
+    return this.#servers.filter(({ site, isServing, isStray }) => site === this.#production && isServing && !isStray);
+  }
+
+  /** Writes a new key through a server. The result shows whether the write has been acknowledged. */
+  write(server: OperatedServer): { isDone: boolean } {
+    const key = `key-${String(++this.#keyCount).padStart(4, "0")}`;
+    const isProduction = this.#serving.includes(server);
+    const result = { isDone: false };
+    server.put(key, () => {
+      result.isDone = true;
+      if (isProduction && !server.isStray) this.#acknowledged.push(key);
+    });
+    return result;
+  }
+
+  /** Grants a lease that is renewed on time, and keeps renewing it through followers while there are any. */
+  holdLease(): void {
+    this.#grant((id) => {
+      this.#renewed = id;
+      const renew = () => {
+        const able = this.#servers.filter((one) => one.site === this.#production && one.isServing && one.canAppend);
+        const followers = able.filter(({ member, isStray }) => !member!.isLeader && !isStray);
+        for (const { member } of followers.length > 0 ? followers : able) void member!.cluster.leases.renew(id);
+        if (this.#renewed !== undefined) this.#around.world.clock.setTimer(renewEveryMs, renew);
+      };
+      renew();
+    });
+  }
+
+  /** Grants a lease that nobody renews, unless the previous one has yet to be checked. */
+  abandonLease(): void {
+    if (this.#abandoned !== undefined) return;
+    this.#grant((id) => {
+      this.#abandoned = id;
+    });
+  }
+
+  /** Checks what must hold at all times. */
+  checkSafety(): void {
+    const { complain } = this.#around;
+    const reason = this.#production.journal.tables.head?.stopReason;
+    if (reason !== undefined) complain(`production is stopped, although it has lost nothing: ${reason}`);
+    for (const { name, isStray, exit } of this.#servers) {
+      if (!isStray && exit !== undefined && !exit.message.startsWith("cannot open the journal"))
+        complain(`production's server ${name} has exited: ${exit.message}`);
+    }
+    for (const { name, member } of this.#serving) {
+      if (this.#renewed !== undefined && member!.isLeader && !member!.lessor.exists(this.#renewed))
+        complain(`a lease that was renewed on time has expired on ${name}`);
+    }
+  }
+
+  /** Checks the servers that report ready, when the last fault began or ended `quietMs` ago. Returns their number. */
+  async checkReady(quietMs: number): Promise<number> {
+    const { complain } = this.#around;
+    const ready = await this.ready();
+    for (const { name, keys, member } of ready) {
+      const missing = this.#acknowledged.find((key) => !keys.includes(key));
+      if (missing !== undefined) complain(`${name} is ready without the acknowledged ${missing}`);
+      if (quietMs >= expiredAfterMs && this.#abandoned !== undefined && member!.lessor.exists(this.#abandoned))
+        complain(`${name} is ready, but an overdue lease has not expired`);
+    }
+    if (quietMs >= expiredAfterMs && ready.length > 0) this.#abandoned = undefined;
+    const writes = ready.map((server) => this.write(server));
+    await this.pass(requestMs);
+    for (const [at, { isDone }] of writes.entries())
+      if (!isDone) complain(`${ready[at]!.name} is ready, but a write does not commit`);
+    return ready.length;
+  }
+
+  /** Returns production's servers that complete a linearizable read, which is the check of `/readyz`. */
+  async ready(): Promise<OperatedServer[]> {
+    const ready = new Set<OperatedServer>();
+    for (const server of this.#serving) server.member!.linearizableRead((error) => !error && ready.add(server));
+    await this.pass(20);
+    return this.#serving.filter((server) => ready.has(server));
+  }
+
+  /** Lets simulated time pass. */
+  pass(ms: number): Promise<void> {
+    const { world } = this.#around;
+    return world.runUntil(world.clock.nowMs() + ms);
+  }
+
+  #grant(done: (id: bigint) => void): void {
+    const id = BigInt(++this.#leaseCount);
+    const server = this.#serving.find(({ canAppend }) => canAppend);
+    const onOutcome = (error: Error | undefined) => error === undefined && !server?.isStray && done(id);
+    server?.member?.propose("leaseGrant", LeaseGrantRequest.encode({ id, ttl }), onOutcome);
+  }
+}

@@ -1,0 +1,208 @@
+/** The databases and servers of the journal's operator model: real members on fakes, which can be copied, killed and misdirected. */
+import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
+import { type Member, type MemberOptions, silentLogger } from "@etcd-ts/server";
+import {
+  FakeDisk,
+  type JournalDatabase,
+  JournalUnavailableError,
+  MemoryBackend,
+  MemoryDisk,
+  MemoryJournal,
+  openSha256,
+  RecordedMetrics,
+  type SeededRandom,
+  startJournalMember,
+} from "@etcd-ts/server/testing";
+import { ProcessClock } from "./process-clock.ts";
+import { memberOptions } from "./simulate.ts";
+import type { World } from "./world.ts";
+
+const baseOptions = memberOptions({ bootstrapMembers: 1, snapshotCount: 60, tickAdvance: true, preVote: true }, 0);
+const { dataDir } = baseOptions;
+const identityPath = `${dataDir}/member/journal`;
+const allKeys = RangeRequest.create({
+  key: new TextEncoder().encode("key-"),
+  rangeEnd: new TextEncoder().encode("key."),
+});
+const textOf = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
+
+/** A deliberate defect of every server, which the model must report. */
+export interface JournalMutation {
+  readonly name: string;
+  /** Matches the violation that reports it. */
+  readonly violation: RegExp;
+  readonly options?: Partial<MemberOptions>;
+  /** Returns the methods to replace in one process's database port. */
+  database?(database: JournalDatabase): Partial<JournalDatabase>;
+  member?(member: Member): void;
+}
+
+/** The time, randomness and databases that all servers of one schedule share. */
+export interface Surroundings {
+  readonly world: World;
+  readonly random: SeededRandom;
+  readonly sites: readonly Site[];
+  readonly mutation: JournalMutation | undefined;
+  complain(text: string): void;
+}
+
+/** A journal URL, and the database behind it. */
+export class Site {
+  readonly name: string;
+  readonly journal: MemoryJournal;
+  /** Every key that was committed to this database, or to its source before it was copied. */
+  keys = new Set<string>();
+  downUntilMs = 0;
+  /** Until then reads and heartbeats work, but nothing commits, as without a synchronous standby. */
+  stalledUntilMs = 0;
+
+  constructor(name: string, world: World) {
+    this.name = name;
+    this.journal = new MemoryJournal({ clock: world.clock, openDigest: openSha256 });
+    this.journal.origin = { tables: name, timeline: 1, startedMs: 0 };
+  }
+}
+
+/** A machine with a data directory, and the server process on it. */
+export class OperatedServer {
+  readonly name: string;
+  /** The site that the server's URL leads to. It can change under a running process, as with DNS or a pooler. */
+  site: Site;
+  canAppend = true;
+  /** Whether the server is a clone, or has been directed to another site since its last wipe. Such a server may exit. */
+  isStray = false;
+  clock: ProcessClock | undefined;
+  member: Member | undefined;
+  /** Why the last process exited by itself. */
+  exit: Error | undefined;
+  readonly #around: Surroundings;
+  #disk: FakeDisk;
+  #store = new MemoryDisk();
+
+  constructor(around: Surroundings, { name, site }: { readonly name: string; readonly site: Site }) {
+    this.#around = around;
+    this.name = name;
+    this.site = site;
+    this.#disk = new FakeDisk({ random: around.random });
+  }
+
+  get isServing(): boolean {
+    return this.member?.serving === true;
+  }
+
+  /** The keys that clients have written, as this server's store has them. */
+  get keys(): string[] {
+    const result = this.member?.store.range(allKeys);
+    return typeof result === "object" && "kvs" in result
+      ? result.kvs.map((record) => textOf(KeyValue.decode(record).key))
+      : [];
+  }
+
+  /** Starts a process, in place of the running one. */
+  start(initialClusterState: "new" | "existing" = "existing"): void {
+    this.kill();
+    const { world, random, mutation } = this.#around;
+    const clock = new ProcessClock(world.clock, () => {});
+    this.clock = clock;
+    this.exit = undefined;
+    const onFatal = (error: Error) => {
+      if (clock.dead) return;
+      this.exit = error;
+      this.kill();
+    };
+    const store = this.#store;
+    const openBackend = () => new MemoryBackend({ disk: store });
+    const ports = { clock, random, log: silentLogger, disk: this.#disk, metrics: new RecordedMetrics(), openBackend };
+    const own = { name: this.name, initialClusterState };
+    const connected = this.#connect(clock);
+    const database = { ...connected, ...mutation?.database?.(connected) };
+    const journal = { database, openDigest: openSha256, checkpointIntervalMs: 0, onFatal };
+    startJournalMember(ports, { ...baseOptions, ...own, ...mutation?.options }, journal)
+      .then((member) => {
+        if (clock.dead) return;
+        this.member = member;
+        mutation?.member?.(member);
+        return member.published();
+      })
+      .catch(onFatal);
+  }
+
+  kill(): void {
+    if (this.clock === undefined) return;
+    this.clock.kill();
+    this.clock = undefined;
+    this.member = undefined;
+    this.#disk = this.#disk.killProcess();
+    this.#store = this.#store.copy();
+  }
+
+  /** Kills the process, and empties the data directory or replaces it with a copy of another server's. */
+  async replaceDirectory(source?: OperatedServer): Promise<void> {
+    this.kill();
+    this.#disk = new FakeDisk({ random: this.#around.random });
+    this.#store = source === undefined ? new MemoryDisk() : source.#store.copy();
+    this.exit = undefined;
+    this.isStray = source !== undefined || this.site !== this.#around.sites[0];
+    if (source === undefined || (await source.#disk.stat(identityPath)) === undefined) return;
+    await this.#disk.mkdir(`${dataDir}/member`);
+    this.#disk.place(identityPath, source.#disk.contents(identityPath));
+  }
+
+  /** Writes a key, and calls `done` if that is acknowledged. */
+  put(key: string, done: () => void): void {
+    const request = PutRequest.encode(PutRequest.create({ key: new TextEncoder().encode(key) }));
+    this.member?.propose("put", request, (error) => error === undefined && done());
+  }
+
+  /** Returns a port that sends each operation to the current site. */
+  #connect(clock: ProcessClock): JournalDatabase {
+    const portOf = (site: Site) =>
+      site.journal.connect({
+        carry: (operation) => this.#carry(operation, { site, clock }),
+        carryHint: (deliver) => site === this.site && !clock.dead && clock.setTimer(1, deliver),
+      });
+    const ports = new Map(this.#around.sites.map((site) => [site, portOf(site)]));
+    const current = () => ports.get(this.site)!;
+    const routed = Object.entries(current()).map(([name, value]) => {
+      const route = (...args: unknown[]) => Reflect.apply(Reflect.get(current(), name), undefined, args);
+      return [name, typeof value === "function" ? route : value];
+    });
+    const committing = async <T>(operation: (port: JournalDatabase) => Promise<T>) => {
+      if (this.canAppend && clock.nowMs() >= this.site.stalledUntilMs) return operation(current());
+      await new Promise<void>((resolve) => clock.setTimer(1, resolve));
+      throw new JournalUnavailableError("the commit has failed");
+    };
+    return {
+      ...(Object.fromEntries(routed) as JournalDatabase),
+      onHint: (listener) => {
+        for (const port of ports.values()) port.onHint(listener);
+      },
+      probeWrite: () => committing((port) => port.probeWrite()),
+      append: (request) => committing((port) => port.append(request)),
+    };
+  }
+
+  /** Runs an operation after a millisecond, and checks a batch that it commits. */
+  #carry<T>(operation: () => T, { site, clock }: { readonly site: Site; readonly clock: ProcessClock }): Promise<T> {
+    return new Promise((resolve, reject) => {
+      clock.setTimer(1, () => {
+        if (clock.nowMs() < site.downUntilMs) return reject(new JournalUnavailableError("the database is down"));
+        const last = site.journal.tables.batches.at(-1);
+        try {
+          resolve(operation());
+        } catch (error) {
+          reject(error);
+        }
+        const batch = site.journal.tables.batches.at(-1);
+        if (batch !== undefined && batch !== last) this.#onCommitted(site, batch.data);
+      });
+    });
+  }
+
+  #onCommitted(site: Site, data: Uint8Array): void {
+    const foreign = this.keys.find((key) => !site.keys.has(key));
+    if (foreign !== undefined)
+      this.#around.complain(`clusters merge: ${this.name} commits to ${site.name}, which never had its ${foreign}`);
+    for (const key of textOf(data).match(/key-\d{4}/g) ?? []) site.keys.add(key);
+  }
+}

@@ -1,0 +1,249 @@
+/**
+ * The operator model of the journal. A seeded schedule does to a production cluster what people do: it clones databases and servers,
+ * swaps and rewinds the database, wipes and misconfigures servers, and adds kills and outages. `OperatorChecks` judges every step.
+ */
+import { SeededRandom } from "@etcd-ts/server/testing";
+import { expiredAfterMs, OperatorChecks, writableAfterMs } from "./journal-operator-checks.ts";
+import { type JournalMutation, OperatedServer, Site, type Surroundings } from "./journal-operator-server.ts";
+import { World } from "./world.ts";
+
+const stepCount = 7;
+const pausesMs = [100, 700, writableAfterMs, writableAfterMs, expiredAfterMs];
+
+/** The steps of one schedule, and the invariants that it violated. */
+export interface OperatorReport {
+  readonly steps: readonly string[];
+  readonly violations: readonly string[];
+}
+
+/** One schedule: production, a staging site for clones, and a site that is empty until someone bootstraps a cluster there. */
+class Schedule {
+  readonly #steps: string[] = [];
+  readonly #violations: string[] = [];
+  readonly #world = new World();
+  readonly #random: SeededRandom;
+  readonly #production = new Site("production", this.#world);
+  readonly #staging = new Site("staging", this.#world);
+  readonly #other = new Site("other", this.#world);
+  readonly #servers: readonly OperatedServer[];
+  /** The machine on which clones and other clusters run. */
+  readonly #spare: OperatedServer;
+  readonly #checks: OperatorChecks;
+  /** When the last fault began or will end. */
+  #disturbedMs = 0;
+  #hasOtherCluster = false;
+
+  constructor(seed: number, mutation: JournalMutation | undefined) {
+    this.#random = new SeededRandom(seed);
+    const around: Surroundings = {
+      world: this.#world,
+      random: this.#random,
+      sites: [this.#production, this.#staging, this.#other],
+      mutation,
+      complain: (text) => this.#violations.push(text),
+    };
+    const names = ["a", "b", "c"].slice(0, this.#pick([1, 2, 2, 3]));
+    this.#servers = names.map((name) => new OperatedServer(around, { name, site: this.#production }));
+    this.#spare = new OperatedServer(around, { name: "spare", site: this.#staging });
+    this.#checks = new OperatorChecks(around, [...this.#servers, this.#spare]);
+  }
+
+  async run(): Promise<OperatorReport> {
+    const checks = this.#checks;
+    for (const server of this.#servers) server.start("new");
+    await checks.pass(writableAfterMs);
+    checks.holdLease();
+    for (let count = 0; count < stepCount && this.#violations.length === 0; count++) {
+      checks.abandonLease();
+      await checks.pass(10 + this.#random.below(100));
+      await this.#step();
+      await this.#check(this.#pick(pausesMs));
+    }
+    if (this.#violations.length === 0) await this.#repair();
+    if (this.#violations.length === 0) await this.#rewind();
+    return { steps: this.#steps, violations: this.#violations };
+  }
+
+  get #nowMs(): number {
+    return this.#world.clock.nowMs();
+  }
+
+  #pick<T>(choices: readonly T[]): T {
+    return choices[this.#random.below(choices.length)]!;
+  }
+
+  #record(text: string, lastsMs = 0): void {
+    this.#steps.push(`${this.#nowMs} ms: ${text}`);
+    this.#disturbedMs = Math.max(this.#disturbedMs, this.#nowMs + lastsMs);
+  }
+
+  /** Lets time pass, and checks the invariants. Returns the number of servers that were found ready. */
+  async #check(afterMs: number): Promise<number> {
+    await this.#checks.pass(afterMs);
+    this.#checks.checkSafety();
+    if (!this.#hasOtherCluster && this.#other.journal.tables.head !== undefined)
+      this.#violations.push("a server of an existing cluster has bootstrapped an empty one");
+    const quietMs = this.#nowMs - this.#disturbedMs;
+    return quietMs < writableAfterMs ? 0 : this.#checks.checkReady(quietMs);
+  }
+
+  async #step(): Promise<void> {
+    const server = this.#pick(this.#servers);
+    const steps: Record<string, () => unknown> = {
+      "clone the database and": () => this.#clone(server),
+      "start a copy of": () => this.#copyServer(server),
+      "bootstrap another cluster, and misdirect": () => this.#bootstrapOther(server),
+      misdirect: () => this.#misdirect(server, this.#pick([this.#staging, this.#other])),
+      "direct to production": () => this.#misdirect(server, this.#production),
+      wipe: () => server.replaceDirectory().then(() => this.#misdirect(server, server.site, { restarts: true })),
+      kill: () => server.kill(),
+      restart: () => server.start(),
+      "revoke or restore the appends of": () => {
+        server.canAppend = !server.canAppend;
+      },
+      "step the clock of": () => server.clock?.jumpWall(this.#pick([-86_400_000, -5_000, 5_000, 86_400_000])),
+    };
+    const names = Object.keys(steps);
+    const name = names[this.#random.below(names.length + 4)];
+    if (name === undefined) return this.#random.below(2) === 0 ? this.#interrupt() : this.#swap();
+    this.#record(`${name} ${server.name}`);
+    await steps[name]!();
+  }
+
+  #interrupt(): void {
+    const forMs = this.#pick([400, 1_400, 1_800, 4_000]);
+    const kind = this.#pick(["downUntilMs", "stalledUntilMs"] as const);
+    this.#production[kind] = this.#nowMs + forMs;
+    this.#record(`production is ${kind.replace("UntilMs", "")} for ${forMs} ms`, forMs);
+  }
+
+  /** Replaces production's database under the running servers, without a loss. */
+  async #swap(): Promise<void> {
+    const { journal } = this.#production;
+    const [how, origin] = this.#pick([
+      ["a loaded dump", { tables: `dump at ${this.#nowMs}`, timeline: 1, startedMs: this.#nowMs }],
+      ["a restart", { startedMs: this.#nowMs }],
+      ["a synchronous standby", { timeline: journal.origin.timeline + 1 }],
+    ] as const);
+    this.#record(`swap production's database for ${how}`);
+    // From now on an earlier physical clone cannot be told from a former primary, which the manual states as a limit.
+    if (how !== "a loaded dump") await this.#disown(journal.origin.tables);
+    journal.origin = { ...journal.origin, ...origin };
+  }
+
+  async #disown(tables: string): Promise<void> {
+    const { journal } = this.#staging;
+    if (journal.origin.tables === tables) journal.origin = { ...journal.origin, tables: `clone of ${tables}` };
+    for (const server of this.#servers) if (server.isStray) await server.replaceDirectory();
+  }
+
+  /** Runs a clone of the database and of a server as staging, then perhaps points that server at production by mistake. */
+  async #clone(source: OperatedServer): Promise<void> {
+    const [spare, staging, { journal }] = [this.#spare, this.#staging, this.#production];
+    const [how, origin] = this.#pick([
+      ["a dump", { tables: `staging at ${this.#nowMs}` }],
+      ["a base backup", {}],
+      ["a promoted base backup", { timeline: journal.origin.timeline + 1 }],
+    ] as const);
+    this.#record(`staging runs on ${how}`);
+    for (const server of this.#servers) if (server.site === staging) server.kill();
+    staging.journal.tables = structuredClone(journal.tables);
+    staging.journal.origin = { ...journal.origin, startedMs: this.#nowMs, ...origin };
+    staging.keys = new Set(this.#production.keys);
+    await spare.replaceDirectory(source);
+    spare.site = staging;
+    spare.start();
+    await this.#checks.pass(this.#pick([200, 2_500]));
+    this.#checks.write(spare);
+    await this.#checks.pass(this.#pick([20, 1_100]));
+    this.#misdirect(spare, this.#production);
+    await this.#checks.pass(1_000);
+    spare.kill();
+  }
+
+  /** Starts a copy of a server's data directory next to the established original. */
+  async #copyServer(source: OperatedServer): Promise<void> {
+    await this.#checks.pass(Math.max(0, this.#disturbedMs - this.#nowMs) + writableAfterMs);
+    await this.#spare.replaceDirectory(source);
+    this.#spare.site = this.#production;
+    this.#spare.start();
+    await this.#checks.pass(1_000);
+    this.#spare.kill();
+    this.#record("the copy is gone");
+  }
+
+  async #bootstrapOther(server: OperatedServer): Promise<void> {
+    this.#hasOtherCluster = true;
+    this.#spare.site = this.#other;
+    await this.#spare.replaceDirectory();
+    this.#spare.start("new");
+    await this.#checks.pass(300);
+    this.#checks.write(this.#spare);
+    this.#misdirect(server, this.#other);
+    await this.#checks.pass(300);
+    this.#spare.kill();
+  }
+
+  /** Changes where a server's URL leads, with a restart or under the running process, while a client writes to it. */
+  #misdirect(server: OperatedServer, site: Site, { restarts = this.#random.below(2) === 0 } = {}): void {
+    this.#record(`${server.name} ${restarts ? "restarts" : "runs on"} against ${site.name}`);
+    server.site = site;
+    server.isStray ||= site !== this.#production;
+    if (restarts) server.start();
+    else this.#checks.write(server);
+  }
+
+  /** Undoes all mistakes, after which every server must become ready. */
+  async #repair(): Promise<void> {
+    await this.#checks.pass(Math.max(0, this.#disturbedMs - this.#nowMs));
+    this.#record("repair everything");
+    for (const server of this.#servers) {
+      Object.assign(server, { site: this.#production, canAppend: true });
+      if (server.isStray) await server.replaceDirectory();
+      if (server.clock === undefined) server.start();
+    }
+    if ((await this.#check(writableAfterMs)) < this.#servers.length)
+      this.#violations.push("a server is not ready after the repair");
+  }
+
+  /** Rewinds production to before an acknowledged write. Its servers must stop, and after a physical rewind the journal too. */
+  async #rewind(): Promise<void> {
+    const { journal } = this.#production;
+    const tables = structuredClone(journal.tables);
+    this.#checks.write(this.#servers[0]!);
+    await this.#checks.pass(200);
+    const [how, origin] = this.#pick([
+      ["an asynchronous standby", { timeline: journal.origin.timeline + 1, startedMs: -1 }],
+      ["a base backup", { startedMs: this.#nowMs }],
+      ["a dump", { tables: "restored" }],
+    ] as const);
+    this.#record(`rewind production to ${how}`);
+    Object.assign(journal, { tables, origin: { ...journal.origin, ...origin } });
+    await this.#checks.pass(500);
+    if (this.#servers.some(({ isServing }) => isServing)) this.#violations.push("a server serves lost entries");
+    if (how !== "a dump" && journal.tables.head?.stopReason === undefined)
+      this.#violations.push("production has lost entries, but its journal is not stopped");
+  }
+}
+
+/** Runs the schedule of one seed, up to the first step that violates an invariant. */
+export function runJournalOperator(seed: number, mutation?: JournalMutation): Promise<OperatorReport> {
+  return new Schedule(seed, mutation).run();
+}
+
+/** Runs a range of seeds and names each that fails; for a single seed it prints the steps too. Returns the exit code. */
+export async function runJournalOperatorSeeds(
+  { seed: first, seeds }: { readonly seed: number; readonly seeds: number },
+  print: (line: string) => void,
+): Promise<number> {
+  let failedCount = 0;
+  for (let seed = first; seed < first + seeds; seed++) {
+    const { steps, violations } = await runJournalOperator(seed);
+    if (seeds === 1) for (const step of steps) print(step);
+    if (violations.length === 0) continue;
+    failedCount++;
+    print(`npm run sim -- --journal-operator --seed ${seed} fails: ${violations[0]}`);
+  }
+  print(`${seeds - failedCount} of ${seeds} schedules passed`);
+  return failedCount === 0 ? 0 : 1;
+}
