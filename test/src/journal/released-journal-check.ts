@@ -1,0 +1,43 @@
+/**
+ * Opens a journal that release 0.3.0 wrote, from a `pg_dump --inserts`. It has the same kinds of data twice: those named `checkpoint`
+ * are only in the checkpoint, and those named `batches` only in the batches after it. The last batch is a login of root.
+ */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { type Message, PostgresProcess } from "../harness/index.ts";
+import { serve } from "./journal-fixture.ts";
+
+const dump = readFileSync(new URL("../../src/journal/testdata/journal-0.3.0.sql", import.meta.url), "utf8");
+/** What the release that wrote the journal reported. */
+const recorded = { clusterId: "12950435915553597340", revision: "11", hash: 3_586_960_203, compactRevision: "3" };
+const recordedToken = "OcjmXsGVuxfzMGaL.44";
+
+test("a journal of 0.3.0 opens with its history, leases, users and v2 keys, and takes writes", async (t) => {
+  const postgres = await PostgresProcess.start({ fsync: "off" });
+  t.after(() => postgres.stop());
+  await postgres.query(dump);
+  const flags = ["--initial-cluster-state=existing"];
+  const { server, client, get, put } = await serve(t, { url: postgres.url(), flags });
+  const logIn = async (name: string) => {
+    client.token = (await client.call("Auth.Authenticate", { name, password: name })).token;
+  };
+  await assert.rejects(get("batches/key"), /user name is empty/);
+  client.token = recordedToken;
+  await assert.rejects(get("batches/key"), /invalid auth token/);
+
+  for (const [at, part] of ["checkpoint", "batches"].entries()) {
+    await logIn(part);
+    assert.deepEqual([await get(`${part}/key`), await get(`${part}/deleted`)], ["2", undefined]);
+    await assert.rejects(put(`${part}/key`, "3"), /permission denied/);
+    await logIn("root");
+    const { grantedTTL, keys } = await client.call("Lease.LeaseTimeToLive", { ID: at + 1, keys: true });
+    assert.deepEqual([grantedTTL, keys.map(String)], ["3600", [`${part}/leased`]]);
+    const headers = { authorization: `Basic ${btoa("root:root")}` };
+    const v2: Message = await (await fetch(`http://${server.endpoint}/v2/keys/${part}/key`, { headers })).json();
+    assert.deepEqual([v2.node.value, v2.node.modifiedIndex], ["v2", at + 1]);
+  }
+  const { header, hash, compactRevision } = await client.call("Maintenance.HashKV", {});
+  assert.deepEqual({ clusterId: header.clusterId, revision: header.revision, hash, compactRevision }, recorded);
+  assert.equal((await put("next", "1")).header.revision, "12");
+});
