@@ -34,6 +34,10 @@ export interface Directory {
 export interface Exporting extends Directory {
   /** Whether keys of API 2 may be lost where etcd has none. */
   readonly dropsV2: boolean;
+  /** If set, a snapshot is written to this file in place of the conversion. */
+  readonly snapshotPath?: string | undefined;
+  /** Whether the snapshot holds the store alone, without the writes that are only in the WAL. */
+  readonly skipsWal?: boolean;
 }
 
 /** The database that was written, and the version of the cluster: `3.7.0`, or undefined when it never had one. */
@@ -45,8 +49,8 @@ export interface Exported {
     readonly quotas: readonly { readonly prefix: Uint8Array }[];
     readonly rateLimits: readonly { readonly name: string }[];
   };
-  /** Whether the file is a snapshot of a journal server, to be restored. */
-  readonly isSnapshot?: boolean;
+  /** Set if the file is a snapshot to restore: the number of its entries that came from the WAL. */
+  readonly walEntryCount?: number;
 }
 
 /** Reads database files, and makes and tidies data directories. */

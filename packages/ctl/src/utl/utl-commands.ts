@@ -192,14 +192,27 @@ export const defragCommand: Command<UtlSession> = {
 /** Describes `etcdutl export` and runs it: the way back to Go's etcd. */
 export const exportCommand: Command<UtlSession> = {
   use: "export --data-dir {dir}",
-  short: "Converts the data directory of a stopped member for use by Go etcd",
+  short: "Converts the data directory of a stopped member for use by Go etcd, or saves a snapshot of it",
   long: `Writes the store of a stopped member as Go etcd's bbolt database, member/snap/db.
 
 Go etcd can then run as this member: start the release that matches the cluster version, with the same flags.
-Quotas and rate limits are dropped, and listed.`,
+Quotas and rate limits are dropped, and listed.
+
+With --snapshot, it saves a snapshot for "etcdutl snapshot restore" instead. That includes the writes that a crash has left
+only in the WAL, which member/snap/db lacks, but no v2 keys.
+
+The data directory of a journal server (--journal-url) always gives a snapshot, by default member/snap/db. Use it to
+create a new journal when the database is lost.`,
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
     { name: "wal-dir", kind: "string", preset: "", usage: "Path to the WAL directory (use --data-dir if none given)" },
+    { name: "snapshot", kind: "string", preset: "", usage: "Save a snapshot to this file, and convert nothing" },
+    {
+      name: "skip-wal",
+      kind: "bool",
+      preset: "false",
+      usage: "With --snapshot, save the store alone because the WAL is lost or corrupt; the last writes may be missing",
+    },
     {
       name: "drop-v2",
       kind: "bool",
@@ -212,15 +225,17 @@ Quotas and rate limits are dropped, and listed.`,
     const dataDir = flags.text("data-dir");
     await checkDirectory(session, dataDir);
     const exporting = { dataDir, walDir: flags.text("wal-dir") || undefined, dropsV2: flags.isOn("drop-v2") };
-    const { path, clusterVersion, dropped, isSnapshot } = await files
-      .exportStore(exporting, flags.durationMs("timeout"))
+    const snapshot = { snapshotPath: flags.text("snapshot") || undefined, skipsWal: flags.isOn("skip-wal") };
+    if (snapshot.skipsWal && snapshot.snapshotPath === undefined) throw refuse("--skip-wal requires --snapshot");
+    const { path, clusterVersion, dropped, walEntryCount } = await files
+      .exportStore({ ...exporting, ...snapshot }, flags.durationMs("timeout"))
       .catch((error) => {
         throw failed(error);
       });
-    if (isSnapshot)
-      return shell.err(
-        `wrote a snapshot of a journal server: run "etcdutl snapshot restore ${path} --skip-hash-check"\n`,
-      );
+    if (walEntryCount !== undefined) {
+      const origin = walEntryCount === 0 ? "" : `, with ${walEntryCount} entries that were only in the WAL`;
+      return shell.err(`saved a snapshot to ${path}${origin}; restore it with "etcdutl snapshot restore"\n`);
+    }
     const release = clusterVersion === undefined ? "etcd" : `etcd ${clusterVersion.replace(/\.0$/, "")}`;
     shell.err(`exported the store to ${path}, for ${release}\n`);
     shell.err(describeDropped(dropped));

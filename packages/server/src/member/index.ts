@@ -11,6 +11,7 @@ export {
   verifyTimeline,
 } from "./backup/index.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
+export { isJournalDirectory } from "./journal/journal-directory.ts";
 export { checkRestorable, restoreJournal } from "./journal/restore-journal.ts";
 export { startJournalMember } from "./journal/start-journal-member.ts";
 export { Member } from "./member.ts";
@@ -26,6 +27,7 @@ export type { RequestDone } from "./requests/proposer.ts";
 export { leaseGrantCostBytes, putCostBytes, Quota, txnCostBytes } from "./requests/quota.ts";
 export { declareAnswerTimes, type RequestTimes } from "./requests/request-times.ts";
 export { backUpV2 } from "./start/back-up-v2.ts";
+export { exportSnapshot } from "./start/export-snapshot.ts";
 export { type ExportedStore, type ExportOptions, exportStore } from "./start/export-store.ts";
 export { refuseIncomplete } from "./start/new-directory.ts";
 export { scheduleRebuild } from "./start/rebuild-store.ts";

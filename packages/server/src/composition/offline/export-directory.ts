@@ -1,19 +1,52 @@
-/** Exports a local data directory for migration back to the Go etcd. */
-import { LmdbBackend, NodeClock } from "../../adapters/index.ts";
-import { type ExportedStore, type ExportOptions, exportStore, memberPaths } from "../../member/index.ts";
+/** Exports a local data directory: for migration back to the Go etcd, or as a snapshot. */
+import { BcryptPasswords, LmdbBackend, NodeClock, NodeRandom, openSha256 } from "../../adapters/index.ts";
+import {
+  type ExportedStore,
+  type ExportOptions,
+  exportSnapshot,
+  exportStore,
+  isJournalDirectory,
+  memberPaths,
+} from "../../member/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { unreadMetrics, whileStopped } from "./data-directory.ts";
 
+/** The default of `--bcrypt-cost`, for passwords that a member of etcd 3.4 wrote to the WAL in plain text. */
+const bcryptCost = 10;
+
+/** The directory to export, and the snapshot to write in place of a conversion. */
+export interface DirectoryExport extends ExportOptions {
+  readonly snapshotPath?: string | undefined;
+  /** Whether the snapshot holds the store alone, without the writes that are only in the WAL. */
+  readonly skipsWal?: boolean;
+}
+
 /**
- * Converts the data directory of a stopped member for the Go etcd release that matches the cluster version; see
- * `exportStore`. Rejects if the member is still running after `timeoutMs`; 0 waits forever.
+ * Converts the data directory of a stopped member for the Go etcd release that matches the cluster version (`exportStore`), or saves
+ * a snapshot of it (`exportSnapshot`). A journal server's directory always gives a snapshot, by default `member/snap/db`. Rejects if
+ * the member is still running after `timeoutMs`; 0 waits forever.
  */
-export function exportDirectory(options: ExportOptions, timeoutMs: number): Promise<ExportedStore> {
+export function exportDirectory(
+  options: DirectoryExport,
+  timeoutMs: number,
+): Promise<ExportedStore & { readonly walEntryCount?: number }> {
   return whileStopped(options.dataDir, timeoutMs, async (disk) => {
-    const backend = LmdbBackend.open(memberPaths(options).store);
+    const { store, snapshots } = memberPaths(options);
+    const openBackend = (path: string) => LmdbBackend.open(path);
+    const backend = openBackend(store);
     try {
       const ports = { clock: new NodeClock(), disk, log: silentLogger, metrics: unreadMetrics };
-      return await exportStore(ports, { options, backend });
+      if (options.snapshotPath === undefined) {
+        if (!(await isJournalDirectory(disk, options))) return await exportStore(ports, { options, backend });
+        await disk.mkdir(snapshots);
+      }
+      const { snapshotPath: path = `${snapshots}/db`, skipsWal = false } = options;
+      const passwords = new BcryptPasswords({ cost: bcryptCost });
+      const walEntryCount = await exportSnapshot(
+        { ...ports, passwords, openBackend, random: new NodeRandom(), openDigest: openSha256 },
+        { options: { ...options, path, skipsWal }, backend },
+      );
+      return { path, clusterVersion: undefined, dropped: { quotas: [], rateLimits: [] }, walEntryCount };
     } finally {
       await backend.close();
     }

@@ -22,7 +22,6 @@ import type { Backend, BackendView } from "../../ports/index.ts";
 import { type QuotaRules, readQuotaRules } from "../../quota/index.ts";
 import { namespaces, storedSnapshotPieces, V2Store } from "../../v2/index.ts";
 import { SnapshotFiles, Wal, type WalBatch } from "../../wal/index.ts";
-import { isJournalDirectory } from "../journal/journal-directory.ts";
 import { type MemberOptions, memberPaths } from "../member-options.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
 import { missingLog } from "./missing-log.ts";
@@ -39,8 +38,6 @@ export interface ExportedStore {
   readonly clusterVersion: string | undefined;
   /** The quotas and rate limits that were left out, because Go etcd has neither. */
   readonly dropped: QuotaRules;
-  /** Set for a journal server's directory. It has no WAL, so the file is a snapshot to restore, and keeps the quotas. */
-  readonly isSnapshot?: boolean;
 }
 
 /** The protobuf tag of `lease_checkpoint`, with which such an entry starts. */
@@ -63,7 +60,6 @@ export async function exportStore(
   ports: StoragePorts,
   { options, backend }: { readonly options: ExportOptions; readonly backend: Backend },
 ): Promise<ExportedStore> {
-  if (await isJournalDirectory(ports.disk, options)) return exportSnapshot(ports, { options, backend });
   const { store, wal } = memberPaths(options);
   if (!(await Wal.exists(ports.disk, wal))) throw missingLog({ path: store, wal });
   const { clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
@@ -86,22 +82,6 @@ export async function exportStore(
       dropsLeaseCheckpoints: true,
     });
     return { path, clusterVersion, dropped };
-  } finally {
-    view.close();
-  }
-}
-
-async function exportSnapshot(
-  ...[ports, { options, backend }]: Parameters<typeof exportStore>
-): Promise<ExportedStore> {
-  const { clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
-  const { snapshots } = memberPaths(options);
-  const path = `${snapshots}/db`;
-  await ports.disk.mkdir(snapshots);
-  const view = backend.view();
-  try {
-    await replaceDatabase(ports, path, { view, storageVersion: storageVersionOf(clusterVersion) });
-    return { path, clusterVersion, dropped: readQuotaRules(backend), isSnapshot: true };
   } finally {
     view.close();
   }

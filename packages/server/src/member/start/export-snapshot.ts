@@ -1,0 +1,145 @@
+/**
+ * Saves a snapshot of a stopped member's data directory. After a crash the store lacks the last writes, which are only in the WAL.
+ * They are applied to a temporary copy of the store, so the member can still be restarted.
+ *
+ * All entries of the WAL are applied, because its commit index is not synced before a write is acknowledged. An entry that was
+ * never committed is a write whose client got no response.
+ */
+import { type Entry, EntryType } from "@etcd-ts/raft";
+import { decodeCommittedChange } from "../../apply/index.ts";
+import { storageVersionOf, writeDatabase } from "../../bolt/index.ts";
+import { Membership } from "../../membership/index.ts";
+import { readAppliedIndex } from "../../mvcc/index.ts";
+import type { Backend, DiskFile, OpenDigest } from "../../ports/index.ts";
+import { SnapshotFiles, Wal } from "../../wal/index.ts";
+import { isJournalDirectory } from "../journal/journal-directory.ts";
+import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
+import { decodeContent, encodeContent } from "../snapshot/store-content.ts";
+import { openState, type StatePorts } from "./member-state.ts";
+import { missingLog } from "./missing-log.ts";
+
+type SnapshotPorts = StatePorts & Pick<MemberPorts, "disk" | "openBackend"> & { readonly openDigest: OpenDigest };
+
+/** The directory to read, and the snapshot file to write. */
+export interface SnapshotExport extends Pick<MemberOptions, "dataDir" | "walDir"> {
+  readonly path: string;
+  /** Whether to save the store alone, for a directory whose WAL is lost or corrupt. */
+  readonly skipsWal: boolean;
+}
+
+const readBytes = 1024 * 1024;
+/** The defaults of the flags. Only the minimum TTL of a lease that is granted in the WAL's tail depends on them. */
+const replayOptions = {
+  heartbeatMs: 100,
+  electionMs: 1000,
+  maxLearners: Number.POSITIVE_INFINITY,
+  compactionSleepMs: 0,
+  compactionBatchLimit: 50_000,
+  maxRequestBytes: 0,
+  watchProgressNotifyIntervalMs: 600_000,
+  version: "3.7.0",
+};
+
+/**
+ * Writes a snapshot with its checksum, and returns the number of entries that came from the WAL. The caller must hold the directory
+ * lock and close the backend. The snapshot's directory needs room for the store twice.
+ */
+export async function exportSnapshot(
+  ports: SnapshotPorts,
+  { options, backend }: { readonly options: SnapshotExport; readonly backend: Backend },
+): Promise<number> {
+  const { disk } = ports;
+  const hasWal = !options.skipsWal && !(await isJournalDirectory(disk, options));
+  const tail = hasWal ? await readTail(ports, { options, index: readAppliedIndex(backend) }) : [];
+  if (tail.length === 0) return writeSnapshot(ports, { backend, path: options.path }).then(() => 0);
+  const scratch = `${options.path}.${ports.random.uint64().toString(16)}.tmp`;
+  const copy = ports.openBackend(scratch);
+  try {
+    await copy.replace(decodeContent(encodeContent(backend.view())));
+    await replay(ports, { backend: copy, entries: tail });
+    await writeSnapshot(ports, { backend: copy, path: options.path });
+    return tail.length;
+  } finally {
+    await copy.close();
+    await disk.remove(scratch);
+  }
+}
+
+/** Returns the WAL's entries after the store's applied index. */
+async function readTail(
+  ports: SnapshotPorts,
+  { options, index }: { readonly options: SnapshotExport; readonly index: number },
+): Promise<readonly Entry[]> {
+  const { wal: dir, snapshots, store } = memberPaths(options);
+  if (!(await Wal.exists(ports.disk, dir))) throw missingLog({ path: store, wal: dir });
+  const files = new SnapshotFiles(ports, { dir: snapshots });
+  const newest = (await files.loadNewest(await Wal.validSnapshots(ports, { dir })))?.metadata;
+  const start = { index: newest?.index ?? 0, term: newest?.term ?? 0 };
+  if (index < start.index) throw unfinishedInstall();
+  const { wal, entries } = await Wal.open(ports, { dir, snapshot: start });
+  await wal.close();
+  return entries.slice(index - start.index);
+}
+
+function unfinishedInstall(): Error {
+  return new Error("the member stopped while it was installing a snapshot: start it once, stop it, and export again");
+}
+
+async function replay(
+  ports: SnapshotPorts,
+  { backend, entries }: { readonly backend: Backend; readonly entries: readonly Entry[] },
+): Promise<void> {
+  const source = { backend, identity: { memberId: 0n, clusterId: 0n }, term: () => 0 };
+  const state = openState(ports, replayOptions, { ...source, storeOptions: { defersCompaction: true } });
+  const { machine, store } = state;
+  try {
+    for (const entry of entries) {
+      if (state.replica.record?.isInstallDue === true) throw unfinishedInstall();
+      if (entry.type !== EntryType.normal) machine.applyChange(decodeCommittedChange(entry));
+      else if (entry.data.length > 0) machine.apply(entry);
+      store.setApplied(entry.index, entry.term);
+    }
+    await state.auth.clearPasswords.settled();
+    machine.stage();
+    await backend.commit();
+  } finally {
+    state.watchHub.close();
+    store.close();
+  }
+}
+
+/** Writes the committed content of a store to a temporary file, fsyncs it and renames it to `path`. */
+async function writeSnapshot(
+  { disk, openDigest }: SnapshotPorts,
+  { backend, path }: { readonly backend: Backend; readonly path: string },
+): Promise<void> {
+  const { clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
+  const partial = `${path}.part`;
+  const file = await disk.open(partial, "create");
+  const view = backend.view();
+  try {
+    const content = { view, storageVersion: storageVersionOf(clusterVersion) };
+    for (const _ of writeDatabase(content, { write: (bytes, position) => file.writeNow([bytes], position) }));
+    await appendChecksum(file, openDigest);
+    await file.sync();
+  } catch (error) {
+    await disk.remove(partial);
+    throw error;
+  } finally {
+    view.close();
+    await file.close();
+  }
+  await disk.rename(partial, path);
+  await disk.syncDirectory(path.includes("/") ? path.slice(0, path.lastIndexOf("/") + 1) : ".");
+}
+
+async function appendChecksum(file: DiskFile, openDigest: OpenDigest): Promise<void> {
+  const digest = openDigest();
+  const buffer = new Uint8Array(readBytes);
+  let position = 0;
+  for (let length = await file.read(buffer, 0); length > 0; length = await file.read(buffer, position)) {
+    digest.update(buffer.subarray(0, length));
+    position += length;
+  }
+  file.writeNow([digest.finish()], position);
+}

@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { EtcdClient, ServerProcess } from "../harness/index.ts";
+
+const bin = (name: string) => fileURLToPath(new URL(`../../../bin/${name}`, import.meta.url));
+const etcdutl = (...args: string[]) => promisify(execFile)(bin("etcdutl"), args);
+
+test("a snapshot of a killed member has the writes that are only in its WAL", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "etcd-export-"));
+  t.after(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
+  const [dataDir, snapshot] = [join(folder, "data"), join(folder, "saved.db")];
+  const [store, earlier] = [join(dataDir, "member/store"), join(folder, "earlier")];
+  await (await ServerProcess.start({ binary: bin("etcd"), dataDir })).stop();
+  cpSync(store, earlier, { recursive: true });
+  const server = await ServerProcess.start({ binary: bin("etcd"), dataDir });
+  t.after(() => server.stop());
+  const client = new EtcdClient(server.endpoint);
+  t.after(() => client.close());
+  const { ID } = await client.call("Lease.LeaseGrant", { TTL: 600 });
+  for (const key of ["a", "b", "c"]) await client.call("KV.Put", { key: Buffer.from(key), lease: ID });
+  await client.call("KV.Compact", { revision: 3 });
+  await client.call("KV.Put", { key: Buffer.from("last") });
+  await server.kill();
+  // Whether the store was committed before the kill is a matter of timing, so the test decides it.
+  rmSync(store, { recursive: true });
+  cpSync(earlier, store, { recursive: true });
+
+  const save = async (...flags: string[]) => {
+    await etcdutl("export", "--data-dir", dataDir, "--snapshot", snapshot, ...flags);
+    const { stdout, stderr } = await etcdutl("snapshot", "status", snapshot, "-w", "json");
+    const { revision, totalKey } = JSON.parse(stdout);
+    return { revision, totalKey, stderr };
+  };
+  assert.deepEqual(await save(), { revision: 5, totalKey: 4, stderr: "" });
+  assert.deepEqual(readdirSync(folder).sort(), ["data", "earlier", "saved.db"]);
+  rmSync(join(dataDir, "member/wal"), { recursive: true });
+  await assert.rejects(save(), /WAL is not in/);
+  assert.equal((await save("--skip-wal")).totalKey, 0, "the member's own store is unchanged");
+});
