@@ -9,7 +9,7 @@ import { type Message, PostgresProcess } from "../harness/index.ts";
 import { serve } from "./journal-fixture.ts";
 
 const dump = readFileSync(new URL("../../src/journal/testdata/journal-0.3.0.sql", import.meta.url), "utf8");
-/** What the release that wrote the journal reported. */
+/** The values that 0.3.0 reported when it had written the journal. */
 const recorded = { clusterId: "12950435915553597340", revision: "11", hash: 3_586_960_203, compactRevision: "3" };
 const recordedToken = "OcjmXsGVuxfzMGaL.44";
 

@@ -108,7 +108,7 @@ export class OperatorChecks {
     return this.#serving.filter((server) => ready.has(server));
   }
 
-  /** Lets simulated time pass. */
+  /** Runs the simulation for this much simulated time. */
   pass(ms: number): Promise<void> {
     const { world } = this.#around;
     return world.runUntil(world.clock.nowMs() + ms);
