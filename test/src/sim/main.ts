@@ -4,8 +4,10 @@
  * `--all` it goes on, and names each that fails with its first complaint. With `--quotas` it runs the schedules of
  * `quota-simulation.ts` instead, and with `--journal` the members run on a journal in place of Raft.
  * `--journal-operator` runs the operator model of `journal-operator.ts`.
+ * `--bystander` runs the schedules of `bystander-simulation.ts`.
  */
 import { numberOption, parseOptions } from "../harness/index.ts";
+import { runBystanderSeeds } from "./bystander-simulation.ts";
 import { createPlan, type PlanOptions } from "./create-plan.ts";
 import { runJournalOperatorSeeds } from "./journal-operator.ts";
 import { runQuotaSeeds } from "./quota-simulation.ts";
@@ -28,6 +30,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
     "hosts",
     "all",
     "quotas",
+    "bystander",
     "journal",
     "journal-operator",
   ]);
@@ -36,6 +39,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
   const seconds = numberOption(options, "seconds", 30);
   const hosts = numberOption(options, "hosts", 0);
   const journal = options["journal"] === true;
+  if (options["bystander"] === true) return runBystanderSeeds({ seed, seeds }, print);
   if (options["quotas"] === true) return runQuotaSeeds({ seed, seeds, seconds }, print);
   if (options["journal-operator"] === true) return runJournalOperatorSeeds({ seed, seeds }, print);
   if (seeds === 1) return runOne({ seed, seconds, hosts, journal }, print);
