@@ -165,11 +165,11 @@ async function watchJson(endpoint: string, { startRevision, events }: Phase): Pr
   return 0;
 }
 
-/** Renews a lease of 2 s until the returned function is called. */
+/** Renews a lease until the returned function is called. Its TTL and latency include the time that this process spends on watches. */
 async function renewLease(endpoint: string): Promise<() => Promise<{ slowestMs: number; isLost: boolean }>> {
   const post = async (path: string, body: object) =>
     (await fetch(`http://${endpoint}/v3/lease/${path}`, { method: "POST", body: JSON.stringify(body) })).text();
-  const { ID } = JSON.parse(await post("grant", { TTL: 2 })) as { ID: string };
+  const { ID } = JSON.parse(await post("grant", { TTL: 10 })) as { ID: string };
   const outcome = { slowestMs: 0, isLost: false };
   let isRunning = true;
   const renewing = (async () => {
