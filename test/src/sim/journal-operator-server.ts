@@ -75,6 +75,8 @@ export class OperatedServer {
   member: Member | undefined;
   /** Why the last process exited by itself. */
   exit: Error | undefined;
+  /** How long that process had run. */
+  exitedAfterMs = 0;
   readonly #around: Surroundings;
   #disk: FakeDisk;
   #store = new MemoryDisk();
@@ -105,9 +107,11 @@ export class OperatedServer {
     const clock = new ProcessClock(world.clock, () => {});
     this.clock = clock;
     this.exit = undefined;
+    const startedMs = clock.nowMs();
     const onFatal = (error: Error) => {
       if (clock.dead) return;
       this.exit = error;
+      this.exitedAfterMs = clock.nowMs() - startedMs;
       this.kill();
     };
     const store = this.#store;
