@@ -13,6 +13,7 @@ import { numberOption, parseOptions, SeededRandom, textOption } from "../harness
 import { simulateBackup } from "../sim/index.ts";
 import { openFolder, openS3, s3Environment } from "./destinations.ts";
 import { runDisaster } from "./disaster.ts";
+import { runFailover } from "./failover.ts";
 import { runMistakes } from "./mistakes.ts";
 import { runMixed } from "./mixed.ts";
 import { runNamespace } from "./namespace.ts";
@@ -20,7 +21,7 @@ import { runRunbooks } from "./runbooks.ts";
 import { runStandby } from "./standby.ts";
 
 /** The scenarios of a lane run one after another, and the lanes at the same time: they mostly wait. */
-const lanes = [["s3"], ["folder"], ["runbooks", "mistakes", "kubernetes"]];
+const lanes = [["s3"], ["folder", "failover"], ["runbooks", "mistakes", "kubernetes"]];
 
 /** Runs the scenarios and prints a line for each; returns the exit code. */
 export async function main(args: readonly string[]): Promise<number> {
@@ -44,6 +45,7 @@ export async function main(args: readonly string[]): Promise<number> {
     runbooks: runRunbooks,
     mistakes: runMistakes,
     kubernetes: runNamespace,
+    failover: runFailover,
     standby: runStandby,
     mixed: (dir) => runMixed(dir, textOption(options, "other", "etcd")),
     sim: () => runSchedules(seed, numberOption(options, "seeds", 50)),

@@ -37,7 +37,11 @@ export interface RestoredPoint extends ArchivePoint {
 export interface ListedTimeline {
   readonly timeline: string;
   readonly parent: { readonly timeline: string; readonly revision: number } | undefined;
-  readonly isDefault: boolean;
+  readonly standing: "default" | "undecided" | "side branch" | "superseded";
+  /** The time up to which it is known to hold every change. */
+  readonly completeAtMs: number;
+  readonly reason: string | undefined;
+  readonly keyId: string | undefined;
   readonly ranges: readonly {
     readonly checkpoint: ArchivePoint;
     readonly end: ArchivePoint;
@@ -64,6 +68,19 @@ export interface Archives {
   list(source: ArchiveSource): Promise<readonly ListedTimeline[]>;
   verify(source: ArchiveSource): Promise<VerifiedTimeline>;
   restore(source: ArchiveSource, restoring: Restoring): Promise<RestoredPoint>;
+  /** Makes `source.timeline` the default, and returns its path. */
+  setDefault(source: ArchiveSource): Promise<string>;
+  /** Deletes the timelines other than the default that ended more than `ageMs` ago. */
+  prune(
+    source: ArchiveSource,
+    pruning: {
+      readonly ageMs: number;
+      readonly isDryRun: boolean;
+      onPruned(one: { timeline: string; completeAtMs: number }): void;
+    },
+  ): Promise<void>;
+  /** Parses a duration as `--backup-retention` takes it, into milliseconds. */
+  parseDuration(text: string): number | undefined;
   /** Passes the bytes of an etcd snapshot file to `write`. */
   export(source: ArchiveSource, write: (bytes: Uint8Array) => Promise<void>): Promise<RestoredPoint>;
 }

@@ -9,17 +9,15 @@ import {
   pointFlags,
   pointOf,
   readingArchive,
+  requireUrl,
   scratchFlag,
   timeOf,
 } from "./archive-source.ts";
+import { timelineCommands } from "./timeline-commands.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 const pointJson = (point: ArchivePoint) => ({ revision: point.revision, time: timeOf(point) });
-
-function requireUrl({ args }: UtlSession, command: string): void {
-  if (args.length !== 1) throw refuse(`snapshot ${command} requires exactly one argument, the URL of the archive`);
-}
 
 const listCommand: Command<UtlSession> = {
   use: "list <url>",
@@ -49,22 +47,27 @@ const listCommand: Command<UtlSession> = {
   },
 };
 
-function linesOf({ timeline, parent, isDefault, ranges }: ListedTimeline): string[] {
+function linesOf({ timeline, parent, standing, ranges, reason, keyId, completeAtMs }: ListedTimeline): string[] {
   const origin = parent === undefined ? "" : `, branched from ${parent.timeline} at revision ${parent.revision}`;
   const lines = ranges.flatMap(({ checkpoint, end, segmentCount, endsInGap }) => [
     `  snapshot at ${describePoint(checkpoint)}, ${segmentCount} segment${segmentCount === 1 ? "" : "s"} up to ${describePoint(end)}\n`,
     ...(endsInGap ? ["  gap: the changes after that are missing\n"] : []),
   ]);
   return [
-    `timeline ${timeline}${isDefault ? " (default)" : ""}${origin}\n`,
+    `timeline ${timeline} (${standing})${origin}\n`,
     ...(lines.length > 0 ? lines : ["  no snapshot\n"]),
+    `  complete until ${new Date(completeAtMs).toISOString()}${reason === undefined ? "" : `, origin: ${reason}`}${keyId === undefined ? "" : `, key ${keyId}`}\n`,
   ];
 }
 
-function jsonOf({ timeline, parent, isDefault, ranges }: ListedTimeline) {
+function jsonOf({ timeline, parent, standing, ranges, reason, keyId, completeAtMs }: ListedTimeline) {
   return {
     timeline,
-    default: isDefault,
+    default: standing === "default",
+    standing,
+    reason,
+    keyId,
+    completeUntil: new Date(completeAtMs).toISOString(),
     parent: parent && { timeline: parent.timeline, revision: parent.revision },
     ranges: ranges.map(({ checkpoint, end, segmentCount, endsInGap }) => {
       return { from: pointJson(checkpoint), to: pointJson(end), segments: segmentCount, gapFollows: endsInGap };
@@ -143,7 +146,12 @@ Like every etcd snapshot file, it is not encrypted and has no v2 keys.`,
 };
 
 /** The subcommands of `etcdutl snapshot` that take only a URL. */
-export const archiveCommands: readonly Command<UtlSession>[] = [listCommand, verifyCommand, exportCommand];
+export const archiveCommands: readonly Command<UtlSession>[] = [
+  listCommand,
+  verifyCommand,
+  exportCommand,
+  ...timelineCommands,
+];
 
 /** The flags that `etcdutl snapshot restore` takes only with a URL. */
 export const archiveRestoreFlags = [...pointFlags, ...archiveFlags];

@@ -114,3 +114,8 @@ export function timeOf({ timeMs }: ArchivePoint): string {
 export function describePoint(point: ArchivePoint): string {
   return `revision ${point.revision} (${timeOf(point)})`;
 }
+
+/** Ends the program unless the only argument is the URL of an archive. */
+export function requireUrl({ args }: UtlSession, command: string): void {
+  if (args.length !== 1) throw refuse(`snapshot ${command} requires exactly one argument, the URL of the archive`);
+}

@@ -61,7 +61,8 @@ export const backupStatusCommand: Command<Session> = {
   short: "Prints the status of the continuous backup (--backup-url) of each endpoint",
   long: `Prints where each endpoint backs up to, what can be restored, and the lag: how long the oldest change that is not restorable has waited.
 
-The exit code is 1 if an endpoint does not respond, has no backup configured, or cannot write it.`,
+The exit code is 1 if an endpoint does not respond, has no backup configured, or cannot vouch that a restore without
+--timeline would give the cluster's state as of that lag.`,
   flags: [clusterFlag],
   argumentCount: 0,
   async run(session) {

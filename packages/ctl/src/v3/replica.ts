@@ -33,7 +33,7 @@ const promoteCommand: Command<Session> = {
   use: "promote",
   short: "Makes the replica writable, on a new timeline",
   long: `Reads the rest of the archive, then stops following it and accepts writes. This cannot be undone.
-Stop the primary first: nothing prevents both clusters from accepting writes.
+Stop the primary first: nothing prevents both clusters from accepting writes. It warns if the primary may still run.
 
 The primary may have used revisions that it never archived. So the revision is bumped and marked compacted,
 as in a restore, and watchers and Kubernetes' caches resync.`,
@@ -48,11 +48,17 @@ as in a restore, and watchers and Kubernetes' caches resync.`,
     refuseArguments(session, "promote");
     const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : promoteTimeoutMs;
     // A replica without data, or one that cannot be reached, would otherwise be retried until that timeout.
-    const { state, problem } = await session.call(services.Replica.Status, {});
+    const { state, problem, lagMs } = await session.call(services.Replica.Status, {});
     if (state === "loading")
       throw new ExitError(exitCodes.error, `the replica has no data yet: ${problem || "it is still loading"}`);
     const request = { force: session.flags.isOn("force"), bumpRevision: session.flags.number("bump-revision") };
     const status = await session.call(services.Replica.Promote, request, { timeoutMs });
+    if (state !== "promoted" && status.primaryMayRun) {
+      const ageSeconds = Math.round(lagMs / 1000);
+      session.shell.err(
+        `warning: the primary was writing to the archive about ${ageSeconds} s ago, and has not shut down gracefully. If it still runs, stop it now: both clusters accept writes\n`,
+      );
+    }
     const simple = () => [
       `Promoted at revision ${status.revision}. The cluster accepts writes.\n`,
       ...(state === "promoted" || request.bumpRevision === 0

@@ -107,6 +107,7 @@ export interface ReplicaStatusResponse {
   lastChangeMs: number;
   lagMs: number;
   problem: string;
+  primaryMayRun: boolean;
 }
 
 export function createReplicaStatusResponse(init: Partial<ReplicaStatusResponse> = {}): ReplicaStatusResponse {
@@ -117,6 +118,7 @@ export function createReplicaStatusResponse(init: Partial<ReplicaStatusResponse>
     lastChangeMs: init.lastChangeMs ?? 0,
     lagMs: init.lagMs ?? 0,
     problem: init.problem ?? "",
+    primaryMayRun: init.primaryMayRun ?? false,
   };
 }
 
@@ -128,11 +130,13 @@ export function sizeReplicaStatusResponse(message: ReplicaStatusResponse): numbe
   { const v = message.lastChangeMs; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   { const v = message.lagMs; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   { const v = message.problem; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.primaryMayRun; if (v) { size += 1 + 1; } }
   return size;
 }
 
 export function writeReplicaStatusResponse(message: ReplicaStatusResponse, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.primaryMayRun; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 56; } }
   { const v = message.problem; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 50; } }
   { const v = message.lagMs; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 40; } }
   { const v = message.lastChangeMs; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 32; } }
@@ -149,6 +153,7 @@ export function readReplicaStatusResponse(r: Reader, end: number): ReplicaStatus
   let lastChangeMs: number = 0;
   let lagMs: number = 0;
   let problem: string = "";
+  let primaryMayRun: boolean = false;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -158,10 +163,11 @@ export function readReplicaStatusResponse(r: Reader, end: number): ReplicaStatus
       case 32: lastChangeMs = readInt64(r, end); break;
       case 40: lagMs = readInt64(r, end); break;
       case 50: problem = readString(r, end); break;
+      case 56: primaryMayRun = readBool(r, end); break;
       default: skipField(r, tag, { end, type: ReplicaStatusResponse });
     }
   }
-  return { state, timeline, revision, lastChangeMs, lagMs, problem, };
+  return { state, timeline, revision, lastChangeMs, lagMs, problem, primaryMayRun, };
 }
 
 /** Codec of replicapb.ReplicaStatusResponse. */
@@ -172,6 +178,7 @@ export const ReplicaStatusResponse: Codec<ReplicaStatusResponse> = defineMessage
   { number: 4, protoName: "last_change_ms", localName: "lastChangeMs", goName: "LastChangeMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 5, protoName: "lag_ms", localName: "lagMs", goName: "LagMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 6, protoName: "problem", localName: "problem", goName: "Problem", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 7, protoName: "primary_may_run", localName: "primaryMayRun", goName: "PrimaryMayRun", type: "bool", repeated: false, packed: false, presence: "implicit" },
 ], { create: createReplicaStatusResponse, size: sizeReplicaStatusResponse, write: writeReplicaStatusResponse, read: readReplicaStatusResponse });
 
 /** Message replicapb.ReplicaCommand. */
@@ -183,6 +190,7 @@ export interface ReplicaCommand {
   check: ReplicaCheck | undefined;
   promote: boolean;
   bumpRevision: number;
+  refresh: boolean;
 }
 
 export function createReplicaCommand(init: Partial<ReplicaCommand> = {}): ReplicaCommand {
@@ -194,6 +202,7 @@ export function createReplicaCommand(init: Partial<ReplicaCommand> = {}): Replic
     check: init.check,
     promote: init.promote ?? false,
     bumpRevision: init.bumpRevision ?? 0,
+    refresh: init.refresh ?? false,
   };
 }
 
@@ -206,11 +215,13 @@ export function sizeReplicaCommand(message: ReplicaCommand): number {
   { const v = message.check; if (v !== undefined) { const n = sizeReplicaCheck(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.promote; if (v) { size += 1 + 1; } }
   { const v = message.bumpRevision; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
+  { const v = message.refresh; if (v) { size += 1 + 1; } }
   return size;
 }
 
 export function writeReplicaCommand(message: ReplicaCommand, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.refresh; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 64; } }
   { const v = message.bumpRevision; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 56; } }
   { const v = message.promote; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 48; } }
   { const v = message.check; if (v !== undefined) { const q = p; p = writeReplicaCheck(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 42; } }
@@ -229,6 +240,7 @@ export function readReplicaCommand(r: Reader, end: number): ReplicaCommand {
   let check: ReplicaCheck | undefined = undefined;
   let promote: boolean = false;
   let bumpRevision: number = 0;
+  let refresh: boolean = false;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -239,10 +251,11 @@ export function readReplicaCommand(r: Reader, end: number): ReplicaCommand {
       case 42: check = readReplicaCheck(r, enter(r, end), check); leave(r); break;
       case 48: promote = readBool(r, end); break;
       case 56: bumpRevision = readInt64(r, end); break;
+      case 64: refresh = readBool(r, end); break;
       default: skipField(r, tag, { end, type: ReplicaCommand });
     }
   }
-  return { load, part, install, run, check, promote, bumpRevision, };
+  return { load, part, install, run, check, promote, bumpRevision, refresh, };
 }
 
 /** Codec of replicapb.ReplicaCommand. */
@@ -254,6 +267,7 @@ export const ReplicaCommand: Codec<ReplicaCommand> = defineMessage<ReplicaComman
   { number: 5, protoName: "check", localName: "check", goName: "Check", type: "message", repeated: false, packed: false, presence: "implicit", message: () => ReplicaCheck },
   { number: 6, protoName: "promote", localName: "promote", goName: "Promote", type: "bool", repeated: false, packed: false, presence: "implicit" },
   { number: 7, protoName: "bump_revision", localName: "bumpRevision", goName: "BumpRevision", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
+  { number: 8, protoName: "refresh", localName: "refresh", goName: "Refresh", type: "bool", repeated: false, packed: false, presence: "implicit" },
 ], { create: createReplicaCommand, size: sizeReplicaCommand, write: writeReplicaCommand, read: readReplicaCommand });
 
 /** Message replicapb.ReplicaPosition. */
@@ -516,12 +530,14 @@ export const ReplicaRun: Codec<ReplicaRun> = defineMessage<ReplicaRun>("replicap
 export interface ReplicaCheck {
   problem: string;
   idleAtMs: number;
+  primaryMayRun: boolean;
 }
 
 export function createReplicaCheck(init: Partial<ReplicaCheck> = {}): ReplicaCheck {
   return {
     problem: init.problem ?? "",
     idleAtMs: init.idleAtMs ?? 0,
+    primaryMayRun: init.primaryMayRun ?? false,
   };
 }
 
@@ -529,11 +545,13 @@ export function sizeReplicaCheck(message: ReplicaCheck): number {
   let size = 0;
   { const v = message.problem; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.idleAtMs; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
+  { const v = message.primaryMayRun; if (v) { size += 1 + 1; } }
   return size;
 }
 
 export function writeReplicaCheck(message: ReplicaCheck, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.primaryMayRun; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 24; } }
   { const v = message.idleAtMs; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 16; } }
   { const v = message.problem; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
   return p;
@@ -542,21 +560,24 @@ export function writeReplicaCheck(message: ReplicaCheck, bytes: Uint8Array, end:
 export function readReplicaCheck(r: Reader, end: number, base?: ReplicaCheck): ReplicaCheck {
   let problem: string = base === undefined ? "" : base.problem;
   let idleAtMs: number = base === undefined ? 0 : base.idleAtMs;
+  let primaryMayRun: boolean = base === undefined ? false : base.primaryMayRun;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
       case 10: problem = readString(r, end); break;
       case 16: idleAtMs = readInt64(r, end); break;
+      case 24: primaryMayRun = readBool(r, end); break;
       default: skipField(r, tag, { end, type: ReplicaCheck });
     }
   }
-  return { problem, idleAtMs, };
+  return { problem, idleAtMs, primaryMayRun, };
 }
 
 /** Codec of replicapb.ReplicaCheck. */
 export const ReplicaCheck: Codec<ReplicaCheck> = defineMessage<ReplicaCheck>("replicapb.ReplicaCheck", [
   { number: 1, protoName: "problem", localName: "problem", goName: "Problem", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 2, protoName: "idle_at_ms", localName: "idleAtMs", goName: "IdleAtMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
+  { number: 3, protoName: "primary_may_run", localName: "primaryMayRun", goName: "PrimaryMayRun", type: "bool", repeated: false, packed: false, presence: "implicit" },
 ], { create: createReplicaCheck, size: sizeReplicaCheck, write: writeReplicaCheck, read: readReplicaCheck });
 
 /** Message replicapb.ReplicaRecord. */
@@ -571,6 +592,7 @@ export interface ReplicaRecord {
   problem: string;
   idleAtMs: number;
   checkCount: number;
+  primaryMayRun: boolean;
 }
 
 export function createReplicaRecord(init: Partial<ReplicaRecord> = {}): ReplicaRecord {
@@ -585,6 +607,7 @@ export function createReplicaRecord(init: Partial<ReplicaRecord> = {}): ReplicaR
     problem: init.problem ?? "",
     idleAtMs: init.idleAtMs ?? 0,
     checkCount: init.checkCount ?? 0,
+    primaryMayRun: init.primaryMayRun ?? false,
   };
 }
 
@@ -600,11 +623,13 @@ export function sizeReplicaRecord(message: ReplicaRecord): number {
   { const v = message.problem; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.idleAtMs; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   { const v = message.checkCount; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
+  { const v = message.primaryMayRun; if (v) { size += 1 + 1; } }
   return size;
 }
 
 export function writeReplicaRecord(message: ReplicaRecord, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.primaryMayRun; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 88; } }
   { const v = message.checkCount; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 80; } }
   { const v = message.idleAtMs; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 72; } }
   { const v = message.problem; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 66; } }
@@ -629,6 +654,7 @@ export function readReplicaRecord(r: Reader, end: number): ReplicaRecord {
   let problem: string = "";
   let idleAtMs: number = 0;
   let checkCount: number = 0;
+  let primaryMayRun: boolean = false;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -642,10 +668,11 @@ export function readReplicaRecord(r: Reader, end: number): ReplicaRecord {
       case 66: problem = readString(r, end); break;
       case 72: idleAtMs = readInt64(r, end); break;
       case 80: checkCount = readInt64(r, end); break;
+      case 88: primaryMayRun = readBool(r, end); break;
       default: skipField(r, tag, { end, type: ReplicaRecord });
     }
   }
-  return { source, position, loading, partCount, isInstallDue, isDiverged, isPromoted, problem, idleAtMs, checkCount, };
+  return { source, position, loading, partCount, isInstallDue, isDiverged, isPromoted, problem, idleAtMs, checkCount, primaryMayRun, };
 }
 
 /** Codec of replicapb.ReplicaRecord. */
@@ -660,4 +687,5 @@ export const ReplicaRecord: Codec<ReplicaRecord> = defineMessage<ReplicaRecord>(
   { number: 8, protoName: "problem", localName: "problem", goName: "Problem", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 9, protoName: "idle_at_ms", localName: "idleAtMs", goName: "IdleAtMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 10, protoName: "check_count", localName: "checkCount", goName: "CheckCount", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
+  { number: 11, protoName: "primary_may_run", localName: "primaryMayRun", goName: "PrimaryMayRun", type: "bool", repeated: false, packed: false, presence: "implicit" },
 ], { create: createReplicaRecord, size: sizeReplicaRecord, write: writeReplicaRecord, read: readReplicaRecord });

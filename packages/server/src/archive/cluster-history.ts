@@ -1,6 +1,7 @@
 /** Relates an archive to a running cluster. Equal revision numbers mean nothing: a clone or another cluster has them too. */
 import { ArchiveError } from "./archive-error.ts";
-import { chooseTimeline, type TimelineOverview } from "./choose-timeline.ts";
+import { chooseTimeline } from "./choose-timeline.ts";
+import type { TimelineOverview } from "./lineage.ts";
 
 /** Identifies a running cluster and its history. */
 export interface ClusterIdentity {

@@ -6,17 +6,37 @@ export {
   parseArchiveUrl,
   type S3Location,
 } from "./archive-url.ts";
-export { type ApplySettings, type CheckpointManifest, type TimelineParent, writeCheckpoint } from "./checkpoint.ts";
 export {
-  chooseTimeline,
+  type ApplySettings,
+  type CheckpointManifest,
+  checkParts,
+  type TimelineParent,
+  writeCheckpoint,
+} from "./checkpoint.ts";
+export { chooseTimeline, doubtsAbout, findTimelines, listTimelines, newTimelineId } from "./choose-timeline.ts";
+export {
+  type Heartbeat,
+  HeartbeatWatcher,
+  heartbeatPeriodMs,
+  isHeartbeatName,
+  pruneHeartbeats,
+  quietIntervals,
+  type TimelineHeader,
+  type TimelineReason,
+} from "./heartbeat.ts";
+export {
+  announceTimeline,
   currentTimelines,
-  listTimelines,
-  newTimelineId,
+  headerOf,
+  setDefaultTimeline,
+  standingOf,
   type TimelineOverview,
-} from "./choose-timeline.ts";
+  type TimelineStanding,
+  whyNotDefault,
+} from "./lineage.ts";
 export { type ArchiveTarget, isPruned, locateTarget, type RestorePlan } from "./locate-target.ts";
-export { type ArchivePoint, type CheckpointInfo, checkpointName, type SegmentInfo } from "./object-names.ts";
-export { pruneTimeline } from "./prune-timeline.ts";
+export { type ArchivePoint, type CheckpointInfo, checkpointName, partName, type SegmentInfo } from "./object-names.ts";
+export { deleteTimeline, obsoleteTimelines, pruneTimeline } from "./prune-timeline.ts";
 export { type RestorableRange, restorableRanges } from "./restorable-ranges.ts";
 export {
   type EntryBuffer,

@@ -1,8 +1,9 @@
 /** Decides from which timeline and checkpoint a point in time or a revision is restored. */
 import type { ObjectStore } from "../ports/index.ts";
 import { ArchiveError, describePoint } from "./archive-error.ts";
-import { chooseTimeline, listTimelines, startOf, type TimelineOverview } from "./choose-timeline.ts";
+import { chooseTimeline, doubtsAbout, listTimelines, startOf } from "./choose-timeline.ts";
 import { type ClusterIdentity, timelineOfCluster } from "./cluster-history.ts";
+import { standingOf, type TimelineOverview } from "./lineage.ts";
 import { locateTime } from "./locate-time.ts";
 import type { ArchivePoint, CheckpointInfo } from "./object-names.ts";
 import type { Timeline } from "./timeline.ts";
@@ -29,9 +30,9 @@ export interface RestorePlan {
   readonly completeAtMs: number;
   /** With a time: the entries up to this index precede it, whatever their timestamps say. */
   readonly throughIndex: number | undefined;
-  /** Says why the point may differ from the target. */
-  readonly warning: string | undefined;
-  /** The highest revision in this timeline and those that descend from it. Clients may have seen it. */
+  /** Say why the point may differ from the target. */
+  readonly warnings: readonly string[];
+  /** The highest revision in this timeline and those that descend from it, except side branches. Clients may have seen it. */
   readonly highestRevision: number;
 }
 
@@ -47,6 +48,7 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
       ? target.timeline
       : timelineOfCluster(all, { cluster, revision: toRevision, timeline: target.timeline });
   let overview = chooseTimeline(all, wanted);
+  const doubts = doubtsAbout(overview, { all, isDefault: wanted === undefined });
   for (let depth = 0; ; depth++) {
     const { timeline, parent, end } = overview;
     const byTime = toTimeMs === undefined ? undefined : await locateTime(overview, toTimeMs);
@@ -58,9 +60,9 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
         timeline,
         checkpoints: checkpoints.reverse(),
         end,
-        completeAtMs: end.timeMs,
+        completeAtMs: overview.completeAtMs,
         throughIndex: byTime?.throughIndex,
-        warning: byTime?.warning,
+        warnings: [...doubts, ...(byTime?.warning === undefined ? [] : [byTime.warning])],
         highestRevision: highestRevisionOf(overview, all),
       };
     }
@@ -83,7 +85,8 @@ export async function isPruned(timeline: Timeline, checkpoint: CheckpointInfo): 
 function highestRevisionOf(root: TimelineOverview, all: readonly TimelineOverview[]): number {
   const family = new Set([root]);
   for (const { timeline } of family)
-    for (const other of all) if (other.parent?.timeline === timeline.path) family.add(other);
+    for (const other of all)
+      if (other.parent?.timeline === timeline.path && standingOf(other, all) !== "side branch") family.add(other);
   return Math.max(...Array.from(family, ({ end }) => end.revision));
 }
 

@@ -3,7 +3,7 @@
  * clock was ahead before the step, or behind after it. The times of that episode are corrected before they are compared with the target.
  */
 import { isArchiveDamage } from "./archive-error.ts";
-import type { TimelineOverview } from "./choose-timeline.ts";
+import type { TimelineOverview } from "./lineage.ts";
 import type { ArchivePoint, CheckpointInfo, SegmentInfo } from "./object-names.ts";
 
 /** Consecutive points whose times were off by at least `offsetMs`; a positive offset means that the clock was ahead. */

@@ -4,6 +4,7 @@
  */
 export { NodeClock, openArchive, PinoLogger, type ServiceState, tellServiceManager } from "../adapters/index.ts";
 export { isArchiveUrl } from "../archive/index.ts";
+export { parseWithDays } from "../lib/go-duration.ts";
 export type { Logger } from "../ports/index.ts";
 export { openProxyListener, type ProxyListenerOptions, type ProxyTls } from "./client/open-proxy-listener.ts";
 export {
@@ -14,6 +15,7 @@ export {
   verifyArchive,
   withArchivePoint,
 } from "./offline/archive-tools.ts";
+export { pruneArchive, setArchiveDefault } from "./offline/archive-upkeep.ts";
 export {
   backUpDirectory,
   defragmentDirectory,

@@ -1,6 +1,6 @@
 /** Reads the flags of continuous backup. */
 import { parseArchiveUrl } from "../archive/index.ts";
-import { parseGoDuration } from "../lib/go-duration.ts";
+import { parseWithDays } from "../lib/go-duration.ts";
 import type { Parsed } from "../membership/index.ts";
 import type { Settings } from "./settings.ts";
 
@@ -10,7 +10,9 @@ export interface BackupConfig {
   readonly keyFile: string | undefined;
   readonly intervalMs: number;
   readonly snapshotIntervalMs: number;
+  /** Infinity if nothing is ever deleted. */
   readonly retentionMs: number;
+  readonly allowsPlaintext: boolean;
 }
 
 const dayMs = 24 * 3_600_000;
@@ -29,7 +31,8 @@ export function readBackup(settings: Settings): Parsed<BackupConfig | undefined>
   const durationsMs: number[] = [];
   for (const name of ["backup-interval", "backup-snapshot-interval", "backup-retention"]) {
     const text = settings.text(name);
-    const ms = parseWithDays(text);
+    const ms =
+      name === "backup-retention" && text.toLowerCase() === "off" ? Number.POSITIVE_INFINITY : parseWithDays(text);
     if (ms === undefined || ms < intervalMsMin) {
       return {
         ok: false,
@@ -40,13 +43,6 @@ export function readBackup(settings: Settings): Parsed<BackupConfig | undefined>
   }
   const [intervalMs, snapshotIntervalMs, retentionMs] = durationsMs as [number, number, number];
   if (intervalMs > dayMs) return { ok: false, error: "--backup-interval must not exceed 1d" };
-  return { ok: true, value: { url, keyFile, intervalMs, snapshotIntervalMs, retentionMs } };
-}
-
-/** Parses a Go duration that may start with a number of days, as in `7d` or `1d12h`. */
-function parseWithDays(text: string): number | undefined {
-  const [, days, rest] = /^(\d+(?:\.\d+)?)d(.*)$/.exec(text) ?? [];
-  if (days === undefined) return parseGoDuration(text);
-  const restMs = parseGoDuration(rest || "0");
-  return restMs === undefined ? undefined : Number(days) * dayMs + restMs;
+  const allowsPlaintext = settings.switch("backup-allow-plaintext");
+  return { ok: true, value: { url, keyFile, intervalMs, snapshotIntervalMs, retentionMs, allowsPlaintext } };
 }

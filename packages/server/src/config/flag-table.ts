@@ -627,9 +627,20 @@ const backup: FlagGroup = {
       "backup-retention",
       "text",
       "7d",
-      "How far back the archive stays restorable. The newest snapshot and its changes are never pruned.",
+      "How far back the archive stays restorable. The newest snapshot and its changes are never pruned. With off, nothing is deleted.",
     ),
-    row("backup-key-file", "text", "", "Path to a key of at least 32 bytes that encrypts the archive."),
+    row(
+      "backup-key-file",
+      "text",
+      "",
+      "Path to a key of at least 32 bytes that encrypts the archive. Of several comma-separated paths, the first encrypts and all decrypt.",
+    ),
+    row(
+      "backup-allow-plaintext",
+      "switch",
+      "false",
+      "Let a member without --backup-key-file turn the encryption of the backup off.",
+    ),
   ],
 };
 

@@ -8,3 +8,11 @@ export function parseGoDuration(text: string): number | undefined {
   const parsed = readGoDuration(text);
   return parsed.ok ? parsed.value : undefined;
 }
+
+/** Parses a Go duration that may start with a number of days, as in `7d` or `1d12h`. */
+export function parseWithDays(text: string): number | undefined {
+  const [, days, rest] = /^(\d+(?:\.\d+)?)d(.*)$/.exec(text) ?? [];
+  if (days === undefined) return parseGoDuration(text);
+  const restMs = parseGoDuration(rest || "0");
+  return restMs === undefined ? undefined : Number(days) * 86_400_000 + restMs;
+}

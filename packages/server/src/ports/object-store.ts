@@ -47,6 +47,11 @@ export interface ObjectStore {
   folders(folder: string): Promise<string[]>;
   /** Deletes an object. A missing object is not an error. */
   delete(name: string): Promise<void>;
+  /**
+   * Reads the encryption keys again, and returns their IDs; the first encrypts new objects. If it rejects, the previous keys stay in
+   * use. A store that cannot encrypt lacks this method.
+   */
+  reloadKeys?(): Promise<readonly string[]>;
   /** Releases connections. Operations in progress and later ones reject. */
   close(): void;
 }

@@ -87,6 +87,11 @@ export class FakeDisk implements Disk {
     return new FakeDisk({ ...this.#options, ...options }, this.#root.afterPowerCut(survival, random));
   }
 
+  /** Returns an independent disk with everything that was written, as a clone of the machine has. */
+  copy(): FakeDisk {
+    return new FakeDisk(this.#options, this.#root.afterPowerCut("all", this.#options.random));
+  }
+
   /** Ends the process that used this disk: files stay as they are, open files and locks are gone. */
   killProcess(options: Partial<FakeDiskOptions> = {}): FakeDisk {
     this.#turnOff();

@@ -7,7 +7,7 @@ import {
   type TimelineOverview,
 } from "../archive/index.ts";
 import { type Replay, restorePoint, type Verified, verifyTimeline } from "../member/index.ts";
-import { type Clock, silentLogger } from "../ports/index.ts";
+import { type Backend, type Clock, silentLogger } from "../ports/index.ts";
 import { MemoryBackend } from "./memory-backend.ts";
 import { MemoryObjectStore } from "./memory-object-store.ts";
 import { RecordedMetrics } from "./recorded-metrics.ts";
@@ -35,10 +35,15 @@ const instantClock: Clock = {
 export class MemoryArchive {
   readonly objects = new Map<string, Uint8Array>();
   readonly warnings: string[] = [];
+  /** The IDs of the keys that new clients have. */
+  keys: readonly string[] = [];
 
   /** Returns a new client of the archive. */
   connect(): MemoryObjectStore {
-    return new MemoryObjectStore(this.objects);
+    const store = new MemoryObjectStore(this.objects);
+    const { keys } = this;
+    store.readKeys = () => keys;
+    return store;
   }
 
   /** Returns the sorted names of the objects that end in `suffix`. */
@@ -51,9 +56,17 @@ export class MemoryArchive {
   }
 
   /** Restores a point into a new store in memory. For `historyMax`, see `ReplayParts`. */
-  async restore(target: ArchiveTarget = {}, historyMax?: number): Promise<Replay> {
+  restore(target: ArchiveTarget = {}, historyMax?: number): Promise<Replay> {
+    return this.restoreInto(new MemoryBackend(), { ...target, historyMax });
+  }
+
+  /** Like `restore`, into a given store. */
+  async restoreInto(
+    backend: Backend,
+    { historyMax, ...target }: ArchiveTarget & { historyMax?: number | undefined },
+  ): Promise<Replay> {
     const plan = await locateTarget(this.connect(), target);
-    return await restorePoint({ ...this.#parts(), backend: new MemoryBackend(), historyMax }, plan, target);
+    return await restorePoint({ ...this.#parts(), backend, historyMax }, plan, target);
   }
 
   /** Verifies a timeline, by default the current one. */

@@ -1,4 +1,5 @@
 /** An object store in memory, for tests and the simulation. */
+import { isHeartbeatName } from "../archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../ports/index.ts";
 
 /** An operation of the store, and the object or folder that it is about. */
@@ -7,12 +8,23 @@ export interface ObjectOperation {
   readonly name: string;
 }
 
+/** The key that each stored array counts as encrypted with. */
+const sealedWith = new WeakMap<Uint8Array, string>();
+
+/** Returns the ID of the key that a `MemoryObjectStore` stored these bytes with; undefined if they count as plain text. */
+export function keyIdOfObject(bytes: Uint8Array): string | undefined {
+  return sealedWith.get(bytes);
+}
+
 /** One client of the objects in a map, which several clients can share. */
 export class MemoryObjectStore implements ObjectStore {
   readonly url = "memory://archive";
   readonly objects: Map<string, Uint8Array>;
   /** Runs around each operation, to delay it or to fail it before or after it takes effect. */
   intercept: <Result>(operation: ObjectOperation, act: () => Result) => Promise<Result> = async (_, act) => act();
+  /** Returns the IDs in the client's key files. Objects are only marked with a key, not encrypted. */
+  readKeys: () => readonly string[] = () => [];
+  #keyIds: readonly string[] | undefined;
   #isClosed = false;
 
   constructor(objects = new Map<string, Uint8Array>()) {
@@ -20,13 +32,27 @@ export class MemoryObjectStore implements ObjectStore {
   }
 
   put(name: string, bytes: Uint8Array): Promise<void> {
-    return this.#run({ kind: "put", name }, () => void this.objects.set(name, bytes.slice()));
+    const stored = bytes.slice();
+    const [keyId] = this.#keysFor(name);
+    if (keyId !== undefined) sealedWith.set(stored, keyId);
+    return this.#run({ kind: "put", name }, () => void this.objects.set(name, stored));
+  }
+
+  async reloadKeys(): Promise<readonly string[]> {
+    this.#keyIds = this.readKeys();
+    return this.#keyIds;
   }
 
   get(name: string): Promise<Uint8Array> {
     return this.#run({ kind: "get", name }, () => {
       const bytes = this.objects.get(name);
       if (bytes === undefined) throw new ObjectStoreError("missing", `object ${name} is missing`);
+      const [keyId, keyIds] = [sealedWith.get(bytes), this.#keysFor(name)];
+      if (keyId === undefined ? keyIds.length > 0 : !keyIds.includes(keyId))
+        throw new ObjectStoreError(
+          "wrongKey",
+          `object ${name} needs ${keyId === undefined ? "no key" : `key ${keyId}`}`,
+        );
       return bytes.slice();
     });
   }
@@ -51,6 +77,11 @@ export class MemoryObjectStore implements ObjectStore {
 
   close(): void {
     this.#isClosed = true;
+  }
+
+  #keysFor(name: string): readonly string[] {
+    this.#keyIds ??= this.readKeys();
+    return isHeartbeatName(name) ? [] : this.#keyIds;
   }
 
   #namesIn(folder: string): string[] {

@@ -1,5 +1,14 @@
 /** Backup archives in folders and S3 buckets, read with the server's own code. */
-import { exportArchive, isArchiveUrl, listArchive, restoreArchive, verifyArchive } from "@etcd-ts/server/node";
+import {
+  exportArchive,
+  isArchiveUrl,
+  listArchive,
+  parseWithDays,
+  pruneArchive,
+  restoreArchive,
+  setArchiveDefault,
+  verifyArchive,
+} from "@etcd-ts/server/node";
 import type { Archives } from "../../ports/index.ts";
 
 /** Gives access to the archives that this machine can reach. */
@@ -9,4 +18,7 @@ export const nodeArchives: Archives = {
   verify: verifyArchive,
   restore: restoreArchive,
   export: exportArchive,
+  setDefault: setArchiveDefault,
+  prune: pruneArchive,
+  parseDuration: parseWithDays,
 };

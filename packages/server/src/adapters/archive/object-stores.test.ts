@@ -33,7 +33,7 @@ for (const [kind, sealingKey] of [
 ] as const) {
   test(`${kind}: every truncation, every changed byte and a new name are detected`, async () => {
     const inner = new MemoryObjectStore();
-    const store = new SealedStore(inner, sealingKey);
+    const store = new SealedStore(inner, { keys: sealingKey ? [sealingKey] : [] });
     await store.put("a", content);
     const sealed = Uint8Array.from(inner.objects.get("a")!);
     assert.ok(sealed.length < content.length / 4);
@@ -52,21 +52,24 @@ for (const [kind, sealingKey] of [
 
 test("an encrypted object is rejected if it was altered and given a matching checksum", async () => {
   const inner = new MemoryObjectStore();
-  await new SealedStore(inner, key).put("a", content);
+  await new SealedStore(inner, { keys: [key] }).put("a", content);
   const altered = Buffer.from(inner.objects.get("a")!.subarray(0, -32));
   altered[60]! ^= 1;
   inner.objects.set("a", Buffer.concat([altered, createHash("sha256").update("a\0").update(altered).digest()]));
-  await assert.rejects(new SealedStore(inner, key).get("a"), /authentication failed/);
+  await assert.rejects(new SealedStore(inner, { keys: [key] }).get("a"), /authentication failed/);
 });
 
 test("a wrong, missing or needless key is told apart from damage", async () => {
   const inner = new MemoryObjectStore();
-  await new SealedStore(inner, key).put("encrypted", content);
-  await new SealedStore(inner, undefined).put("plain", content);
+  await new SealedStore(inner, { keys: [key] }).put("encrypted", content);
+  await new SealedStore(inner, { keys: [] }).put("plain", content);
   const failure = "wrongKey";
-  await assert.rejects(new SealedStore(inner, randomBytes(32)).get("encrypted"), { failure, message: /different key/ });
-  await assert.rejects(new SealedStore(inner, undefined).get("encrypted"), { failure, message: /is encrypted/ });
-  await assert.rejects(new SealedStore(inner, key).get("plain"), { failure, message: /is not encrypted/ });
+  await assert.rejects(new SealedStore(inner, { keys: [randomBytes(32)] }).get("encrypted"), {
+    failure,
+    message: /different key/,
+  });
+  await assert.rejects(new SealedStore(inner, { keys: [] }).get("encrypted"), { failure, message: /is encrypted/ });
+  await assert.rejects(new SealedStore(inner, { keys: [key] }).get("plain"), { failure, message: /is not encrypted/ });
 });
 
 test("a text key is the same with any line ending or byte order mark, and a binary key is taken whole", async (t) => {
@@ -86,7 +89,7 @@ test("a text key is the same with any line ending or byte order mark, and a bina
 });
 
 test("memory does not grow with the bytes that are sealed and opened", async () => {
-  const store = new SealedStore(new MemoryObjectStore(), undefined);
+  const store = new SealedStore(new MemoryObjectStore(), { keys: [] });
   const megabyte = randomBytes(1_000_000);
   const rssAfter = async (count: number) => {
     for (let i = 0; i < count; i++) {

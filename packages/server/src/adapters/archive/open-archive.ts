@@ -2,11 +2,12 @@
 import { parseArchiveUrl } from "../../archive/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import { FolderStore } from "./folder-store.ts";
-import { readKeyFile } from "./read-key-file.ts";
+import { readKeyFiles } from "./read-key-file.ts";
 
 /** The location of an archive and its encryption key. */
 export interface ArchiveAccess {
   readonly url: string;
+  /** One path, or several separated by commas. The first key encrypts, and all decrypt. */
   readonly keyFile?: string | undefined;
   /** The data directory of the member that writes to the archive. A folder archive never fills its file system. */
   readonly dataDir?: string | undefined;
@@ -15,9 +16,9 @@ export interface ArchiveAccess {
 /** Opens an archive without contacting the destination. The caller closes it. Rejects if the URL or the key file is invalid. */
 export async function openArchive({ url, keyFile, dataDir }: ArchiveAccess): Promise<ObjectStore> {
   const location = parseArchiveUrl(url);
-  const key = keyFile === undefined ? undefined : await readKeyFile(keyFile);
+  const keys = keyFile === undefined ? { keys: [] } : await readKeyFiles(keyFile);
   const { SealedStore } = await import("./sealed-store.ts");
-  if (location.kind === "folder") return new SealedStore(new FolderStore(location, dataDir), key);
+  if (location.kind === "folder") return new SealedStore(new FolderStore(location, dataDir), keys);
   const { S3Store } = await import("./s3-store.ts");
-  return new SealedStore(await S3Store.open(location), key);
+  return new SealedStore(await S3Store.open(location), keys);
 }

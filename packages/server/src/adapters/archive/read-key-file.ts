@@ -1,8 +1,25 @@
-/** Reads the encryption key of an archive. */
-import { open } from "node:fs/promises";
+/** Reads the encryption keys of an archive. */
+import { open, stat } from "node:fs/promises";
+import type { ArchiveKeys } from "./sealed-store.ts";
 
 const [keyBytesMin, keyBytesMax] = [32, 16_384];
 const advice = 'create one with "openssl rand -hex 32"';
+
+/** Reads one key file, or several whose paths are separated by commas. A pipe is read only once; other files are reloaded. */
+export async function readKeyFiles(list: string): Promise<ArchiveKeys> {
+  const statOf = (path: string) => stat(path).catch(() => undefined);
+  const listed = list
+    .split(",")
+    .map((path) => path.trim())
+    .filter((path) => path !== "");
+  const paths = listed.length === 0 || (await statOf(list)) !== undefined ? [list] : listed;
+  const isFile = await Promise.all(paths.map(async (path) => (await statOf(path))?.isFile() === true));
+  const keys = await Promise.all(paths.map(readKeyFile));
+  return {
+    keys,
+    reload: () => Promise.all(paths.map(async (path, at) => (isFile[at] ? await readKeyFile(path) : keys[at]!))),
+  };
+}
 
 /**
  * Returns the key material of a file: all of a binary file, or a text file without its byte order mark and surrounding whitespace,

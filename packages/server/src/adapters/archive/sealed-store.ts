@@ -7,10 +7,12 @@
  * The SHA-256 covers the object's name and all bytes before it, so damage is told apart from a wrong key, and a renamed object is
  * rejected. Each object has its own AES key, derived by HKDF from the user's key and the salt, so a fixed nonce is safe. The name and
  * the header are authenticated too. With a key, plain objects are rejected: anybody with write access could have made them.
+ * Heartbeats are always plain, because a reader without the key must understand them.
  */
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
 // The asynchronous functions of lz4-napi 2.10 never free their native copy of the data.
 import { compressSync, uncompressSync } from "lz4-napi";
+import { isHeartbeatName } from "../../archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
 
 const magic = Buffer.from("etcdarc");
@@ -20,21 +22,35 @@ const kindEnd = magic.length + 1;
 const headerBytes = kindEnd + keyIdBytes + saltBytes;
 const nonce = Buffer.alloc(12);
 
+/** The keys of an archive. The first encrypts, and all decrypt. */
+export interface ArchiveKeys {
+  readonly keys: readonly Uint8Array[];
+  /** Reads the keys again. It never returns none if there were any. */
+  reload?(): Promise<readonly Uint8Array[]>;
+}
+
 /** An object store that seals objects on `put` and verifies them on `get`. Listings report the stored sizes. */
 export class SealedStore implements ObjectStore {
   readonly url: string;
   readonly #inner: ObjectStore;
-  readonly #key: Uint8Array | undefined;
+  readonly #source: ArchiveKeys;
+  #keys: ReadonlyMap<string, Uint8Array>;
 
-  constructor(inner: ObjectStore, key: Uint8Array | undefined) {
+  constructor(inner: ObjectStore, source: ArchiveKeys) {
     this.url = inner.url;
     this.#inner = inner;
-    this.#key = key;
+    this.#source = source;
+    this.#keys = byId(source.keys);
+  }
+
+  async reloadKeys(): Promise<readonly string[]> {
+    if (this.#source.reload !== undefined) this.#keys = byId(await this.#source.reload());
+    return [...this.#keys.keys()];
   }
 
   async put(name: string, bytes: Uint8Array): Promise<void> {
     const block = compressSync(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
-    const key = this.#key;
+    const [key] = isHeartbeatName(name) ? [] : this.#keys.values();
     const pieces = key === undefined ? [magic, Uint8Array.of(plainKind), block] : encrypt(block, { name, key });
     await this.#inner.put(name, Buffer.concat([...pieces, checksumOf(name, pieces)]));
   }
@@ -65,16 +81,27 @@ export class SealedStore implements ObjectStore {
   }
 
   #blockOf(name: string, sealed: Uint8Array): Uint8Array {
-    const key = this.#key;
     const kind = magic.equals(sealed.subarray(0, magic.length)) ? sealed[magic.length] : undefined;
     if (kind === plainKind) {
-      if (key !== undefined) throw wrongKey(name, "is not encrypted, but a key was given: omit --backup-key-file");
+      if (this.#keys.size > 0 && !isHeartbeatName(name))
+        throw wrongKey(name, "is not encrypted, but a key was given: omit --backup-key-file");
       return sealed.subarray(kindEnd);
     }
     if (kind !== encryptedKind) throw damaged(name, "it has an unknown format");
-    if (key === undefined) throw wrongKey(name, "is encrypted: pass its key with --backup-key-file");
-    return decrypt(sealed, { name, key });
+    if (this.#keys.size === 0) throw wrongKey(name, "is encrypted: pass its key with --backup-key-file");
+    const id = Buffer.from(sealed.subarray(kindEnd, kindEnd + keyIdBytes)).toString("hex");
+    const key = this.#keys.get(id);
+    if (key !== undefined) return decrypt(sealed, { name, key });
+    const given = [...this.#keys.keys()].join(", ");
+    throw wrongKey(
+      name,
+      `was encrypted with a different key (ID ${id}, not ${given}): add that key to --backup-key-file`,
+    );
   }
+}
+
+function byId(keys: readonly Uint8Array[]): Map<string, Uint8Array> {
+  return new Map(keys.map((key) => [keyIdOf(key).toString("hex"), key]));
 }
 
 function uncompressed(name: string, block: Uint8Array): Uint8Array {
@@ -101,9 +128,6 @@ function encrypt(block: Uint8Array, { name, key }: Sealing): Uint8Array[] {
 
 function decrypt(sealed: Uint8Array, { name, key }: Sealing): Uint8Array {
   const header = sealed.subarray(0, headerBytes);
-  if (!keyIdOf(key).equals(header.subarray(kindEnd, kindEnd + keyIdBytes))) {
-    throw wrongKey(name, "was encrypted with a different key: check --backup-key-file");
-  }
   try {
     const objectKey = objectKeyOf(key, header.subarray(-saltBytes));
     const decipher = createDecipheriv("aes-256-gcm", objectKey, nonce, { authTagLength: tagBytes });

@@ -13,15 +13,17 @@ import {
   type ArchivePoint,
   type ArchiveTarget,
   chooseTimeline,
-  currentTimelines,
+  doubtsAbout,
   isPruned,
   listTimelines,
   locateTarget,
   type RestorableRange,
   type RestorePlan,
   restorableRanges,
+  standingOf,
   type TimelineOverview,
   type TimelineParent,
+  type TimelineStanding,
 } from "../../archive/index.ts";
 import { databasePieces, storageVersionOf, writeDatabase } from "../../bolt/index.ts";
 import {
@@ -61,22 +63,36 @@ export interface ListedTimeline {
   readonly parent: TimelineParent | undefined;
   /** Whether a restore uses it without `--timeline`. */
   readonly isDefault: boolean;
+  readonly standing: TimelineStanding;
+  readonly completeAtMs: number;
+  /** Why it began, and the ID of its newest key, if its heartbeats say so. */
+  readonly reason: string | undefined;
+  readonly keyId: string | undefined;
   readonly ranges: readonly RestorableRange[];
 }
 
-/** Lists the timelines of an archive, oldest first, or only `source.timeline`. It needs no key, except to show the parents. */
+/** Lists the timelines of an archive, oldest first, or only `source.timeline`. It needs no key. */
 export function listArchive(source: ArchiveSource): Promise<ListedTimeline[]> {
   return withArchive(source, async (store) => {
     const all = await listTimelines(store);
-    const current = currentTimelines(all);
     const listed: ListedTimeline[] = [];
     for (const one of source.timeline === undefined ? all : [chooseTimeline(all, source.timeline)]) {
       const newest = one.checkpoints.at(-1);
       // Reports a key that is given but wrong.
       if (source.keyFile !== undefined && newest !== undefined && one === all.at(-1))
         await one.timeline.manifest(newest);
-      const isDefault = current.length === 1 && current[0] === one;
-      listed.push({ timeline: one.timeline.path, parent: one.parent, isDefault, ranges: await rangesOf(one) });
+      const { timeline, parent, completeAtMs, heartbeat } = one;
+      const standing = standingOf(one, all);
+      const origin = { reason: heartbeat?.header.reason, keyId: heartbeat?.keyId || undefined };
+      listed.push({
+        timeline: timeline.path,
+        parent,
+        isDefault: standing === "default",
+        standing,
+        completeAtMs,
+        ...origin,
+        ranges: await rangesOf(one),
+      });
     }
     return listed;
   });
@@ -93,7 +109,9 @@ async function rangesOf(overview: TimelineOverview): Promise<RestorableRange[]> 
 /** Restores a whole timeline into scratch stores and compares hashes. Rejects with all faults that it finds. */
 export function verifyArchive(source: ArchiveSource): Promise<Verified> {
   return withArchive(source, async (store) => {
-    const overview = chooseTimeline(await listTimelines(store), source.timeline);
+    const all = await listTimelines(store);
+    const overview = chooseTimeline(all, source.timeline);
+    for (const doubt of doubtsAbout(overview, { all, isDefault: source.timeline === undefined })) source.warn?.(doubt);
     return await verifyTimeline({ ...partsOf(source), withStore: (use) => withScratchStore(source, use) }, overview);
   });
 }
@@ -169,7 +187,8 @@ function restoredPoint(point: ArchivePoint, { timeline, end }: RestorePlan): Res
   return { ...point, timeline: timeline.path, isAtEnd: point.index >= end.index };
 }
 
-async function withArchive<Result>(
+/** Opens an archive, and closes it when `use` has finished. */
+export async function withArchive<Result>(
   access: ArchiveAccess,
   use: (store: ObjectStore) => Promise<Result>,
 ): Promise<Result> {

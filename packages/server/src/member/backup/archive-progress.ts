@@ -1,5 +1,5 @@
 /** Tracks the objects of a timeline, from listings and from this member's uploads. */
-import type { ArchivePoint, CheckpointInfo, SegmentInfo, Timeline } from "../../archive/index.ts";
+import type { ArchivePoint, CheckpointInfo, Heartbeat, SegmentInfo, Timeline } from "../../archive/index.ts";
 
 /** Tracks the end of a timeline, and the newest point that has an unbroken chain of segments from a checkpoint. */
 export class ArchiveProgress {
@@ -9,6 +9,10 @@ export class ArchiveProgress {
   /** The segment with the highest last index. */
   tail: SegmentInfo | undefined;
   restorable: ArchivePoint | undefined;
+  /** The names of the segments that lead from the newest checkpoint to `restorable`. */
+  chain: string[] = [];
+  /** The heartbeat that caused the last full listing. */
+  #listedFor: Heartbeat | undefined;
   /** False until the timeline has been listed once. */
   isKnown = false;
 
@@ -24,6 +28,25 @@ export class ArchiveProgress {
   /** Whether the end of the timeline cannot be restored until there is a new checkpoint. */
   get isBroken(): boolean {
     return this.restorable === undefined || this.restorable.index < (this.tail?.index ?? 0);
+  }
+
+  /** Why the end of the timeline cannot be restored, as far as listings show. */
+  get problem(): string | undefined {
+    if (this.restorable === undefined) return "the timeline has no complete snapshot yet";
+    return this.isBroken
+      ? `the changes after revision ${this.restorable.revision} cannot be restored until a new snapshot is uploaded`
+      : undefined;
+  }
+
+  /** Identifies the oldest and the newest checkpoint, for a heartbeat. */
+  get checkpointsSummary(): string {
+    return [this.checkpoints[0], this.checkpoints.at(-1)].map((one) => one && `${one.index}@${one.timeMs}`).join(" ");
+  }
+
+  /** Returns whether a new heartbeat reports other checkpoints than the last listing found, or a chain that it found broken. */
+  isBehind(heartbeat: Heartbeat | undefined): boolean {
+    if (heartbeat === undefined || heartbeat === this.#listedFor) return false;
+    return heartbeat.checkpoints !== this.checkpointsSummary || this.isBroken;
   }
 
   /** Lists the segments that were added after the tail. Starts over if the tail has disappeared. */
@@ -46,7 +69,7 @@ export class ArchiveProgress {
   }
 
   /** Lists the checkpoints and the segments after the newest one. Nothing changes if it rejects. */
-  async readAll(): Promise<void> {
+  async readAll(cause?: Heartbeat): Promise<void> {
     const found = new ArchiveProgress(this.timeline);
     found.checkpoints = await this.timeline.checkpoints();
     found.restorable = found.checkpoints.at(-1);
@@ -56,6 +79,7 @@ export class ArchiveProgress {
       if (found.tail !== undefined) break;
     }
     Object.assign(this, found, { isKnown: true });
+    this.#listedFor = cause ?? this.#listedFor;
   }
 
   /** Records a segment that was listed or uploaded. */
@@ -63,6 +87,8 @@ export class ArchiveProgress {
     const { tail, restorable } = this;
     if (tail === undefined || segment.index > tail.index) this.tail = segment;
     if (restorable === undefined || segment.index <= restorable.index) return;
-    if (segment.firstIndex <= restorable.index + 1) this.restorable = segment;
+    if (segment.firstIndex > restorable.index + 1) return;
+    this.restorable = segment;
+    this.chain.push(segment.name);
   }
 }

@@ -1,16 +1,24 @@
 /** The settings and dependencies of a member's continuous backup. */
 
 import type { Request } from "@etcd-ts/proto";
+import type { TimelineParent } from "../../archive/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import type { WantedEntries } from "../../wal/index.ts";
-import type { RecentLimits } from "./recent-entries.ts";
+import type { LocalPorts } from "../member-options.ts";
+import type { MemberState } from "../start/member-state.ts";
+import type { BackupCounters } from "./backup-status.ts";
+import type { CheckpointParts } from "./checkpoint-upload.ts";
+import type { RecentEntries, RecentLimits } from "./recent-entries.ts";
 
 /** The destination and the schedule of continuous backup. The member closes `store` when it stops. */
 export interface BackupOptions {
   readonly store: ObjectStore;
   readonly intervalMs: number;
   readonly snapshotIntervalMs: number;
+  /** Infinity if nothing is ever deleted. */
   readonly retentionMs: number;
+  /** Lets a member without a key turn encryption off. */
+  readonly allowsPlaintext?: boolean | undefined;
   readonly recentLimits?: RecentLimits | undefined;
 }
 
@@ -23,4 +31,26 @@ export interface BackupLog {
   propose(request: Request): Promise<void>;
   /** Passes consecutive entries from `firstIndex` on to `consume`, as far as the log still has them. */
   readEarlier(wanted: WantedEntries): Promise<void>;
+}
+
+/** The ports, settings and parts of the member that continuous backup uses. */
+export interface BackupParts {
+  readonly ports: LocalPorts;
+  readonly options: BackupOptions;
+  readonly state: MemberState;
+  readonly replicated: BackupLog;
+  readonly checkpoints: CheckpointParts;
+  readonly clusterId: bigint;
+  /** Whether the member was started with `--force-new-cluster`, so that its history may differ from the archived one. */
+  readonly isForced: boolean;
+  /** Returns true while there is nothing to back up, as on a read-only replica. */
+  isSuspended(): boolean;
+  /** Returns whether the cluster is a replica that was promoted at this point. */
+  isPromotedFrom(parent: TimelineParent): boolean;
+}
+
+/** `BackupParts`, and what the backup of a member shares between its components. */
+export interface BackupContext extends BackupParts {
+  readonly recent: RecentEntries;
+  readonly counters: BackupCounters;
 }

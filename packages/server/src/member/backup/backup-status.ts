@@ -14,7 +14,7 @@ export interface BackupStatus {
   readonly lastSnapshot: ArchivePoint | undefined;
   /** The age of the oldest change that is not restorable yet; 0 if there is none. */
   readonly lagMs: number;
-  /** The error that blocks the backup; undefined once it has resumed. */
+  /** Why a default restore may not give the cluster's state as of the lag; undefined if it would. */
   readonly error: string | undefined;
 }
 
@@ -55,7 +55,7 @@ export function declareBackupMetrics(
     (now) => (now.lastSnapshot?.timeMs ?? 0) / 1000,
   );
   gauge("uploading", "1 if this member uploads, 0 if it is on standby.", ({ isUploading }) => Number(isUploading));
-  gauge("failing", "1 while this member's requests to the backup destination fail.", ({ error }) =>
+  gauge("failing", "1 unless a default restore would give the cluster's state as of the lag.", ({ error }) =>
     Number(error !== undefined),
   );
   return {

@@ -13,6 +13,7 @@ import { encodeRevisionKey, readAppliedIndex, readCompactRevision } from "../../
 import { type Backend, type BackendView, buckets, type Clock, type Timer } from "../../ports/index.ts";
 import type { Quota } from "../requests/quota.ts";
 import { encodeContent } from "../snapshot/store-content.ts";
+import type { ArchiveProgress } from "./archive-progress.ts";
 
 /** The store to upload, and the limits on its growth. */
 export interface CheckpointParts {
@@ -42,22 +43,26 @@ export class CheckpointUpload {
   #timer: Timer | undefined;
 
   /** Commits the store and opens a view of it. Call `run` afterwards. */
-  static async open(parts: CheckpointParts, timeline: Timeline): Promise<CheckpointUpload> {
+  static async open(parts: CheckpointParts, progress: ArchiveProgress): Promise<CheckpointUpload> {
     const freeBytes = await parts.freeBytes();
     await parts.commit();
-    return new CheckpointUpload(parts, { timeline, freeBytes });
+    return new CheckpointUpload(parts, { progress, freeBytes });
   }
 
-  private constructor(parts: CheckpointParts, { timeline, freeBytes }: { timeline: Timeline; freeBytes: number }) {
+  private constructor(
+    parts: CheckpointParts,
+    { progress, freeBytes }: { progress: ArchiveProgress; freeBytes: number },
+  ) {
+    const { timeline } = progress;
     const { backend, clock } = parts;
     this.#parts = parts;
     this.#timeline = timeline;
     this.#view = backend.view();
-    const point = {
-      index: readAppliedIndex(this.#view),
-      revision: revisionOf(this.#view),
-      timeMs: Math.floor(clock.wallMs()),
-    };
+    const index = readAppliedIndex(this.#view);
+    const newest = progress.checkpoints.at(-1);
+    // A checkpoint that replaces a damaged one must sort after it, whatever the clock says.
+    const timeMs = Math.max(Math.floor(clock.wallMs()), newest?.index === index ? newest.timeMs + 1 : 0);
+    const point = { index, revision: revisionOf(this.#view), timeMs };
     this.name = checkpointName(timeline.path, point);
     const growthBytesMax = Math.min(freeBytes / 2, Math.max(growthBytesMin, backend.sizeBytes));
     this.#watchGrowth({ unusedBytes: backend.sizeBytes - backend.sizeInUseBytes, growthBytesMax });

@@ -38,5 +38,9 @@ export function createBackup(member: Member, inner: InnerParts): Backup | undefi
     clusterId: inner.identity.clusterId,
     isForced: options.forceNewCluster === true,
     isSuspended: () => member.replica.isReadOnly,
+    isPromotedFrom: ({ timeline, index }) => {
+      const { source, position } = state.replica.record ?? {};
+      return source?.timeline === timeline && position?.index === index;
+    },
   });
 }

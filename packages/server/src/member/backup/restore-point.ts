@@ -45,7 +45,7 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
   try {
     const shortfall = await advance(replay, plan, target);
     if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
-    for (const warning of [plan.warning, shortfall]) if (warning !== undefined) parts.warn(warning);
+    for (const warning of [...plan.warnings, shortfall]) if (warning !== undefined) parts.warn(warning);
     await replay.commit();
     return replay;
   } catch (error) {

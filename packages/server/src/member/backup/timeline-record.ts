@@ -3,7 +3,7 @@
  * of etcd can replicate a write to it. Snapshot files do not include that tree, so a cluster restored from one has no record.
  */
 import { Request } from "@etcd-ts/proto";
-import type { TimelineParent } from "../../archive/index.ts";
+import type { TimelineParent, TimelineReason } from "../../archive/index.ts";
 import { namespaces, type V2Store } from "../../v2/index.ts";
 
 /** The path of the timeline record in the v2 tree. */
@@ -14,6 +14,10 @@ export interface TimelineRecord {
   /** `<cluster ID>/<timeline ID>`; undefined until a member with a backup URL has chosen one. */
   readonly timeline?: string | undefined;
   readonly parent?: TimelineParent | undefined;
+  /** Undefined if a release before 1.0 chose the timeline. */
+  readonly reason?: TimelineReason | undefined;
+  /** Set once a member with a key has chosen or written the timeline. Members without a key then upload nothing. */
+  readonly isEncrypted?: boolean | undefined;
 }
 
 /** Returns the timeline record in the v2 tree, or an empty one. */

@@ -9,7 +9,6 @@ import {
   ArchiveError,
   type CheckpointInfo,
   chooseTimeline,
-  currentTimelines,
   type EntryRun,
   fingerprintOf,
   isArchiveDamage,
@@ -18,6 +17,7 @@ import {
 } from "../../archive/index.ts";
 import type { Clock, Logger, ObjectStore } from "../../ports/index.ts";
 import { decodeContent } from "../snapshot/store-content.ts";
+import { PrimaryWatch } from "./primary-watch.ts";
 import type { ReplicaMachine } from "./replica-machine.ts";
 import type { ReplicaSource } from "./replica-source.ts";
 
@@ -27,7 +27,7 @@ type Command = Partial<replicapb.ReplicaCommand>;
 export interface ArchiveFollowerParts {
   /** The primary's archive; undefined if this member was started without `--replica-of`. */
   readonly source: ReplicaSource | undefined;
-  readonly machine: Pick<ReplicaMachine, "record">;
+  readonly machine: ReplicaMachine;
   readonly clock: Pick<Clock, "nowMs" | "wallMs" | "setTimer">;
   readonly log: Logger;
   /** Proposes commands in order, and resolves when all are applied. Rejects if any fails, or leadership is lost. */
@@ -38,11 +38,10 @@ const commandBytes = 4 * 1024;
 const partBytes = 8 * 1024;
 /** The maximum number of proposed commands in flight. */
 const windowCommands = 128;
-const pollMs = 250;
+const [pollMsMin, pollMsMax] = [100, 750];
 const checkMs = 1_000;
 /** How long a gap in the archive is tolerated: a checkpoint can appear before its segments, and a listing can miss a new object. */
 const gapPatienceMs = 3_000;
-const timelineCheckMs = 30_000;
 
 /** Follows the archive for one term of leadership, from `run` to `stop`. */
 export class ArchiveFollower {
@@ -51,8 +50,8 @@ export class ArchiveFollower {
   #isStopped = false;
   #wake: () => void = () => {};
   #checkedMs = Number.NEGATIVE_INFINITY;
-  #timelineCheckedMs = Number.NEGATIVE_INFINITY;
-  #isIdle = true;
+  #primary: PrimaryWatch | undefined;
+  #refreshCount = 0;
   /** Since when the entries after the replica's position have been unreadable. */
   #stuckSinceMs: number | undefined;
 
@@ -64,7 +63,7 @@ export class ArchiveFollower {
   async run(): Promise<void> {
     while (!this.#isStopped) {
       const delayMs = await this.#round().then(
-        () => pollMs,
+        () => Math.min(Math.max(pollMsMin, 0.75 * (this.#primary?.intervalMs ?? 0)), pollMsMax),
         (error: unknown) => this.#report(error).then(() => checkMs),
       );
       if (this.#isStopped) break;
@@ -91,7 +90,7 @@ export class ArchiveFollower {
     const problem = (error as Error).message.replace("with --timeline", "with --replica-timeline");
     if (problem === machine.record?.problem) return;
     log.warn("the replica cannot follow its primary; will retry", { error: problem });
-    await propose([{ check: { problem, idleAtMs: 0 } }]).catch(() => {});
+    await propose([{ check: replicapb.ReplicaCheck.create({ problem }) }]).catch(() => {});
   }
 
   async #round(): Promise<void> {
@@ -101,52 +100,82 @@ export class ArchiveFollower {
     if (source === undefined)
       throw new Error("the leader was started without --replica-of: set that flag on every member");
     this.#store ??= await source.open();
+    await this.#store.reloadKeys?.();
     if (machine.record?.source === undefined) {
       const { timeline, checkpoints } = chooseTimeline(await listTimelines(this.#store), source.timeline);
       await this.#load(timeline, checkpoints);
     }
-    await this.#follow(new Timeline(this.#store, machine.record!.source!.timeline));
+    const path = machine.record!.source!.timeline;
+    if (this.#primary?.timeline.path !== path)
+      this.#primary = new PrimaryWatch(new Timeline(this.#store, path), {
+        clock: this.#parts.clock,
+        isChosen: source.timeline !== undefined,
+      });
+    await this.#follow(this.#primary);
   }
 
   get #index(): number {
     return this.#parts.machine.record?.position?.index ?? 0;
   }
 
-  async #follow(timeline: Timeline): Promise<void> {
-    const { clock, propose } = this.#parts;
-    const startedMs = clock.wallMs();
-    const obstacle = await this.#copyEntries(timeline);
-    if (obstacle === undefined && clock.nowMs() - this.#checkedMs < checkMs) return;
-    const checkpoints = await timeline.checkpoints();
-    // Clients rely on a revision that never decreases, so a replica that has diverged ahead of its primary keeps its data.
-    const revisionMin = this.#parts.machine.record?.position?.revision ?? 0;
-    const newer = checkpoints.filter(({ index, revision }) => index > this.#index && revision >= revisionMin);
-    if (obstacle !== undefined || newer.length > 0) {
-      this.#stuckSinceMs ??= clock.nowMs();
-      if (clock.nowMs() - this.#stuckSinceMs < gapPatienceMs) return;
-      if (obstacle !== undefined && newer.length === 0) throw obstacle;
-      return this.#load(timeline, newer);
+  /** Copies what is new, and reports once a second. While the primary is idle, only its heartbeats are polled. */
+  async #follow(primary: PrimaryWatch): Promise<void> {
+    const { clock, propose, machine } = this.#parts;
+    if (machine.refreshCount !== this.#refreshCount) primary.refresh();
+    this.#refreshCount = machine.refreshCount;
+    const work = await primary.poll();
+    if (work !== "none" || this.#stuckSinceMs !== undefined) {
+      const obstacle = await this.#copyEntries(primary);
+      const isThorough = obstacle !== undefined || work === "all" || this.#stuckSinceMs !== undefined;
+      if (isThorough && !(await this.#checkEnd(primary, obstacle))) return;
     }
-    this.#stuckSinceMs = undefined;
-    if (checkpoints.length === 0)
-      throw new ArchiveError(`timeline ${timeline.path} is no longer in ${timeline.store.url}`);
-    await this.#checkTimeline(timeline);
+    primary.listed();
+    const successor = primary.successor();
+    if (successor !== undefined) return await this.#load(successor.timeline, this.#usable(successor.checkpoints));
+    const check = primary.check(this.#index);
+    if (clock.nowMs() - this.#checkedMs < checkMs - pollMsMin && machine.record?.idleAtMs === check.idleAtMs) return;
     this.#checkedMs = clock.nowMs();
-    await propose([{ check: { problem: "", idleAtMs: this.#isIdle ? startedMs : 0 } }]);
-    this.#isIdle = true;
+    await propose([{ check }]);
+  }
+
+  /** Clients rely on a revision that never decreases, so a replica that has diverged ahead of its primary keeps its data. */
+  #usable(checkpoints: readonly CheckpointInfo[]): CheckpointInfo[] {
+    const revisionMin = this.#parts.machine.record?.position?.revision ?? 0;
+    return checkpoints.filter(({ index, revision }) => index >= this.#index && revision >= revisionMin);
+  }
+
+  /** Returns whether the replica has the whole timeline. If it stays short of the end, loads a newer checkpoint or throws. */
+  async #checkEnd(primary: PrimaryWatch, found: Error | undefined): Promise<boolean> {
+    const { clock } = this.#parts;
+    const { timeline } = primary;
+    const checkpoints = await timeline.checkpoints();
+    const newer = this.#usable(checkpoints).filter(({ index }) => index > this.#index);
+    const obstacle = found ?? primary.shortfall(this.#index);
+    if (obstacle === undefined && newer.length === 0) {
+      this.#stuckSinceMs = undefined;
+      if (checkpoints.length > 0) return true;
+      throw new ArchiveError(`timeline ${timeline.path} is no longer in ${timeline.store.url}`);
+    }
+    this.#stuckSinceMs ??= clock.nowMs();
+    if (clock.nowMs() - this.#stuckSinceMs < gapPatienceMs) return false;
+    const successor = primary.successor();
+    if (successor !== undefined) await this.#load(successor.timeline, this.#usable(successor.checkpoints));
+    else if (newer.length > 0) await this.#load(timeline, newer);
+    else throw obstacle!;
+    return false;
   }
 
   /** Proposes the entries up to the archive's end. Returns the error if the archive's content prevents that. */
-  async #copyEntries(timeline: Timeline): Promise<Error | undefined> {
+  async #copyEntries(primary: PrimaryWatch): Promise<Error | undefined> {
     const { machine, propose } = this.#parts;
     const from = { index: this.#index, fingerprint: machine.record?.position?.fingerprint || undefined };
     const hasDiverged = () => machine.record?.isDiverged === true;
     try {
-      for await (const run of hasDiverged() ? [] : timeline.entriesAfter(from)) {
+      for await (const run of hasDiverged() ? [] : primary.timeline.entriesAfter(from)) {
         const commands = commandsOf(run);
         for (let at = 0; at < commands.length; at += windowCommands)
           await propose(commands.slice(at, at + windowCommands));
-        this.#isIdle = false;
+        primary.wrote();
         this.#stuckSinceMs = undefined;
         if (hasDiverged()) break;
       }
@@ -158,19 +187,6 @@ export class ArchiveFollower {
     return new ArchiveError(
       `the revision differs from the primary's at entry ${this.#index}; waiting for its next checkpoint`,
     );
-  }
-
-  /** Throws if the primary has moved to another timeline. Listing all timelines is costly, so it is rarely done, and only when idle. */
-  async #checkTimeline({ store, path }: Timeline): Promise<void> {
-    const nowMs = this.#parts.clock.nowMs();
-    if (!this.#isIdle || nowMs - this.#timelineCheckedMs < timelineCheckMs) return;
-    if (!currentTimelines(await listTimelines(store)).some(({ timeline }) => timeline.path === path)) {
-      const advice = "to follow it, start the replica's members on empty data directories";
-      throw new ArchiveError(
-        `timeline ${path} has ended, because a restored or promoted cluster continues it: ${advice}`,
-      );
-    }
-    this.#timelineCheckedMs = nowMs;
   }
 
   /** Loads the newest of these checkpoints that is intact. */

@@ -40,6 +40,8 @@ type ReplicaRecord = Readonly<replicapb.ReplicaRecord>;
 export class ReplicaMachine {
   /** Called after the `ReplicaRecord` has changed. */
   onChanged: () => void = () => {};
+  /** Counts the commands that asked for a refresh since this process started. */
+  refreshCount = 0;
   readonly #parts: ReplicaMachineParts;
   #record: ReplicaRecord | undefined;
   #refusal: EtcdError | undefined;
@@ -77,10 +79,12 @@ export class ReplicaMachine {
 
   /** Applies a `ReplicaCommand`. Throws an `EtcdError`, on every member, if it is invalid in the current state. */
   apply(payload: Uint8Array, by: Requester): void {
-    const { load, part, install, run, check, promote, bumpRevision } = replicapb.ReplicaCommand.decode(payload);
+    const { load, part, install, run, check, promote, bumpRevision, refresh } =
+      replicapb.ReplicaCommand.decode(payload);
     if (this.#record?.isPromoted === true) throw etcdError("notReplica");
     if (this.#record === undefined && (promote || !this.isEmpty)) throw etcdError("notReplica");
     const record = this.#record ?? replicapb.ReplicaRecord.create();
+    if (refresh) this.refreshCount++;
     if (promote) this.#promote(record, { by, bumpRevision });
     else if (run !== undefined) this.#applyRun(record, run);
     else if (part !== undefined) this.#addPart(record, part);
@@ -88,7 +92,7 @@ export class ReplicaMachine {
     else if (install) this.#store({ ...record, isInstallDue: record.loading !== undefined });
     else if (check === undefined) this.#store(record);
     else if (check.problem !== "") this.#store({ ...record, problem: check.problem });
-    else this.#store({ ...record, problem: "", idleAtMs: check.idleAtMs, checkCount: record.checkCount + 1 });
+    else this.#store({ ...record, ...check, checkCount: record.checkCount + 1 });
   }
 
   #addPart(record: ReplicaRecord, { number, content }: replicapb.ReplicaPart): void {
@@ -120,7 +124,7 @@ export class ReplicaMachine {
     }
     const revision = this.#parts.state.store.currentRevision;
     const isDiverged = end.revision !== 0 && end.revision !== revision;
-    this.#store({ ...this.#withoutParts(record), position: { ...end, revision }, isDiverged, problem: "" });
+    this.#store({ ...this.#withoutParts(record), position: { ...end, revision }, isDiverged });
   }
 
   #createPrimary({ maxLearners }: replicapb.ReplicaLoad): StateMachine {

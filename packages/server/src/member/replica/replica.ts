@@ -13,6 +13,7 @@ import type { Proposer } from "../requests/proposer.ts";
 import type { ReadRounds } from "../requests/read-rounds.ts";
 import type { MemberState } from "../start/member-state.ts";
 import { ArchiveFollower } from "./archive-follower.ts";
+import { clockSkewMsMax } from "./primary-watch.ts";
 
 /** The parts of the member that a replica uses. `onWritableChanged` is called when the cluster becomes read-only or is promoted. */
 export interface ReplicaParts {
@@ -99,13 +100,23 @@ export class Replica {
 
   /** Returns the replica status as this member has applied it. */
   status(): replicapb.ReplicaStatusResponse {
-    const { source, position, isPromoted, idleAtMs = 0, problem = "" } = this.#parts.state.replica.record ?? {};
+    const {
+      source,
+      position,
+      isPromoted,
+      idleAtMs = 0,
+      problem = "",
+      primaryMayRun = false,
+    } = this.#parts.state.replica.record ?? {};
     const { revision = 0, timeMs: lastChangeMs = 0 } = position ?? {};
     const replicaState = source === undefined ? "loading" : "following";
     const state = this.isReadOnly ? replicaState : isPromoted === true ? "promoted" : "none";
-    const sinceMs = this.#parts.ports.clock.wallMs() - Math.max(lastChangeMs, idleAtMs);
+    const nowMs = this.#parts.ports.clock.wallMs();
+    // A time from the future proves nothing.
+    const sinceMs =
+      nowMs - Math.max(0, ...[lastChangeMs, idleAtMs].filter((timeMs) => timeMs <= nowMs + clockSkewMsMax));
     const lagMs = state === "following" ? Math.max(0, sinceMs) : 0;
-    return { state, timeline: source?.timeline ?? "", revision, lastChangeMs, lagMs, problem };
+    return { state, timeline: source?.timeline ?? "", revision, lastChangeMs, lagMs, problem, primaryMayRun };
   }
 
   /** Makes the cluster writable; unless `force` is set, only after it has everything in the archive. Has no effect a second time. */
@@ -125,6 +136,7 @@ export class Replica {
   async #drained(): Promise<void> {
     const { ports, state, lifetime } = this.#parts;
     const deadlineMs = ports.clock.nowMs() + drainTimeoutMs;
+    if (!state.replica.record!.isPromoted) await this.#propose({ refresh: true });
     // The next check may already be under way.
     const wanted = state.replica.record!.checkCount + 2;
     for (;;) {
@@ -174,7 +186,7 @@ export class Replica {
     gauge("read_only", "1 until the replica is promoted, then 0.", () => Number(this.isReadOnly));
     gauge(
       "lag_seconds",
-      "Time since the replica was last known to have everything in the archive.",
+      "Age of the newest state of the primary that the replica is known to have.",
       ({ lagMs }) => lagMs / 1000,
     );
     gauge("failing", "1 while the replica cannot follow its primary, otherwise 0.", ({ problem }) =>

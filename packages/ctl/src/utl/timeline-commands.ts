@@ -1,0 +1,60 @@
+/** `etcdutl snapshot set-default` and `prune`: the commands that change the archive of a continuous backup. */
+import type { Command } from "../cli/index.ts";
+import { ExitError, exitCodes } from "../ports/index.ts";
+import { archiveFlags, readingArchive, requireUrl } from "./archive-source.ts";
+import type { UtlSession } from "./utl-session.ts";
+
+const setDefaultCommand: Command<UtlSession> = {
+  use: "set-default <url>",
+  short: "Declares which timeline of an archive is production's",
+  long: `Makes a timeline the one that restores and replicas use without --timeline. It supersedes all others that exist now.
+
+Run it when "etcdctl snapshot backup-status" asks for it. It needs write access to the archive, and no key.`,
+  example: "  etcdutl snapshot set-default s3://backups/production --timeline 20260131T093000Z-1a2b3c4d",
+  flags: archiveFlags,
+  async run(session) {
+    requireUrl(session, "set-default");
+    session.shell.out(`timeline ${await readingArchive(session, session.archives.setDefault)} is the default\n`);
+  },
+};
+
+const pruneCommand: Command<UtlSession> = {
+  use: "prune <url>",
+  short: "Deletes old timelines from the archive of a continuous backup",
+  long: `Deletes superseded timelines and side branches that were last written before --older-than. It never deletes from the default
+timeline, which its cluster prunes, and deletes nothing if the archive has no default.`,
+  example: "  etcdutl snapshot prune s3://backups/production --older-than 30d --dry-run",
+  flags: [
+    ...archiveFlags.filter(({ name }) => name !== "timeline"),
+    {
+      name: "older-than",
+      kind: "string",
+      preset: "7d",
+      usage: "Minimum time since a timeline was last written, such as 12h or 30d",
+    },
+    { name: "dry-run", kind: "bool", preset: "false", usage: "List the timelines, and delete nothing" },
+  ],
+  async run(session) {
+    const { flags, shell, archives } = session;
+    requireUrl(session, "prune");
+    const ageMs = archives.parseDuration(flags.text("older-than"));
+    if (ageMs === undefined || ageMs < 0)
+      throw new ExitError(
+        exitCodes.badArgs,
+        `invalid --older-than ${JSON.stringify(flags.text("older-than"))}: use a duration such as 12h or 30d`,
+      );
+    const isDryRun = flags.isOn("dry-run");
+    let count = 0;
+    const onPruned = ({ timeline, completeAtMs }: { timeline: string; completeAtMs: number }) => {
+      count++;
+      shell.out(
+        `${isDryRun ? "would delete" : "deleted"} timeline ${timeline}, last written ${new Date(completeAtMs).toISOString()}\n`,
+      );
+    };
+    await readingArchive(session, (source) => archives.prune(source, { ageMs, isDryRun, onPruned }));
+    if (count === 0) shell.out("no timeline is old enough to delete\n");
+  },
+};
+
+/** The subcommands of `etcdutl snapshot` that write to an archive. */
+export const timelineCommands: readonly Command<UtlSession>[] = [setDefaultCommand, pruneCommand];

@@ -1,0 +1,189 @@
+/**
+ * Decides which timeline of an archive is the default, from what the timelines have recorded about each other and never from clocks.
+ * Between two timelines, the first of these rules that applies decides:
+ *
+ * 1. An operator has chosen one over the other.
+ * 2. One was running when the other began. The newcomer is a side branch, such as a restore drill.
+ * 3. One continues the other, which has written nothing since. The earlier one is superseded.
+ *
+ * A timeline that loses against no other is current. The default is the only current one; if there are several, there is none.
+ */
+import { ArchiveError } from "./archive-error.ts";
+import type { TimelineParent } from "./checkpoint.ts";
+import {
+  type Heartbeat,
+  newestHeartbeat,
+  type TimelineHeader,
+  type TimelineReason,
+  writeHeartbeat,
+} from "./heartbeat.ts";
+import type { ArchivePoint, CheckpointInfo } from "./object-names.ts";
+import type { Timeline } from "./timeline.ts";
+
+/** A timeline, and what its listing and its newest heartbeat or manifest say. */
+export interface TimelineOverview {
+  readonly timeline: Timeline;
+  readonly checkpoints: readonly CheckpointInfo[];
+  readonly end: ArchivePoint;
+  /** The Unix time in milliseconds up to which the timeline is known to hold every change. */
+  readonly completeAtMs: number;
+  /** Undefined if the timeline has no parent, or has neither a heartbeat nor a readable manifest. */
+  readonly parent: TimelineParent | undefined;
+  readonly heartbeat: Heartbeat | undefined;
+  readonly isEncrypted: boolean;
+}
+
+/** How a timeline relates to the others. `undecided` is one of several current timelines. */
+export type TimelineStanding = "default" | "undecided" | "side branch" | "superseded";
+
+/** These begin with an operator's act that may be a test. A promotion or a fork next to a running cluster needs a decision. */
+const outlivable: readonly (TimelineReason | undefined)[] = [
+  "bootstrap",
+  "restore",
+  "forced",
+  "key change",
+  "divergence",
+];
+const continuing: readonly TimelineReason[] = ["restore", "promotion", "forced", "key change"];
+
+function standingAgainst(one: TimelineOverview, other: TimelineOverview): "side branch" | "superseded" | undefined {
+  const choiceOf = (winner: TimelineOverview, loser: TimelineOverview) => {
+    const choice = winner.heartbeat?.header.choice;
+    return choice?.over.includes(loser.timeline.path) === true ? choice.number : 0;
+  };
+  const outlives = (earlier: TimelineOverview, later: TimelineOverview) =>
+    earlier.heartbeat?.header.outlived.includes(later.timeline.path) === true;
+  const [own, theirs] = [choiceOf(one, other), choiceOf(other, one)];
+  if (own > 0 || theirs > 0) return theirs > own ? "superseded" : undefined;
+  if (outlives(one, other)) return undefined;
+  if (outlives(other, one)) return outlivable.includes(one.heartbeat?.header.reason) ? "side branch" : undefined;
+  return supersedes(other, one) ? "superseded" : undefined;
+}
+
+function supersedes(later: TimelineOverview, { timeline, end, heartbeat }: TimelineOverview): boolean {
+  const ends = later.heartbeat?.header.supersedes;
+  // Releases before 1.0 wrote no heartbeats, so only the times of the objects relate their timelines.
+  if (ends === undefined)
+    return (
+      later.parent?.timeline === timeline.path &&
+      (heartbeat?.complete.timeMs ?? 0) <= startMsOf(later) &&
+      end.timeMs <= startMsOf(later)
+    );
+  return ends.some(
+    (one) => one.timeline === timeline.path && (heartbeat?.beat ?? 0) <= one.beat && end.index <= one.index,
+  );
+}
+
+function startMsOf({ checkpoints, end }: TimelineOverview): number {
+  return (checkpoints[0] ?? end).timeMs;
+}
+
+function lossOf(one: TimelineOverview, all: readonly TimelineOverview[]): "side branch" | "superseded" | undefined {
+  const losses = all.map((other) => (other === one ? undefined : standingAgainst(one, other)));
+  return losses.includes("side branch") ? "side branch" : losses.find((loss) => loss !== undefined);
+}
+
+/** Returns the timelines that are neither superseded nor side branches. */
+export function currentTimelines(all: readonly TimelineOverview[]): TimelineOverview[] {
+  return all.filter((one) => lossOf(one, all) === undefined);
+}
+
+/** Returns the standing of one of the timelines of an archive. */
+export function standingOf(one: TimelineOverview, all: readonly TimelineOverview[]): TimelineStanding {
+  return lossOf(one, all) ?? (currentTimelines(all).length === 1 ? "default" : "undecided");
+}
+
+/** Returns why a restore would not use a timeline by default, and what to do; undefined if it would. */
+export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverview[]): string | undefined {
+  const standing = standingOf(one, all);
+  if (standing === "default") return undefined;
+  const { path } = one.timeline;
+  const others = currentTimelines(all).filter((other) => other !== one);
+  const names =
+    others
+      .slice(0, 3)
+      .map(({ timeline }) => timeline.path)
+      .join(", ") || "another timeline";
+  const isFork = [one, ...others].some(({ heartbeat }) => heartbeat?.header.reason === "fork");
+  const situation = {
+    superseded: `timeline ${path} is superseded by ${names}`,
+    "side branch": `timeline ${path} is a side branch, because another cluster was running when it began; the default is ${names}`,
+    undecided: isFork
+      ? `two copies of the cluster wrote to the archive, which has forked into ${path} and ${names}`
+      : `the archive holds more than one history, ${path} and ${names}`,
+  }[standing];
+  return `${situation}. Stop the cluster that is not production, or give it another --backup-url, and run "etcdutl snapshot set-default URL --timeline ID" with production's timeline`;
+}
+
+/** The origin of a timeline, and the last index that its cluster has applied. */
+export interface TimelineBeginning {
+  readonly path: string;
+  readonly parent: TimelineParent | undefined;
+  readonly reason: TimelineReason | undefined;
+  readonly appliedIndex: number;
+}
+
+/** Returns the header for the first heartbeat of a timeline. The timeline may be among `all`, if it began without heartbeats. */
+export function headerOf(beginning: TimelineBeginning, all: readonly TimelineOverview[]): TimelineHeader {
+  const { path, parent, reason, appliedIndex } = beginning;
+  const own = all.find(({ timeline }) => timeline.path === path);
+  const isContinued = (one: TimelineOverview) =>
+    reason !== undefined && continuing.includes(reason) && ancestryOf(one, all).includes(parent?.timeline ?? "");
+  const ended =
+    own === undefined
+      ? currentTimelines(all).filter(isContinued)
+      : all.filter((one) => supersedes({ ...own, parent }, one));
+  const supersedesAll = ended.map(({ timeline, heartbeat, end }) => {
+    // The cluster's previous uploader may be in the middle of a round.
+    const isOwn = reason === "key change" && timeline.path === parent?.timeline;
+    const beat = (heartbeat?.beat ?? 0) + Number(isOwn);
+    return { timeline: timeline.path, beat, index: Math.max(end.index, isOwn ? appliedIndex : 0) };
+  });
+  return { parent, reason, supersedes: supersedesAll, outlived: [] };
+}
+
+/** Returns the paths of a timeline and its ancestors, as far as the archive still names them. */
+function ancestryOf(one: TimelineOverview, all: readonly TimelineOverview[]): string[] {
+  const paths = new Set([one.timeline.path]);
+  for (const path of paths) {
+    const parent = all.find(({ timeline }) => timeline.path === path)?.parent;
+    if (parent !== undefined) paths.add(parent.timeline);
+  }
+  return [...paths];
+}
+
+/** Writes a notice of the timeline `path` into each of `others`. A running cluster responds with a heartbeat within one interval. */
+export async function announceTimeline(path: string, others: readonly TimelineOverview[]): Promise<void> {
+  for (const { timeline } of others) {
+    const newest = await newestHeartbeat(timeline);
+    if (newest !== undefined) await writeHeartbeat(timeline, { ...newest, number: newest.number + 1, notice: path });
+  }
+}
+
+/** Records an operator's choice of one timeline over all others that exist now. */
+export async function setDefaultTimeline(chosen: TimelineOverview, all: readonly TimelineOverview[]): Promise<void> {
+  const { timeline, parent, end, checkpoints } = chosen;
+  if (checkpoints.length === 0) throw new ArchiveError(`timeline ${timeline.path} has no complete snapshot yet`);
+  const others = all.filter((one) => one !== chosen);
+  const number = 1 + Math.max(...all.map(({ heartbeat }) => heartbeat?.header.choice?.number ?? 0));
+  const choice = { number, over: others.map((one) => one.timeline.path) };
+  const newest: Heartbeat = (await newestHeartbeat(timeline)) ?? {
+    number: 0,
+    header: { parent, supersedes: [], outlived: [] },
+    beat: 0,
+    incarnation: "",
+    applied: { index: 0, fingerprint: "" },
+    complete: { index: end.index, timeMs: end.timeMs },
+    keyId: undefined,
+    intervalMs: 1_000,
+    activity: "running",
+    checkpoints: "",
+    problem: "",
+  };
+  const header = { ...newest.header, choice };
+  await writeHeartbeat(timeline, { ...newest, header, number: newest.number + 1, notice: timeline.path });
+  await announceTimeline(
+    timeline.path,
+    currentTimelines(all).filter((one) => one !== chosen),
+  );
+}

@@ -1,0 +1,179 @@
+/** The right answers to single mistakes of operators. The operator model checks that green is true; these check that it is green. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { obsoleteTimelines, standingOf } from "../../archive/index.ts";
+import { nobody } from "../../auth/index.ts";
+import { operatorActions } from "./operator-actions.ts";
+import { isGreen, OperatorWorld } from "./operator-world.ts";
+import { intervalMs, readingOf, type Site } from "./site.ts";
+
+const yearMs = 365 * 86_400_000;
+const statusOf = (site: Site, at = 0) => site.hosts[at]!.process!.member!.backupStatus()!;
+
+/** Starts production with a key, and writes to it. */
+async function fixture(size = 1) {
+  const world = new OperatorWorld(1);
+  world.keys = ["key0"];
+  world.archive.keys = world.keys;
+  const production = world.addSite("production", size);
+  world.production = production;
+  const idle = (intervals: number) => world.until(() => false, intervals);
+  const write = async (site = production) => {
+    site.write();
+    await idle(5);
+  };
+  const act = async (name: string) => {
+    await operatorActions[name]!(world);
+    await idle(20);
+    return world.sites.at(-1)!;
+  };
+  const standings = async () => (await world.archive.timelines()).map((one, _, all) => standingOf(one, all));
+  production.start();
+  assert.ok(await world.until(() => production.hosts.every(isGreen), 50));
+  await write();
+  return { world, production, idle, write, act, standings };
+}
+
+test("a drill next to an idle production stays a side branch, also after production is killed", async () => {
+  const { world, production, write, act, standings } = await fixture();
+  const drill = await act("drill");
+  await write(drill);
+  assert.match(statusOf(drill).error!, /is a side branch/);
+  assert.equal(statusOf(production).error, undefined);
+  production.kill(production.hosts[0]!);
+  assert.deepEqual(await standings(), ["default", "side branch"]);
+  assert.match(readingOf((await world.archive.restore()).state).value, /^production/);
+});
+
+test("a restore after a disaster becomes the default, until the old cluster returns and an operator must choose", async () => {
+  const { world, production, idle, act, standings } = await fixture();
+  const restored = await act("restore after a disaster");
+  assert.deepEqual([await standings(), statusOf(restored).error], [["superseded", "default"], undefined]);
+  production.start();
+  await idle(140);
+  assert.deepEqual(await standings(), ["undecided", "undecided"]);
+  for (const site of [production, restored]) assert.match(statusOf(site).error!, /more than one history.*set-default/);
+  await act("set the default");
+  assert.equal(statusOf(restored).error, undefined);
+  assert.match(statusOf(production).error!, /is superseded/);
+  const obsolete = async (ageMs: number) =>
+    obsoleteTimelines(await world.archive.timelines(), { nowMs: Number.POSITIVE_INFINITY, ageMs });
+  assert.deepEqual(await obsolete(30_000), [], "a cluster that still runs is not pruned");
+  production.kill(production.hosts[0]!);
+  await idle(250);
+  assert.deepEqual(
+    (await obsolete(30_000)).map(({ parent }) => parent),
+    [undefined],
+  );
+});
+
+test("production, its clone and its replica all report a fork", async () => {
+  const { production, act } = await fixture();
+  const replica = await act("add a replica");
+  const clone = await act("clone");
+  for (const problem of [
+    statusOf(production).error,
+    statusOf(clone).error,
+    replica.members[0]!.replica.status().problem,
+  ])
+    assert.match(problem!, /two copies of the cluster/);
+});
+
+test("a leader without the key uploads nothing, and another member takes over", async () => {
+  const { world, production, idle, write } = await fixture(3);
+  const at = production.hosts.findIndex(({ process }) => process!.member!.isLeader);
+  production.hosts[at]!.keys = [];
+  await write();
+  await idle(40);
+  assert.match(statusOf(production, at).error!, /has no --backup-key-file/);
+  assert.equal(production.hosts.filter(isGreen).length, 2);
+  await world.check();
+  assert.deepEqual(world.complaints, []);
+  assert.deepEqual(readingOf((await world.archive.restore()).state), readingOf(production.members[0]!));
+});
+
+test("a rotation keeps the timeline and its earlier points, and a replica without the new key says so", async () => {
+  const { world, production, idle, write, act, standings } = await fixture();
+  const replica = await act("add a replica");
+  const { replica: role } = replica.members[0]!;
+  production.hosts[0]!.keys = ["key1", "key0"];
+  await idle(5).then(() => write());
+  await idle(30);
+  assert.match(role.status().problem, /needs key key1/);
+  await assert.rejects(world.finish(role.promote(nobody, { force: false, bumpRevision: 0 })), /--force/);
+  replica.hosts[0]!.keys = ["key1", "key0"];
+  await idle(30);
+  assert.deepEqual([role.status().problem, role.status().revision], ["", 3]);
+  world.archive.keys = ["key1", "key0"];
+  assert.equal((await world.archive.restore({ toRevision: 2 })).point.revision, 2);
+  assert.deepEqual(await standings(), ["default"]);
+});
+
+test("a key that is replaced starts a timeline, which a replica with that key follows", async () => {
+  const { world, production, idle, write, act, standings } = await fixture();
+  const replica = await act("add a replica");
+  for (const site of [production, replica]) site.hosts[0]!.keys = ["key1"];
+  await idle(5).then(() => write());
+  await idle(40);
+  world.archive.keys = ["key1"];
+  await world.archive.verify();
+  assert.deepEqual([await standings(), statusOf(production).error], [["superseded", "default"], undefined]);
+  assert.deepEqual(readingOf(replica.members[0]!), readingOf(production.members[0]!));
+  assert.equal(replica.members[0]!.replica.status().problem, "");
+});
+
+for (const suffix of [".segment", ".part", ".checkpoint"]) {
+  test(`an idle cluster replaces a deleted ${suffix} object`, async () => {
+    const { world, production, idle } = await fixture();
+    world.archive.objects.delete(world.archive.names(suffix)[0]!);
+    await idle(20);
+    assert.deepEqual(readingOf((await world.archive.restore()).state), readingOf(production.members[0]!));
+  });
+}
+
+for (const wallOffsetMs of [yearMs, -yearMs]) {
+  test(`a clock that is wrong by ${wallOffsetMs} ms prunes nothing, also across a restart`, async () => {
+    const { world, production, idle, write } = await fixture();
+    const [host] = production.hosts;
+    await idle(55);
+    production.kill(host!);
+    host!.wallOffsetMs = wallOffsetMs;
+    production.start();
+    await idle(15).then(() => write());
+    host!.wallOffsetMs = 0;
+    await idle(45);
+    assert.equal((await world.archive.restore({ toRevision: 1 })).point.revision, 1);
+  });
+}
+
+test("a replica's lag follows an idle primary's heartbeats, and a promotion knows whether the primary may still run", async () => {
+  const { world, production, idle, act } = await fixture();
+  const { replica } = (await act("add a replica")).members[0]!;
+  await idle(130);
+  assert.ok(replica.status().lagMs <= 65 * intervalMs && replica.status().primaryMayRun);
+  await world.finish(production.stop(production.hosts[0]!));
+  await idle(80);
+  assert.ok(replica.status().lagMs >= 80 * intervalMs && !replica.status().primaryMayRun);
+});
+
+test("per interval, three busy members make at most 1.3 PUT and LIST requests, and idle ones or an idle replica 0.1", async () => {
+  const { world, production, idle, act } = await fixture(3);
+  for (const host of production.hosts) production.kill(host);
+  production.schedule = { snapshotIntervalMs: 21_600 * intervalMs, retentionMs: 604_800 * intervalMs };
+  production.start();
+  const replica = await act("add a replica");
+  const rates = async (pass: () => Promise<unknown>) => {
+    await pass();
+    for (const site of [production, replica]) site.chargedRequests = 0;
+    for (let count = 0; count < 3; count++) await pass();
+    return [production, replica].map(({ chargedRequests }) => chargedRequests / 180);
+  };
+  const [busy] = await rates(() =>
+    world.until(() => {
+      production.write();
+      return false;
+    }, 60),
+  );
+  assert.ok(busy! > 1 && busy! <= 1.3, `${busy} when busy`);
+  for (const rate of await rates(() => idle(60))) assert.ok(rate > 0 && rate <= 0.1, `${rate} when idle`);
+});

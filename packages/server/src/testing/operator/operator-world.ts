@@ -1,0 +1,123 @@
+/** The sites of one run of the operator model, the passing of time, and the invariants behind every green status. */
+import { isHeartbeatName } from "../../archive/index.ts";
+import type { Member } from "../../member/index.ts";
+import { FakeClock } from "../fake-clock.ts";
+import { MemoryArchive } from "../memory-archive.ts";
+import { keyIdOfObject } from "../memory-object-store.ts";
+import { SeededRandom } from "../seeded-random.ts";
+import { type Host, intervalMs, type Reading, readingOf, Site, type Surroundings } from "./site.ts";
+
+const stepMs = 50;
+/** Microtask turns per step of the clock. */
+const hopsMax = 120;
+/** A member learns of a change from the leader, and stamps it, up to this much later than its client. */
+const slackMs = 3 * stepMs;
+
+/** A production cluster, the other sites that an operator has started, and their one archive. */
+export class OperatorWorld implements Surroundings {
+  readonly clock = new FakeClock();
+  readonly random: SeededRandom;
+  readonly archive: MemoryArchive;
+  readonly complaints: string[] = [];
+  readonly sites: Site[] = [];
+  /** How many green statuses were checked. */
+  readonly checked = { backups: 0, replicas: 0 };
+  /** All keys that the operator has ever made, newest first. None in a world without encryption. */
+  keys: readonly string[];
+  production: Site;
+
+  constructor(seed: number, archive = new MemoryArchive()) {
+    this.random = new SeededRandom(seed);
+    this.archive = archive;
+    this.keys = this.random.below(3) === 0 ? [] : ["key0"];
+    this.production = this.addSite("production", this.random.below(3) === 0 ? 3 : 1);
+  }
+
+  addSite(role: string, size = 1): Site {
+    const site = new Site(this, { name: `${role}${this.sites.length}`, size, keys: this.keys });
+    this.sites.push(site);
+    return site;
+  }
+
+  /** Returns one of the items, or undefined if there is none. */
+  pick<Item>(items: readonly Item[]): Item | undefined {
+    return items[this.random.below(Math.max(1, items.length))];
+  }
+
+  /** Lets upload intervals pass. Each site is either idle or written to throughout. */
+  async pass(intervals: number): Promise<void> {
+    const busy = this.sites.filter(() => this.random.below(2) === 0);
+    for (let leftMs = intervals * intervalMs; leftMs > 0; leftMs -= stepMs) {
+      for (const site of busy) if (this.random.below(8) === 0) site.write();
+      await this.#step();
+    }
+  }
+
+  /** Lets time pass without writes, until the condition holds or the intervals are over. Returns whether it holds. */
+  async until(condition: () => boolean, intervals: number): Promise<boolean> {
+    for (let leftMs = intervals * intervalMs; leftMs > 0 && !condition(); leftMs -= stepMs) await this.#step();
+    return condition();
+  }
+
+  /** Lets time pass until the work has finished. */
+  async finish<Result>(work: Promise<Result>): Promise<Result> {
+    let isSettled = false;
+    const settle = () => {
+      isSettled = true;
+    };
+    work.then(settle, settle);
+    if (!(await this.until(() => isSettled, 300))) throw new Error("an operation did not finish");
+    return await work;
+  }
+
+  /** Adds a complaint for each green status that is not true now. */
+  async check(): Promise<void> {
+    const green = this.sites.flatMap((site) => site.hosts.filter(isGreen).map((host) => ({ site, host })));
+    for (const { site, host } of green) await this.#checkBackup(site, host);
+    for (const replica of this.sites.flatMap(({ members }) => members)) {
+      const { state, problem, lagMs } = replica.replica.status();
+      if (state !== "following" || problem !== "") continue;
+      this.checked.replicas++;
+      for (const { site } of green)
+        this.#compare(site, { subject: "a following replica", reading: readingOf(replica), lagMs });
+    }
+    if (this.keys.length === 0) return;
+    for (const [name, bytes] of this.archive.objects)
+      if (!isHeartbeatName(name) && keyIdOfObject(bytes) === undefined) this.complaints.push(`${name} is plain text`);
+  }
+
+  async #checkBackup(site: Site, host: Host): Promise<void> {
+    const subject = `the default restore, while ${site.name}/${host.name} is green,`;
+    const { lagMs } = host.process!.member!.backupStatus()!;
+    this.checked.backups++;
+    this.archive.keys = host.keys;
+    try {
+      const replay = await this.archive.restore();
+      this.#compare(site, { subject, reading: readingOf(replay.state), lagMs });
+      replay.close();
+    } catch (error) {
+      this.complaints.push(`${subject} fails: ${(error as Error).message}`);
+    }
+  }
+
+  #compare(site: Site, { subject, reading, lagMs }: { subject: string; reading: Reading; lagMs: number }): void {
+    const owed = site.acknowledged.findLast(({ atMs }) => atMs < this.clock.nowMs() - lagMs - slackMs)?.revision ?? 0;
+    if (!site.values.has(reading.value))
+      this.complaints.push(`${subject} has ${reading.value}, which ${site.name} never had`);
+    else if (reading.revision < owed)
+      this.complaints.push(
+        `${subject} has revision ${reading.revision} with a lag of ${lagMs} ms, but ${site.name} had ${owed}`,
+      );
+  }
+
+  async #step(): Promise<void> {
+    this.clock.advance(stepMs);
+    for (let hop = 0; hop < hopsMax; hop++) await undefined;
+  }
+}
+
+/** Returns whether `etcdctl snapshot backup-status` would exit with 0 for a host of a writable cluster. */
+export function isGreen({ process }: Host): boolean {
+  const member: Member | undefined = process?.member;
+  return member?.serving === true && !member.replica.isReadOnly && member.backupStatus()!.error === undefined;
+}

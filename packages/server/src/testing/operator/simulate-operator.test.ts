@@ -1,0 +1,29 @@
+/** A sample of the operator model, and the proof that the model notices a restore that goes by recency. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemoryArchive } from "../memory-archive.ts";
+import { simulateOperator } from "./simulate-operator.ts";
+
+test("every green status of the first seeds is true", async () => {
+  const checked = { backups: 0, replicas: 0 };
+  for (let seed = 1; seed <= 4; seed++) {
+    const verdict = await simulateOperator(seed);
+    assert.deepEqual(verdict.complaints, [], `seed ${seed}: ${verdict.actions.join(", ")}`);
+    checked.backups += verdict.checked.backups;
+    checked.replicas += verdict.checked.replicas;
+  }
+  assert.ok(checked.backups > 10 && checked.replicas > 0, JSON.stringify(checked));
+});
+
+test("the model fails if a restore ignores heartbeats, as releases before 1.0 did", async () => {
+  class WithoutHeartbeats extends MemoryArchive {
+    override async restore() {
+      const blind = new MemoryArchive();
+      blind.keys = this.keys;
+      for (const [name, bytes] of this.objects) if (!name.endsWith(".heartbeat")) blind.objects.set(name, bytes);
+      return await blind.restore();
+    }
+  }
+  const { complaints } = await simulateOperator(1, { script: ["drill", "wait"], archive: new WithoutHeartbeats() });
+  assert.match(complaints.join(), /the default restore, while production0\/m\d is green/);
+});

@@ -1,0 +1,190 @@
+/** One cluster of the operator model: production, a drill, a clone or a replica. Sites share only the clock and the archive. */
+import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
+import { MemoryNetwork } from "../../adapters/memory/index.ts";
+import { type Member, restoreMember, startMember } from "../../member/index.ts";
+import { baseOptions, LifeClock, text } from "../../member/testing/index.ts";
+import { type Backend, ObjectStoreError, silentLogger } from "../../ports/index.ts";
+import type { FakeClock } from "../fake-clock.ts";
+import { FakeDisk } from "../fake-disk.ts";
+import type { MemoryArchive } from "../memory-archive.ts";
+import { MemoryBackend, MemoryDisk } from "../memory-backend.ts";
+import type { MemoryObjectStore } from "../memory-object-store.ts";
+import { RecordedMetrics } from "../recorded-metrics.ts";
+import type { SeededRandom } from "../seeded-random.ts";
+
+/** The surroundings that all sites share. `complaints` collects the violations. */
+export interface Surroundings {
+  readonly clock: FakeClock;
+  readonly random: SeededRandom;
+  readonly archive: MemoryArchive;
+  readonly complaints: string[];
+}
+
+/** A machine, with the settings that an operator can get wrong. */
+export interface Host {
+  readonly name: string;
+  disk: FakeDisk;
+  store: MemoryDisk;
+  /** The IDs in its key files. */
+  keys: readonly string[];
+  wallOffsetMs: number;
+  isCutOffFromArchive: boolean;
+  process: { readonly clock: LifeClock; member?: Member } | undefined;
+}
+
+/** The revision of a store, and the value of the one key that clients write. Every value is written once. */
+export interface Reading {
+  readonly revision: number;
+  readonly value: string;
+}
+
+/** The upload interval of every site. */
+export const intervalMs = 200;
+const key = text("k");
+
+/** Returns the current reading of a store. */
+export function readingOf({ store }: Pick<Member, "store">): Reading {
+  const [kv] = (store.range(RangeRequest.create({ key })) as { kvs: Uint8Array[] }).kvs;
+  return { revision: store.currentRevision, value: kv ? new TextDecoder().decode(KeyValue.decode(kv).value) : "" };
+}
+
+/** A cluster whose hosts can be started, killed, copied and misconfigured. */
+export class Site {
+  readonly name: string;
+  readonly hosts: Host[];
+  /** The values that this site's history may hold: inherited ones, and those that were sent to it. */
+  readonly values = new Set([""]);
+  /** The acknowledged writes, oldest first. */
+  readonly acknowledged: { readonly revision: number; readonly atMs: number }[] = [];
+  isReplica = false;
+  schedule = { snapshotIntervalMs: 10_000, retentionMs: 30_000 };
+  /** The number of PUT and LIST requests, which cost far more on S3 than the others. */
+  chargedRequests = 0;
+  readonly #world: Surroundings;
+  readonly #network: MemoryNetwork;
+
+  constructor(world: Surroundings, { name, size, keys }: { name: string; size: number; keys: readonly string[] }) {
+    this.name = name;
+    this.#world = world;
+    this.#network = new MemoryNetwork(world);
+    this.hosts = Array.from({ length: size }, (_, at) => ({
+      name: `m${at + 1}`,
+      disk: new FakeDisk(world),
+      store: new MemoryDisk(),
+      keys,
+      wallOffsetMs: 0,
+      isCutOffFromArchive: false,
+      process: undefined,
+    }));
+  }
+
+  get members(): Member[] {
+    return this.hosts.flatMap(({ process }) => process?.member ?? []);
+  }
+
+  get isRunning(): boolean {
+    return this.hosts.some(({ process }) => process !== undefined);
+  }
+
+  /** Takes copies of another site's disks. */
+  copy(other: Site): void {
+    for (const [at, { disk, store }] of other.hosts.entries())
+      Object.assign(this.hosts[at]!, { disk: disk.copy(), store: store.copy() });
+    for (const value of other.values) this.values.add(value);
+  }
+
+  /** Creates the data directory of a single host, as `etcdutl snapshot restore` does. */
+  async restore(fill: (backend: Backend) => Promise<number>): Promise<void> {
+    const [host] = this.hosts as [Host];
+    await restoreMember(this.#storagePorts(host), { ...this.#options(host), revisionBump: 1_000 }, fill);
+  }
+
+  /** Starts the hosts that are down. */
+  start(): void {
+    for (const host of this.hosts.filter(({ process }) => process === undefined)) {
+      const clock = new LifeClock(this.#world.clock);
+      const process: Host["process"] = { clock };
+      clock.wallMs = () => this.#world.clock.wallMs() + host.wallOffsetMs;
+      host.process = process;
+      const complain = (error: Error) => {
+        if (!clock.isOver) this.#world.complaints.push(`${this.name}/${host.name} failed: ${error.stack}`);
+      };
+      const connect = () => this.#connect(host, clock);
+      const ports = {
+        ...this.#storagePorts(host),
+        clock,
+        openNetwork: this.#network.join.bind(this.#network),
+        peerClient: this.#network.client,
+        backup: { store: connect(), intervalMs, ...this.schedule },
+        replicaSource: this.isReplica ? { open: async () => connect(), timeline: undefined } : undefined,
+      };
+      startMember(ports, this.#options(host), { onFatal: complain, onRemoved() {} }).then((member) => {
+        process.member = member;
+        member.published().catch(() => {});
+      }, complain);
+    }
+  }
+
+  /** Kills a host's process, like SIGKILL. */
+  kill(host: Host): void {
+    const { clock, member } = host.process ?? {};
+    clock?.end();
+    if (member !== undefined) this.#network.leave(member.memberId);
+    Object.assign(host, { process: undefined, disk: host.disk.killProcess(), store: host.store.copy() });
+  }
+
+  /** Shuts a host down gracefully. */
+  async stop(host: Host): Promise<void> {
+    await host.process?.member?.stop();
+    this.kill(host);
+  }
+
+  /** Sends a write to one of the members. */
+  write(): void {
+    const { random, clock } = this.#world;
+    const member = this.members[random.below(Math.max(1, this.members.length))];
+    if (member?.serving !== true) return;
+    const value = `${this.name}:${this.values.size}`;
+    this.values.add(value);
+    member.propose("put", PutRequest.encode(PutRequest.create({ key, value: text(value) })), (error) => {
+      if (error === undefined) this.acknowledged.push({ revision: member.store.currentRevision, atMs: clock.nowMs() });
+    });
+  }
+
+  #connect(host: Host, clock: LifeClock): MemoryObjectStore {
+    const { archive, random } = this.#world;
+    const store = archive.connect();
+    const travel = async () => {
+      // Most requests take no simulated time, which keeps a round shorter than a step of the clock.
+      if (clock.isOver || random.below(8) === 0) await new Promise<void>((resolve) => clock.setTimer(1, resolve));
+      if (host.isCutOffFromArchive) throw new ObjectStoreError("unavailable", "the destination is down");
+    };
+    store.readKeys = () => host.keys;
+    store.intercept = async ({ kind }, act) => {
+      if (kind === "put" || kind === "list") this.chargedRequests++;
+      await travel();
+      const result = act();
+      await travel();
+      return result;
+    };
+    return store;
+  }
+
+  #storagePorts({ disk, store }: Host) {
+    const { clock, random } = this.#world;
+    const openBackend = () => new MemoryBackend({ disk: store });
+    return { clock, random, disk, log: silentLogger, metrics: new RecordedMetrics(), openBackend };
+  }
+
+  #options({ name }: Host) {
+    const urlOf = (host: string) => `http://${host}:2380`;
+    const initialCluster = this.hosts.map((host) => `${host.name}=${urlOf(host.name)}`).join(",");
+    return {
+      ...baseOptions,
+      name,
+      initialCluster,
+      advertisePeerUrls: [urlOf(name)],
+      walTuning: { segmentSizeBytes: 65_536 },
+    };
+  }
+}
