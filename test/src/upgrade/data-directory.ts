@@ -47,7 +47,7 @@ export async function checkDataDirectory(release: Release, signal: "SIGTERM" | "
       return { revisions, before };
     });
     for (const start of ["first", "second"]) {
-      if (start === "second") await during(release.root, expectRefusal);
+      if (start === "second" && release.isStoreMigrated) await during(release.root, expectRefusal);
       await during(workingTree, async (session) => {
         // `/health` fails while the alarm is raised.
         await eventually("it serves", () =>

@@ -19,16 +19,20 @@ export const workingTree: string = fileURLToPath(new URL("../../..", import.meta
 /** Where builds and downloads are cached between runs. */
 export const cacheDir: string = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "etcd-ts");
 
-/** Every released commit, oldest first; add a row for each release. `hasAuth`: it serves the v3 Auth service. */
+/** Every released commit, oldest first; add a row for each release. */
 export const releasedCommits = [
-  { commit: "0d187ec", hasAuth: false },
-  { commit: "b838e57", hasAuth: true },
+  { commit: "0d187ec", hasAuth: false, isStoreMigrated: true },
+  { commit: "b838e57", hasAuth: true, isStoreMigrated: true },
+  { commit: "5e95a8c7", hasAuth: true, isStoreMigrated: false },
 ] as const;
 
 /** A released commit that has been built. */
 export interface Release {
   readonly commit: string;
+  /** Whether it serves the v3 Auth service. */
   readonly hasAuth: boolean;
+  /** Whether the working tree converts its store to a format that it cannot read. */
+  readonly isStoreMigrated: boolean;
   /** The directory with its sources, `bin/` and build output. */
   readonly root: string;
 }

@@ -22,11 +22,24 @@ interface Stage {
   readonly lease: string;
 }
 
+/** A feature that is in use during the upgrade: its flags, and its checks on the old and on the upgraded cluster. */
+export interface Feature {
+  readonly flags: readonly string[];
+  before(cluster: ProcessCluster): Promise<void>;
+  after(cluster: ProcessCluster): Promise<void>;
+}
+
 /** Runs the upgrade; throws when a write is rejected or lost, or the members differ. Returns a summary. */
-export async function checkRollingUpgrade(release: Release): Promise<string> {
+export async function checkRollingUpgrade(release: Release, feature?: Feature): Promise<string> {
   const keys = mkdtempSync(join(tmpdir(), "etcd-upgrade-"));
   writeFileSync(join(keys, "jwt"), "signing key of the upgrade suite");
-  const flags = ["--snapshot-count", String(snapshotCount), "--snapshot-catchup-entries", "10"];
+  const flags = [
+    "--snapshot-count",
+    String(snapshotCount),
+    "--snapshot-catchup-entries",
+    "10",
+    ...(feature?.flags ?? []),
+  ];
   // Unlike simple tokens, these stay valid when a member restarts.
   const jwt = `jwt,priv-key=${join(keys, "jwt")},sign-method=HS256,ttl=1h`;
   if (release.hasAuth) flags.push("--auth-token", jwt, "--bcrypt-cost", "4");
@@ -39,10 +52,13 @@ export async function checkRollingUpgrade(release: Release): Promise<string> {
     const { ID: lease } = await cluster.members[0]!.client.call("Lease.LeaseGrant", { TTL: 3600 });
     load = new WriteLoad(cluster.members, lease);
     const stage = { release, cluster, load, lease };
+    await feature?.before(cluster);
     await upgradeAll(stage);
     await load.stop();
     if (!release.hasAuth) await enableAuth(cluster);
-    return await compareMembers(stage);
+    const summary = await compareMembers(stage);
+    await feature?.after(cluster);
+    return summary;
   } catch (error) {
     for (const { name, process } of cluster.members) console.error(`${name}: ${process?.output.slice(-2_000)}`);
     throw error;
@@ -118,21 +134,26 @@ async function catchUpBySnapshot(
   await eventually(`${member.name} is sent a snapshot`, async () => (await snapshotsSent()) > sentBefore || undefined);
 }
 
-async function enableAuth({ members }: ProcessCluster): Promise<void> {
+/** Enables authentication, and logs the client of every member in as root. */
+export async function enableAuth({ members }: ProcessCluster): Promise<void> {
   const { client } = members[0]!;
   await client.call("Auth.RoleAdd", { name: "root" });
   await client.call("Auth.UserAdd", { name: "root", password: rootPassword });
   await client.call("Auth.UserGrantRole", { user: "root", role: "root" });
   await client.call("Auth.AuthEnable", {});
-  for (const member of members) {
-    const { token } = await eventually(`${member.name} accepts a login`, () =>
-      member.client.call("Auth.Authenticate", { name: "root", password: rootPassword }),
-    );
-    member.client.token = token;
-  }
+  for (const member of members) await logIn(member);
 }
 
-async function compareMembers({ cluster, load, lease }: Stage): Promise<string> {
+/** Gives the member's client a new token of the user root. */
+export async function logIn({ name, client }: ClusterMember): Promise<void> {
+  const { token } = await eventually(`${name} accepts a login`, () =>
+    client.call("Auth.Authenticate", { name: "root", password: rootPassword }),
+  );
+  client.token = token;
+}
+
+/** Throws unless all members have every acknowledged write and the same state, and refuse anonymous clients. Returns a summary. */
+export async function compareMembers({ cluster, load, lease }: Omit<Stage, "release">): Promise<string> {
   const stateOf = async ({ client, process }: ClusterMember) => {
     const { index, body } = await requestV2(process!.endpoint, { path: "/?recursive=true&sorted=true" });
     const { keys } = await client.call("Lease.LeaseTimeToLive", { ID: lease, keys: true });
@@ -149,9 +170,11 @@ async function compareMembers({ cluster, load, lease }: Stage): Promise<string> 
   });
   const counts = await Promise.all(cluster.members.map((member) => load.expectAllOn(member)));
   for (const { name, client } of cluster.members) {
+    const { token } = client;
     client.token = undefined;
     const read = client.call("KV.Range", { key: Buffer.from("scratch") });
     await assert.rejects(read, /user name is empty/, `${name} serves an anonymous client`);
+    client.token = token;
   }
   return `${counts[0]} acknowledged writes on all members, equal hashes and v2 trees`;
 }

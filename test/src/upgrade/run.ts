@@ -1,6 +1,7 @@
 /** The upgrade suite: checks the working tree against every released commit. `--only WORD` runs the checks whose name contains the word. */
 import { parseOptions, textOption } from "../harness/index.ts";
 import { checkDataDirectory } from "./data-directory.ts";
+import { checkJournalUpgrade } from "./journal-upgrade.ts";
 import { checkNodeUpdate } from "./node-update.ts";
 import { checkExports, checkFlags, checkRoutes } from "./public-surface.ts";
 import { buildRelease, type Release, releasedCommits } from "./releases.ts";
@@ -16,9 +17,10 @@ const checks: Readonly<Record<string, Check>> = {
   flags: checkFlags,
   routes: checkRoutes,
 };
-/** Checks that apply to one release: only this one wrote a compile cache. */
+/** Checks of what only some releases have: a compile cache, and the journal. */
 const particularChecks: Readonly<Record<string, Record<string, Check>>> = {
   b838e57: { "compile cache of another Node release": checkNodeUpdate },
+  "5e95a8c7": { journal: checkJournalUpgrade },
 };
 
 /** Runs the suite and prints a line per check; returns the exit code. */

@@ -1,0 +1,56 @@
+/** Upgrades three servers of a release on one PostgreSQL journal, one at a time, under v2 and v3 writes with simple tokens. */
+import { join } from "node:path";
+import { type ClusterMember, PostgresProcess, ProcessCluster, startJournalServer } from "../harness/index.ts";
+import { type Release, workingTree } from "./releases.ts";
+import { compareMembers, enableAuth, logIn } from "./rolling-upgrade.ts";
+import { WriteLoad } from "./write-load.ts";
+
+/** Checkpoints are frequent, so that each release starts from one that the other wrote. */
+const flags = [
+  "--snapshot-count=40",
+  "--snapshot-catchup-entries=10",
+  "--journal-checkpoint-interval=0s",
+  "--bcrypt-cost=4",
+];
+
+/** Runs the upgrade; throws when a write is rejected or lost, or the servers differ. Returns a summary. */
+export async function checkJournalUpgrade(release: Release): Promise<string> {
+  const postgres = await PostgresProcess.start({ fsync: "off" });
+  const cluster = new ProcessCluster();
+  const run = async (member: ClusterMember, root: string) => {
+    const { name, ports } = member;
+    const options = { binary: join(root, "bin/etcd"), url: postgres.url(), dataDir: cluster.dataDirOf(member) };
+    const server = await startJournalServer({ ...options, name, ports, flags, startTimeoutMs: 60_000 });
+    // A restart ends the simple tokens, so the writers may use the server only after a new login.
+    if (root === workingTree) await logIn(member);
+    member.process = server;
+  };
+  let load: WriteLoad | undefined;
+  try {
+    for (const name of ["s1", "s2", "s3"]) await run(await cluster.plan(name), release.root);
+    const [first] = cluster.members as [ClusterMember];
+    await enableAuth(cluster);
+    const { ID: lease } = await first.client.call("Lease.LeaseGrant", { TTL: 3600 });
+    load = new WriteLoad(cluster.members, lease);
+    await load.expectProgress();
+    for (const member of [...cluster.members]) {
+      await member.process!.stop();
+      await load.expectProgress();
+      await run(member, workingTree);
+      // A login on the new release must work on the old one too.
+      for (const other of cluster.members) other.client.token = member.client.token;
+      await load.expectProgress();
+    }
+    await load.stop();
+    const added = await cluster.plan("s4");
+    await run(added, workingTree);
+    return await compareMembers({ cluster, load, lease });
+  } catch (error) {
+    for (const { name, process } of cluster.members) console.error(`${name}: ${process?.output.slice(-2_000)}`);
+    throw error;
+  } finally {
+    await load?.stop();
+    await cluster.stop();
+    await postgres.stop();
+  }
+}
