@@ -334,7 +334,7 @@ const clustering: FlagGroup = {
       "name-servers",
       "list",
       "",
-      "DNS servers for SRV lookups and for resolving hostnames in URLs: IP[:port] (empty: the system resolver).",
+      "DNS servers for SRV and reverse lookups: IP[:port] (empty: the system's). Hostnames always use the system resolver.",
     ),
     row("strict-reconfig-check", "switch", "true", "Reject membership changes that would cause quorum loss.", {
       value23: "false",
