@@ -3,10 +3,11 @@
  * stops at the first that fails, with the command that repeats it and its steps, as few as were found to be enough. With
  * `--all` it goes on, and names each that fails with its first complaint. With `--quotas` it runs the schedules of
  * `quota-simulation.ts` instead, and with `--journal` the members run on a journal in place of Raft.
- * `--journal-operator` runs the operator model of `journal-operator.ts`.
+ * `--operator` and `--journal-operator` run the operator models for backup and for the journal.
  * `--bystander` runs the schedules of `bystander-simulation.ts`.
  */
 import { numberOption, parseOptions } from "../harness/index.ts";
+import { runBackupOperatorSeeds } from "./backup-operator.ts";
 import { runBystanderSeeds } from "./bystander-simulation.ts";
 import { createPlan, type PlanOptions } from "./create-plan.ts";
 import { runJournalOperatorSeeds } from "./journal-operator.ts";
@@ -32,6 +33,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
     "quotas",
     "bystander",
     "journal",
+    "operator",
     "journal-operator",
   ]);
   const seed = numberOption(options, "seed", 1);
@@ -41,6 +43,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
   const journal = options["journal"] === true;
   if (options["bystander"] === true) return runBystanderSeeds({ seed, seeds }, print);
   if (options["quotas"] === true) return runQuotaSeeds({ seed, seeds, seconds }, print);
+  if (options["operator"] === true) return runBackupOperatorSeeds({ seed, seeds }, print);
   if (options["journal-operator"] === true) return runJournalOperatorSeeds({ seed, seeds }, print);
   if (seeds === 1) return runOne({ seed, seconds, hosts, journal }, print);
   const begunMs = performance.now();

@@ -19,6 +19,7 @@ export { LonelyNetwork } from "./lonely-network.ts";
 export { MemoryArchive } from "./memory-archive.ts";
 export { type BeforeCommit, MemoryBackend, MemoryDisk } from "./memory-backend.ts";
 export { MemoryObjectStore, type ObjectOperation } from "./memory-object-store.ts";
+export { simulateOperator } from "./operator/index.ts";
 export { fromHex, recordedEntries, toHex } from "./recorded-entries.ts";
 export { RecordedMetrics } from "./recorded-metrics.ts";
 export { SeededRandom } from "./seeded-random.ts";

@@ -1,0 +1,1 @@
+export { simulateOperator } from "./simulate-operator.ts";

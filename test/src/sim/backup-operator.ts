@@ -1,0 +1,24 @@
+/** Runs seeds of the operator model for backup and replicas, which is in `packages/server/src/testing/operator`. */
+import { simulateOperator } from "@etcd-ts/server/testing";
+
+/** Runs and checks a range of seeds, prints those that fail, and returns the exit code. */
+export async function runBackupOperatorSeeds(
+  { seed: first, seeds }: { readonly seed: number; readonly seeds: number },
+  print: (line: string) => void,
+): Promise<number> {
+  // Every poll for a heartbeat ends in an error, and their stack traces are costly.
+  if (seeds > 1) Error.stackTraceLimit = 0;
+  const totals = { failed: 0, backups: 0, replicas: 0 };
+  for (let seed = first; seed < first + seeds; seed++) {
+    const { complaints, actions, checked } = await simulateOperator(seed);
+    totals.backups += checked.backups;
+    totals.replicas += checked.replicas;
+    if (complaints.length === 0) continue;
+    totals.failed++;
+    print(`npm run sim -- --operator --seed ${seed} fails after ${actions.join(", ")}: ${complaints[0]}`);
+  }
+  print(
+    `${seeds - totals.failed} of ${seeds} schedules passed: ${totals.backups} green backups and ${totals.replicas} following replicas checked`,
+  );
+  return totals.failed === 0 ? 0 : 1;
+}
