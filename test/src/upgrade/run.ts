@@ -1,5 +1,6 @@
 /** The upgrade suite: checks the working tree against every released commit. `--only WORD` runs the checks whose name contains the word. */
 import { parseOptions, textOption } from "../harness/index.ts";
+import { checkArchiveUpgrade } from "./archive-upgrade.ts";
 import { checkDataDirectory } from "./data-directory.ts";
 import { checkJournalUpgrade } from "./journal-upgrade.ts";
 import { checkNodeUpdate } from "./node-update.ts";
@@ -17,10 +18,10 @@ const checks: Readonly<Record<string, Check>> = {
   flags: checkFlags,
   routes: checkRoutes,
 };
-/** Checks of what only some releases have: a compile cache, and the journal. */
+/** Checks of what only some releases have: a compile cache, continuous backup, replicas and the journal. */
 const particularChecks: Readonly<Record<string, Record<string, Check>>> = {
   b838e57: { "compile cache of another Node release": checkNodeUpdate },
-  "5e95a8c7": { journal: checkJournalUpgrade },
+  "5e95a8c7": { "encrypted backup and replica": checkArchiveUpgrade, journal: checkJournalUpgrade },
 };
 
 /** Runs the suite and prints a line per check; returns the exit code. */
