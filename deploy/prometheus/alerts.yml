@@ -135,11 +135,11 @@ groups:
           summary: The etcd backup has a gap, within which no point can be restored.
           description: See the gap with etcdutl snapshot list. Raise --max-wals to bridge longer outages of the destination.
       - alert: EtcdReplicaBehind
-        expr: 'min by (job) (etcd_replica_lag_seconds and etcd_replica_read_only == 1) > 60'
+        expr: 'min by (job) (etcd_replica_lag_seconds and etcd_replica_read_only == 1) > 120'
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: An etcd replica is over a minute behind its primary.
+          summary: An etcd replica is over two minutes behind its primary.
           description: Run etcdctl replica status. A promotion now would lose the changes of that time.
       - alert: EtcdReplicaFailing
         expr: 'max by (job) (etcd_replica_failing) == 1'

@@ -35,7 +35,7 @@ timeline, which its cluster prunes, and deletes nothing if the archive has no de
     { name: "dry-run", kind: "bool", preset: "false", usage: "List the timelines, and delete nothing" },
   ],
   async run(session) {
-    const { flags, shell, archives } = session;
+    const { flags, shell, archives, args } = session;
     requireUrl(session, "prune");
     const ageMs = archives.parseDuration(flags.text("older-than"));
     if (ageMs === undefined || ageMs < 0)
@@ -51,7 +51,10 @@ timeline, which its cluster prunes, and deletes nothing if the archive has no de
         `${isDryRun ? "would delete" : "deleted"} timeline ${timeline}, last written ${new Date(completeAtMs).toISOString()}\n`,
       );
     };
-    await readingArchive(session, (source) => archives.prune(source, { ageMs, isDryRun, onPruned }));
+    const source = { url: args[0]!, keyFile: flags.text("backup-key-file") || undefined };
+    await archives.prune(source, { ageMs, isDryRun, onPruned }).catch((error: Error) => {
+      throw new ExitError(exitCodes.error, error.message);
+    });
     if (count === 0) shell.out("no timeline is old enough to delete\n");
   },
 };
