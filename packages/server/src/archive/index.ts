@@ -25,6 +25,7 @@ export {
   type TimelineReason,
 } from "./heartbeat.ts";
 export {
+  alertTimelines,
   announceTimeline,
   currentTimelines,
   headerOf,

@@ -160,6 +160,11 @@ export async function announceTimeline(path: string, others: readonly TimelineOv
   }
 }
 
+/** Makes the clusters and replicas of these timelines compare the timelines again, without announcing a new one. */
+export async function alertTimelines(others: readonly TimelineOverview[]): Promise<void> {
+  for (const other of others) await announceTimeline(other.timeline.path, [other]);
+}
+
 /** Records an operator's choice of one timeline over all others that exist now. */
 export async function setDefaultTimeline(chosen: TimelineOverview, all: readonly TimelineOverview[]): Promise<void> {
   const { timeline, parent, end, checkpoints } = chosen;
@@ -182,8 +187,5 @@ export async function setDefaultTimeline(chosen: TimelineOverview, all: readonly
   };
   const header = { ...newest.header, choice };
   await writeHeartbeat(timeline, { ...newest, header, number: newest.number + 1, notice: timeline.path });
-  await announceTimeline(
-    timeline.path,
-    currentTimelines(all).filter((one) => one !== chosen),
-  );
+  await alertTimelines(currentTimelines(all).filter((one) => one !== chosen));
 }

@@ -376,6 +376,7 @@ function standbyProblem({ target: { heartbeats, progress }, keyProblem }: Standb
   const { newest, isOverdue } = heartbeats;
   if (keyProblem !== undefined) return keyProblem;
   if (newest === undefined || isOverdue) return "no member has written a heartbeat to the archive recently";
-  if (newest.notice !== undefined) return `the uploader has not yet compared this timeline with ${newest.notice}`;
+  if (newest.notice !== undefined)
+    return "another cluster or an operator has changed the archive, and the uploader has not checked it yet";
   return newest.problem || progress.problem;
 }

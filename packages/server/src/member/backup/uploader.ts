@@ -1,6 +1,7 @@
 /** The work of the member that uploads: segments, heartbeats, snapshots, retention, and the checks behind the backup's status. */
 import {
   type ArchivePoint,
+  alertTimelines,
   announceTimeline,
   currentTimelines,
   findTimelines,
@@ -236,12 +237,13 @@ export class Uploader {
         ? lineageIntervals
         : Math.min(2 * this.#lineage.pause, problem === undefined ? lineageIntervals : doubtIntervals);
     this.#lineage = { problem, pause, dueMs: ports.clock.nowMs() + pause * options.intervalMs, deleted };
+    const isNew = this.#announceAgain-- > 0;
+    if (standingOf(own, all) !== "undecided") return;
+    const rivals = currentTimelines(all).filter((one) => one !== own);
     // A heartbeat with the same number may have overwritten the first notice.
-    if (this.#announceAgain-- > 0 && standingOf(own, all) === "undecided")
-      await announceTimeline(
-        own.timeline.path,
-        currentTimelines(all).filter((one) => one !== own),
-      );
+    if (isNew) return await announceTimeline(own.timeline.path, rivals);
+    // A superseded cluster that comes back ends its successor's standing, which the successor does not see by itself.
+    await alertTimelines(rivals.filter(({ heartbeat }) => heartbeat?.problem === "" && heartbeat.notice === undefined));
   }
 
   /** Writes a heartbeat, unless the timeline is no longer this member's. It keeps the header of a notice that has just arrived. */

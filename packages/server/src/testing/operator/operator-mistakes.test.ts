@@ -49,8 +49,9 @@ test("a restore after a disaster becomes the default, until the old cluster retu
   const { world, production, idle, act, standings } = await fixture();
   const restored = await act("restore after a disaster");
   assert.deepEqual([await standings(), statusOf(restored).error], [["superseded", "default"], undefined]);
+  await idle(130);
   production.start();
-  await idle(140);
+  await idle(20);
   assert.deepEqual(await standings(), ["undecided", "undecided"]);
   for (const site of [production, restored]) assert.match(statusOf(site).error!, /more than one history.*set-default/);
   await act("set the default");
