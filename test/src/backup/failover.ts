@@ -59,6 +59,11 @@ export async function runFailover(dir: string): Promise<string> {
     );
     await printed(replica.endpoint, "snapshot backup-status", /: uploading\n/);
     assert.match(await snapshot("list", url), /\(superseded\).*\(side branch\).*\(default\), branched/s);
+    const [, drill, promoted] = JSON.parse(await snapshot("list", url, "-w", "json")) as Message[];
+    await snapshot("set-default", url, "--timeline", drill!.timeline);
+    await printed(replica.endpoint, "snapshot backup-status", /is superseded/);
+    await snapshot("set-default", url, "--timeline", promoted!.timeline);
+    await printed(replica.endpoint, "snapshot backup-status", /: uploading\n/);
     assert.match(await snapshot("prune", url, "--older-than", "0s"), /^(deleted timeline .*\n){2}$/);
     await snapshot("verify", url, "--backup-key-file", current);
     return `all ${owed.length} objects from before the lag of ${lagSeconds} s survive a key rotation, a drill and a promotion`;

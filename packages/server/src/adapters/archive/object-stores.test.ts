@@ -103,3 +103,21 @@ test("memory does not grow with the bytes that are sealed and opened", async () 
   const grown = (await rssAfter(100)) - before;
   assert.ok(grown < 100e6, `grew by ${grown} bytes`);
 });
+
+test("of several key files the first encrypts and all decrypt, and a reload keeps the keys if a file is gone", async (t) => {
+  const dir = scratch(t);
+  const [current, previous] = [`${dir}/current.key`, `${dir}/previous.key`];
+  for (const path of [current, previous]) writeFileSync(path, "a".repeat(32));
+  const open = (keyFile?: string) => openArchive({ url: `file://${dir}/archive`, keyFile });
+  const store = await open(`${current}, ${previous}`);
+  const heartbeat = "1/a/heartbeats/99999999/9998.heartbeat";
+  await store.put("old", Uint8Array.of(1));
+  writeFileSync(current, "b".repeat(32));
+  assert.equal((await store.reloadKeys!()).length, 2);
+  for (const name of ["new", heartbeat]) await store.put(name, Uint8Array.of(2));
+  await assert.rejects((await open(previous)).get("new"), /different key \(ID [0-9a-f]{16}, not/);
+  assert.deepEqual(await (await open()).get(heartbeat), Uint8Array.of(2));
+  rmSync(current);
+  await assert.rejects(store.reloadKeys!(), /cannot read the backup key file/);
+  assert.deepEqual([await store.get("old"), await store.get("new")], [Uint8Array.of(1), Uint8Array.of(2)]);
+});

@@ -288,7 +288,7 @@ export class BackupMachine {
     if (timelineKey === "" && ids.length > 0)
       return this.#leaveBecause(target, { reason: "key change", detail: "it is not encrypted" });
     if (timelineKey !== undefined) state.keyProblem = keyProblemOf(timelineKey, ids);
-    if (this.#lacksRequiredKey()) state.keyProblem = missingKeyProblem;
+    if (ids.length === 0 && readTimelineRecord(member.v2).isEncrypted === true) state.keyProblem = missingKeyProblem;
     await this.#list(state, isLast || (replicated.leader.isSelf && state.keyProblem === undefined));
     const stalledMs = state.stalledSinceMs === undefined ? -1 : ports.clock.nowMs() - state.stalledSinceMs;
     if (state.keyProblem === undefined) {

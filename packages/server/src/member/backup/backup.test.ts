@@ -156,6 +156,40 @@ test("retention keeps its whole window, and one chain however old it is", async 
   assert.equal((await archive.restore()).state.store.keyCount, 40);
 });
 
+test("without retention, nothing is ever deleted", async () => {
+  const { host, archive, destination, start } = await fixture({
+    snapshotIntervalMs: 500,
+    retentionMs: Number.POSITIVE_INFINITY,
+  });
+  const deleted: string[] = [];
+  destination.fault = ({ kind, name }) => void (kind === "delete" && deleted.push(name));
+  const { write } = await start();
+  for (let round = 0; round < 150; round++) await write(1).then(() => host.pass(1_100));
+  assert.ok(archive.names(".heartbeat").length > 100 && archive.names(".checkpoint").length > 10);
+  assert.deepEqual(deleted, []);
+});
+
+test("encryption stays on after the key is removed, even in an emptied archive, until plain text is allowed", async () => {
+  const [archive, host] = [new MemoryArchive(), new FakeHost()];
+  const run = async (backup: Partial<BackupOptions>) => {
+    const { member, write, stop } = await (await fixture(backup, { archive, host })).start();
+    await write(1);
+    for (let round = 0; round < 20; round++) await host.pass(100);
+    const { error } = member.backupStatus()!;
+    await stop();
+    return error;
+  };
+  archive.keys = ["key"];
+  assert.equal(await run({}), undefined);
+  archive.keys = [];
+  archive.objects.clear();
+  assert.match((await run({}))!, /has no --backup-key-file/);
+  assert.deepEqual(archive.names(""), []);
+  assert.equal(await run({ allowsPlaintext: true }), undefined);
+  assert.equal(await run({}), undefined);
+  assert.equal((await archive.restore()).state.store.keyCount, 4);
+});
+
 test("the parts of a failed snapshot are deleted, and the snapshot is retried", async () => {
   const { host, archive, destination, start } = await fixture({ snapshotIntervalMs: 500 });
   const { member, write, settle } = await start();

@@ -50,7 +50,7 @@ export class Backup {
     const isUploading = this.#machine.isUploading && this.#failures.error === undefined;
     if (!this.#recent.isHalfFull || !isUploading || phase.name !== "waiting") return;
     phase.timer.cancel();
-    this.#runRound(new Promise((resolve) => ports.clock.afterTurn(resolve)));
+    void this.#runRound(new Promise((resolve) => ports.clock.afterTurn(resolve)));
   }
 
   /** Starts the backup once the member has caught up. Waits briefly for the first round, so that the first snapshot precedes client writes. */

@@ -21,7 +21,7 @@ import type { Clock } from "../../ports/index.ts";
 /** A time of the primary that is further ahead than this is taken for a wrong clock. */
 export const clockSkewMsMax = 5_000;
 
-/** How often a timeline without heartbeats is listed while it is idle. */
+/** How often a timeline is listed in full while its heartbeats are absent or overdue. */
 const blindListMs = 30_000;
 const lineageMsMax = 600_000;
 /** The longest pause between comparisons of the timelines while the replica's is not the default. */
@@ -90,7 +90,8 @@ export class PrimaryWatch {
     if (this.#verdict.isForked === true) throw new ArchiveError(this.#verdict.problem);
     const isActive = nowMs - this.#wroteMs <= (quietIntervals + 3) * this.intervalMs;
     if (this.#needsListing) return "all";
-    return isActive ? "segments" : "none";
+    // A primary of a release before 1.0 announces nothing.
+    return isActive || this.#heartbeats.newest === undefined ? "segments" : "none";
   }
 
   /** Records that the listing that `poll` asked for has reached the end of the timeline. */
