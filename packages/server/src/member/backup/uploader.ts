@@ -230,8 +230,8 @@ export class Uploader {
     const problem = whyNotDefault(own, all);
     if (problem !== undefined && problem !== this.#lineage.problem)
       ports.log.warn("the backup is not the archive's default", { problem });
-    // Other clusters respond to the notice of a new timeline within a few intervals, so the pause grows only gradually.
     const deleted = own.heartbeat.header.outlived.filter((path) => !all.some(({ timeline }) => timeline.path === path));
+    // Other clusters respond to the notice of a new timeline within a few intervals, so the pause grows only gradually.
     const pause =
       all.length === 1
         ? lineageIntervals

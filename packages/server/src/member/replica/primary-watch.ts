@@ -132,7 +132,8 @@ export class PrimaryWatch {
   async #compare(): Promise<void> {
     const all = await listTimelines(this.timeline.store);
     const own = all.find(({ timeline }) => timeline.path === this.timeline.path);
-    this.#verdict = own === undefined ? {} : this.#verdictOn(own, all);
+    const problem = `timeline ${this.timeline.path} is no longer in ${this.timeline.store.url}`;
+    this.#verdict = own === undefined ? { problem } : this.#verdictOn(own, all);
     const isDoubted = this.#verdict.problem !== undefined || own?.heartbeat === undefined;
     const pauseMs =
       all.length === 1 && !isDoubted
