@@ -7,6 +7,7 @@ export { type JournalDatabase, type JournalOrigin, JournalUnavailableError } fro
 export { type JournalLink, journalDatabaseContract, MemoryJournal } from "../journal/testing/index.ts";
 export { startJournalMember } from "../member/index.ts";
 export { objectStoreContract } from "../ports/index.ts";
+export { baseOptions } from "./base-options.ts";
 export { DatagramReceiver } from "./datagram-receiver.ts";
 export type { DiskFault, DiskOperation } from "./disk-operation.ts";
 export { PowerCutError } from "./disk-operation.ts";
@@ -15,6 +16,7 @@ export type { FakeDiskOptions } from "./fake-disk.ts";
 export { FakeDisk } from "./fake-disk.ts";
 export type { Survival } from "./fake-file.ts";
 export { survivals } from "./fake-file.ts";
+export { LifeClock } from "./life-clock.ts";
 export { LonelyNetwork } from "./lonely-network.ts";
 export { MemoryArchive } from "./memory-archive.ts";
 export { type BeforeCommit, MemoryBackend, MemoryDisk } from "./memory-backend.ts";

@@ -69,8 +69,8 @@ export class Uploader {
   readonly #upkeep: Upkeep;
   readonly #chain: ChainCheck;
   #lineage: Comparison = { problem: "the timeline has not been compared with the others yet", pause: 1, dueMs: 0 };
-  /** The number of comparisons after which a new timeline repeats its notice. */
-  #announceAgain = 0;
+  /** The timelines that a new one has sent a notice to, and when. */
+  #notified: { readonly paths: readonly string[]; readonly atMs: number } | undefined;
   #provenMs = Number.NEGATIVE_INFINITY;
   #wroteMs = Number.NEGATIVE_INFINITY;
 
@@ -97,7 +97,7 @@ export class Uploader {
    * checkpoint of the empty store.
    */
   async begin(emptyAtMs: number | undefined): Promise<Obstacle | undefined> {
-    const { options, state, replicated } = this.#context;
+    const { ports, options, state, replicated } = this.#context;
     const { progress, writer, heartbeats, record } = this.#target;
     const previous = heartbeats.newest;
     await progress.readAll();
@@ -116,7 +116,7 @@ export class Uploader {
     await this.#beat({ activity: "writing" }, previous === undefined ? this.#firstHeader(all) : {});
     if (record.reason !== undefined && others.length > 0) {
       await announceTimeline(progress.timeline.path, others);
-      this.#announceAgain = 2;
+      this.#notified = { paths: others.map(({ timeline }) => timeline.path), atMs: ports.clock.nowMs() };
     }
     if (progress.archivedIndex === undefined && record.parent === undefined && emptyAtMs !== undefined) {
       await this.#upkeep.writeEmptyCheckpoint(emptyAtMs);
@@ -237,13 +237,25 @@ export class Uploader {
         ? lineageIntervals
         : Math.min(2 * this.#lineage.pause, problem === undefined ? lineageIntervals : doubtIntervals);
     this.#lineage = { problem, pause, dueMs: ports.clock.nowMs() + pause * options.intervalMs, deleted };
-    const isNew = this.#announceAgain-- > 0;
+    await this.#repeatNotices(all);
     if (standingOf(own, all) !== "undecided") return;
     const rivals = currentTimelines(all).filter((one) => one !== own);
-    // A heartbeat with the same number may have overwritten the first notice.
-    if (isNew) return await announceTimeline(own.timeline.path, rivals);
     // A superseded cluster that comes back ends its successor's standing, which the successor does not see by itself.
     await alertTimelines(rivals.filter(({ heartbeat }) => heartbeat?.problem === "" && heartbeat.notice === undefined));
+  }
+
+  /** Repeats the notices that got no response: a notice is lost if a heartbeat with the same number is written at the same moment. */
+  async #repeatNotices(all: readonly TimelineOverview[]): Promise<void> {
+    const { ports, options } = this.#context;
+    const notified = this.#notified;
+    if (notified === undefined || ports.clock.nowMs() < notified.atMs + options.intervalMs) return;
+    const { path } = this.#target.progress.timeline;
+    const silent = all.filter(
+      ({ timeline, heartbeat }) =>
+        notified.paths.includes(timeline.path) && heartbeat?.header.outlived.includes(path) === false,
+    );
+    await announceTimeline(path, silent);
+    this.#notified = undefined;
   }
 
   /** Writes a heartbeat, unless the timeline is no longer this member's. It keeps the header of a notice that has just arrived. */

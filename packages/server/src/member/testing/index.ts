@@ -1,4 +1,4 @@
-export { type ClusterHost, FakeCluster, LifeClock } from "./fake-cluster.ts";
+export { type ClusterHost, FakeCluster } from "./fake-cluster.ts";
 export { baseOptions, countOf, FakeHost, put, text } from "./fake-host.ts";
 export { FakeJournalCluster } from "./fake-journal-cluster.ts";
 export { StoreVersions } from "./store-versions.ts";

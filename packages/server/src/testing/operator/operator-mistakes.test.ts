@@ -45,6 +45,19 @@ test("a drill next to an idle production stays a side branch, also after product
   assert.match(readingOf((await world.archive.restore()).state).value, /^production/);
 });
 
+test("a drill is a side branch even if its first notice is lost", async () => {
+  const { world, act, standings } = await fixture();
+  const { objects } = world.archive;
+  const set = objects.set.bind(objects);
+  objects.set = (name, bytes) => {
+    if (!new TextDecoder().decode(bytes).includes('"notice"')) return set(name, bytes);
+    objects.set = set;
+    return objects;
+  };
+  await act("drill");
+  assert.deepEqual(await standings(), ["default", "side branch"]);
+});
+
 test("a restore after a disaster becomes the default, until the old cluster returns and an operator must choose", async () => {
   const { world, production, idle, act, standings } = await fixture();
   const restored = await act("restore after a disaster");

@@ -2,10 +2,11 @@
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import { MemoryNetwork } from "../../adapters/memory/index.ts";
 import { type Member, restoreMember, startMember } from "../../member/index.ts";
-import { baseOptions, LifeClock, text } from "../../member/testing/index.ts";
 import { type Backend, ObjectStoreError, silentLogger } from "../../ports/index.ts";
+import { baseOptions } from "../base-options.ts";
 import type { FakeClock } from "../fake-clock.ts";
 import { FakeDisk } from "../fake-disk.ts";
+import { LifeClock } from "../life-clock.ts";
 import type { MemoryArchive } from "../memory-archive.ts";
 import { MemoryBackend, MemoryDisk } from "../memory-backend.ts";
 import type { MemoryObjectStore } from "../memory-object-store.ts";
@@ -40,6 +41,7 @@ export interface Reading {
 
 /** The upload interval of every site. */
 export const intervalMs = 200;
+const text = (value: string) => new TextEncoder().encode(value);
 const key = text("k");
 
 /** Returns the current reading of a store. */
