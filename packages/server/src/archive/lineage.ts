@@ -44,7 +44,8 @@ const outlivable: readonly (TimelineReason | undefined)[] = [
   "key change",
   "divergence",
 ];
-const continuing: readonly TimelineReason[] = ["restore", "promotion", "forced", "key change"];
+/** These replace their parent, or the timelines that have continued it since. */
+const continuing: readonly (TimelineReason | undefined)[] = ["restore", "promotion", "forced"];
 
 function standingAgainst(one: TimelineOverview, other: TimelineOverview): "side branch" | "superseded" | undefined {
   const choiceOf = (winner: TimelineOverview, loser: TimelineOverview) => {
@@ -56,8 +57,15 @@ function standingAgainst(one: TimelineOverview, other: TimelineOverview): "side 
   const [own, theirs] = [choiceOf(one, other), choiceOf(other, one)];
   if (own > 0 || theirs > 0) return theirs > own ? "superseded" : undefined;
   if (outlives(one, other)) return undefined;
-  if (outlives(other, one)) return outlivable.includes(one.heartbeat?.header.reason) ? "side branch" : undefined;
+  if (outlives(other, one)) return isOutlivable(one, other) ? "side branch" : undefined;
   return supersedes(other, one) ? "superseded" : undefined;
+}
+
+function isOutlivable({ heartbeat }: TimelineOverview, by: TimelineOverview): boolean {
+  const { reason, parent, supersedes: ended = [] } = heartbeat?.header ?? {};
+  // A current cluster that changes its key keeps its standing against the others. It loses only against a running copy of itself.
+  if (reason === "key change" && ended.length > 0) return by.timeline.path === parent?.timeline;
+  return outlivable.includes(reason);
 }
 
 function supersedes(later: TimelineOverview, { timeline, end, heartbeat }: TimelineOverview): boolean {
@@ -128,7 +136,9 @@ export function headerOf(beginning: TimelineBeginning, all: readonly TimelineOve
   const { path, parent, reason, appliedIndex } = beginning;
   const own = all.find(({ timeline }) => timeline.path === path);
   const isContinued = (one: TimelineOverview) =>
-    reason !== undefined && continuing.includes(reason) && ancestryOf(one, all).includes(parent?.timeline ?? "");
+    reason === "key change"
+      ? one.timeline.path === parent?.timeline
+      : continuing.includes(reason) && ancestryOf(one, all).includes(parent?.timeline ?? "");
   const ended =
     own === undefined
       ? currentTimelines(all).filter(isContinued)

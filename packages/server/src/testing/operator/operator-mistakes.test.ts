@@ -91,6 +91,10 @@ test("production, its clone and its replica all report a fork", async () => {
     replica.members[0]!.replica.status().problem,
   ])
     assert.match(problem!, /two copies of the cluster/);
+  production.hosts[0]!.keys = ["key1"];
+  await act("wait");
+  for (const site of [production, clone])
+    assert.match(statusOf(site).error!, /more than one history/, "a new key decides nothing");
 });
 
 test("a leader without the key uploads nothing, and another member takes over", async () => {
