@@ -162,13 +162,10 @@ test("a result that fits its quotas is written whole, and one that does not chan
 });
 
 test("--from takes only the cluster's own history, unless asked", async (t) => {
-  // Hooks run in order, and a server that still runs rebuilds an archive while it is being deleted.
-  const servers: { stop(): Promise<unknown> }[] = [];
-  t.after(() => Promise.all(servers.map((server) => server.stop())));
   const folder = `file://${freshDirectory(t)}`;
   const start = async (name: string, archive: string) => {
     const etcd = await startServer(ownBinary, ["--backup-url", `${folder}/${archive}`, "--backup-interval", "50ms"]);
-    servers.push(etcd);
+    t.after(() => etcd.stop());
     await etcd.put("k", name);
     await etcd.put("k", "changed");
     const timeline = await eventually("the changes are archived", async () => {

@@ -161,7 +161,15 @@ interface Undo {
 /** A directory that is removed after the test. */
 export function freshDirectory(test: Undo): string {
   const path = mkdtempSync(join(tmpdir(), "etcd-process-"));
-  test.after(() => rmSync(path, { recursive: true, force: true }));
+  const remove = () => rmSync(path, { recursive: true, force: true });
+  test.after(() => {
+    // A server that a later hook stops may still write here, and an error would skip that hook.
+    try {
+      remove();
+    } catch {
+      process.once("exit", remove);
+    }
+  });
   return path;
 }
 
