@@ -18,7 +18,7 @@ import type {
   Random,
 } from "../ports/index.ts";
 import type { WalTuning } from "../wal/index.ts";
-import type { BackupOptions } from "./backup/backup-parts.ts";
+import type { BackupOptions } from "./backup/backup-options.ts";
 import type { AutoCompactionPolicy } from "./leader/auto-compactor.ts";
 import type { ReplicaSource } from "./replica/replica-source.ts";
 

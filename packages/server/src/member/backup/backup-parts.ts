@@ -1,26 +1,14 @@
-/** The settings and dependencies of a member's continuous backup. */
+/** The dependencies of a member's continuous backup. */
 
 import type { Request } from "@etcd-ts/proto";
 import type { TimelineParent } from "../../archive/index.ts";
-import type { ObjectStore } from "../../ports/index.ts";
 import type { WantedEntries } from "../../wal/index.ts";
 import type { LocalPorts } from "../member-options.ts";
 import type { MemberState } from "../start/member-state.ts";
+import type { BackupOptions } from "./backup-options.ts";
 import type { BackupCounters } from "./backup-status.ts";
 import type { CheckpointParts } from "./checkpoint-upload.ts";
-import type { RecentEntries, RecentLimits } from "./recent-entries.ts";
-
-/** The destination and the schedule of continuous backup. The member closes `store` when it stops. */
-export interface BackupOptions {
-  readonly store: ObjectStore;
-  readonly intervalMs: number;
-  readonly snapshotIntervalMs: number;
-  /** Infinity if nothing is ever deleted. */
-  readonly retentionMs: number;
-  /** Lets a member without a key turn encryption off. */
-  readonly allowsPlaintext?: boolean | undefined;
-  readonly recentLimits?: RecentLimits | undefined;
-}
+import type { RecentEntries } from "./recent-entries.ts";
 
 /** The operations that backup needs from the replicated log (Raft or journal). */
 export interface BackupLog {

@@ -18,7 +18,7 @@ import { type Backend, buckets, ObjectStoreError } from "../../ports/index.ts";
 import { MemoryArchive, type ObjectOperation } from "../../testing/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { FakeHost, put, text } from "../testing/index.ts";
-import type { BackupOptions } from "./backup-parts.ts";
+import type { BackupOptions } from "./backup-options.ts";
 import { withoutSecrets } from "./without-secrets.ts";
 
 const hourMs = 3_600_000;

@@ -1,4 +1,4 @@
-export type { BackupOptions } from "./backup-parts.ts";
+export type { BackupOptions } from "./backup-options.ts";
 export type { BackupStatus } from "./backup-status.ts";
 export type { Replay, ReplayProgress } from "./replay.ts";
 export { detachFromCluster, type RestoreParts, restorePoint } from "./restore-point.ts";

@@ -23,7 +23,7 @@ import {
   RecordedMetrics,
   SeededRandom,
 } from "../../testing/index.ts";
-import type { BackupOptions } from "../backup/backup-parts.ts";
+import type { BackupOptions } from "../backup/backup-options.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import type { RequestDone } from "../requests/proposer.ts";

@@ -17,6 +17,7 @@ import type { EventChunks } from "./revision-sender.ts";
 import { SharedEvent } from "./shared-event.ts";
 import { costOfEvent, eventBytes, sliceEvents } from "./slice-cost.ts";
 import type { WatchHistory } from "./watch-history.ts";
+import type { PendingScan } from "./watcher.ts";
 import { type Watcher, type WatcherStream, watcherStates } from "./watcher.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
@@ -130,7 +131,7 @@ export class CatchUp {
   #serve(watcher: Watcher): number {
     const { history, revision } = this.#parts;
     const { stream, large, position } = watcher;
-    if (large instanceof RevisionScan) return this.#scan(large);
+    if (large !== undefined && "measure" in large) return this.#scan(large);
     if (large !== undefined) return stream.sendShare(watcher, large, () => this.#advance(watcher, position + 1));
     if (position >= this.#pins.floorOf(watcher))
       return this.#deliver(watcher, history.history(position, revision(), sliceEvents));
@@ -214,7 +215,7 @@ export class CatchUp {
   }
 
   /** Measures the next slice of a large revision. After the last, each watcher has its share to send, or moves on. */
-  #scan(scan: RevisionScan): number {
+  #scan(scan: PendingScan): number {
     const cost = scan.measure();
     if (!scan.isDone) return cost;
     const watchers = scan.watchers();

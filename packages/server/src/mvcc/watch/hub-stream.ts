@@ -13,13 +13,14 @@ import { deliver } from "./delivery.ts";
 import type { HeaderCache } from "./header-cache.ts";
 import { Outbox, type WatchSink } from "./outbox.ts";
 import type { ResponseWriter } from "./response-writer.ts";
-import { headBytesMax, type RevisionShare } from "./revision-scan.ts";
+import { headBytesMax } from "./revision-scan.ts";
 import { type EventChunks, RevisionSender } from "./revision-sender.ts";
 import type { SharedEvent } from "./shared-event.ts";
 import type { WatchHistory } from "./watch-history.ts";
 import type { WatchMetrics } from "./watch-metrics.ts";
 import { type WatchRequest, type WatchStream, watchRefusals } from "./watch-stream.ts";
 import { watchedRangeOf } from "./watched-range.ts";
+import type { RevisionShare } from "./watcher.ts";
 import { Watcher, type WatcherStream, watcherStates } from "./watcher.ts";
 
 /** The hub as its streams see it. */

@@ -7,25 +7,13 @@ import type { PlacedEvent } from "../stored-event.ts";
 import { SharedEvent } from "./shared-event.ts";
 import { costOfEvent, prevCost, sliceEvents } from "./slice-cost.ts";
 import type { WatchHistory } from "./watch-history.ts";
-import type { Watcher } from "./watcher.ts";
+import type { PendingScan, RevisionShare, Watcher } from "./watcher.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
 /** Upper bound for the fields of a response that precede its events. */
 export const headBytesMax = 80;
 /** Measuring an event for this many watchers costs as much as reading it. */
 const visitsPerEvent = 16;
-
-/** The events of a large revision that one watcher gets. */
-export interface RevisionShare {
-  /** Whether they include previous values. */
-  readonly withPrev: boolean;
-  /** Positions of the first and the last one in the revision. */
-  readonly firstSub: number;
-  lastSub: number;
-  eventCount: number;
-  /** Bytes of the events of each response. There are several only for a watcher that asked for fragments. */
-  readonly responseBytes: number[];
-}
 
 /** The revision to scan, and how. */
 export interface ScanOptions {
@@ -37,7 +25,7 @@ export interface ScanOptions {
 }
 
 /** Measures a revision in slices. Its watchers must have pinned it. */
-export class RevisionScan {
+export class RevisionScan implements PendingScan {
   readonly #options: ScanOptions;
   readonly #index = new WatcherIndex();
   readonly #shares = new Map<Watcher, RevisionShare>();

@@ -9,12 +9,11 @@ import { keyString } from "../../lib/key-string.ts";
 import type { HeaderCache } from "./header-cache.ts";
 import type { Outbox } from "./outbox.ts";
 import { headOfResponse } from "./response-writer.ts";
-import type { RevisionShare } from "./revision-scan.ts";
 import { SharedEvent } from "./shared-event.ts";
 import { costOfEvent, prevCost, sliceEvents } from "./slice-cost.ts";
 import type { WatchHistory } from "./watch-history.ts";
 import { watchesKey } from "./watched-range.ts";
-import type { Watcher } from "./watcher.ts";
+import type { RevisionShare, Watcher } from "./watcher.ts";
 
 /** One HTTP/2 frame, and about all that a paused stream has queued. */
 const pieceBytes = 16 * 1024;

@@ -9,7 +9,6 @@
  */
 import { sizeOfVarint, writeVarint } from "@etcd-ts/proto";
 import { type EventType, eventTypes } from "../stored-event.ts";
-import type { RevisionScan, RevisionShare } from "./revision-scan.ts";
 import type { SharedEvent } from "./shared-event.ts";
 import type { WatchedRange } from "./watched-range.ts";
 
@@ -85,7 +84,7 @@ export class Watcher {
   /** Events that wait for the stream, oldest first. */
   pending: SharedEvent[] = [];
   /** Set while it is behind at a large revision: first the scan that measures it, then the result. */
-  large: RevisionScan | RevisionShare | undefined = undefined;
+  large: PendingScan | RevisionShare | undefined = undefined;
   /** Whether it stands in its stream's queue. */
   queued = false;
   /** Whether it got an event since the last periodic progress. */
@@ -118,4 +117,25 @@ function encodeIdField(id: number): Uint8Array {
   bytes[0] = tagWatchId;
   writeVarint(bytes, bytes.length, id);
   return bytes;
+}
+
+/** The events of a large revision that one watcher gets. */
+export interface RevisionShare {
+  /** Whether they include previous values. */
+  readonly withPrev: boolean;
+  /** Positions of the first and the last one in the revision. */
+  readonly firstSub: number;
+  lastSub: number;
+  eventCount: number;
+  /** Bytes of the events of each response. There are several only for a watcher that asked for fragments. */
+  readonly responseBytes: number[];
+}
+
+/** The scan of a large revision that a watcher waits for. `RevisionScan` implements it. */
+export interface PendingScan {
+  readonly isDone: boolean;
+  watchers(): Watcher[];
+  remove(watcher: Watcher): void;
+  shareOf(watcher: Watcher): RevisionShare | undefined;
+  measure(): number;
 }
