@@ -3,7 +3,7 @@
  * logger and discovery that a proxy shares with the server.
  */
 export { NodeClock, openArchive, PinoLogger, type ServiceState, tellServiceManager } from "../adapters/index.ts";
-export { isArchiveUrl } from "../archive/index.ts";
+export { isArchiveUrl } from "../backup/archive/index.ts";
 export { parseWithDays } from "../lib/go-duration.ts";
 export type { Logger } from "../ports/index.ts";
 export { openProxyListener, type ProxyListenerOptions, type ProxyTls } from "./client/open-proxy-listener.ts";

@@ -1,5 +1,5 @@
 /** Reads the flags of continuous backup. */
-import { parseArchiveUrl } from "../archive/index.ts";
+import { parseArchiveUrl } from "../backup/archive/index.ts";
 import { parseWithDays } from "../lib/go-duration.ts";
 import type { Parsed } from "../membership/index.ts";
 import type { Settings } from "./settings.ts";

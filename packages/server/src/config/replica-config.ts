@@ -1,5 +1,5 @@
 /** Reads the flags of a replica cluster. */
-import { parseArchiveUrl } from "../archive/index.ts";
+import { parseArchiveUrl } from "../backup/archive/index.ts";
 import type { Parsed } from "../membership/index.ts";
 import { isLegacy } from "./compat.ts";
 import type { Settings } from "./settings.ts";

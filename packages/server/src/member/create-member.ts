@@ -6,7 +6,10 @@
  * does, and `consumerOf` where the output of the log goes. Nothing runs before `Member.run`.
  */
 import { CompactionRequest } from "@etcd-ts/proto";
-import { createBackup } from "./backup/create-backup.ts";
+import { createBackup } from "../backup/create-backup.ts";
+import { createOverload } from "../limits/create-overload.ts";
+import { installCheckpoint } from "../replica/install-checkpoint.ts";
+import { Replica } from "../replica/replica.ts";
 import { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
 import { AutoCompactor } from "./leader/auto-compactor.ts";
 import { LeaderTasks } from "./leader/leader-tasks.ts";
@@ -16,9 +19,6 @@ import { MemberEvents } from "./member-events.ts";
 import { createCounters, declareGauges } from "./member-metrics.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { BasicParts, DiskParts, InnerParts, MemberParts, OuterParts, RequestParts } from "./member-parts.ts";
-import { createOverload } from "./overload/create-overload.ts";
-import { installCheckpoint } from "./replica/install-checkpoint.ts";
-import { Replica } from "./replica/replica.ts";
 import type { LogConsumer } from "./replicated-log.ts";
 import type { LogParts, Replication } from "./replication.ts";
 import { CommitScheduler, commitSchedule } from "./requests/commit-scheduler.ts";

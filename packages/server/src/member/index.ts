@@ -1,5 +1,3 @@
-export type { LeaseTimeToLive } from "../lease/index.ts";
-export * from "./admission/index.ts";
 export {
   type BackupOptions,
   type BackupStatus,
@@ -9,19 +7,38 @@ export {
   restorePoint,
   type Verified,
   verifyTimeline,
-} from "./backup/index.ts";
+} from "../backup/index.ts";
+export { isJournalDirectory } from "../journal/journal-directory.ts";
+export { checkRestorable, restoreJournal } from "../journal/restore-journal.ts";
+export { startJournalMember } from "../journal/start-journal-member.ts";
+export type { LeaseTimeToLive } from "../lease/index.ts";
+export { type ClientTraffic, trackTraffic } from "../limits/client-traffic.ts";
+export { ConnectionQueue } from "../limits/connection-queue.ts";
+export type { Overload } from "../limits/create-overload.ts";
+export { FairScheduler } from "../limits/fair-scheduler.ts";
+export { MemoryGuard } from "../limits/memory-guard.ts";
+export { takesUploads } from "../limits/proposal-budget.ts";
+export { type Obstacle, WaitQueue } from "../limits/wait-queue.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
-export { isJournalDirectory } from "./journal/journal-directory.ts";
-export { checkRestorable, restoreJournal } from "./journal/restore-journal.ts";
-export { startJournalMember } from "./journal/start-journal-member.ts";
 export { Member } from "./member.ts";
 export type { LocalPorts, MemberOptions, MemberPorts } from "./member-options.ts";
 export { memberPaths } from "./member-options.ts";
-export { ConnectionQueue } from "./overload/connection-queue.ts";
-export type { Overload } from "./overload/create-overload.ts";
-export { FairScheduler } from "./overload/fair-scheduler.ts";
-export { MemoryGuard } from "./overload/memory-guard.ts";
-export { takesUploads } from "./overload/proposal-budget.ts";
+export {
+  Admission,
+  type AdmissionCheck,
+  type Client,
+  type ClientRequest,
+  clientAddressOf,
+  type Delay,
+  isDelay,
+  type Refusal,
+  type RequestKind,
+  type RequestObserver,
+  type RequestRecorder,
+  type RequestResult,
+  requestBytesOf,
+  type WatchCreation,
+} from "./requests/admission.ts";
 export { ApplyMonitor } from "./requests/apply-monitor.ts";
 export type { RequestDone } from "./requests/proposer.ts";
 export { leaseGrantCostBytes, putCostBytes, Quota, txnCostBytes } from "./requests/quota.ts";

@@ -2,6 +2,8 @@
  * The I/O interfaces (ports) and settings of a member. Both are injected, so the same code runs as a standalone server, embedded
  * in another process, or on fakes in a simulation.
  */
+
+import type { BackupOptions } from "../backup/backup-options.ts";
 import type {
   Backend,
   Clock,
@@ -17,10 +19,9 @@ import type {
   ProcessMemory,
   Random,
 } from "../ports/index.ts";
+import type { ReplicaSource } from "../replica/replica-source.ts";
 import type { WalTuning } from "../wal/index.ts";
-import type { BackupOptions } from "./backup/backup-options.ts";
 import type { AutoCompactionPolicy } from "./leader/auto-compactor.ts";
-import type { ReplicaSource } from "./replica/replica-source.ts";
 
 /** The I/O interfaces of a member: clock, randomness, disk, network, logging and metrics. */
 export interface MemberPorts {

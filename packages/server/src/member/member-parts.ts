@@ -1,6 +1,9 @@
 /** Types for the inputs of `createMember` and the groups of components that it creates. */
+
+import type { Backup } from "../backup/backup.ts";
+import type { Overload } from "../limits/create-overload.ts";
 import type { DirectoryLock } from "../ports/index.ts";
-import type { Backup } from "./backup/backup.ts";
+import type { Replica } from "../replica/replica.ts";
 import type { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
 import type { AutoCompactor } from "./leader/auto-compactor.ts";
 import type { LeaderTasks } from "./leader/leader-tasks.ts";
@@ -8,8 +11,6 @@ import type { Lifetime } from "./lifetime.ts";
 import type { MemberEvents } from "./member-events.ts";
 import type { MemberCounters } from "./member-metrics.ts";
 import type { LocalPorts, MemberOptions } from "./member-options.ts";
-import type { Overload } from "./overload/create-overload.ts";
-import type { Replica } from "./replica/replica.ts";
 import type { LeaderView } from "./replicated-log.ts";
 import type { LogParts, Replication } from "./replication.ts";
 import type { CommitScheduler } from "./requests/commit-scheduler.ts";

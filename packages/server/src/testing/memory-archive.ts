@@ -5,7 +5,7 @@ import {
   listTimelines,
   locateTarget,
   type TimelineOverview,
-} from "../archive/index.ts";
+} from "../backup/archive/index.ts";
 import { type Replay, restorePoint, type Verified, verifyTimeline } from "../member/index.ts";
 import { type Backend, type Clock, silentLogger } from "../ports/index.ts";
 import { MemoryBackend } from "./memory-backend.ts";

@@ -1,6 +1,6 @@
 /** Remembers which client created each lease through this member, to name the holders of locks. A restart clears it. */
 import { LeaseGrantResponse, services } from "@etcd-ts/proto";
-import type { Client, RequestObserver } from "../../member/admission/index.ts";
+import type { Client, RequestObserver } from "../../member/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import type { DashboardMember } from "./dashboard-member.ts";
 

@@ -24,7 +24,7 @@ import {
   type TimelineOverview,
   type TimelineParent,
   type TimelineStanding,
-} from "../../archive/index.ts";
+} from "../../backup/archive/index.ts";
 import { databasePieces, storageVersionOf, writeDatabase } from "../../bolt/index.ts";
 import {
   detachFromCluster,

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, LeaseGrantRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
+import { readPosition } from "../../journal/position-record.ts";
 import { isFailure, readAppliedIndex } from "../../mvcc/index.ts";
 import { type BackendView, buckets } from "../../ports/index.ts";
 import { MemoryArchive } from "../../testing/index.ts";
-import { readPosition } from "../journal/position-record.ts";
 import type { Member } from "../member.ts";
 import { FakeJournalCluster } from "../testing/fake-journal-cluster.ts";
 import { countOf, FakeCluster, FakeHost, text } from "../testing/index.ts";

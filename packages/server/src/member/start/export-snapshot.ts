@@ -8,11 +8,11 @@
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import { decodeCommittedChange } from "../../apply/index.ts";
 import { storageVersionOf, writeDatabase } from "../../bolt/index.ts";
+import { isJournalDirectory } from "../../journal/journal-directory.ts";
 import { Membership } from "../../membership/index.ts";
 import { readAppliedIndex } from "../../mvcc/index.ts";
 import type { Backend, DiskFile, OpenDigest } from "../../ports/index.ts";
 import { SnapshotFiles, Wal } from "../../wal/index.ts";
-import { isJournalDirectory } from "../journal/journal-directory.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { decodeContent, encodeContent } from "../snapshot/store-content.ts";
 import { openState, type StatePorts } from "./member-state.ts";

@@ -13,10 +13,10 @@ import { MvccStore, type StoreOptions } from "../../mvcc/index.ts";
 import { WatchHub } from "../../mvcc/watch/index.ts";
 import type { Backend } from "../../ports/index.ts";
 import { declareQuotaMetrics, QuotaStore } from "../../quota/index.ts";
+import { ReplicaMachine } from "../../replica/replica-machine.ts";
 import { declareV2Metrics, V2Store } from "../../v2/index.ts";
 import { createLeaderHint } from "../election/leader-hint.ts";
 import { electionTicks, type MemberOptions, type MemberPorts } from "../member-options.ts";
-import { ReplicaMachine } from "../replica/replica-machine.ts";
 import type { Identity } from "./open-storage.ts";
 
 /** The replicated state, opened and consistent. */

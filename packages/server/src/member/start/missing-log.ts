@@ -1,6 +1,7 @@
 /** Errors for a data directory that has a store but no WAL. The usual cause is a missing `--wal-dir`. */
+
+import { refuseJournalDirectory } from "../../journal/journal-directory.ts";
 import { readAppliedIndex } from "../../mvcc/index.ts";
-import { refuseJournalDirectory } from "../journal/journal-directory.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 
 /** Returns the error for member data at `path` whose WAL is not in `wal`. */

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
+import type { BackupOptions } from "../../backup/backup-options.ts";
 import { isFailure } from "../../mvcc/index.ts";
 import {
   type Backend,
@@ -23,7 +24,6 @@ import {
   RecordedMetrics,
   SeededRandom,
 } from "../../testing/index.ts";
-import type { BackupOptions } from "../backup/backup-options.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import type { RequestDone } from "../requests/proposer.ts";

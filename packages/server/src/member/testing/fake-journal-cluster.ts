@@ -1,8 +1,8 @@
 /** A cluster of complete members on a fake journal database. Tests control hosts and time as in `FakeCluster`. */
 import { openSha256 } from "../../adapters/index.ts";
+import { startJournalMember } from "../../journal/start-journal-member.ts";
 import { MemoryJournal } from "../../journal/testing/index.ts";
 import { LifeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
-import { startJournalMember } from "../journal/start-journal-member.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { type ClusterHost, FakeCluster } from "./fake-cluster.ts";

@@ -1,4 +1,6 @@
 /** The actions of operators on clusters with continuous backup, right or mistaken, and the faults that happen meanwhile. */
+
+import { nobody } from "../../auth/index.ts";
 import {
   chooseTimeline,
   deleteTimeline,
@@ -6,8 +8,7 @@ import {
   locateTarget,
   obsoleteTimelines,
   setDefaultTimeline,
-} from "../../archive/index.ts";
-import { nobody } from "../../auth/index.ts";
+} from "../../backup/archive/index.ts";
 import { detachFromCluster } from "../../member/index.ts";
 import { buckets } from "../../ports/index.ts";
 import type { OperatorWorld } from "./operator-world.ts";

@@ -1,5 +1,5 @@
 /** The sites of one run of the operator model, the passing of time, and the invariants behind every green status. */
-import { isHeartbeatName } from "../../archive/index.ts";
+import { isHeartbeatName } from "../../backup/archive/index.ts";
 import type { Member } from "../../member/index.ts";
 import { FakeClock } from "../fake-clock.ts";
 import { MemoryArchive } from "../memory-archive.ts";

@@ -1,0 +1,94 @@
+/** Tracks the objects of a timeline, from listings and from this member's uploads. */
+import type { ArchivePoint, CheckpointInfo, Heartbeat, SegmentInfo, Timeline } from "./archive/index.ts";
+
+/** Tracks the end of a timeline, and the newest point that has an unbroken chain of segments from a checkpoint. */
+export class ArchiveProgress {
+  readonly timeline: Timeline;
+  /** The complete checkpoints, oldest first. */
+  checkpoints: readonly CheckpointInfo[] = [];
+  /** The segment with the highest last index. */
+  tail: SegmentInfo | undefined;
+  restorable: ArchivePoint | undefined;
+  /** The names of the segments that lead from the newest checkpoint to `restorable`. */
+  chain: string[] = [];
+  /** The heartbeat that caused the last full listing. */
+  #listedFor: Heartbeat | undefined;
+  /** False until the timeline has been listed once. */
+  isKnown = false;
+
+  constructor(timeline: Timeline) {
+    this.timeline = timeline;
+  }
+
+  /** The index after which the next segment starts; undefined if the timeline is empty. */
+  get archivedIndex(): number | undefined {
+    return (this.tail ?? this.checkpoints[0])?.index;
+  }
+
+  /** Whether the end of the timeline cannot be restored until there is a new checkpoint. */
+  get isBroken(): boolean {
+    return this.restorable === undefined || this.restorable.index < (this.tail?.index ?? 0);
+  }
+
+  /** Why the end of the timeline cannot be restored, as far as listings show. */
+  get problem(): string | undefined {
+    if (this.restorable === undefined) return "the timeline has no complete snapshot yet";
+    return this.isBroken
+      ? `the changes after revision ${this.restorable.revision} cannot be restored until a new snapshot is uploaded`
+      : undefined;
+  }
+
+  /** Identifies the oldest and the newest checkpoint, for a heartbeat. */
+  get checkpointsSummary(): string {
+    return [this.checkpoints[0], this.checkpoints.at(-1)].map((one) => one && `${one.index}@${one.timeMs}`).join(" ");
+  }
+
+  /** Returns whether a new heartbeat reports other checkpoints than the last listing found, or a chain that it found broken. */
+  isBehind(heartbeat: Heartbeat | undefined): boolean {
+    if (heartbeat === undefined || heartbeat === this.#listedFor) return false;
+    return heartbeat.checkpoints !== this.checkpointsSummary || this.isBroken;
+  }
+
+  /** Lists the segments that were added after the tail. Starts over if the tail has disappeared. */
+  async readNewSegments(): Promise<void> {
+    const { tail } = this;
+    if (tail === undefined) return await this.readAll();
+    let hasTail = false;
+    for await (const segment of this.timeline.segments(tail.index)) {
+      hasTail ||= segment.name === tail.name;
+      this.add(segment);
+    }
+    if (!hasTail) await this.readAll();
+  }
+
+  /** Lists the checkpoints, and starts over if the newest one has changed. */
+  async readCheckpoints(): Promise<void> {
+    const checkpoints = await this.timeline.checkpoints();
+    if (checkpoints.at(-1)?.name === this.checkpoints.at(-1)?.name) this.checkpoints = checkpoints;
+    else await this.readAll();
+  }
+
+  /** Lists the checkpoints and the segments after the newest one. Nothing changes if it rejects. */
+  async readAll(cause?: Heartbeat): Promise<void> {
+    const found = new ArchiveProgress(this.timeline);
+    found.checkpoints = await this.timeline.checkpoints();
+    found.restorable = found.checkpoints.at(-1);
+    // A checkpoint can be ahead of the segments. Their tail is then behind an earlier one.
+    for (const index of [...found.checkpoints.map((checkpoint) => checkpoint.index).reverse(), 0]) {
+      for await (const segment of this.timeline.segments(index)) found.add(segment);
+      if (found.tail !== undefined) break;
+    }
+    Object.assign(this, found, { isKnown: true });
+    this.#listedFor = cause ?? this.#listedFor;
+  }
+
+  /** Records a segment that was listed or uploaded. */
+  add(segment: SegmentInfo): void {
+    const { tail, restorable } = this;
+    if (tail === undefined || segment.index > tail.index) this.tail = segment;
+    if (restorable === undefined || segment.index <= restorable.index) return;
+    if (segment.firstIndex > restorable.index + 1) return;
+    this.restorable = segment;
+    this.chain.push(segment.name);
+  }
+}

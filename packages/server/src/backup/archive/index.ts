@@ -1,0 +1,52 @@
+export { ArchiveError, ArchiveGapError, describePoint, isArchiveDamage } from "./archive-error.ts";
+export {
+  type ArchiveLocation,
+  type FolderLocation,
+  isArchiveUrl,
+  parseArchiveUrl,
+  type S3Location,
+} from "./archive-url.ts";
+export {
+  type ApplySettings,
+  type CheckpointManifest,
+  checkParts,
+  type TimelineParent,
+  writeCheckpoint,
+} from "./checkpoint.ts";
+export { chooseTimeline, doubtsAbout, findTimelines, listTimelines, newTimelineId } from "./choose-timeline.ts";
+export {
+  type Heartbeat,
+  HeartbeatWatcher,
+  heartbeatPeriodMs,
+  isHeartbeatName,
+  pruneHeartbeats,
+  quietIntervals,
+  type TimelineHeader,
+  type TimelineReason,
+} from "./heartbeat.ts";
+export {
+  alertTimelines,
+  announceTimeline,
+  currentTimelines,
+  headerOf,
+  setDefaultTimeline,
+  standingOf,
+  type TimelineOverview,
+  type TimelineStanding,
+  whyNotDefault,
+} from "./lineage.ts";
+export { type ArchiveTarget, isPruned, locateTarget, type RestorePlan } from "./locate-target.ts";
+export { type ArchivePoint, type CheckpointInfo, checkpointName, partName, type SegmentInfo } from "./object-names.ts";
+export { deleteTimeline, obsoleteTimelines, pruneTimeline } from "./prune-timeline.ts";
+export { type RestorableRange, restorableRanges } from "./restorable-ranges.ts";
+export {
+  type EntryBuffer,
+  entryHeaderBytes,
+  fingerprintOf,
+  readEntries,
+  type Segment,
+  type SegmentLink,
+  type Stamp,
+  writeEntry,
+} from "./segment.ts";
+export { type EntryRun, type ReadPosition, Timeline } from "./timeline.ts";

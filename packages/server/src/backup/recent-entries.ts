@@ -1,0 +1,147 @@
+/**
+ * The applied entries that are not known to be archived, and when they were applied. Every member keeps them, so that any member can
+ * continue the archive. The oldest entries are dropped at a size limit; their timestamps stay, in case they are reread from the log.
+ *
+ * Entries are copied into blocks of bytes. As objects they would take twice the memory, and outlive the young generation.
+ */
+import type { Entry } from "@etcd-ts/raft";
+import { type EntryBuffer, entryHeaderBytes, readEntries, type Stamp, writeEntry } from "./archive/index.ts";
+
+/** Limits of `RecentEntries`; simulations use small ones. */
+export interface RecentLimits {
+  readonly bytesMax: number;
+  readonly stampsMax: number;
+}
+
+/** Consecutive encoded entries, in the first `usedBytes` of the buffer. */
+interface Block extends EntryBuffer {
+  readonly firstIndex: number;
+  usedBytes: number;
+}
+
+/** Blocks have this share of the size limit, unless an entry is larger. */
+const blocksMax = 64;
+
+/** A bounded queue of consecutive entries. */
+export class RecentEntries {
+  readonly #limits: RecentLimits;
+  readonly #blocks: Block[] = [];
+  #stamps: Stamp[] = [];
+  #bytes = 0;
+  #lastIndex = 0;
+  #isComplete = true;
+  /** The index of the first entry that the oldest timestamp covers. */
+  #stampedFrom = 0;
+
+  constructor(limits: RecentLimits) {
+    this.#limits = limits;
+  }
+
+  /** The index of the oldest buffered entry; `lastIndex + 1` if none is. */
+  get firstIndex(): number {
+    return this.#blocks[0]?.firstIndex ?? this.#lastIndex + 1;
+  }
+
+  get lastIndex(): number {
+    return this.#lastIndex;
+  }
+
+  /** Whether half of the size limit is used, so that an upload should not wait for the interval. */
+  get isHalfFull(): boolean {
+    return 2 * this.#bytes >= this.#limits.bytesMax;
+  }
+
+  /** Whether every entry from index 1 on was added, and none was removed by `dropBefore`. */
+  get hasSeenAll(): boolean {
+    return this.#isComplete && this.#stampedFrom === 0;
+  }
+
+  /** Appends a batch whose last entry has the index of `stamp`. If it does not follow the previous batch, that one is dropped. */
+  add(entries: readonly Entry[], stamp: Stamp): void {
+    if (entries[0]!.index !== this.#lastIndex + 1) {
+      while (this.#blocks.length > 0) this.#dropBlock();
+      this.#isComplete = false;
+    }
+    for (const entry of entries) {
+      const block = this.#blockFor(entry);
+      block.usedBytes = writeEntry(block, block.usedBytes, entry);
+    }
+    this.#lastIndex = stamp.index;
+    const previous = this.#stamps.at(-1);
+    if (previous?.timeMs === stamp.timeMs && previous.isLate === stamp.isLate) this.#stamps.pop();
+    this.#stamps.push(stamp);
+    while (this.#bytes > this.#limits.bytesMax) this.#dropBlock();
+    if (this.#stamps.length > this.#limits.stampsMax) this.#thinStamps();
+  }
+
+  /** Removes the timestamps before `index`, and the blocks that end before it. */
+  dropBefore(index: number): void {
+    while (this.#blocks.length > 1 && this.#blocks[1]!.firstIndex <= index) this.#dropBlock();
+    const dropped = this.#stamps.splice(0, Math.min(this.#stampPosition(index), this.#stamps.length - 1));
+    if (dropped.length > 0) this.#stampedFrom = dropped.at(-1)!.index + 1;
+  }
+
+  /** Returns the entries from `index` on, at least one and up to about `bytesMax`; none if entry `index` is not buffered. */
+  from(index: number, bytesMax: number): Entry[] {
+    const first = this.#blocks.findLastIndex(({ firstIndex }) => firstIndex <= index);
+    const found: Entry[] = [];
+    let foundBytes = 0;
+    for (const { bytes, usedBytes, firstIndex } of first < 0 ? [] : this.#blocks.slice(first)) {
+      for (const entry of readEntries(bytes.subarray(0, usedBytes), firstIndex)!) {
+        if (entry.index < index) continue;
+        found.push(entry);
+        foundBytes += entryHeaderBytes + entry.data.length;
+        if (foundBytes >= bytesMax) return found;
+      }
+    }
+    return found;
+  }
+
+  /** Returns the timestamp that covers entry `index`; undefined if that entry is not applied yet. */
+  stampOf(index: number): Stamp | undefined {
+    return this.#stamps[this.#stampPosition(index)];
+  }
+
+  /** Returns the timestamps of a range of applied entries. The last one has the index `lastIndex`. */
+  stampsOf(firstIndex: number, lastIndex: number): Stamp[] {
+    const stamps = this.#stamps.slice(this.#stampPosition(firstIndex), this.#stampPosition(lastIndex) + 1);
+    if (firstIndex < this.#stampedFrom) stamps[0] = { ...stamps[0]!, isLate: true };
+    const last = stamps.at(-1)!;
+    return last.index === lastIndex ? stamps : stamps.with(-1, { ...last, index: lastIndex, revision: 0 });
+  }
+
+  #stampPosition(index: number): number {
+    let [low, high] = [0, this.#stamps.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#stamps[middle]!.index < index) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Returns the last block if it has room for the entry, or else appends one. */
+  #blockFor({ index, data }: Entry): Block {
+    const entryBytes = entryHeaderBytes + data.length;
+    const last = this.#blocks[this.#blocks.length - 1];
+    if (last !== undefined && last.usedBytes + entryBytes <= last.bytes.length) return last;
+    const blockBytes = Math.floor(this.#limits.bytesMax / blocksMax);
+    // A block for several large entries would often stay half empty.
+    const bytes = new Uint8Array(entryBytes > blockBytes / 4 ? entryBytes : blockBytes);
+    const block = { bytes, view: new DataView(bytes.buffer), firstIndex: index, usedBytes: 0 };
+    this.#blocks.push(block);
+    this.#bytes += bytes.length;
+    return block;
+  }
+
+  #dropBlock(): void {
+    this.#bytes -= this.#blocks.shift()!.bytes.length;
+  }
+
+  /** Merges the older half of the timestamps in pairs. Their entries then have only an upper bound for their time. */
+  #thinStamps(): void {
+    const older = this.#stamps.splice(0, 2 * Math.ceil(this.#stamps.length / 4));
+    const merged = older.filter((_, at) => at % 2 === 1).map((stamp) => ({ ...stamp, isLate: true }));
+    this.#stamps = merged.concat(this.#stamps);
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * The file `member/journal`, which marks a data directory as the cache of one journal and holds the server's ID. It is written
+ * before the store is created, and keeps a directory from being used with another journal, or with Raft.
+ */
+import { ended } from "../lib/ended.ts";
+import { type MemberOptions, memberPaths } from "../member/member-options.ts";
+import type { Identity } from "../member/start/open-storage.ts";
+import { formatId, parseId } from "../membership/index.ts";
+import type { Disk } from "../ports/index.ts";
+
+type Directory = Pick<MemberOptions, "dataDir" | "walDir">;
+
+const fileBytesMax = 256;
+
+function pathOf(options: Directory): string {
+  return `${memberPaths(options).member}/journal`;
+}
+
+/** Returns whether the directory belongs to a journal server. */
+export async function isJournalDirectory(disk: Disk, options: Directory): Promise<boolean> {
+  return (await disk.stat(pathOf(options))) !== undefined;
+}
+
+/** Throws if the directory is the cache of a journal, which cannot be used without that journal. */
+export async function refuseJournalDirectory(disk: Disk, options: Directory): Promise<void> {
+  if (!(await isJournalDirectory(disk, options))) return;
+  throw new Error(
+    `the data directory ${options.dataDir} is the cache of a journal: start with --journal-url. To move the data to Raft, ` +
+      'run "etcdctl snapshot save" on a journal server, or "etcdutl export" on this directory, and restore that snapshot to a new directory',
+  );
+}
+
+/** Returns the identity of the server that used the directory, or undefined if none has. Throws if it holds a Raft member's data. */
+export async function readIdentity(disk: Disk, options: Directory): Promise<Identity | undefined> {
+  const path = pathOf(options);
+  if ((await disk.stat(path)) === undefined) return void (await refuseRaftDirectory(disk, options));
+  const file = await disk.open(path, "read");
+  const bytes = new Uint8Array(fileBytesMax);
+  const length = await file.read(bytes, 0).finally(() => file.close());
+  const text = new TextDecoder().decode(bytes.subarray(0, length));
+  const [, cluster = "", member = ""] = /^cluster (\w+)\nmember (\w+)\n$/.exec(text) ?? [];
+  const [clusterId, memberId] = [parseId(cluster), parseId(member)];
+  if (clusterId !== undefined && memberId !== undefined) return { clusterId, memberId };
+  throw new Error(`${path} is corrupt: delete the data directory ${options.dataDir}, which is only a cache`);
+}
+
+async function refuseRaftDirectory(disk: Disk, options: Directory): Promise<void> {
+  const { wal, snapshots, store } = memberPaths(options);
+  for (const path of [wal, snapshots, store]) {
+    if ((await disk.stat(path)) === undefined) continue;
+    throw new Error(
+      `the data directory ${options.dataDir} belongs to a Raft member (it has ${path}): use an empty directory with ` +
+        '--journal-url. To move its data to a journal, run "etcdctl snapshot save", then "etcdutl snapshot restore FILE --journal-url URL"',
+    );
+  }
+}
+
+/** Writes the server's identity file atomically and durably. */
+export async function writeIdentity(disk: Disk, options: Directory & Identity): Promise<void> {
+  const path = pathOf(options);
+  const text = `cluster ${formatId(options.clusterId)}\nmember ${formatId(options.memberId)}\n`;
+  await disk.remove(`${path}.tmp`);
+  const file = await disk.open(`${path}.tmp`, "create");
+  try {
+    await ended((done) => file.write([new TextEncoder().encode(text)], 0, done));
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  await disk.rename(`${path}.tmp`, path);
+  await disk.syncDirectory(memberPaths(options).member);
+}

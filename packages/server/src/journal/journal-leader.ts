@@ -1,0 +1,104 @@
+/**
+ * Tracks which server is the leader. Terms begin in the journal, so every server sees the same ones in the same order.
+ *
+ * A term is usable by its holder only without interruption. After a restart, a checkpoint load or lost contact with the database,
+ * the holder needs a new term, which fences off any leader-only entry of the old term that is still in flight.
+ */
+
+import type { LeaderView } from "../member/replicated-log.ts";
+import { formatId } from "../membership/index.ts";
+import type { Clock, Counter, Logger } from "../ports/index.ts";
+import type { JournalTerm } from "./index.ts";
+
+/** Dependencies of `JournalLeader`, and its change callbacks. */
+export interface JournalLeaderParts {
+  readonly memberId: bigint;
+  readonly clock: Pick<Clock, "wallMs">;
+  readonly log: Logger;
+  readonly changes: Counter;
+  /** Called when a new leader becomes known. */
+  onElected(): void;
+  /** Called when the leader has changed, or is lost. */
+  onChanged(): void;
+}
+
+/** The leader as this server knows it. There is none until the server has caught up with the journal. */
+export class JournalLeader implements LeaderView {
+  readonly #parts: JournalLeaderParts;
+  #latest: JournalTerm;
+  /** This server must not lead in this term or an earlier one. */
+  #spentTerm: number;
+  #isCurrent = false;
+  #id = 0n;
+  #sinceMs = 0;
+
+  /** `atStart` is the journal's term when this process started. */
+  constructor(parts: JournalLeaderParts, atStart: JournalTerm) {
+    this.#parts = parts;
+    this.#latest = atStart;
+    this.#spentTerm = atStart.term;
+  }
+
+  get id(): bigint {
+    return this.#id;
+  }
+
+  get isSelf(): boolean {
+    return this.#id === this.#parts.memberId;
+  }
+
+  get term(): number {
+    return this.#latest.term;
+  }
+
+  get sinceMs(): number | undefined {
+    return this.#id === 0n ? undefined : this.#sinceMs;
+  }
+
+  /** Whether this server has caught up with the journal, and has been in contact with it since. */
+  get isCurrent(): boolean {
+    return this.#isCurrent;
+  }
+
+  /** Records a term from the journal. An earlier term than the latest is ignored. */
+  observe({ term, holder }: JournalTerm): void {
+    if (term <= this.#latest.term) return;
+    // Every term starts its tasks anew, even under the same holder.
+    if (this.isSelf && holder === this.#id) this.#set(0n);
+    this.#latest = { term, holder };
+    this.#update();
+  }
+
+  /** Call it when this server has applied everything up to a journal head that it has just read. */
+  caughtUp(): void {
+    this.#isCurrent = true;
+    this.#update();
+  }
+
+  /** Forgets the leader until `caughtUp`, and gives up the current term if this server holds it. */
+  lose(): void {
+    this.#isCurrent = false;
+    this.#spentTerm = this.#latest.term;
+    this.#update();
+  }
+
+  #update(): void {
+    const { term, holder } = this.#latest;
+    const isSpent = holder === this.#parts.memberId && term <= this.#spentTerm;
+    this.#set(this.#isCurrent && !isSpent ? holder : 0n);
+  }
+
+  #set(id: bigint): void {
+    if (id === this.#id) return;
+    const { clock, log, changes, onElected, onChanged } = this.#parts;
+    if (id === 0n) log.info("lost leader", { "leader-id": formatId(this.#id), term: this.term });
+    else {
+      log.info("elected leader", { "leader-id": formatId(id), term: this.term });
+      changes.inc();
+      onElected();
+    }
+    this.#id = id;
+    this.#sinceMs = clock.wallMs();
+    onChanged();
+  }
+}

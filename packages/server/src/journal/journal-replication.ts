@@ -1,0 +1,272 @@
+/** Creates and wires the components of a member whose log is a journal in a database. */
+import { type BasicStatus, emptyConfState, noNode, Role } from "@etcd-ts/raft";
+import { extensionKinds } from "../apply/index.ts";
+import { assert } from "../lib/assert.ts";
+import { waitMs } from "../lib/wait.ts";
+import { type CreateReplication, requestTimeoutMs } from "../member/create-member.ts";
+import type { Member } from "../member/member.ts";
+import type { BasicParts, DiskParts, InnerParts } from "../member/member-parts.ts";
+import type { Replication } from "../member/replication.ts";
+import { catchUp } from "../member/requests/catch-up.ts";
+import { decodeContent, StoreContentError } from "../member/snapshot/store-content.ts";
+import { reloadState } from "../member/start/member-state.ts";
+import type { OpenDigest } from "../ports/index.ts";
+import { Checkpointer } from "./checkpointer.ts";
+import { initialHash, type JournalDatabase, JournalError, type JournalHead, readChunks } from "./index.ts";
+import { JournalCluster, releaseIn } from "./journal-cluster.ts";
+import { JournalLeader } from "./journal-leader.ts";
+import { JournalLog } from "./journal-log.ts";
+import { declareJournalGauges, declareJournalMetrics, type JournalMetrics } from "./journal-metrics.ts";
+import type { LiveMembership } from "./live-membership.ts";
+import { LiveServers } from "./live-servers.ts";
+import { Mailbox } from "./mailbox.ts";
+import { readOrigin, readPosition, writeOrigin, writePosition } from "./position-record.ts";
+import { createTokenDigests } from "./token-digests.ts";
+
+const startPollMs = 5;
+
+/** The opened journal, and the settings that only a journal server has. */
+export interface JournalResources {
+  readonly database: JournalDatabase;
+  readonly openDigest: OpenDigest;
+  /** The journal head as it was read at startup. */
+  readonly head: JournalHead;
+  readonly membership: LiveMembership;
+  /** The minimum time between two checkpoints. */
+  readonly checkpointIntervalMs: number;
+}
+
+/** Returns how long a server counts as live after a heartbeat, and keeps its leader without contact with the database. */
+export function livenessMs({ electionMs }: { readonly electionMs: number }): number {
+  return 2 * electionMs;
+}
+
+/** The components that use the journal to talk to other servers. */
+interface Peers {
+  readonly servers: LiveServers;
+  readonly mailbox: Mailbox;
+  readonly cluster: JournalCluster;
+  onReady(): void;
+}
+
+type LogInputs = BasicParts & DiskParts & JournalResources & { readonly metrics: JournalMetrics };
+type JournalParts = InnerParts & LogInputs & { readonly journal: JournalLog };
+
+/** Returns the replication of a journal server, for `createMember`. */
+export function journalReplication(resources: JournalResources): CreateReplication {
+  return (basic) => {
+    const inputs = { ...basic, ...resources, metrics: declareJournalMetrics(basic.ports.metrics) };
+    let peers: Peers;
+    const journal = createLog(inputs, () => peers);
+    return {
+      replicatedLog: journal,
+      network: { releaseOf: (id) => releaseIn(peers.servers.others.get(id)) },
+      applyConfChange: () => {
+        throw new Error("a journal contains no membership changes");
+      },
+      onApplied: () => {},
+      readEarlier: (wanted) => journal.readEarlier(wanted),
+      connect: (member, inner) => {
+        const parts = { ...inputs, ...inner, journal };
+        inner.applier.startAt(readPosition(basic.state.backend)?.index ?? 0, emptyConfState());
+        peers = createPeers(member, parts);
+        return connect(member, { ...parts, ...peers });
+      },
+    };
+  };
+}
+
+function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
+  const { ports, options, identity, state, counters, events, database, openDigest, head, metrics } = inputs;
+  const { clock, log, random } = ports;
+  const { memberId } = identity;
+  const callbacks = { onElected: events.leaderElected.emit, onChanged: events.leaderChanged.emit };
+  const start = { index: 0, hash: initialHash(openDigest, head.clusterId) };
+  return new JournalLog({
+    database,
+    clock,
+    log,
+    openDigest,
+    metrics,
+    head,
+    leader: new JournalLeader({ memberId, clock, log, changes: counters.leaderChanges, ...callbacks }, head),
+    position: {
+      read: () => readPosition(state.backend) ?? start,
+      write: (position, origin) => {
+        writePosition(state.backend, position);
+        writeOrigin(state.backend, origin);
+      },
+    },
+    appliedOrigin: () => readOrigin(state.backend),
+    // A login carries no time, so its token's TTL counts from the earliest moment at which it can have been committed.
+    asCommittedAfter: (timeMs, apply) => state.auth.tokens.backdate(timeMs, apply),
+    serverName: `${options.name} (${memberId.toString(16)})`,
+    writer: random.uint64(),
+    contactTimeoutMs: livenessMs(options),
+    requestTimeoutMs: requestTimeoutMs(options),
+    // Keep-alives of other servers need commits, so time without any must not count against a lease.
+    onCommitDue: (committed) => void state.lessor.clock.during(committed),
+    isPaused: () => inputs.commitScheduler.overloaded,
+    serverCount: () => peers().servers.others.size + 1,
+    onMessage: (data) => peers().mailbox.receive(data),
+    onReady: () => peers().onReady(),
+    onFatal: events.failed.emit,
+  });
+}
+
+function createPeers(member: Member, parts: JournalParts): Peers {
+  const { ports, options, events, database, journal, membership, proposer } = parts;
+  const { clock, log, random } = ports;
+  const { memberId } = member;
+  const mailbox: Mailbox = new Mailbox({
+    memberId,
+    clock,
+    random,
+    timeoutMs: livenessMs(options),
+    send: (data) => journal.send(data),
+    onRequest: (request) => cluster.answer(request),
+    onAnnouncement: (from, body) => servers.onAnnouncement(from, body),
+  });
+  const servers = new LiveServers({
+    database,
+    journal,
+    membership,
+    clock,
+    log,
+    memberId,
+    session: random.uint64(),
+    ttlMs: livenessMs(options),
+    describeSelf: () => ({
+      name: options.name,
+      version: options.version,
+      extensions: extensionKinds,
+      knowsTokenDigests: true,
+      appliedIndex: member.appliedIndex,
+      revision: member.store.currentRevision,
+      dbBytes: member.sizes.sizeBytes,
+      dbInUseBytes: member.sizes.sizeInUseBytes,
+    }),
+    announce: (body) => mailbox.announce(body),
+    onFatal: events.failed.emit,
+  });
+  const timeoutMs = requestTimeoutMs(options);
+  const tokenDigests = createTokenDigests(parts.openDigest, servers);
+  const cluster = new JournalCluster({ member, ports, journal, servers, mailbox, tokenDigests, timeoutMs });
+  return { mailbox, servers, cluster, onReady: () => proposer.schedule() };
+}
+
+function connect(member: Member, parts: JournalParts & Peers): Replication {
+  const { ports, options, state, events, database, journal, servers, mailbox, cluster } = parts;
+  const checkpointer = new Checkpointer({
+    ...ports,
+    database,
+    journal,
+    options,
+    written: parts.metrics.checkpointsWritten,
+    intervalMs: parts.checkpointIntervalMs,
+    openView: () => parts.commitScheduler.commit().then(() => state.backend.view()),
+    slowestIndex: () => Math.min(...[...servers.others.values()].map(({ appliedIndex }) => appliedIndex)),
+  });
+  declareJournalGauges(ports.metrics, {
+    head: () => journal.head,
+    isWritable: () => journal.isWritable,
+    serverCount: () => member.membership.members.length,
+  });
+  events.leaderChanged.subscribe(() => mailbox.failAll("the leader has changed"));
+  events.backendCommitted.subscribe(() => {
+    if (journal.applyLag > 0) journal.poll();
+  });
+  events.failed.subscribe(() => servers.stop());
+  return {
+    cluster,
+    peerHashes: cluster.peerHashes,
+    installSnapshot: () => loadCheckpoint(parts),
+    status: () => statusOf(member, journal),
+    start: () => {
+      journal.poll();
+      // The first heartbeat follows the first read, so that it can claim a vacant term, and a diverged clone displaces nobody.
+      void journal.verified.then(() => servers.beat());
+    },
+    publish: (clientUrls) => publish(member, { ...parts, clientUrls }),
+    tick: () => {
+      if (member.failure === undefined) checkpointer.tick();
+    },
+    stop: async () => {
+      cluster.stop();
+      if (member.failure === undefined) await leave(parts);
+      servers.stop();
+      journal.stop();
+      mailbox.failAll("this server has stopped");
+      await database.close();
+      await Promise.all([journal.idle(), checkpointer.idle()]);
+    },
+    close: async () => {},
+  };
+}
+
+function statusOf({ memberId, leaderId, term, isLeader, appliedIndex }: Member, journal: JournalLog): BasicStatus {
+  const role = isLeader ? Role.leader : Role.follower;
+  const indexes = { commit: journal.committedIndex, applied: appliedIndex };
+  return { id: memberId, leader: leaderId, term, role, ...indexes, vote: noNode, transferee: noNode };
+}
+
+/** Waits for a leader and the cluster version, lists this server as a member, and applies everything up to that point. */
+async function publish(member: Member, parts: JournalParts & Peers & { readonly clientUrls: readonly string[] }) {
+  const { ports, options, lifetime, journal, servers, clientUrls } = parts;
+  while (!lifetime.isOver) {
+    const isReady = member.leaderId !== 0n && member.membership.clusterVersion !== undefined;
+    if (isReady && (await servers.publish(clientUrls))) {
+      await flushed(parts);
+      if ((await catchUp(member)) === undefined) return;
+    }
+    await waitMs(ports.clock, isReady || !journal.leader.isCurrent ? options.heartbeatMs / 4 : startPollMs);
+  }
+  throw member.failure ?? new Error("the server stopped before it had caught up with the journal");
+}
+
+/** Notifies the other servers that this one is shutting down. It waits for the database for at most two election timeouts. */
+async function leave(parts: JournalParts & Peers): Promise<void> {
+  const { ports, options, servers } = parts;
+  await new Promise<void>((resolve) => {
+    const timer = ports.clock.setTimer(options.electionMs, resolve);
+    void servers.leave().then(() => {
+      timer.cancel();
+      resolve();
+    });
+  });
+  await flushed(parts);
+}
+
+/** Resolves when this server's messages have been appended, or after an election timeout. */
+async function flushed({ ports: { clock }, options, journal }: JournalParts): Promise<void> {
+  const deadlineMs = clock.nowMs() + options.electionMs;
+  while (!journal.isFlushed && clock.nowMs() < deadlineMs) await waitMs(clock, startPollMs);
+}
+
+/** Replaces the state with the checkpoint that the journal's head names. If it rejects, the state is unchanged. */
+async function loadCheckpoint(parts: JournalParts): Promise<void> {
+  const { ports, state, counters, database, journal, applier, metrics } = parts;
+  const { checkpoint } = journal.head;
+  assert(checkpoint !== undefined, "a trimmed journal has a checkpoint");
+  const { index, sizeBytes } = checkpoint;
+  ports.log.info("loading checkpoint", { index, bytes: sizeBytes, "applied-index": applier.appliedIndex });
+  counters.snapshotApplying.inc();
+  try {
+    await state.backend.replace(decodeContent(readChunks(database, checkpoint)), () => {
+      reloadState(state);
+      applier.startAt(index, emptyConfState());
+    });
+  } catch (error) {
+    if (!(error instanceof StoreContentError)) throw error;
+    throw new JournalError(
+      `the checkpoint in the journal at ${database.location} is corrupt: ${error.message}. ` +
+        "Save a snapshot from a running server and restore it to a new journal",
+    );
+  } finally {
+    counters.snapshotApplying.dec();
+  }
+  assert(readPosition(state.backend)?.index === index, "a checkpoint contains its own position");
+  parts.usage.reload();
+  metrics.checkpointsLoaded.inc();
+  parts.reads.release(index);
+}

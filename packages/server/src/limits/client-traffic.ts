@@ -1,0 +1,50 @@
+/** Connects a member's rate limiter and client statistics to its admission point. */
+import type { quotapb } from "@etcd-ts/proto";
+import { type Auth, rootName } from "../auth/index.ts";
+import type { Admission } from "../member/requests/admission.ts";
+import type { MvccStore } from "../mvcc/index.ts";
+import type { Clock, Metrics } from "../ports/index.ts";
+import type { QuotaStore } from "../quota/index.ts";
+import { ClientStats } from "./client-stats.ts";
+import { RateLimiter } from "./rate-limiter.ts";
+import { rewrittenBytesOf } from "./rewritten-bytes.ts";
+import type { WaitQueue } from "./wait-queue.ts";
+
+/** The operations that the APIs need beyond `Admission`: watches outlive their requests, and `top` reads the statistics. */
+export interface ClientTraffic extends Pick<RateLimiter, "watches" | "refusalOfWatch"> {
+  /** Returns the busiest clients of this member, and the time that their counts cover. */
+  report(): { windowMs: number; clients: quotapb.ClientActivity[] };
+}
+
+/** Adds the rate limiter and the client statistics to `admission`. */
+export function trackTraffic(
+  admission: Admission,
+  {
+    quotas,
+    auth,
+    store,
+  }: { readonly quotas: QuotaStore; readonly store: MvccStore; readonly auth: Pick<Auth, "store"> },
+  { clock, metrics, queue }: { readonly clock: Clock; readonly metrics: Metrics; readonly queue: WaitQueue },
+): ClientTraffic {
+  // The v2 API has a root user of its own.
+  const isRoot = (user: string) => user === rootName || auth.store.permissionsOf(user)?.isRoot === true;
+  const limiter = new RateLimiter({
+    rules: quotas,
+    clock,
+    metrics,
+    queue,
+    isRoot,
+    rewrittenBytesOf: (request) => rewrittenBytesOf(request, store),
+  });
+  const stats = new ClientStats(clock);
+  admission.addCheck(limiter.check);
+  admission.addObserver(limiter.observe);
+  admission.addObserver(stats.observe);
+  admission.addLateBytesObserver(limiter.chargeBytes);
+  admission.addLateBytesObserver(stats.countReadBytes);
+  return {
+    watches: limiter.watches,
+    refusalOfWatch: (client) => limiter.refusalOfWatch(client),
+    report: () => stats.report(limiter.watches.all()),
+  };
+}
