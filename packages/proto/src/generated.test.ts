@@ -16,21 +16,19 @@ test("the checked-in code is what the generator makes of the schema", async () =
 });
 
 test("every service has the methods of etcd 3.7 or is ours, and every method the path of its service", () => {
-  const counts = Object.entries(services).map(([name, methods]) => `${name} ${Object.keys(methods).length}`);
+  const ofEtcd = /^\/(etcdserverpb|grpc|v3electionpb|v3lockpb)\./;
+  const counts = Object.entries(services)
+    .filter(([, methods]) => Object.values(methods).some(({ path }) => ofEtcd.test(path)))
+    .map(([name, methods]) => `${name} ${Object.keys(methods).length}`);
   assert.deepEqual(counts.sort(), [
-    "Audit 1",
     "Auth 17",
-    "Backup 1",
     "Cluster 5",
     "Election 5",
     "Health 3",
-    "Inspect 1",
     "KV 6",
     "Lease 5",
     "Lock 2",
     "Maintenance 8",
-    "Quota 8",
-    "Replica 2",
     "Watch 1",
   ]);
   for (const [service, methods] of Object.entries(services)) {

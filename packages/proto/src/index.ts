@@ -45,7 +45,7 @@ export {
   wireErrors,
 } from "./errors/index.ts";
 export * from "./generated/index.ts";
-export { type MethodRules, methodRulesOf } from "./method-table.ts";
+export { allMethods, type MethodRules, methodRulesOf, type RequestKind, type ServiceName } from "./method-table.ts";
 export {
   type InternalRequestField,
   type InternalRequestParts,

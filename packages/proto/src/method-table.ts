@@ -1,12 +1,20 @@
-/** The rules of every gRPC method, for the server, the gateway and the client. A method without a row is a compile error. */
+/** The rules of every gRPC method, for the server, the gateway, the proxy and the client. A method without a row is a compile error. */
+import type { MethodInfo } from "./codec/index.ts";
 import { services } from "./generated/index.ts";
+
+/**
+ * The effect of a request. `write`: changes keys or leases. `read`: reads keys or leases. `watch`: opens a watch stream or a long poll.
+ * `keepAlive`: renews leases. `login`: Authenticate. `health`: health, version and metrics. `status`: lists members or reports
+ * their status. `admin`: everything else, whether it reads or changes (auth, membership, maintenance, quotas).
+ */
+export type RequestKind = "write" | "read" | "watch" | "keepAlive" | "login" | "health" | "status" | "admin";
 
 /** States how one method is authorized, classified and retried. */
 export interface MethodRules {
   /** `open`: no authentication. `user`: any user. `root`: the role root. `handler`: authorized per request, where it is read or applied. */
   readonly permission: "open" | "user" | "root" | "handler";
   /** The class of the method for admission and the audit log. */
-  readonly kind: "write" | "read" | "watch" | "keepAlive" | "login" | "health" | "status" | "admin";
+  readonly kind: RequestKind;
   /** Whether no request changes anything, apart from creating a token. */
   readonly isReadOnly: boolean;
   /** After a member fails, a client may `repeat` the call or `resume` the stream at another. */
@@ -19,14 +27,30 @@ export interface MethodRules {
   readonly isProposedWithoutUser?: true;
   /** Set if the token of an isolated member is valid for it. */
   readonly allowsLocalLogin?: true;
+  /** Set if a learner serves every call. Of Range, it serves the serializable calls. */
+  readonly allowsLearner?: true;
+  /** Set if a call waits until another client releases a lock or resigns. */
+  readonly isBlocking?: true;
+  /** Set if the server implements it by KV, Lease and Watch calls on the client's behalf. */
+  readonly isComposed?: true;
+  /** Set if it is a stream of finite length, which a graceful shutdown lets finish. */
+  readonly endsByItself?: true;
+  /** Set if its request contains a password, so that even its size must not be reported. */
+  readonly hasPassword?: true;
+  /** Set if `etcd grpc-proxy` forwards it unchanged, so it must name no key. Other methods need a handler in the proxy to be served there. */
+  readonly isForwarded?: true;
 }
 
 type Services = typeof services;
 
+/** The name of a gRPC service, such as `KV`. */
+export type ServiceName = keyof Services;
+
 const reads = { isReadOnly: true, retry: "repeat" } as const;
 const writes = { isReadOnly: false, retry: "never" } as const;
+const forwarded = { isForwarded: true } as const;
 
-const table: { [Service in keyof Services]: Record<keyof Services[Service], MethodRules> } = {
+const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodRules> } = {
   Backup: {
     Status: { permission: "root", kind: "admin", ...reads },
   },
@@ -39,62 +63,93 @@ const table: { [Service in keyof Services]: Record<keyof Services[Service], Meth
       retry: "never",
       isAfter34: true,
       allowsLocalLogin: true,
+      endsByItself: true,
     },
     Put: { permission: "handler", kind: "write", ...writes },
     DeleteRange: { permission: "handler", kind: "write", ...writes, isRelease: true },
     Txn: { permission: "handler", kind: "write", ...writes },
-    Compact: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true },
+    Compact: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
   },
   Watch: {
     Watch: { permission: "handler", kind: "watch", ...reads, retry: "resume" },
   },
   Lease: {
-    LeaseGrant: { permission: "user", kind: "write", ...writes, retry: "repeat", isProposedWithoutUser: true },
-    LeaseRevoke: { permission: "user", kind: "write", ...writes, retry: "repeat", isRelease: true },
+    LeaseGrant: {
+      permission: "user",
+      kind: "write",
+      ...writes,
+      retry: "repeat",
+      isProposedWithoutUser: true,
+      ...forwarded,
+    },
+    LeaseRevoke: { permission: "user", kind: "write", ...writes, retry: "repeat", isRelease: true, ...forwarded },
     LeaseKeepAlive: { permission: "handler", kind: "keepAlive", ...writes, retry: "resume" },
     LeaseTimeToLive: { permission: "user", kind: "read", ...reads },
-    LeaseLeases: { permission: "user", kind: "read", ...reads },
+    LeaseLeases: { permission: "user", kind: "read", ...reads, ...forwarded },
   },
   Cluster: {
-    MemberAdd: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true },
-    MemberRemove: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true },
-    MemberUpdate: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true },
+    MemberAdd: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
+    MemberRemove: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
+    MemberUpdate: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
     MemberList: { permission: "user", kind: "status", ...reads, allowsLocalLogin: true },
-    MemberPromote: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true },
+    MemberPromote: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
   },
   Maintenance: {
-    Alarm: { permission: "handler", kind: "admin", ...writes, retry: "repeat", isProposedWithoutUser: true },
-    Status: { permission: "user", kind: "status", ...reads, allowsLocalLogin: true },
-    Defragment: { permission: "root", kind: "admin", ...writes },
-    Hash: { permission: "root", kind: "admin", ...reads },
-    HashKV: { permission: "root", kind: "admin", ...reads, allowsLocalLogin: true },
-    Snapshot: { permission: "root", kind: "admin", ...reads, retry: "never", allowsLocalLogin: true },
-    MoveLeader: { permission: "root", kind: "admin", ...writes, retry: "repeat" },
-    Downgrade: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, isAfter34: true },
+    Alarm: {
+      permission: "handler",
+      kind: "admin",
+      ...writes,
+      retry: "repeat",
+      isProposedWithoutUser: true,
+      ...forwarded,
+    },
+    Status: { permission: "user", kind: "status", ...reads, allowsLocalLogin: true, ...forwarded, allowsLearner: true },
+    Defragment: { permission: "root", kind: "admin", ...writes, ...forwarded },
+    Hash: { permission: "root", kind: "admin", ...reads, ...forwarded },
+    HashKV: { permission: "root", kind: "admin", ...reads, allowsLocalLogin: true, ...forwarded },
+    Snapshot: {
+      permission: "root",
+      kind: "admin",
+      ...reads,
+      retry: "never",
+      allowsLocalLogin: true,
+      ...forwarded,
+      allowsLearner: true,
+      endsByItself: true,
+    },
+    MoveLeader: { permission: "root", kind: "admin", ...writes, retry: "repeat", ...forwarded },
+    Downgrade: {
+      permission: "root",
+      kind: "admin",
+      ...writes,
+      isProposedWithoutUser: true,
+      isAfter34: true,
+      ...forwarded,
+    },
   },
   Auth: {
-    AuthEnable: { permission: "handler", kind: "admin", ...writes },
-    AuthDisable: { permission: "handler", kind: "admin", ...writes },
-    AuthStatus: { permission: "handler", kind: "admin", ...reads, isAfter34: true },
-    Authenticate: { permission: "open", kind: "login", ...reads },
-    UserAdd: { permission: "handler", kind: "admin", ...writes },
-    UserGet: { permission: "handler", kind: "admin", ...reads },
-    UserList: { permission: "handler", kind: "admin", ...reads },
-    UserDelete: { permission: "handler", kind: "admin", ...writes },
-    UserChangePassword: { permission: "handler", kind: "admin", ...writes },
-    UserGrantRole: { permission: "handler", kind: "admin", ...writes },
-    UserRevokeRole: { permission: "handler", kind: "admin", ...writes },
-    RoleAdd: { permission: "handler", kind: "admin", ...writes },
-    RoleGet: { permission: "handler", kind: "admin", ...reads },
-    RoleList: { permission: "handler", kind: "admin", ...reads },
-    RoleDelete: { permission: "handler", kind: "admin", ...writes },
-    RoleGrantPermission: { permission: "handler", kind: "admin", ...writes },
-    RoleRevokePermission: { permission: "handler", kind: "admin", ...writes },
+    AuthEnable: { permission: "handler", kind: "admin", ...writes, ...forwarded },
+    AuthDisable: { permission: "handler", kind: "admin", ...writes, ...forwarded },
+    AuthStatus: { permission: "handler", kind: "admin", ...reads, isAfter34: true, ...forwarded },
+    Authenticate: { permission: "open", kind: "login", ...reads, ...forwarded, hasPassword: true },
+    UserAdd: { permission: "handler", kind: "admin", ...writes, ...forwarded, hasPassword: true },
+    UserGet: { permission: "handler", kind: "admin", ...reads, ...forwarded },
+    UserList: { permission: "handler", kind: "admin", ...reads, ...forwarded },
+    UserDelete: { permission: "handler", kind: "admin", ...writes, ...forwarded },
+    UserChangePassword: { permission: "handler", kind: "admin", ...writes, ...forwarded, hasPassword: true },
+    UserGrantRole: { permission: "handler", kind: "admin", ...writes, ...forwarded },
+    UserRevokeRole: { permission: "handler", kind: "admin", ...writes, ...forwarded },
+    RoleAdd: { permission: "handler", kind: "admin", ...writes, ...forwarded },
+    RoleGet: { permission: "handler", kind: "admin", ...reads, ...forwarded },
+    RoleList: { permission: "handler", kind: "admin", ...reads, ...forwarded },
+    RoleDelete: { permission: "handler", kind: "admin", ...writes, ...forwarded },
+    RoleGrantPermission: { permission: "handler", kind: "admin", ...writes, ...forwarded },
+    RoleRevokePermission: { permission: "handler", kind: "admin", ...writes, ...forwarded },
   },
   Health: {
-    Check: { permission: "open", kind: "health", ...reads },
-    List: { permission: "open", kind: "health", ...reads, isAfter34: true },
-    Watch: { permission: "open", kind: "health", ...reads, retry: "never" },
+    Check: { permission: "open", kind: "health", ...reads, ...forwarded },
+    List: { permission: "open", kind: "health", ...reads, isAfter34: true, ...forwarded },
+    Watch: { permission: "open", kind: "health", ...reads, retry: "never", ...forwarded },
   },
   Audit: {
     FindChanges: { permission: "root", kind: "admin", ...reads },
@@ -104,34 +159,39 @@ const table: { [Service in keyof Services]: Record<keyof Services[Service], Meth
   },
   Quota: {
     Usage: { permission: "handler", kind: "read", ...reads },
-    Clients: { permission: "root", kind: "admin", ...reads },
+    Clients: { permission: "root", kind: "admin", ...reads, ...forwarded },
     QuotaSet: { permission: "root", kind: "admin", ...writes },
     QuotaDelete: { permission: "root", kind: "admin", ...writes },
     QuotaList: { permission: "user", kind: "admin", ...reads },
-    RateLimitSet: { permission: "root", kind: "admin", ...writes },
-    RateLimitDelete: { permission: "root", kind: "admin", ...writes },
-    RateLimitList: { permission: "root", kind: "admin", ...reads },
+    RateLimitSet: { permission: "root", kind: "admin", ...writes, ...forwarded },
+    RateLimitDelete: { permission: "root", kind: "admin", ...writes, ...forwarded },
+    RateLimitList: { permission: "root", kind: "admin", ...reads, ...forwarded },
   },
   Replica: {
     Status: { permission: "user", kind: "status", ...reads },
     Promote: { permission: "root", kind: "admin", ...writes },
   },
   Election: {
-    Campaign: { permission: "handler", kind: "write", ...writes },
-    Proclaim: { permission: "handler", kind: "write", ...writes },
-    Leader: { permission: "handler", kind: "read", ...reads },
-    Observe: { permission: "handler", kind: "watch", ...reads, retry: "resume" },
-    Resign: { permission: "handler", kind: "write", ...writes, isRelease: true },
+    Campaign: { permission: "handler", kind: "write", ...writes, isComposed: true, isBlocking: true },
+    Proclaim: { permission: "handler", kind: "write", ...writes, isComposed: true },
+    Leader: { permission: "handler", kind: "read", ...reads, isComposed: true },
+    Observe: { permission: "handler", kind: "watch", ...reads, retry: "resume", isComposed: true },
+    Resign: { permission: "handler", kind: "write", ...writes, isRelease: true, isComposed: true },
   },
   Lock: {
-    Lock: { permission: "handler", kind: "write", ...writes },
-    Unlock: { permission: "handler", kind: "write", ...writes, isRelease: true },
+    Lock: { permission: "handler", kind: "write", ...writes, isComposed: true, isBlocking: true },
+    Unlock: { permission: "handler", kind: "write", ...writes, isRelease: true, isComposed: true },
   },
 };
 
+/** Every method of every service. */
+export const allMethods: readonly MethodInfo<unknown, unknown>[] = Object.values(services).flatMap((methods) =>
+  Object.values<MethodInfo<unknown, unknown>>(methods),
+);
+
 const rulesByPath: ReadonlyMap<string, MethodRules> = new Map(
   Object.entries(table).flatMap(([service, rows]) => {
-    const methods: Record<string, { path: string }> = services[service as keyof Services];
+    const methods: Record<string, { path: string }> = services[service as ServiceName];
     return Object.entries<MethodRules>(rows).map(([name, rules]) => [methods[name]!.path, rules] as const);
   }),
 );

@@ -18,11 +18,9 @@ export interface Registration {
   readonly hostName: string;
 }
 
-/** Serves the list of members; changes of the cluster are passed on. */
+/** Serves the list of members, or of proxies if one is advertised. */
 export function serveCluster(parts: ForwardParts & { readonly client: EtcdClient }, registration: Registration): void {
   const { server, client } = parts;
-  for (const method of [Cluster.MemberAdd, Cluster.MemberRemove, Cluster.MemberUpdate, Cluster.MemberPromote])
-    forwardUnary(parts, method);
   const { advertisedUrl, resolverPrefix, hostName } = registration;
   if (advertisedUrl === "") return forwardUnary(parts, Cluster.MemberList);
   answerUnary(server, Cluster.MemberList, async () => {

@@ -2,7 +2,7 @@
  * All services of the proxy on one gRPC server.
  */
 import type { EtcdClient } from "@etcd-ts/client";
-import { services } from "@etcd-ts/proto";
+import { allMethods, methodRulesOf } from "@etcd-ts/proto";
 import type { GrpcServer, WireClock } from "@etcd-ts/wire";
 import { serveAudit } from "./audit-proxy.ts";
 import type { SharingCounts } from "./broadcast.ts";
@@ -47,12 +47,9 @@ export function createProxy({ server, client, clock, namespace, registration }: 
   serveQuotas(parts);
   serveAudit(parts);
   serveCluster({ ...parts, client }, registration);
-  const { Maintenance, Auth, Health } = services;
-  for (const service of [Maintenance, Auth, Health]) {
-    for (const method of Object.values(service)) {
-      if (method.kind === "unary") forwardUnary(parts, method);
-      else forwardStream(parts, method);
-    }
+  for (const method of allMethods.filter(({ path }) => methodRulesOf(path).isForwarded)) {
+    if (method.kind === "unary") forwardUnary(parts, method);
+    else forwardStream(parts, method);
   }
   return { cache, counts, close: () => identities.close() };
 }

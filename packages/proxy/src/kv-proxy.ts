@@ -18,7 +18,6 @@ import type { UnaryCall } from "@etcd-ts/wire";
 import {
   type ForwardParts,
   forwardStream,
-  forwardUnary,
   optionsOf,
   statusOf,
   type Translation,
@@ -36,7 +35,7 @@ export interface KvProxyParts extends ForwardParts {
   readonly cache: RangeCache;
 }
 
-/** Serves every method of the KV service. */
+/** Serves the methods of the KV service that name keys. */
 export class KvProxy {
   readonly #parts: KvProxyParts;
 
@@ -50,7 +49,6 @@ export class KvProxy {
       inward: (response) => this.#ownDelete(response),
     });
     this.#serveWrite(KV.Txn, { outward: (request) => this.#txn(request), inward: (txn) => this.#ownTxn(txn) });
-    forwardUnary(parts, KV.Compact);
     if (namespace.isRoot) forwardStream(parts, KV.RangeStream);
     else {
       translateStream(parts, {

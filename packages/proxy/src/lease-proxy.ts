@@ -5,7 +5,7 @@
 import { type EtcdClient, EtcdError, type MessageStream } from "@etcd-ts/client";
 import { grpcCodes, type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, services } from "@etcd-ts/proto";
 import type { StreamCall, WireClock } from "@etcd-ts/wire";
-import { type ForwardParts, forwardUnary, statusOf, translateUnary } from "./forward.ts";
+import { type ForwardParts, statusOf, translateUnary } from "./forward.ts";
 import type { Speaker } from "./identities.ts";
 import type { Namespace } from "./namespace.ts";
 
@@ -16,7 +16,7 @@ const attemptCountMax = 50;
 /** Keep-alives of one client that may wait for their response; beyond that it is not read. */
 const pendingCountMax = 1_000;
 
-/** Serves every method of the Lease service. */
+/** Serves the methods of the Lease service that are not forwarded unchanged. */
 export class LeaseProxy {
   readonly #parts: ForwardParts;
   readonly #renewers = new WeakMap<Speaker, Renewer>();
@@ -24,7 +24,6 @@ export class LeaseProxy {
   constructor(parts: ForwardParts & { readonly namespace: Namespace }) {
     this.#parts = parts;
     const { server, namespace } = parts;
-    for (const method of [Lease.LeaseGrant, Lease.LeaseRevoke, Lease.LeaseLeases]) forwardUnary(parts, method);
     translateUnary(parts, {
       method: Lease.LeaseTimeToLive,
       inward: (response) => {

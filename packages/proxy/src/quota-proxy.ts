@@ -1,11 +1,11 @@
 /** The Quota service of the proxy. Prefixes are moved into the namespace; rate limits and client statistics belong to the whole cluster. */
 import { type quotapb, services } from "@etcd-ts/proto";
-import { type ForwardParts, forwardUnary, translateUnary } from "./forward.ts";
+import { type ForwardParts, translateUnary } from "./forward.ts";
 import type { Namespace } from "./namespace.ts";
 
 const { Quota } = services;
 
-/** Serves every method of the Quota service. */
+/** Serves the methods of the Quota service that name prefixes. */
 export function serveQuotas(parts: ForwardParts & { readonly namespace: Namespace }): void {
   const { namespace } = parts;
   const outward = <Message extends { readonly prefix: Uint8Array }>(message: Message): Message => ({
@@ -28,6 +28,4 @@ export function serveQuotas(parts: ForwardParts & { readonly namespace: Namespac
   translateUnary(parts, { method: Quota.QuotaSet, outward, inward: ownQuotas });
   translateUnary(parts, { method: Quota.QuotaDelete, outward });
   translateUnary(parts, { method: Quota.QuotaList, inward: ownQuotas });
-  for (const method of [Quota.Clients, Quota.RateLimitSet, Quota.RateLimitDelete, Quota.RateLimitList])
-    forwardUnary(parts, method);
 }

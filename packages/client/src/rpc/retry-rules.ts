@@ -2,10 +2,8 @@
  * The retry policy, which follows etcd's Go client. A failed call is retried if no member processed it, or if it is
  * read-only or idempotent and the member was unavailable. Any other retry could apply a request twice.
  */
-import { grpcCodes, methodRulesOf, services } from "@etcd-ts/proto";
+import { grpcCodes, methodRulesOf } from "@etcd-ts/proto";
 import { type ErrorCode, EtcdError } from "./etcd-error.ts";
-
-const { Election, Lock } = services;
 
 const staleTokenCodes: ReadonlySet<ErrorCode> = new Set([
   ...(["invalidAuthToken", "userEmpty", "authOldRevision"] as const),
@@ -41,11 +39,6 @@ export function needsReload(error: unknown): boolean {
 /** Whether a call may be abandoned at an unresponsive member, because it can be repeated or resumed at another. */
 export function isMovable(path: string): boolean {
   return methodRulesOf(path).retry !== "never";
-}
-
-/** Whether a call blocks until another client releases a lock or resigns, and so may outlive its token. */
-export function isBlocking(path: string): boolean {
-  return path === Lock.Lock.path || path === Election.Campaign.path;
 }
 
 /** Next step after a failed attempt. */

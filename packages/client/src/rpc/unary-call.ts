@@ -1,5 +1,5 @@
 /** A unary call with retries, as allowed by retry-rules.ts. It settles exactly once, and then holds no timer or listener. */
-import { grpcCodes, type MethodInfo } from "@etcd-ts/proto";
+import { grpcCodes, type MethodInfo, methodRulesOf } from "@etcd-ts/proto";
 import type { ClientCall, Metadata, WireClock } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
 import type { Connection } from "./connection.ts";
@@ -7,7 +7,7 @@ import type { ConnectionPool } from "./connection-pool.ts";
 import type { Credentials } from "./credentials.ts";
 import { EtcdError } from "./etcd-error.ts";
 import type { MemberLink } from "./member-link.ts";
-import { isBlocking, isMovable, remedyFor } from "./retry-rules.ts";
+import { isMovable, remedyFor } from "./retry-rules.ts";
 
 /** The client state that all calls share. */
 export interface CallContext {
@@ -204,7 +204,7 @@ export class UnaryCall<Response> {
     const isOutdated = error.code === "authOldRevision" && about.token !== undefined && !credentials.hasPassword;
     if (isOutdated && ++this.#oldRevisionCount > oldRevisionRetriesMax) return this.cancel(error);
     const nowMs = clock.nowMs();
-    const hasBlocked = isBlocking(method.path) && nowMs - (about.sentMs ?? nowMs) >= blockedMs;
+    const hasBlocked = methodRulesOf(method.path).isBlocking === true && nowMs - (about.sentMs ?? nowMs) >= blockedMs;
     // The time that a member took to fail the first attempt, such as a keepalive timeout, is not time spent retrying.
     if (about.sentMs !== undefined && (this.#attemptCount === 1 || hasBlocked)) this.#startedMs = nowMs;
     // A member that missed a deadline may be frozen or partitioned, so the next call tries another.

@@ -2,7 +2,7 @@
  * Decides which requests get an audit line, and formats it. The member that responds to a request writes its line, so a request
  * has one line in the whole cluster, whoever the leader is.
  */
-import { grpcCodes, services } from "@etcd-ts/proto";
+import { grpcCodes, methodRulesOf, services } from "@etcd-ts/proto";
 import type { Admission, Client, ClientRequest, Refusal, RequestResult, WatchCreation } from "../../member/index.ts";
 import { formatId } from "../../membership/index.ts";
 import type { Clock } from "../../ports/index.ts";
@@ -26,11 +26,6 @@ interface Origin extends Pick<ClientRequest, "api" | "kind" | "method"> {
   /** The KV or Lease call that the server made for a Lock or Election call. */
   readonly step?: string | undefined;
 }
-
-/** These calls change keys through nested calls, which get the lines: a waiting lock has already written its key. */
-const composedMethods: ReadonlySet<string> = new Set(
-  [...Object.values(services.Lock), ...Object.values(services.Election)].map(({ path }) => path),
-);
 
 /** Observes a member's requests from its construction on. */
 export class AuditLog {
@@ -120,7 +115,8 @@ function eventFields({ keys, moreKeys, args, revision, changed, index, status, r
 
 /** Returns whether the parts of a call have lines of their own: the nested calls of a lock or election, or the watches of a stream. */
 function isRecordedInParts(method: string, { code }: RequestResult): boolean {
+  // Nested calls get the lines, because a waiting lock has already written its key.
   // The error of a nested call is passed on as `unknown`.
   const hasRun = code === grpcCodes.ok || code === grpcCodes.unknown || code === grpcCodes.canceled;
-  return hasRun && (composedMethods.has(method) || method === services.Watch.Watch.path);
+  return hasRun && (methodRulesOf(method).isComposed === true || method === services.Watch.Watch.path);
 }

@@ -1,5 +1,6 @@
 /** Describes v3 calls for the audit log. Text and bytes are copied only from fields that are listed here, so a new field leaks nothing. */
 import {
+  allMethods,
   DecodeError,
   DeleteRangeRequest,
   DeleteRangeResponse,
@@ -30,8 +31,8 @@ const denials: ReadonlySet<string | undefined> = new Set([
   "authOldRevision",
   "noPasswordUser",
 ]);
-const methods: ReadonlyMap<string, MethodInfo<object, { header?: ResponseHeader; id?: bigint }>> = new Map(
-  Object.values(services).flatMap((service) => Object.values(service).map((method) => [method.path, method])),
+const methods = new Map(
+  allMethods.map((method) => [method.path, method as MethodInfo<object, { header?: ResponseHeader; id?: bigint }>]),
 );
 const unlimited = { messagesMax: Number.POSITIVE_INFINITY };
 const { KV } = services;

@@ -2,7 +2,15 @@
  * The slowest requests of the last quarter of an hour. Whoever counts requests hands over those above `floorMs`, which rises until ten a
  * minute are left: for all others this costs one comparison.
  */
-import { DeleteRangeRequest, PutRequest, RangeRequest, type RequestOp, services, TxnRequest } from "@etcd-ts/proto";
+import {
+  DeleteRangeRequest,
+  methodRulesOf,
+  PutRequest,
+  RangeRequest,
+  type RequestOp,
+  services,
+  TxnRequest,
+} from "@etcd-ts/proto";
 import type { HandledCall } from "@etcd-ts/wire";
 import type { NamedKeys } from "../../auth/index.ts";
 import type { Clock } from "../../ports/index.ts";
@@ -33,13 +41,7 @@ interface Minute {
   readonly entries: SlowEntry[];
 }
 
-const { Auth, KV, Lock, Election } = services;
-/** They wait for others by design. */
-const waiting: ReadonlySet<string> = new Set([Lock.Lock.path, Election.Campaign.path]);
-/** Their size would reveal the length of a password. */
-const withPassword: ReadonlySet<string> = new Set(
-  [Auth.Authenticate, Auth.UserAdd, Auth.UserChangePassword].map(({ path }) => path),
-);
+const { KV } = services;
 
 /** Keeps what is handed over; see the top of this file. */
 export class SlowRequests {
@@ -58,14 +60,15 @@ export class SlowRequests {
   /** Takes a call of the v3 API that has ended; copies what it keeps. */
   addCall(path: string, call: HandledCall, tookMs: number): void {
     const { message, answerBytes, peer } = call;
-    if (waiting.has(path)) return;
+    const { isBlocking, hasPassword } = methodRulesOf(path);
+    if (isBlocking) return;
     const name = peer.tls?.isVerified === true ? peer.tls.certificate?.commonName : undefined;
     this.#add({
       kind: path.slice(path.lastIndexOf("/") + 1),
       keys: message && copied(keysIn(path, message)),
       ms: tookMs,
       endedMs: this.#clock.wallMs(),
-      requestBytes: withPassword.has(path) ? 0 : (message?.length ?? 0),
+      requestBytes: hasPassword ? 0 : (message?.length ?? 0),
       answerBytes,
       from: name ? `${peer.address} (${name})` : peer.address,
       user: this.#userOf(call),

@@ -1,5 +1,13 @@
 /** The JSON gateways of two releases where they differ: in their paths, in how they read requests, and in their HTTP status codes. */
-import { gatewayStatusOf, gatewayStatusOf34, grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
+import {
+  allMethods,
+  gatewayStatusOf,
+  gatewayStatusOf34,
+  grpcCodes,
+  type MethodInfo,
+  methodRulesOf,
+  services,
+} from "@etcd-ts/proto";
 import { LocalCallError } from "../v3/index.ts";
 import { JsonFieldError, messageFromJson } from "./json-reader.ts";
 import { messageFromRaw } from "./json-reader-of-34.ts";
@@ -30,8 +38,8 @@ export const gatewayOf37: GatewayDialect = {
   },
 };
 
-const { Auth, Maintenance } = services;
-const younger = [Auth.AuthStatus, Maintenance.Downgrade, Maintenance.HashKV];
+/** etcd 3.4 has HashKV, but no gateway path for it. */
+const younger = [...allMethods.filter(({ path }) => methodRulesOf(path).isAfter34), services.Maintenance.HashKV];
 
 /** Takes what 3.4 took, and refuses the rest in its words; a stream without any good request fails as `unknown`, as it did there. */
 export const gatewayOf34: GatewayDialect = {

@@ -3,7 +3,7 @@
  * (`LocalCalls`), with the token of the `Authorization` header. Streams answer a line for each message, `{"result": …}`.
  * Errors have the form of etcd 3.4 (`error`, `message`, `code`), which holds what later releases send too.
  */
-import { EtcdError, grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
+import { allMethods, EtcdError, grpcCodes, type MethodInfo, methodRulesOf } from "@etcd-ts/proto";
 import { type GrpcStatus, Metadata } from "@etcd-ts/wire";
 import { joined } from "../../lib/bytes.ts";
 import type { HttpRequest, HttpResponse, HttpRoute, Logger } from "../../ports/index.ts";
@@ -29,13 +29,6 @@ const jsonHeaders = { "Content-Type": "application/json" } as const;
 const textHeaders = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" } as const;
 /** Requests that one body may open a stream with. */
 const requestsMax = 10_000;
-/** Methods that wait for other clients without a deadline. */
-const waitingMethods: ReadonlySet<unknown> = new Set([
-  services.Watch.Watch,
-  services.Lock.Lock,
-  services.Election.Campaign,
-  services.Election.Observe,
-]);
 const encoder = new TextEncoder();
 // A mark of the byte order is no JSON.
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -54,15 +47,15 @@ export interface GatewayParts {
 
 /** Answers the paths of all methods, and those of `/v3beta`; others are left to other routes. */
 export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: GatewayParts): HttpRoute {
-  const all = Object.values(services).flatMap((service) => Object.values(service) as Method[]);
-  const methods = new Map(all.flatMap((method) => method.gatewayPaths.map((path) => [path, method] as const)));
+  const methods = new Map(allMethods.flatMap((method) => method.gatewayPaths.map((path) => [path, method] as const)));
   for (const path of dialect.missingPaths) methods.delete(path);
   return (request) => {
     const method = methods.get(request.path.replace(/^\/v3beta\//, "/v3/"));
     if (method === undefined) return undefined;
     if (request.method !== "POST") return { status: 405, headers: textHeaders, body: "Method Not Allowed\n" };
     // A client that half-closes still gets the result of a call that ends by itself.
-    const signal = waitingMethods.has(method) ? request.signal : (request.connectionSignal ?? request.signal);
+    const { isBlocking, kind } = methodRulesOf(method.path);
+    const signal = isBlocking || kind === "watch" ? request.signal : (request.connectionSignal ?? request.signal);
     const caller = { ...gatewayCallerOf(request), signal, observed };
     return answer(method, { calls, dialect, request, caller }).catch((error: unknown) => {
       const status = statusOf(error);

@@ -1,6 +1,6 @@
 /** The Audit service, an extension to etcd's API for `etcdctl history --who`. It reveals who uses the cluster, so it requires the role `root`. */
-import { type inspectpb, services } from "@etcd-ts/proto";
-import { serveUnary, type V3Router } from "./unary.ts";
+import type { inspectpb } from "@etcd-ts/proto";
+import { type Handlers, unary } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** Searches this member's audit log. `isWanted` returns false once the client has cancelled. */
@@ -8,17 +8,16 @@ export type AuditSearch = (
   request: inspectpb.FindChangesRequest & { isWanted(): boolean },
 ) => Promise<Pick<inspectpb.FindChangesResponse, "searched" | "changes">>;
 
-/** Registers the FindChanges call. `search` is undefined if the member has no audit log. */
-export function registerAudit(
-  router: V3Router,
-  { member, search }: { readonly member: Pick<V3Member, "header">; readonly search: AuditSearch | undefined },
-): void {
-  serveUnary(router, services.Audit.FindChanges, (request, reply, call) => {
-    const own = { memberId: member.header(0).memberId, coversCluster: false, warnings: [] };
-    if (search === undefined) return reply(undefined, { searched: false, changes: [], ...own });
-    search({ ...request, isWanted: () => !call.cancelled }).then(
-      (response) => reply(undefined, { ...response, ...own }),
-      reply,
-    );
-  });
+/** Returns the handlers of the Audit service. `search` is undefined if the member has no audit log. */
+export function auditHandlers(member: V3Member, search: AuditSearch | undefined): Handlers<"Audit"> {
+  return {
+    FindChanges: unary((request, reply, call) => {
+      const own = { memberId: member.header(0).memberId, coversCluster: false, warnings: [] };
+      if (search === undefined) return reply(undefined, { searched: false, changes: [], ...own });
+      search({ ...request, isWanted: () => !call.cancelled }).then(
+        (response) => reply(undefined, { ...response, ...own }),
+        reply,
+      );
+    }),
+  };
 }

@@ -3,21 +3,14 @@
  * caller's identity and authorized when they are applied. Passwords are hashed first, so the log never contains one in
  * plain text.
  */
-import {
-  AuthUserAddRequest,
-  AuthUserChangePasswordRequest,
-  etcdError,
-  type MethodInfo,
-  type ResponseHeader,
-  services,
-} from "@etcd-ts/proto";
+import { AuthUserAddRequest, AuthUserChangePasswordRequest, etcdError, type ResponseHeader } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import type { AppliedResponses, AuthResponses } from "../../apply/index.ts";
 import { type Logger, type Passwords, PasswordsBusyError } from "../../ports/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 import type { LocalLogins } from "./local-logins.ts";
 import { caughtUp, logIn } from "./log-in.ts";
-import { completed, serveUnary, type V3Router } from "./unary.ts";
+import { completed, type Handlers, type UnaryHandler, unary, type V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** Maximum password length for bcrypt; Go's library rejects longer passwords. */
@@ -33,42 +26,43 @@ export interface AuthServiceParts {
   readonly local?: LocalLogins | undefined;
 }
 
-/** Registers the calls of the Auth service. */
-export function registerAuth(router: V3Router, parts: AuthServiceParts): void {
-  const { Auth } = services;
+/** Returns the handlers of the Auth service. */
+export function authHandlers(router: V3Router, parts: AuthServiceParts): Handlers<"Auth"> {
   const service = new AuthService(router, parts);
-  service.passOn(Auth.AuthEnable, "authEnable");
-  service.passOn(Auth.AuthDisable, "authDisable");
-  service.passOn(Auth.AuthStatus, "authStatus");
-  service.passOn(Auth.UserGet, "authUserGet");
-  service.passOn(Auth.UserList, "authUserList");
-  service.passOn(Auth.UserDelete, "authUserDelete");
-  service.passOn(Auth.UserGrantRole, "authUserGrantRole");
-  service.passOn(Auth.UserRevokeRole, "authUserRevokeRole");
-  service.passOn(Auth.RoleAdd, "authRoleAdd");
-  service.passOn(Auth.RoleGet, "authRoleGet");
-  service.passOn(Auth.RoleList, "authRoleList");
-  service.passOn(Auth.RoleDelete, "authRoleDelete");
-  service.passOn(Auth.RoleGrantPermission, "authRoleGrantPermission");
-  service.passOn(Auth.RoleRevokePermission, "authRoleRevokePermission");
-  service.serve(Auth.UserAdd, async (request, call) => {
-    const { name, options, password } = request;
-    const hashedPassword = options?.noPassword === true ? "" : await service.hash(call, { name, password });
-    return service.propose(
-      call,
-      "authUserAdd",
-      AuthUserAddRequest.encode({ ...request, password: "", hashedPassword }),
-    );
-  });
-  service.serve(Auth.UserChangePassword, async (request, call) => {
-    const { name, password } = request;
-    const hashedPassword = password === "" ? request.hashedPassword : await service.hash(call, { name, password });
-    const hashed = AuthUserChangePasswordRequest.encode({ name, password: "", hashedPassword });
-    return service.propose(call, "authUserChangePassword", hashed);
-  });
-  service.serve(Auth.Authenticate, ({ name, password }, call) =>
-    logIn({ ...parts, log: router.log }, { name, password, isWanted: () => !call.cancelled }),
-  );
+  return {
+    AuthEnable: service.passOn("authEnable"),
+    AuthDisable: service.passOn("authDisable"),
+    AuthStatus: service.passOn("authStatus"),
+    UserGet: service.passOn("authUserGet"),
+    UserList: service.passOn("authUserList"),
+    UserDelete: service.passOn("authUserDelete"),
+    UserGrantRole: service.passOn("authUserGrantRole"),
+    UserRevokeRole: service.passOn("authUserRevokeRole"),
+    RoleAdd: service.passOn("authRoleAdd"),
+    RoleGet: service.passOn("authRoleGet"),
+    RoleList: service.passOn("authRoleList"),
+    RoleDelete: service.passOn("authRoleDelete"),
+    RoleGrantPermission: service.passOn("authRoleGrantPermission"),
+    RoleRevokePermission: service.passOn("authRoleRevokePermission"),
+    UserAdd: service.serve(async (request, call) => {
+      const { name, options, password } = request;
+      const hashedPassword = options?.noPassword === true ? "" : await service.hash(call, { name, password });
+      return service.propose(
+        call,
+        "authUserAdd",
+        AuthUserAddRequest.encode({ ...request, password: "", hashedPassword }),
+      );
+    }),
+    UserChangePassword: service.serve(async (request, call) => {
+      const { name, password } = request;
+      const hashedPassword = password === "" ? request.hashedPassword : await service.hash(call, { name, password });
+      const hashed = AuthUserChangePasswordRequest.encode({ name, password: "", hashedPassword });
+      return service.propose(call, "authUserChangePassword", hashed);
+    }),
+    Authenticate: service.serve(({ name, password }, call) =>
+      logIn({ ...parts, log: router.log }, { name, password, isWanted: () => !call.cancelled }),
+    ),
+  };
 }
 
 /** Hashes new passwords, and proposes requests with the caller's identity. */
@@ -86,10 +80,9 @@ class AuthService {
   }
 
   serve<Request, Response extends { header: ResponseHeader | undefined }>(
-    method: MethodInfo<Request, Response>,
     handle: (request: Request, call: UnaryCall) => Promise<Response>,
-  ): void {
-    serveUnary(this.#router, method, (request, reply, call) => {
+  ): UnaryHandler<Request, Response> {
+    return unary((request, reply, call) => {
       const answer = completed(this.#member, reply);
       handle(request, call).then(
         (response) => answer(undefined, response),
@@ -98,12 +91,9 @@ class AuthService {
     });
   }
 
-  /** Serves a method whose request is proposed unchanged. */
-  passOn<Field extends keyof AuthResponses, Request>(
-    method: MethodInfo<Request, AppliedResponses[Field]>,
-    field: Field,
-  ): void {
-    this.serve(method, (_request, call) => this.propose(call, field, call.message));
+  /** Returns the handler of a method whose request is proposed unchanged. */
+  passOn<Field extends keyof AuthResponses, Request>(field: Field): UnaryHandler<Request, AppliedResponses[Field]> {
+    return this.serve((_request, call) => this.propose(call, field, call.message));
   }
 
   async propose<Field extends keyof AuthResponses>(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type MethodInfo, methodRulesOf, services, type WatchResponse } from "@etcd-ts/proto";
+import { allMethods, type MethodInfo, methodRulesOf, services, type WatchResponse } from "@etcd-ts/proto";
 import {
   type AccessCaller,
   type AccessCase,
@@ -11,10 +11,6 @@ import {
   verdictOf,
 } from "./testing/access-table.ts";
 import { ApiMember } from "./testing/api-member.ts";
-
-const methods: readonly MethodInfo<unknown, unknown>[] = Object.values(services).flatMap((service) =>
-  Object.values(service),
-);
 
 /** Returns a call's outcome as the table has it. */
 async function verdict(api: ApiMember, { method, request }: AccessCase, token: string | undefined): Promise<string> {
@@ -51,7 +47,7 @@ test("every method lets in whom the table says, and nobody else", async () => {
 test("every method of the API is in the table", () => {
   const listed = new Set(accessTable.map(({ method }) => method.path));
   assert.deepEqual(
-    methods.map(({ path }) => path).filter((path) => !listed.has(path)),
+    allMethods.map(({ path }) => path).filter((path) => !listed.has(path)),
     [],
   );
 });

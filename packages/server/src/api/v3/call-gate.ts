@@ -21,17 +21,19 @@ import {
   type MethodRules,
   methodRulesOf,
   RangeRequest,
+  type RequestKind,
   services,
+  TxnRequest,
 } from "@etcd-ts/proto";
 import type { GrpcServer, ServerCall, StreamCall, UnaryCall } from "@etcd-ts/wire";
 import { PlacedList } from "../../lib/placed-list.ts";
 import { type Admission, type Delay, isDelay } from "../../member/index.ts";
+import { isReadOnly } from "../../mvcc/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import { type AdmittedCallParts, AdmittedStream, AdmittedUnary } from "./admitted-call.ts";
 import type { Callers } from "./callers.ts";
 import { EndableStream } from "./endable-stream.ts";
 import { failCall, statusOf, statusOfRefusal } from "./fail-call.ts";
-import { kindOfTxn } from "./request-kinds.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** The part of a gRPC server that registers method handlers. */
@@ -115,9 +117,9 @@ export class CallGate implements V3Methods {
       }
     };
     const refuse = (call: UnaryCall, status: { code: number; message: string }) => call.fail(status);
-    const route = this.#withAdmission<AdmittedUnary>({ rule: methodRulesOf(path).permission, handler: serve, refuse });
-    const isUnnamed = methodRulesOf(path).isProposedWithoutUser;
-    const [kind, isTxn] = [methodRulesOf(path).kind, path === services.KV.Txn.path];
+    const { permission, kind, isProposedWithoutUser: isUnnamed } = methodRulesOf(path);
+    const route = this.#withAdmission<AdmittedUnary>({ rule: permission, handler: serve, refuse });
+    const isTxn = path === services.KV.Txn.path;
     const checked = (received: UnaryCall) => {
       const call = new AdmittedUnary(received, isTxn ? kindOfTxn(received.message) : kind, this.#reporting);
       const isLeaderless = this.#member.leaderId === 0n;
@@ -133,15 +135,16 @@ export class CallGate implements V3Methods {
 
   /** Registers the handler of a streaming method. */
   stream(path: string, handler: (call: StreamCall) => void): void {
+    const rules = methodRulesOf(path);
     const route = this.#withAdmission<AdmittedStream>({
-      rule: methodRulesOf(path).permission,
+      rule: rules.permission,
       handler: (call) => handler(this.#track(call)),
       refuse: (call, status) => call.end(status),
     });
     const checked = (received: StreamCall) => {
-      const call = new AdmittedStream(received, methodRulesOf(path).kind, this.#reporting);
+      const call = new AdmittedStream(received, rules.kind, this.#reporting);
       const isLeaderless = this.#member.cluster.leaders.isMissing;
-      const isForLearner = () => path === services.Maintenance.Snapshot.path;
+      const isForLearner = () => rules.allowsLearner === true;
       const refusal = this.#refusalOf(call, { isLeaderless, isForLearner });
       if (refusal !== undefined) call.end(statusOf(refusal));
       else if (this.#member.applyMonitor.isStalled && isWatch(call)) call.end(applyStalled);
@@ -154,7 +157,8 @@ export class CallGate implements V3Methods {
 
   /** Ends all long-lived streams with `unavailable`, so that their clients reopen them at another member. */
   endStreams(): void {
-    for (const stream of this.#streams.all()) if (!endsByItself(stream)) stream.lose(statusOf(etcdError("stopped")));
+    for (const stream of this.#streams.all())
+      if (!methodRulesOf(stream.path).endsByItself) stream.lose(statusOf(etcdError("stopped")));
   }
 
   /** Number of open streams that the gate tracks. */
@@ -245,20 +249,43 @@ function needsLeader(call: ServerCall): boolean {
 
 /** Watches are authorized once, when they are created; every other stream is authorized for each request. */
 function isWatch({ path }: ServerCall): boolean {
-  return path === services.Watch.Watch.path || path === services.Election.Observe.path;
-}
-
-function endsByItself({ path }: ServerCall): boolean {
-  return path === services.Maintenance.Snapshot.path || path === services.KV.RangeStream.path;
+  return methodRulesOf(path).kind === "watch";
 }
 
 function isForLearners({ path, message }: UnaryCall): boolean {
-  if (path === services.Maintenance.Status.path) return true;
-  if (path !== services.KV.Range.path) return false;
+  if (path !== services.KV.Range.path) return methodRulesOf(path).allowsLearner === true;
   try {
     return RangeRequest.decode(message).serializable;
   } catch {
     // The handler reports the decoding error.
     return true;
   }
+}
+
+const [compareTag, successTag, putTag, deleteTag] = [0x0a, 0x12, 0x12, 0x1a];
+
+/** Returns `read` for an encoded transaction that changes nothing, and otherwise `write`. */
+function kindOfTxn(message: Uint8Array): RequestKind {
+  if (startsWithWrite(message)) return "write";
+  try {
+    return isReadOnly(TxnRequest.decode(message)) ? "read" : "write";
+  } catch {
+    // The handler reports the decoding error.
+    return "write";
+  }
+}
+
+/** Recognizes the usual write without decoding it: comparisons, then a success branch that starts with a put or a delete. */
+function startsWithWrite(message: Uint8Array): boolean {
+  for (let at = 0; at < message.length; ) {
+    const tag = message[at++];
+    let length = 0;
+    for (let scale = 1, more = true; more && at < message.length; scale *= 128) {
+      more = message[at]! >= 0x80;
+      length += (message[at++]! & 0x7f) * scale;
+    }
+    if (tag !== compareTag) return tag === successTag && length > 0 && [putTag, deleteTag].includes(message[at]!);
+    at += length;
+  }
+  return false;
 }

@@ -2,35 +2,28 @@
  * The Cluster service: lists and changes the membership. As in etcd, response headers carry no revision. Validation and
  * its errors are in `MembershipChanges`; this file only converts requests and responses.
  */
-import {
-  type MemberListRequest,
-  type MemberListResponse,
-  type Member as MemberMessage,
-  type ResponseHeader,
-  services,
-} from "@etcd-ts/proto";
+import type { MemberListRequest, MemberListResponse, Member as MemberMessage, ResponseHeader } from "@etcd-ts/proto";
 import type { ChangeOutcome } from "../../member/index.ts";
 import type { ReadonlyMember } from "../../membership/index.ts";
-import { type Reply, serveUnary, type V3Router } from "./unary.ts";
+import { type Handlers, type Reply, unary } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Registers the five calls of the Cluster service. */
-export function registerCluster(router: V3Router, member: V3Member): void {
-  const { Cluster } = services;
+/** Returns the handlers of the Cluster service. */
+export function clusterHandlers(member: V3Member): Handlers<"Cluster"> {
   const { changes } = member.cluster;
-  serveUnary(router, Cluster.MemberList, (request, reply) => list(member, request, reply));
-  serveUnary(router, Cluster.MemberAdd, (request, reply) => {
-    changes.add(request).then((outcome) => {
-      if (outcome instanceof Error) return reply(outcome);
-      const members = outcome.members.map(memberMessage);
-      reply(undefined, { header: member.header(0), member: memberMessage(outcome.member), members });
-    }, reply);
-  });
-  serveUnary(router, Cluster.MemberRemove, ({ id }, reply) => respond(member, changes.remove(id), reply));
-  serveUnary(router, Cluster.MemberUpdate, ({ id, peerUrls }, reply) =>
-    respond(member, changes.update(id, peerUrls), reply),
-  );
-  serveUnary(router, Cluster.MemberPromote, ({ id }, reply) => respond(member, changes.promote(id), reply));
+  return {
+    MemberList: unary((request, reply) => list(member, request, reply)),
+    MemberAdd: unary((request, reply) => {
+      changes.add(request).then((outcome) => {
+        if (outcome instanceof Error) return reply(outcome);
+        const members = outcome.members.map(memberMessage);
+        reply(undefined, { header: member.header(0), member: memberMessage(outcome.member), members });
+      }, reply);
+    }),
+    MemberRemove: unary(({ id }, reply) => respond(member, changes.remove(id), reply)),
+    MemberUpdate: unary(({ id, peerUrls }, reply) => respond(member, changes.update(id, peerUrls), reply)),
+    MemberPromote: unary(({ id }, reply) => respond(member, changes.promote(id), reply)),
+  };
 }
 
 interface MembersResponse {

@@ -8,38 +8,39 @@ import { equalBytes } from "../../lib/bytes.ts";
 import type { Caller } from "./caller.ts";
 import { KeyQueue } from "./key-queue.ts";
 import type { LocalCalls } from "./local-calls.ts";
-import { callerOf, serveForCaller, statusForCaller } from "./serve-for-caller.ts";
-import { serveStream } from "./stream.ts";
-import type { V3Router } from "./unary.ts";
+import { callerOf, forCaller, statusForCaller } from "./serve-for-caller.ts";
+import { streaming } from "./stream.ts";
+import type { Handlers } from "./unary.ts";
 
-/** Registers the five calls of the Election service. */
-export function registerElection(router: V3Router, calls: LocalCalls): void {
-  const { Election } = services;
-  serveForCaller(router, Election.Campaign, (request, caller) => campaign(calls, request, caller));
-  serveForCaller(router, Election.Proclaim, (request, caller) => proclaim(calls, request, caller));
-  serveForCaller(router, Election.Resign, async ({ leader }, caller) => {
-    if (leader === undefined) throw etcdError("missingLeaderKey");
-    const queue = new KeyQueue(calls, { caller, name: leader.name });
-    return { header: await queue.remove({ key: leader.key, createRevision: leader.rev }) };
-  });
-  serveForCaller(router, Election.Leader, async ({ name }, caller) => {
-    const { header, kv } = await new KeyQueue(calls, { caller, name }).first();
-    if (kv === undefined) throw etcdError("electionNoLeader");
-    return { header, kv };
-  });
-  serveStream(router, Election.Observe, (call) => {
-    const gone = new AbortController();
-    let queue: KeyQueue | undefined;
-    return {
-      onRequest({ name }) {
-        // Only the first request counts; Go's gRPC server also ignores later ones.
-        if (queue !== undefined) return;
-        queue = new KeyQueue(calls, { caller: callerOf(call, gone.signal), name });
-        void observe(queue, call);
-      },
-      onCancel: () => gone.abort(),
-    };
-  });
+/** Returns the handlers of the Election service. */
+export function electionHandlers(calls: LocalCalls): Handlers<"Election"> {
+  return {
+    Campaign: forCaller((request, caller) => campaign(calls, request, caller)),
+    Proclaim: forCaller((request, caller) => proclaim(calls, request, caller)),
+    Resign: forCaller(async ({ leader }, caller) => {
+      if (leader === undefined) throw etcdError("missingLeaderKey");
+      const queue = new KeyQueue(calls, { caller, name: leader.name });
+      return { header: await queue.remove({ key: leader.key, createRevision: leader.rev }) };
+    }),
+    Leader: forCaller(async ({ name }, caller) => {
+      const { header, kv } = await new KeyQueue(calls, { caller, name }).first();
+      if (kv === undefined) throw etcdError("electionNoLeader");
+      return { header, kv };
+    }),
+    Observe: streaming((call) => {
+      const gone = new AbortController();
+      let queue: KeyQueue | undefined;
+      return {
+        onRequest({ name }) {
+          // Only the first request counts; Go's gRPC server also ignores later ones.
+          if (queue !== undefined) return;
+          queue = new KeyQueue(calls, { caller: callerOf(call, gone.signal), name });
+          void observe(queue, call);
+        },
+        onCancel: () => gone.abort(),
+      };
+    }),
+  };
 }
 
 async function campaign(

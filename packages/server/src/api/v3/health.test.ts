@@ -4,21 +4,22 @@ import { healthpb, services } from "@etcd-ts/proto";
 import { Metadata } from "@etcd-ts/wire";
 import { silentLogger } from "../../ports/index.ts";
 import type { Caller } from "./caller.ts";
-import { registerHealth } from "./health.ts";
+import { healthHandlers } from "./health.ts";
 import { LocalCalls } from "./local-calls.ts";
+import { registerService } from "./unary.ts";
 
 const { Health } = services;
 const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = healthpb.ServingStatus;
 const asked = (service: string) => healthpb.HealthCheckRequest.create({ service });
 
 /** The service alone: it needs no member. */
-function start(isolation: Parameters<typeof registerHealth>[1] = { isActive: false, onEnd: () => () => {} }) {
+function start(isolation: Parameters<typeof healthHandlers>[0] = { isActive: false, onEnd: () => () => {} }) {
   const handlers = { unary: new Map(), stream: new Map() };
   const gate = {
     unary: (path: string, handler: unknown) => void handlers.unary.set(path, handler),
     stream: (path: string, handler: unknown) => void handlers.stream.set(path, handler),
   };
-  registerHealth({ gate, log: silentLogger }, isolation);
+  registerService({ gate, log: silentLogger }, { service: "Health", handlers: healthHandlers(isolation) });
   const calls = new LocalCalls(handlers);
   const leaving = new AbortController();
   const caller: Caller = {

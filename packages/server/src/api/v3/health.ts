@@ -4,9 +4,9 @@
  * rejoined its cluster. `/readyz` gives more detail. The only known service name is the empty one, which means the
  * whole server.
  */
-import { grpcCodes, healthpb, services } from "@etcd-ts/proto";
-import { serveStream } from "./stream.ts";
-import { type OpenRouter, serveUnary } from "./unary.ts";
+import { grpcCodes, healthpb } from "@etcd-ts/proto";
+import { streaming } from "./stream.ts";
+import { type Handlers, unary } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
 const { HealthCheckResponse, HealthListResponse } = healthpb;
@@ -14,27 +14,28 @@ const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = healthpb.ServingStatus;
 
 type Isolation = Pick<V3Member["cluster"]["isolation"], "isActive" | "onEnd">;
 
-/** Registers Check, List and Watch. */
-export function registerHealth(router: OpenRouter, isolation: Isolation): void {
-  const { Health } = services;
+/** Returns the handlers of the Health service. */
+export function healthHandlers(isolation: Isolation): Handlers<"Health"> {
   const current = () => HealthCheckResponse.create({ status: isolation.isActive ? NOT_SERVING : SERVING });
-  serveUnary(router, Health.Check, (request, reply, call) => {
-    if (request.service !== "") call.fail({ code: grpcCodes.notFound, message: "unknown service" });
-    else reply(undefined, current());
-  });
-  serveUnary(router, Health.List, (_request, reply) =>
-    reply(undefined, HealthListResponse.create({ statuses: [{ key: "", value: current() }] })),
-  );
-  serveStream(router, Health.Watch, (call) => {
-    let cancel: (() => void) | undefined;
-    const send = (answer: healthpb.HealthCheckResponse) => void call.send(HealthCheckResponse.encode(answer));
-    return {
-      onRequest({ service }) {
-        if (service !== "") return send(HealthCheckResponse.create({ status: SERVICE_UNKNOWN }));
-        send(current());
-        if (isolation.isActive) cancel ??= isolation.onEnd(() => send(current()));
-      },
-      onCancel: () => cancel?.(),
-    };
-  });
+  return {
+    Check: unary((request, reply, call) => {
+      if (request.service !== "") call.fail({ code: grpcCodes.notFound, message: "unknown service" });
+      else reply(undefined, current());
+    }),
+    List: unary((_request, reply) =>
+      reply(undefined, HealthListResponse.create({ statuses: [{ key: "", value: current() }] })),
+    ),
+    Watch: streaming((call) => {
+      let cancel: (() => void) | undefined;
+      const send = (answer: healthpb.HealthCheckResponse) => void call.send(HealthCheckResponse.encode(answer));
+      return {
+        onRequest({ service }) {
+          if (service !== "") return send(HealthCheckResponse.create({ status: SERVICE_UNKNOWN }));
+          send(current());
+          if (isolation.isActive) cancel ??= isolation.onEnd(() => send(current()));
+        },
+        onCancel: () => cancel?.(),
+      };
+    }),
+  };
 }

@@ -2,25 +2,27 @@
  * The Inspect service, an extension to etcd's API for `etcdctl top`: lists the watched key ranges of this member with
  * their watcher counts. It reveals key names, so it requires the role `root` when authentication is enabled.
  */
-import { inspectpb, services } from "@etcd-ts/proto";
+import { inspectpb } from "@etcd-ts/proto";
 import { keyBytes } from "../../lib/key-string.ts";
-import { serveUnary, type V3Router } from "./unary.ts";
+import { type Handlers, unary } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** Maximum number of ranges in a response; the rest is only counted. */
 const rangesMax = 10_000;
 
-/** Registers the Watched call of the Inspect service. */
-export function registerInspect(router: V3Router, { watchHub }: Pick<V3Member, "watchHub">): void {
-  serveUnary(router, services.Inspect.Watched, (_request, reply) => {
-    const { groups, others } = watchHub.watchedAtMost(rangesMax);
-    const ranges = groups.map(({ start, end, count }) =>
-      inspectpb.WatchedKeys.create({
-        key: keyBytes(start),
-        rangeEnd: end === start ? new Uint8Array(0) : end === undefined ? new Uint8Array(1) : keyBytes(end),
-        watchers: count,
-      }),
-    );
-    reply(undefined, { ranges, others });
-  });
+/** Returns the handlers of the Inspect service. */
+export function inspectHandlers({ watchHub }: V3Member): Handlers<"Inspect"> {
+  return {
+    Watched: unary((_request, reply) => {
+      const { groups, others } = watchHub.watchedAtMost(rangesMax);
+      const ranges = groups.map(({ start, end, count }) =>
+        inspectpb.WatchedKeys.create({
+          key: keyBytes(start),
+          rangeEnd: end === start ? new Uint8Array(0) : end === undefined ? new Uint8Array(1) : keyBytes(end),
+          watchers: count,
+        }),
+      );
+      reply(undefined, { ranges, others });
+    }),
+  };
 }

@@ -3,46 +3,42 @@
  * embed the stored bytes without re-encoding. Ranges are linearizable by default. `V3Member` is the subset of `Member`
  * (`member/member.ts`) that this API uses.
  */
-import {
-  type CompactionResponse,
-  DeleteRangeRequest,
-  etcdError,
-  PutRequest,
-  raw,
-  services,
-  TxnRequest,
-} from "@etcd-ts/proto";
+import { type CompactionResponse, DeleteRangeRequest, etcdError, PutRequest, raw, TxnRequest } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import { putCostBytes, type RequestDone, txnCostBytes } from "../../member/index.ts";
 import { type CheckOptions, checkDeleteRange, checkPut, checkTxn, isReadOnly } from "../../mvcc/index.ts";
 import { respondToDelete } from "./delete-response.ts";
 import { failCall } from "./fail-call.ts";
 import type { LongReads } from "./long-reads.ts";
-import { registerRange } from "./range.ts";
-import { registerRangeStream } from "./range-stream.ts";
+import { rangeHandler } from "./range.ts";
+import { rangeStreamHandler } from "./range-stream.ts";
 import { type ReadTxnParts, readTxn } from "./read-txn.ts";
-import { serveUnary, type V3Router } from "./unary.ts";
+import { type Handlers, unary, undecoded, type V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 import { respondToWriteTxn } from "./write-txn-response.ts";
 
-/** Registers the calls of the KV service. */
-export function registerKv(router: V3Router, { member, reads }: { member: V3Member; reads: LongReads }): void {
-  const { KV } = services;
-  registerRange(router, { member, reads });
-  registerRangeStream(router, { member, reads });
-  router.gate.unary(KV.Put.path, (call) => put(router, member, call));
-  router.gate.unary(KV.DeleteRange.path, (call) => deleteRange({ router, member, reads, call }));
+/** Returns the handlers of the KV service. */
+export function kvHandlers(
+  router: V3Router,
+  { member, reads }: { member: V3Member; reads: LongReads },
+): Handlers<"KV"> {
   const { maxTxnOps } = member.options;
   const checks: CheckOptions = { maxTxnOps, lenientFromKey: true, lenientSort: isOf34(member) };
-  router.gate.unary(KV.Txn.path, (call) => txn({ router, member, reads, call }, checks));
-  serveUnary(router, KV.Compact, (request, reply, call) => {
-    member.propose("compaction", call.message, (error, applied) => {
-      if (error !== undefined || applied === undefined) return reply(error);
-      const response: CompactionResponse = { header: member.header(applied.revision) };
-      if (!request.physical) return reply(undefined, response);
-      applied.done.then(() => reply(undefined, response), reply);
-    });
-  });
+  return {
+    Range: rangeHandler(router, { member, reads }),
+    RangeStream: rangeStreamHandler(router, { member, reads }),
+    Put: undecoded((call) => put(router, member, call)),
+    DeleteRange: undecoded((call) => deleteRange({ router, member, reads, call })),
+    Txn: undecoded((call) => txn({ router, member, reads, call }, checks)),
+    Compact: unary((request, reply, call) => {
+      member.propose("compaction", call.message, (error, applied) => {
+        if (error !== undefined || applied === undefined) return reply(error);
+        const response: CompactionResponse = { header: member.header(applied.revision) };
+        if (!request.physical) return reply(undefined, response);
+        applied.done.then(() => reply(undefined, response), reply);
+      });
+    }),
+  };
 }
 
 function put(router: V3Router, member: V3Member, call: UnaryCall): void {

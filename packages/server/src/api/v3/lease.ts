@@ -12,43 +12,43 @@ import {
   type LeaseLeasesResponse,
   type LeaseTimeToLiveRequest,
   type LeaseTimeToLiveResponse,
-  services,
 } from "@etcd-ts/proto";
 import { type LeaseTimeToLive, leaseGrantCostBytes } from "../../member/index.ts";
 import { refusalIn } from "./callers.ts";
 import { RenewalStream } from "./renewal-stream.ts";
-import { serveStream } from "./stream.ts";
-import { completed, type Reply, serveUnary, type V3Router } from "./unary.ts";
+import { streaming } from "./stream.ts";
+import { completed, type Handlers, type Reply, unary, type V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Registers the five calls of the Lease service. */
-export function registerLease(router: V3Router, member: V3Member): void {
-  const { Lease } = services;
-  serveUnary(router, Lease.LeaseGrant, (request, reply) => grant(member, request, reply));
+/** Returns the handlers of the Lease service. */
+export function leaseHandlers(router: V3Router, member: V3Member): Handlers<"Lease"> {
   const { callers } = router;
-  serveUnary(router, Lease.LeaseRevoke, (_request, reply, call) => {
-    member.propose("leaseRevoke", call.message, completed(member, reply), callers.of(call));
-  });
-  serveUnary(router, Lease.LeaseTimeToLive, (request, reply, call) => {
-    const judged = judging<LeaseTimeToLiveResponse>(reply, ({ keys }) => {
-      for (const key of keys) callers.mustRead(call, { key, rangeEnd: EMPTY_BYTES });
-    });
-    timeToLive(member, request, judged);
-  });
-  serveUnary(router, Lease.LeaseLeases, (_request, reply, call) => {
-    const judged = judging<LeaseLeasesResponse>(reply, ({ leases }) => {
-      for (const { id } of callers.isEnabled ? leases : []) callers.mustReadLease(call, id);
-    });
-    list(member, judged);
-  });
   const header = () => member.header(member.store.currentRevision);
-  serveStream(router, Lease.LeaseKeepAlive, (call) => {
-    const renew = (id: bigint) => {
-      const refusal = callers.isEnabled ? refusalIn(() => callers.mustUseLease(call, id)) : undefined;
-      return refusal === undefined ? member.cluster.leases.renew(id) : Promise.resolve(refusal);
-    };
-    return new RenewalStream(call, { renew, header });
-  });
+  return {
+    LeaseGrant: unary((request, reply) => grant(member, request, reply)),
+    LeaseRevoke: unary((_request, reply, call) => {
+      member.propose("leaseRevoke", call.message, completed(member, reply), callers.of(call));
+    }),
+    LeaseTimeToLive: unary((request, reply, call) => {
+      const judged = judging<LeaseTimeToLiveResponse>(reply, ({ keys }) => {
+        for (const key of keys) callers.mustRead(call, { key, rangeEnd: EMPTY_BYTES });
+      });
+      timeToLive(member, request, judged);
+    }),
+    LeaseLeases: unary((_request, reply, call) => {
+      const judged = judging<LeaseLeasesResponse>(reply, ({ leases }) => {
+        for (const { id } of callers.isEnabled ? leases : []) callers.mustReadLease(call, id);
+      });
+      list(member, judged);
+    }),
+    LeaseKeepAlive: streaming((call) => {
+      const renew = (id: bigint) => {
+        const refusal = callers.isEnabled ? refusalIn(() => callers.mustUseLease(call, id)) : undefined;
+        return refusal === undefined ? member.cluster.leases.renew(id) : Promise.resolve(refusal);
+      };
+      return new RenewalStream(call, { renew, header });
+    }),
+  };
 }
 
 /** Wraps a reply so that the caller is authorized against the response's content, and gets the error instead if that fails. */

@@ -6,17 +6,18 @@ import { DeleteRangeRequest, etcdError, services, type v3lockpb } from "@etcd-ts
 import type { Caller } from "./caller.ts";
 import { KeyQueue } from "./key-queue.ts";
 import type { LocalCalls } from "./local-calls.ts";
-import { serveForCaller } from "./serve-for-caller.ts";
-import type { V3Router } from "./unary.ts";
+import { forCaller } from "./serve-for-caller.ts";
+import type { Handlers } from "./unary.ts";
 
-/** Registers the two calls of the Lock service. */
-export function registerLock(router: V3Router, calls: LocalCalls): void {
-  const { Lock } = services;
-  serveForCaller(router, Lock.Lock, (request, caller) => lock(calls, request, caller));
-  serveForCaller(router, Lock.Unlock, async ({ key }, caller) => {
-    const { header } = await calls.call(services.KV.DeleteRange, DeleteRangeRequest.create({ key }), caller);
-    return { header };
-  });
+/** Returns the handlers of the Lock service. */
+export function lockHandlers(calls: LocalCalls): Handlers<"Lock"> {
+  return {
+    Lock: forCaller((request, caller) => lock(calls, request, caller)),
+    Unlock: forCaller(async ({ key }, caller) => {
+      const { header } = await calls.call(services.KV.DeleteRange, DeleteRangeRequest.create({ key }), caller);
+      return { header };
+    }),
+  };
 }
 
 async function lock(calls: LocalCalls, request: v3lockpb.LockRequest, caller: Caller): Promise<v3lockpb.LockResponse> {

@@ -14,34 +14,32 @@ import {
   type HashKVResponse,
   type HashResponse,
   StatusResponse,
-  services,
 } from "@etcd-ts/proto";
 import { alarmName } from "../../alarm/index.ts";
 import { isFailure } from "../../mvcc/index.ts";
-import { type Reply, serveUnary, type V3Router } from "./unary.ts";
+import { type Handlers, type Reply, unary, type V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 
-/** Registers the calls of the Maintenance service. */
-export function registerMaintenance(router: V3Router, member: V3Member): void {
-  const { Maintenance } = services;
-  serveUnary(router, Maintenance.Status, (_request, reply) => reply(undefined, status(member)));
-  // As in etcd, listing alarms also goes through the Raft log, so the result is current and the call fails without a
-  // quorum.
-  serveUnary(router, Maintenance.Alarm, ({ action }, reply, call) => {
-    if (action === AlarmAction.GET) router.callers.mustBeKnown(call);
-    else router.callers.mustBeRoot(call);
-    member.propose("alarm", call.message, (error, response) => {
-      if (response !== undefined && !isOf34(member)) response.header = member.header(member.store.currentRevision);
-      reply(error, response);
-    });
-  });
-  serveUnary(router, Maintenance.Defragment, (_request, reply) => defragment(member, reply));
-  serveUnary(router, Maintenance.Hash, (_request, reply, call) => hash(member, () => !call.cancelled, reply));
-  serveUnary(router, Maintenance.HashKV, ({ revision }, reply, call) =>
-    hashKv(member, { revision, isWanted: () => !call.cancelled }, reply),
-  );
-  serveUnary(router, Maintenance.Downgrade, (request, reply) => downgrade(member, request, reply));
-  serveUnary(router, Maintenance.MoveLeader, (request, reply) => moveLeader(member, request.targetId, reply));
+/** Returns the handlers of the Maintenance service, apart from that in `snapshot.ts`. */
+export function maintenanceHandlers(router: V3Router, member: V3Member): Omit<Handlers<"Maintenance">, "Snapshot"> {
+  return {
+    Status: unary((_request, reply) => reply(undefined, status(member))),
+    // As in etcd, listing alarms also goes through the Raft log, so the result is current and the call fails without a
+    // quorum.
+    Alarm: unary(({ action }, reply, call) => {
+      if (action === AlarmAction.GET) router.callers.mustBeKnown(call);
+      else router.callers.mustBeRoot(call);
+      member.propose("alarm", call.message, (error, response) => {
+        if (response !== undefined && !isOf34(member)) response.header = member.header(member.store.currentRevision);
+        reply(error, response);
+      });
+    }),
+    Defragment: unary((_request, reply) => defragment(member, reply)),
+    Hash: unary((_request, reply, call) => hash(member, () => !call.cancelled, reply)),
+    HashKV: unary(({ revision }, reply, call) => hashKv(member, { revision, isWanted: () => !call.cancelled }, reply)),
+    Downgrade: unary((request, reply) => downgrade(member, request, reply)),
+    MoveLeader: unary((request, reply) => moveLeader(member, request.targetId, reply)),
+  };
 }
 
 function status(member: V3Member): StatusResponse {

@@ -1,20 +1,19 @@
 /** The Quota service, an extension to etcd's API: usage reports, client statistics, prefix quotas and rate limits. */
-import { EtcdError, etcdError, quotapb, services } from "@etcd-ts/proto";
+import { EtcdError, etcdError, quotapb } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import { encodeExtension } from "../../apply/index.ts";
 import { keysBelow } from "../../lib/prefix.ts";
 import { canonicalLimitName, checkQuotaChange, entryKindOf, newLimitName } from "../../quota/index.ts";
 import { refusalIn } from "./callers.ts";
 import { guard } from "./fail-call.ts";
-import { type Reply, serveUnary, type V3Router } from "./unary.ts";
+import { type Handlers, type Reply, unary, type V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
 const usageDepthMax = 64;
 const usageRowsMax = 10_000;
 
-/** Registers the calls of the Quota service. */
-export function registerQuota(router: V3Router, member: V3Member): void {
-  const { Quota } = services;
+/** Returns the handlers of the Quota service. */
+export function quotaHandlers(router: V3Router, member: V3Member): Handlers<"Quota"> {
   const { quotas } = member;
   const header = () => member.header(member.store.currentRevision);
   const change = (call: UnaryCall, asked: Partial<quotapb.QuotaChange>, done: Reply<never>) =>
@@ -24,41 +23,40 @@ export function registerQuota(router: V3Router, member: V3Member): void {
     if (member.leaderId === 0n) run();
     else member.linearizableRead((error) => (error === undefined ? guard(router, call, run) : reply(error)));
   };
-
-  serveUnary(router, Quota.Usage, (request, reply, call) =>
-    whenCurrent(call, reply, () => reportUsage(member, { request, call, router }, reply)),
-  );
-  serveUnary(router, Quota.Clients, (_request, reply) =>
-    reply(undefined, { header: header(), ...member.traffic.report() }),
-  );
-  serveUnary(router, Quota.QuotaSet, (setQuota, reply, call) =>
-    change(call, { setQuota }, (error) =>
-      reply(error, { header: header(), quotas: [quotas.prefixes.get(setQuota.prefix) ?? setQuota] }),
+  return {
+    Usage: unary((request, reply, call) =>
+      whenCurrent(call, reply, () => reportUsage(member, { request, call, router }, reply)),
     ),
-  );
-  serveUnary(router, Quota.QuotaDelete, (deleteQuota, reply, call) =>
-    change(call, { deleteQuota }, (error) => reply(error, { header: header() })),
-  );
-  serveUnary(router, Quota.QuotaList, (_request, reply, call) =>
-    whenCurrent(call, reply, () =>
-      reply(undefined, { header: header(), quotas: readableQuotas(member, { call, router }) }),
+    Clients: unary((_request, reply) => reply(undefined, { header: header(), ...member.traffic.report() })),
+    QuotaSet: unary((setQuota, reply, call) =>
+      change(call, { setQuota }, (error) =>
+        reply(error, { header: header(), quotas: [quotas.prefixes.get(setQuota.prefix) ?? setQuota] }),
+      ),
     ),
-  );
-  serveUnary(router, Quota.RateLimitSet, (request, reply, call) => {
-    const setRateLimit = { ...request, name: newLimitName(request.name) };
-    change(call, { setRateLimit }, (error) => reply(error, { header: header(), limits: [setRateLimit] }));
-  });
-  serveUnary(router, Quota.RateLimitDelete, ({ name }, reply, call) =>
-    change(call, { deleteRateLimit: { name: canonicalLimitName(name) } }, (error) =>
-      reply(error, { header: header() }),
+    QuotaDelete: unary((deleteQuota, reply, call) =>
+      change(call, { deleteQuota }, (error) => reply(error, { header: header() })),
     ),
-  );
-  serveUnary(router, Quota.RateLimitList, (_request, reply, call) =>
-    whenCurrent(call, reply, () => {
-      const limits = [...quotas.rateLimits.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-      reply(undefined, { header: header(), limits });
+    QuotaList: unary((_request, reply, call) =>
+      whenCurrent(call, reply, () =>
+        reply(undefined, { header: header(), quotas: readableQuotas(member, { call, router }) }),
+      ),
+    ),
+    RateLimitSet: unary((request, reply, call) => {
+      const setRateLimit = { ...request, name: newLimitName(request.name) };
+      change(call, { setRateLimit }, (error) => reply(error, { header: header(), limits: [setRateLimit] }));
     }),
-  );
+    RateLimitDelete: unary(({ name }, reply, call) =>
+      change(call, { deleteRateLimit: { name: canonicalLimitName(name) } }, (error) =>
+        reply(error, { header: header() }),
+      ),
+    ),
+    RateLimitList: unary((_request, reply, call) =>
+      whenCurrent(call, reply, () => {
+        const limits = [...quotas.rateLimits.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+        reply(undefined, { header: header(), limits });
+      }),
+    ),
+  };
 }
 
 interface Asked {

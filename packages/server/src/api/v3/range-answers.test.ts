@@ -16,8 +16,8 @@ import { applyPut, isFailure, MvccStore } from "../../mvcc/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
 import { LongReads } from "./long-reads.ts";
-import { registerRange } from "./range.ts";
-import { registerRangeStream } from "./range-stream.ts";
+import { rangeHandler } from "./range.ts";
+import { rangeStreamHandler } from "./range-stream.ts";
 import type { V3Router } from "./unary.ts";
 
 type Call = Record<string, unknown>;
@@ -52,8 +52,8 @@ function fixture(values: readonly Uint8Array[], given?: MvccStore) {
     member: { store, header, options: { version: "3.7.1" } },
     reads: new LongReads((run) => void turns.push(run)),
   };
-  registerRange(router, parts as never);
-  registerRangeStream(router, parts as never);
+  rangeHandler(router, parts as never)(router, services.KV.Range);
+  rangeStreamHandler(router, parts as never)(router, services.KV.RangeStream);
   const run = (path: string, call: Call) => {
     methods.get(path)!({ path, peer: { address: "client" }, cancelled: false, onCancel() {}, ...call });
     while (turns.length > 0) turns.shift()!();

@@ -3,7 +3,7 @@
  * chunks equal the Range response: each carries some key-values, and the last also has `header`, `more` and `count`.
  * Source: etcd's rpc.proto, RangeStreamResponse.
  */
-import { etcdError, type RangeRequest, raw, SortOrder, SortTarget, services } from "@etcd-ts/proto";
+import { etcdError, type RangeRequest, raw, SortOrder, SortTarget } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
 import { joined } from "../../lib/bytes.ts";
 import { checkRange, type Failure, failure, isFailure } from "../../mvcc/index.ts";
@@ -11,8 +11,8 @@ import { refusalIn } from "./callers.ts";
 import { statusOf } from "./fail-call.ts";
 import { envelopeOf, readKvs } from "./kvs-field.ts";
 import type { LongRead, LongReads } from "./long-reads.ts";
-import { serveStream } from "./stream.ts";
-import type { V3Router } from "./unary.ts";
+import { streaming } from "./stream.ts";
+import type { Handlers, V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** Size limit of one chunk, which is the work of one event loop iteration. */
@@ -20,9 +20,12 @@ const piece = { bytesMax: 64 * 1024, keysMax: 512 } as const;
 
 const { RangeStreamResponseRaw } = raw;
 
-/** Registers the RangeStream call of the KV service. */
-export function registerRangeStream(router: V3Router, { member, reads }: { member: V3Member; reads: LongReads }): void {
-  serveStream(router, services.KV.RangeStream, (call) => {
+/** Returns the handler of KV.RangeStream. */
+export function rangeStreamHandler(
+  router: V3Router,
+  { member, reads }: { member: V3Member; reads: LongReads },
+): Handlers<"KV">["RangeStream"] {
+  return streaming((call) => {
     let [isAsked, isOver] = [false, false];
     let stop = (): void => {};
     const fail = (error: unknown) => call.end(statusOf(error));

@@ -2,14 +2,14 @@
  * The Range call. A short range is served immediately. A longer one is read in slices at a fixed revision, so that it
  * delays neither writes nor heartbeats. Stored bytes are copied into the response without re-encoding.
  */
-import { etcdError, grpcCodes, RangeRequest, raw, services } from "@etcd-ts/proto";
+import { etcdError, grpcCodes, RangeRequest, raw } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import { checkRange, type Failure, isFailure, type RangeCursor, type RangeResult } from "../../mvcc/index.ts";
 import { failCall, guard } from "./fail-call.ts";
 import { KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
 import { envelopeOf, messageBytesMax, readKvs } from "./kvs-field.ts";
 import type { LongRead, LongReads } from "./long-reads.ts";
-import type { V3Router } from "./unary.ts";
+import { type Handlers, undecoded, type V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 
 const { RangeResponseRaw } = raw;
@@ -22,11 +22,14 @@ const piece = { bytesMax: 128 * 1024, keysMax: 512 } as const;
 /** A single key-value up to this size is sent at once, without waiting for its connection's turn. */
 const unqueuedBytesMax = 16 * 1024;
 
-/** Registers the Range call of the KV service. */
-export function registerRange(router: V3Router, { member, reads }: { member: V3Member; reads: LongReads }): void {
+/** Returns the handler of KV.Range. */
+export function rangeHandler(
+  router: V3Router,
+  { member, reads }: { member: V3Member; reads: LongReads },
+): Handlers<"KV">["Range"] {
   const lenientSort = isOf34(member);
   const memory = new KvsMemory(reads.memory?.budgets.responseBytes);
-  router.gate.unary(services.KV.Range.path, (call) => {
+  return undecoded((call) => {
     const request = RangeRequest.decode(call.message);
     const refusal = checkRange(request, { lenientSort });
     if (refusal !== undefined) throw etcdError(refusal.error);

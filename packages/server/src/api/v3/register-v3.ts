@@ -1,29 +1,30 @@
 /** Registers all services of the v3 API on a gRPC server. */
 
+import { methodRulesOf, type ServiceName } from "@etcd-ts/proto";
 import type { Clock, Logger, OpenDigest, Passwords, Random, TokenSigner } from "../../ports/index.ts";
-import { type AuditSearch, registerAudit } from "./audit.ts";
-import { registerAuth } from "./auth.ts";
-import { registerBackup } from "./backup.ts";
+import { type AuditSearch, auditHandlers } from "./audit.ts";
+import { authHandlers } from "./auth.ts";
+import { backupHandlers } from "./backup.ts";
 import { CallGate, type V3Methods } from "./call-gate.ts";
 import { type CallerTokens, KeptTokens, SignedTokens } from "./caller-tokens.ts";
 import { Callers } from "./callers.ts";
-import { registerCluster } from "./cluster.ts";
-import { registerElection } from "./election.ts";
-import { registerHealth } from "./health.ts";
-import { registerInspect } from "./inspect.ts";
-import { registerKv } from "./kv.ts";
-import { registerLease } from "./lease.ts";
+import { clusterHandlers } from "./cluster.ts";
+import { electionHandlers } from "./election.ts";
+import { healthHandlers } from "./health.ts";
+import { inspectHandlers } from "./inspect.ts";
+import { kvHandlers } from "./kv.ts";
+import { leaseHandlers } from "./lease.ts";
 import { LocalCalls } from "./local-calls.ts";
 import { LocalLogins } from "./local-logins.ts";
-import { registerLock } from "./lock.ts";
+import { lockHandlers } from "./lock.ts";
 import { LongReads } from "./long-reads.ts";
-import { registerMaintenance } from "./maintenance.ts";
-import { methodsOf34 } from "./methods-of-34.ts";
-import { registerQuota } from "./quota.ts";
-import { registerReplica } from "./replica.ts";
-import { registerSnapshot } from "./snapshot.ts";
+import { maintenanceHandlers } from "./maintenance.ts";
+import { quotaHandlers } from "./quota.ts";
+import { replicaHandlers } from "./replica.ts";
+import { snapshotHandler } from "./snapshot.ts";
+import { type Handlers, registerService } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
-import { registerWatch } from "./watch.ts";
+import { watchHandlers } from "./watch.ts";
 
 /** The dependencies and settings for authenticating users. */
 export interface LoginParts {
@@ -65,22 +66,42 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   const calls = new LocalCalls(gate.handlers);
   parts.onShutdown?.(() => gate.endStreams());
   const router = { gate, log, callers };
-  if (login !== undefined) registerAuth(router, { member, passwords: login.passwords, tokens, local });
-  registerKv(router, { member, reads });
-  registerWatch(router, member);
-  registerLease(router, member);
-  registerCluster(router, member);
-  registerMaintenance(router, member);
-  if (openSha256 !== undefined) registerSnapshot(router, { member, reads, openSha256 });
-  registerHealth(router, member.cluster.isolation);
-  registerInspect(router, member);
-  registerAudit(router, { member, search: parts.searchAudit });
-  registerQuota(router, member);
-  registerBackup(router, member);
-  registerReplica(router, member);
-  registerLock(router, calls);
-  registerElection(router, calls);
+  const all: { readonly [Service in ServiceName]: Handlers<Service> | undefined } = {
+    Auth: login && authHandlers(router, { member, passwords: login.passwords, tokens, local }),
+    KV: kvHandlers(router, { member, reads }),
+    Watch: watchHandlers(router, member),
+    Lease: leaseHandlers(router, member),
+    Cluster: clusterHandlers(member),
+    Maintenance: {
+      ...maintenanceHandlers(router, member),
+      Snapshot: openSha256 === undefined ? () => {} : snapshotHandler(router, { member, reads, openSha256 }),
+    },
+    Health: healthHandlers(member.cluster.isolation),
+    Inspect: inspectHandlers(member),
+    Audit: auditHandlers(member, parts.searchAudit),
+    Quota: quotaHandlers(router, member),
+    Backup: backupHandlers(member),
+    Replica: replicaHandlers(router, member),
+    Lock: lockHandlers(calls),
+    Election: electionHandlers(calls),
+  };
+  for (const service of Object.keys(all) as ServiceName[]) {
+    const handlers = all[service];
+    if (handlers !== undefined) registerService(router, { service, handlers });
+  }
   return calls;
+}
+
+/** Hides the methods that etcd 3.4 lacks from the network. In-process calls, which the dashboard needs, still reach them. */
+function methodsOf34(server: V3Methods): V3Methods {
+  return {
+    unary(path, handler) {
+      if (!methodRulesOf(path).isAfter34) server.unary(path, handler);
+    },
+    stream(path, handler) {
+      if (!methodRulesOf(path).isAfter34) server.stream(path, handler);
+    },
+  };
 }
 
 /** Returns the component that identifies and authorizes the member's callers. */

@@ -2,32 +2,31 @@
  * Serves methods that are implemented by further v3 calls on the client's behalf (Lock and Election). As in etcd,
  * errors from those inner calls are returned with the status Unknown.
  */
-import { DecodeError, EtcdError, grpcCodes, type MethodInfo } from "@etcd-ts/proto";
+import { DecodeError, EtcdError, grpcCodes } from "@etcd-ts/proto";
 import type { GrpcStatus, ServerCall } from "@etcd-ts/wire";
 import type { Caller } from "./caller.ts";
 import { LocalCallError } from "./local-calls.ts";
-import type { V3Router } from "./unary.ts";
+import type { UnaryHandler } from "./unary.ts";
 
-/** Registers an asynchronous unary handler that receives the caller to act on behalf of. */
-export function serveForCaller<Request, Response>(
-  router: V3Router,
-  method: MethodInfo<Request, Response>,
-  handle: (request: Request, caller: Caller) => Promise<Response>,
-): void {
-  router.gate.unary(method.path, (call) => {
-    const request = method.request.decode(call.message);
-    const gone = new AbortController();
-    call.onCancel(() => gone.abort());
-    handle(request, callerOf(call, gone.signal))
-      .then((response) => call.reply(method.response.encode(response)))
-      .catch((error: unknown) => {
-        const status = statusForCaller(error);
-        if (status.code === grpcCodes.internal) {
-          router.log.error("request failed unexpectedly", { method: method.path, error: String(error) });
-        }
-        call.fail(status);
-      });
-  });
+/** Returns an asynchronous unary handler that receives the caller to act on behalf of. */
+export function forCaller<Request, Response>(
+  handle: (request: Request, caller: Caller) => Promise<NoInfer<Response>>,
+): UnaryHandler<Request, Response> {
+  return (router, method) =>
+    router.gate.unary(method.path, (call) => {
+      const request = method.request.decode(call.message);
+      const gone = new AbortController();
+      call.onCancel(() => gone.abort());
+      handle(request, callerOf(call, gone.signal))
+        .then((response) => call.reply(method.response.encode(response)))
+        .catch((error: unknown) => {
+          const status = statusForCaller(error);
+          if (status.code === grpcCodes.internal) {
+            router.log.error("request failed unexpectedly", { method: method.path, error: String(error) });
+          }
+          call.fail(status);
+        });
+    });
 }
 
 /** Returns the identity of a call for further in-process calls, which `signal` cancels. */

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { SnapshotResponse } from "@etcd-ts/proto";
+import { SnapshotResponse, services } from "@etcd-ts/proto";
 import { GrpcCode, type GrpcStatus, type StreamCall } from "@etcd-ts/wire";
 import { openSha256 } from "../../adapters/index.ts";
 import { joined } from "../../lib/bytes.ts";
 import { buckets, type LogFields, type Logger, silentLogger } from "../../ports/index.ts";
 import { MemoryBackend } from "../../testing/index.ts";
 import { LongReads } from "./long-reads.ts";
-import { registerSnapshot } from "./snapshot.ts";
+import { snapshotHandler } from "./snapshot.ts";
 import type { V3Router } from "./unary.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -67,7 +67,7 @@ function fixture(clusterVersion: string, log: Logger = silentLogger) {
   const gate = { stream: (_: string, handler: (call: StreamCall) => void) => void handlers.push(handler) };
   const member = { stateReader: { view }, membership: { clusterVersion } };
   const router = { gate, log } as unknown as V3Router;
-  registerSnapshot(router, { member: member as never, reads, openSha256 });
+  snapshotHandler(router, { member: member as never, reads, openSha256 })(router, services.Maintenance.Snapshot);
   const begin = () => {
     const client = new SlowClient();
     handlers[0]!(client.call);

@@ -8,14 +8,14 @@
  * snapshot holds a read view of the store and a few hundred KiB of memory, more only while a larger value is being
  * sent.
  */
-import { SnapshotResponse, services } from "@etcd-ts/proto";
+import { SnapshotResponse } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
 import { storageVersionOf, writeDatabase } from "../../bolt/index.ts";
 import type { Logger, OpenDigest } from "../../ports/index.ts";
 import { statusOf } from "./fail-call.ts";
 import type { LongRead, LongReads, Writable } from "./long-reads.ts";
-import { serveStream } from "./stream.ts";
-import type { V3Router } from "./unary.ts";
+import { streaming } from "./stream.ts";
+import type { Handlers, V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** The dependencies of the Snapshot call. */
@@ -33,9 +33,9 @@ interface SentSnapshotParts extends SnapshotParts {
   readonly progress: { remainingBytes: number | undefined };
 }
 
-/** Registers Snapshot of the Maintenance service. */
-export function registerSnapshot(router: V3Router, parts: SnapshotParts): void {
-  serveStream(router, services.Maintenance.Snapshot, (call) => {
+/** Returns the handler of Maintenance.Snapshot. */
+export function snapshotHandler(router: V3Router, parts: SnapshotParts): Handlers<"Maintenance">["Snapshot"] {
+  return streaming((call) => {
     let stop: (() => void) | undefined;
     const progress = { remainingBytes: undefined as number | undefined };
     const fail = (error: unknown) => {

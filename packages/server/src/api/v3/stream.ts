@@ -5,7 +5,7 @@
 import type { MethodInfo } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
 import { statusOf } from "./fail-call.ts";
-import type { OpenRouter } from "./unary.ts";
+import type { Handler } from "./unary.ts";
 
 /** Handles one streaming call. All methods run on the event loop, in order of arrival. */
 export interface StreamHandler<Request> {
@@ -16,23 +16,22 @@ export interface StreamHandler<Request> {
   onCancel?(): void;
 }
 
-/** Registers a streaming method; `open` creates a handler for each call. */
-export function serveStream<Request, Response>(
-  router: OpenRouter,
-  method: MethodInfo<Request, Response>,
+/** Returns the handler of a streaming method; `open` is called for each call. */
+export function streaming<Request, Response>(
   open: (call: StreamCall) => StreamHandler<Request>,
-): void {
-  router.gate.stream(method.path, (call) => {
-    const handler = open(call);
-    call.onMessage((message) => {
-      try {
-        handler.onRequest(method.request.decode(message));
-      } catch (error) {
-        handler.onCancel?.();
-        call.end(statusOf(error));
-      }
+): Handler<MethodInfo<Request, Response> & { readonly kind: "serverStream" | "bidi" }> {
+  return (router, method) =>
+    router.gate.stream(method.path, (call) => {
+      const handler = open(call);
+      call.onMessage((message) => {
+        try {
+          handler.onRequest(method.request.decode(message));
+        } catch (error) {
+          handler.onCancel?.();
+          call.end(statusOf(error));
+        }
+      });
+      call.onHalfClose(() => handler.onHalfClose?.());
+      call.onCancel(() => handler.onCancel?.());
     });
-    call.onHalfClose(() => handler.onHalfClose?.());
-    call.onCancel(() => handler.onCancel?.());
-  });
 }

@@ -1,8 +1,8 @@
 /**
- * Serves the unary calls of the v3 API: `serveUnary` decodes the request, runs a handler, and encodes its response or
- * error. The hot paths (`kv.ts`, `range.ts`) bypass it and do their own decoding and encoding.
+ * The handlers of the v3 API. `unary` decodes the request, runs a function, and encodes its response or error. The hot
+ * paths (`kv.ts`, `range.ts`) do their own decoding and encoding.
  */
-import type { MethodInfo, ResponseHeader } from "@etcd-ts/proto";
+import { type MethodInfo, type ResponseHeader, type ServiceName, services } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import type { Logger } from "../../ports/index.ts";
 import type { CallGate } from "./call-gate.ts";
@@ -37,17 +37,44 @@ export interface V3Router extends OpenRouter {
   readonly callers: Callers;
 }
 
-/** Registers a unary handler that receives a decoded request and replies with a message. */
-export function serveUnary<Request, Response>(
+/** Serves a method at a router. */
+export type Handler<Method> = (router: OpenRouter, method: Method) => void;
+
+/** The handler of a unary method with these messages. */
+export type UnaryHandler<Request, Response> = Handler<MethodInfo<Request, Response> & { readonly kind: "unary" }>;
+
+type Services = typeof services;
+
+/** One handler for each method of a service, so that a method without one is a compile error. */
+export type Handlers<Service extends ServiceName> = {
+  readonly [Name in keyof Services[Service]]: Handler<Services[Service][Name]>;
+};
+
+/** Registers all handlers of a service. */
+export function registerService<Service extends ServiceName>(
   router: OpenRouter,
-  method: MethodInfo<Request, Response>,
-  handle: (request: Request, reply: Reply<Response>, call: UnaryCall) => void,
+  { service, handlers }: { readonly service: Service; readonly handlers: Handlers<Service> },
 ): void {
-  router.gate.unary(method.path, (call) => {
-    const reply: Reply<Response> = (error, response) => {
-      if (error === undefined && response !== undefined) call.reply(method.response.encode(response));
-      else failCall(router, call, error);
-    };
-    handle(method.request.decode(call.message), reply, call);
-  });
+  for (const name in handlers) handlers[name](router, services[service][name]);
+}
+
+/** Returns a unary handler that receives a decoded request and replies with a message. */
+export function unary<Request, Response>(
+  handle: (request: Request, reply: Reply<Response>, call: UnaryCall) => void,
+): UnaryHandler<Request, Response> {
+  return (router, method) =>
+    router.gate.unary(method.path, (call) => {
+      const reply: Reply<Response> = (error, response) => {
+        if (error === undefined && response !== undefined) call.reply(method.response.encode(response));
+        else failCall(router, call, error);
+      };
+      handle(method.request.decode(call.message), reply, call);
+    });
+}
+
+/** Returns a unary handler that does its own decoding and encoding. */
+export function undecoded(
+  handle: (call: UnaryCall) => void,
+): Handler<{ readonly path: string; readonly kind: "unary" }> {
+  return (router, { path }) => router.gate.unary(path, handle);
 }

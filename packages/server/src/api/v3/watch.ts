@@ -8,7 +8,6 @@ import {
   etcdError,
   formatStatus,
   grpcCodes,
-  services,
   type WatchCreateRequest,
   type WatchRequest,
 } from "@etcd-ts/proto";
@@ -16,73 +15,75 @@ import type { StreamCall } from "@etcd-ts/wire";
 import type { WatchSink } from "../../mvcc/watch/index.ts";
 import type { CallPeer } from "./caller.ts";
 import { refusalIn } from "./callers.ts";
-import { serveStream } from "./stream.ts";
-import type { V3Router } from "./unary.ts";
+import { streaming } from "./stream.ts";
+import type { Handlers, V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 import { watchAllowanceOf } from "./watch-allowance.ts";
 
 /** Clients resume after this code, and then learn from the new watch what is compacted. */
 const compactedMeanwhile = { code: grpcCodes.unavailable, message: "mvcc: revision was compacted during its delivery" };
 
-/** Registers the call of the Watch service. */
-export function registerWatch(router: V3Router, member: V3Member): void {
-  serveStream(router, services.Watch.Watch, (call) => {
-    const { memory } = member.overload;
-    const stream = member.watchHub.openStream(sinkOf(call, memory, { readOn: () => readOn(), close: () => close() }));
-    const api = (call.peer as CallPeer).gateway === undefined ? "grpc" : "json";
-    const client = () => router.callers.clientOf(call);
-    const allowance = watchAllowanceOf(router, member, call);
-    // Limit unread data, so that events for a slow reader are batched into fewer responses.
-    call.limitUnread();
-    /** Set while the creation of a watch waits for memory. Later requests wait behind it, because responses keep their order. */
-    let abandonWait: (() => boolean) | undefined;
-    const readOn = (): void => {
-      if (!stream.paused && abandonWait === undefined) call.resumeReading();
-    };
-    call.onWritable(() => {
-      stream.writable();
-      readOn();
-    });
-    const serve = (request: WatchRequest, lackOfMemory?: string) => {
-      if (request.createRequest !== undefined) {
-        const refusal = refusalOf(router, call, request.createRequest) ?? lackOfMemory ?? allowance.refusal();
-        member.admission.watchCreated({ api, client, keys: request.createRequest, denial: refusal });
-        if (refusal === undefined) stream.create(request.createRequest);
-        else stream.refuse(refusal);
-      } else if (request.cancelRequest !== undefined) stream.cancel(request.cancelRequest.watchId);
-      else if (request.progressRequest !== undefined) stream.progress();
-      allowance.hold(stream.size);
-      // Stop reading requests from a client that does not read its responses.
-      if (stream.paused) call.pauseReading();
-    };
-    const close = () => {
-      abandonWait?.();
-      stream.close();
-      allowance.hold(0);
-    };
-    return {
-      onRequest(request) {
-        const delay = request.createRequest && memory.delayOf("watch", "large");
-        if (delay === undefined) return serve(request);
-        let isOver = false;
-        const abandon = delay.start(call.deadlineMs, (refusal) => {
-          // Clients give up on a refused watch, but resume a stream that a stopping member has ended.
-          if (refusal?.code === grpcCodes.unavailable) {
-            call.end(refusal);
-            return close();
-          }
-          const wasPaused = abandonWait !== undefined;
-          [isOver, abandonWait] = [true, undefined];
-          serve(request, refusal && formatStatus(etcdError("memoryLimit")));
-          if (wasPaused && !stream.paused) call.resumeReading();
-        });
-        if (isOver) return;
-        abandonWait = abandon;
-        call.pauseReading();
-      },
-      onCancel: close,
-    };
-  });
+/** Returns the handlers of the Watch service. */
+export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Watch"> {
+  return {
+    Watch: streaming((call) => {
+      const { memory } = member.overload;
+      const stream = member.watchHub.openStream(sinkOf(call, memory, { readOn: () => readOn(), close: () => close() }));
+      const api = (call.peer as CallPeer).gateway === undefined ? "grpc" : "json";
+      const client = () => router.callers.clientOf(call);
+      const allowance = watchAllowanceOf(router, member, call);
+      // Limit unread data, so that events for a slow reader are batched into fewer responses.
+      call.limitUnread();
+      /** Set while the creation of a watch waits for memory. Later requests wait behind it, because responses keep their order. */
+      let abandonWait: (() => boolean) | undefined;
+      const readOn = (): void => {
+        if (!stream.paused && abandonWait === undefined) call.resumeReading();
+      };
+      call.onWritable(() => {
+        stream.writable();
+        readOn();
+      });
+      const serve = (request: WatchRequest, lackOfMemory?: string) => {
+        if (request.createRequest !== undefined) {
+          const refusal = refusalOf(router, call, request.createRequest) ?? lackOfMemory ?? allowance.refusal();
+          member.admission.watchCreated({ api, client, keys: request.createRequest, denial: refusal });
+          if (refusal === undefined) stream.create(request.createRequest);
+          else stream.refuse(refusal);
+        } else if (request.cancelRequest !== undefined) stream.cancel(request.cancelRequest.watchId);
+        else if (request.progressRequest !== undefined) stream.progress();
+        allowance.hold(stream.size);
+        // Stop reading requests from a client that does not read its responses.
+        if (stream.paused) call.pauseReading();
+      };
+      const close = () => {
+        abandonWait?.();
+        stream.close();
+        allowance.hold(0);
+      };
+      return {
+        onRequest(request) {
+          const delay = request.createRequest && memory.delayOf("watch", "large");
+          if (delay === undefined) return serve(request);
+          let isOver = false;
+          const abandon = delay.start(call.deadlineMs, (refusal) => {
+            // Clients give up on a refused watch, but resume a stream that a stopping member has ended.
+            if (refusal?.code === grpcCodes.unavailable) {
+              call.end(refusal);
+              return close();
+            }
+            const wasPaused = abandonWait !== undefined;
+            [isOver, abandonWait] = [true, undefined];
+            serve(request, refusal && formatStatus(etcdError("memoryLimit")));
+            if (wasPaused && !stream.paused) call.resumeReading();
+          });
+          if (isOver) return;
+          abandonWait = abandon;
+          call.pauseReading();
+        },
+        onCancel: close,
+      };
+    }),
+  };
 }
 
 /** Returns the sink that sends a stream's responses on its call, and reports their memory. */

@@ -8,6 +8,7 @@ import {
   EMPTY_BYTES,
   etcdserverpb,
   type MethodInfo,
+  type ServiceName,
   services,
   v3electionpb,
   v3lockpb,
@@ -35,14 +36,14 @@ export interface AccessCase {
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-function row<Request>(
+function row<Request, Path extends string>(
   expected: string,
-  method: MethodInfo<Request, unknown>,
+  method: MethodInfo<Request, unknown> & { readonly path: Path },
   request: Partial<Request> = {},
   about = "",
-): AccessCase {
+): AccessCase & { readonly method: { readonly path: Path } } {
   const title = `${method.path.slice(1)}${about === "" ? "" : ` ${about}`}`;
-  return { title, method: method as MethodInfo<unknown, unknown>, request: method.request.create(request), expected };
+  return { title, method, request: method.request.create(request), expected };
 }
 
 const { Auth, Cluster, Election, Health, Inspect, KV, Lease, Lock, Maintenance, Watch } = services;
@@ -60,7 +61,7 @@ const remove = (keys: Partial<wire.DeleteRangeRequest>) =>
 const nested = (request: Partial<wire.TxnRequest>) => RequestOp.create({ requestTxn: TxnRequest.create(request) });
 const watch = (keys: Partial<wire.WatchCreateRequest>) => ({ createRequest: WatchCreateRequest.create(keys) });
 
-const reads: readonly AccessCase[] = [KV.Range, KV.RangeStream].flatMap((method) => [
+const reads = [KV.Range, KV.RangeStream].flatMap((method) => [
   row("-?x+++", method, { key }, "of one key"),
   row("-?x+++", method, { key, serializable: true }, "of one key, serializable"),
   row("-?xx++", method, below, "of a prefix"),
@@ -70,7 +71,7 @@ const reads: readonly AccessCase[] = [KV.Range, KV.RangeStream].flatMap((method)
   row("-?xxx+", method, { key: secret }, "of another's key"),
 ]);
 
-const writes: readonly AccessCase[] = [
+const writes = [
   row("-?x+++", KV.Put, { key }, "of one key"),
   row("-?x+++", KV.Put, { key, prevKv: true }, "with the value before"),
   row("-?x+++", KV.Put, { key, lease: 1n }, "on a lease of one's own"),
@@ -82,7 +83,7 @@ const writes: readonly AccessCase[] = [
   row("-?xxx+", KV.Compact, { revision: 1 }),
 ];
 
-const transactions: readonly AccessCase[] = [
+const transactions = [
   row("+?++++", KV.Txn, {}, "that is empty"),
   row("-?x+++", KV.Txn, { compare: [Compare.create({ key })] }, "that compares one key"),
   row("-?xxx+", KV.Txn, { compare: [Compare.create(onward)] }, "that compares from a key on"),
@@ -115,14 +116,14 @@ const transactions: readonly AccessCase[] = [
   ),
 ];
 
-const watches: readonly AccessCase[] = [
+const watches = [
   row("-?x+++", Watch.Watch, watch({ key }), "of one key"),
   row("-?xx++", Watch.Watch, watch(below), "of a prefix"),
   row("-?xxx+", Watch.Watch, watch(onward), "from a key on"),
   row("-?xxx+", Watch.Watch, watch({}), "of no key"),
 ];
 
-const leases: readonly AccessCase[] = [
+const leases = [
   row("-?++++", Lease.LeaseGrant, { ttl: 60 }),
   row("-?x+++", Lease.LeaseKeepAlive, { id: 1n }, "of one with one's own key"),
   row("-?xxx+", Lease.LeaseKeepAlive, { id: 2n }, "of one with another's key"),
@@ -135,7 +136,7 @@ const leases: readonly AccessCase[] = [
   row("-?++++", Lease.LeaseRevoke, { id: 3n }, "of an empty one"),
 ];
 
-const operations: readonly AccessCase[] = [
+const operations = [
   row("-?++++", Cluster.MemberList),
   row("-?xxx+", Cluster.MemberAdd, { peerUrls: ["http://127.0.0.1:1"], isLearner: true }),
   row("-?xxx+", Cluster.MemberRemove, { id: 5n }),
@@ -156,15 +157,20 @@ const operations: readonly AccessCase[] = [
   row("-?xxx+", services.Audit.FindChanges),
   row("-?xxx+", services.Backup.Status),
   // Without a prefix, Usage reads the whole key space.
-  ...Object.values<MethodInfo<unknown, unknown>>(services.Quota).map((method) =>
-    row(method === services.Quota.QuotaList ? "-?++++" : "-?xxx+", method),
-  ),
+  row("-?xxx+", services.Quota.Usage),
+  row("-?xxx+", services.Quota.Clients),
+  row("-?xxx+", services.Quota.QuotaSet),
+  row("-?xxx+", services.Quota.QuotaDelete),
+  row("-?++++", services.Quota.QuotaList),
+  row("-?xxx+", services.Quota.RateLimitSet),
+  row("-?xxx+", services.Quota.RateLimitDelete),
+  row("-?xxx+", services.Quota.RateLimitList),
   row("++++++", Health.Check),
   row("++++++", Health.List),
   row("++++++", Health.Watch),
 ];
 
-const queues: readonly AccessCase[] = [
+const queues = [
   row("-?xx++", Lock.Lock, v3lockpb.LockRequest.create({ name: bytes("a/l"), lease: 1n })),
   row("-?x+++", Lock.Unlock, v3lockpb.UnlockRequest.create({ key })),
   row("-?xx++", Election.Campaign, v3electionpb.CampaignRequest.create({ name: bytes("a/e"), lease: 1n })),
@@ -183,7 +189,7 @@ const queues: readonly AccessCase[] = [
   row("-?xx++", Election.Observe, v3electionpb.LeaderRequest.create({ name: bytes("a/e") })),
 ];
 
-const users: readonly AccessCase[] = [
+const users = [
   row("++++++", Auth.Authenticate, { name: "root", password: "wrong" }),
   row("+?++++", Auth.AuthStatus),
   row("-?xxx+", Auth.AuthEnable),
@@ -204,17 +210,13 @@ const users: readonly AccessCase[] = [
   row("-?xxx+", Auth.AuthDisable),
 ];
 
-/** Covers every method at least once. The last case disables authentication. */
-export const accessTable: readonly AccessCase[] = [
-  ...reads,
-  ...writes,
-  ...transactions,
-  ...watches,
-  ...leases,
-  ...operations,
-  ...queues,
-  ...users,
-];
+const cases = [...reads, ...writes, ...transactions, ...watches, ...leases, ...operations, ...queues, ...users];
+
+type PathsOf<Methods> = Methods extends Record<string, { path: infer Path }> ? Path : never;
+type Uncovered = Exclude<PathsOf<(typeof services)[ServiceName]>, (typeof cases)[number]["method"]["path"]>;
+
+/** Covers every method at least once, or does not compile. The last case disables authentication. */
+export const accessTable: [Uncovered] extends [never] ? readonly AccessCase[] : { needsRow: Uncovered } = cases;
 
 /** Makes a call as root, or anonymously while authentication is disabled. */
 export type Ask = <Request, Response>(
