@@ -39,6 +39,7 @@ const serverLevels: readonly (readonly string[])[] = [
   ["lease", "auth", "membership", "alarm", "v2", "quota"],
   ["apply", "discovery"],
   ["member"],
+  ["witness"],
   ["peer"],
   ["api"],
   ["adapters"],

@@ -43,3 +43,4 @@ export { TlsAcceptor } from "./tls/tls-acceptor.ts";
 export { commonNameOf } from "./tls/tls-identity.ts";
 export type { TlsMaterialOptions } from "./tls/tls-material.ts";
 export { openTlsMaterial, TlsMaterial } from "./tls/tls-material.ts";
+export { openWitnessStore } from "./witness/open-witness-store.ts";

@@ -2,46 +2,26 @@
  * `standby_info` in the data directory: marks this machine as a standby, and holds the last known state of its cluster. It is replaced
  * atomically, by a rename.
  */
-import type { Disk } from "../ports/index.ts";
+import { type Disk, readTextFile, replaceTextFile } from "../ports/index.ts";
 import { machinesIn, type StandbyInfo } from "./stand-by.ts";
 
-const sizeBytesMax = 1 << 20;
-
-function paths(dataDir: string) {
-  return { file: `${dataDir}/standby_info`, fresh: `${dataDir}/standby_info.tmp` };
-}
+const pathOf = (dataDir: string) => `${dataDir}/standby_info`;
 
 /** Reads the file; undefined when there is none, or none that can be read: then the machine tries to take part. */
 export async function readStandbyFile(disk: Disk, dataDir: string): Promise<StandbyInfo | undefined> {
-  const { file } = paths(dataDir);
-  if ((await disk.stat(file)) === undefined) return undefined;
-  const open = await disk.open(file, "read");
-  try {
-    const bytes = new Uint8Array(Math.min(await open.sizeBytes(), sizeBytesMax));
-    return decode(new TextDecoder().decode(bytes.subarray(0, await open.read(bytes, 0))));
-  } finally {
-    await open.close();
-  }
+  const text = await readTextFile(disk, pathOf(dataDir));
+  return text === undefined ? undefined : decode(text);
 }
 
 /** Keeps what is known, durably. */
 export async function writeStandbyFile(disk: Disk, dataDir: string, info: StandbyInfo): Promise<void> {
-  const { file, fresh } = paths(dataDir);
   await disk.mkdir(dataDir);
-  const open = await disk.open(fresh, "create");
-  try {
-    open.writeNow([new TextEncoder().encode(`${JSON.stringify(info)}\n`)], 0);
-    await open.sync();
-  } finally {
-    await open.close();
-  }
-  await disk.rename(fresh, file);
-  await disk.syncDirectory(dataDir);
+  await replaceTextFile(disk, { path: pathOf(dataDir), text: `${JSON.stringify(info)}\n` });
 }
 
 /** The machine takes part from now on. */
 export async function removeStandbyFile(disk: Disk, dataDir: string): Promise<void> {
-  const { file } = paths(dataDir);
+  const file = pathOf(dataDir);
   if ((await disk.stat(file)) === undefined) return;
   await disk.remove(file);
   await disk.syncDirectory(dataDir);

@@ -2,15 +2,12 @@
  * The file `member/journal`, which marks a data directory as the cache of one journal and holds the server's ID. It is written
  * before the store is created, and keeps a directory from being used with another journal, or with Raft.
  */
-import { ended } from "../lib/ended.ts";
 import { type MemberOptions, memberPaths } from "../member/member-options.ts";
 import type { Identity } from "../member/start/open-storage.ts";
 import { formatId, parseId } from "../membership/index.ts";
-import type { Disk } from "../ports/index.ts";
+import { type Disk, readTextFile, replaceTextFile } from "../ports/index.ts";
 
 type Directory = Pick<MemberOptions, "dataDir" | "walDir">;
-
-const fileBytesMax = 256;
 
 function pathOf(options: Directory): string {
   return `${memberPaths(options).member}/journal`;
@@ -33,11 +30,8 @@ export async function refuseJournalDirectory(disk: Disk, options: Directory): Pr
 /** Returns the identity of the server that used the directory, or undefined if none has. Throws if it holds a Raft member's data. */
 export async function readIdentity(disk: Disk, options: Directory): Promise<Identity | undefined> {
   const path = pathOf(options);
-  if ((await disk.stat(path)) === undefined) return void (await refuseRaftDirectory(disk, options));
-  const file = await disk.open(path, "read");
-  const bytes = new Uint8Array(fileBytesMax);
-  const length = await file.read(bytes, 0).finally(() => file.close());
-  const text = new TextDecoder().decode(bytes.subarray(0, length));
+  const text = await readTextFile(disk, path);
+  if (text === undefined) return void (await refuseRaftDirectory(disk, options));
   const [, cluster = "", member = ""] = /^cluster (\w+)\nmember (\w+)\n$/.exec(text) ?? [];
   const [clusterId, memberId] = [parseId(cluster), parseId(member)];
   if (clusterId !== undefined && memberId !== undefined) return { clusterId, memberId };
@@ -59,14 +53,5 @@ async function refuseRaftDirectory(disk: Disk, options: Directory): Promise<void
 export async function writeIdentity(disk: Disk, options: Directory & Identity): Promise<void> {
   const path = pathOf(options);
   const text = `cluster ${formatId(options.clusterId)}\nmember ${formatId(options.memberId)}\n`;
-  await disk.remove(`${path}.tmp`);
-  const file = await disk.open(`${path}.tmp`, "create");
-  try {
-    await ended((done) => file.write([new TextEncoder().encode(text)], 0, done));
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await disk.rename(`${path}.tmp`, path);
-  await disk.syncDirectory(memberPaths(options).member);
+  await replaceTextFile(disk, { path, text });
 }

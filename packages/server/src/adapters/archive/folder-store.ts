@@ -6,10 +6,11 @@
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs/promises";
 import { basename, dirname } from "node:path";
-import type { FolderLocation } from "../../archive/index.ts";
+import type { FolderLocation } from "../../backup/archive/index.ts";
 import { Semaphore } from "../../lib/semaphore.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
 import { NodeDisk } from "../os/node-disk.ts";
+import { TimedOperations } from "./timed-operations.ts";
 
 const timeoutMs = 60_000;
 /** Free space that backups leave on the file system of the data directory: room for several WAL segments. */
@@ -28,8 +29,7 @@ export class FolderStore implements ObjectStore {
   readonly #dataDir: string | undefined;
   readonly #disk = new NodeDisk();
   readonly #turns = new Semaphore({ runningMax: 1, waitingMax: 64, tooMany: () => new Error("it does not respond") });
-  readonly #aborts = new Set<(error: Error) => void>();
-  #isClosed = false;
+  readonly #operations: TimedOperations;
 
   /** If the folder is on the same file system as `dataDir`, writes fail before that file system is full. */
   constructor({ url, path, mode }: FolderLocation, dataDir?: string) {
@@ -37,6 +37,7 @@ export class FolderStore implements ObjectStore {
     this.#root = path;
     this.#mode = mode;
     this.#dataDir = dataDir;
+    this.#operations = new TimedOperations({ url, timeoutMs });
   }
 
   put(name: string, bytes: Uint8Array): Promise<void> {
@@ -47,8 +48,7 @@ export class FolderStore implements ObjectStore {
       await this.#requireRoom(bytes.length);
       const temporary = `${folder}/.${basename(path)}.${randomBytes(4).toString("hex")}.tmp`;
       try {
-        await fs.writeFile(temporary, bytes, { mode: this.#mode, flush: true });
-        if (this.#mode !== ownerOnly) await fs.chmod(temporary, this.#mode);
+        await writeFile(temporary, { bytes, mode: this.#mode });
         await fs.rename(temporary, path);
       } catch (error) {
         await fs.rm(temporary, { force: true }).catch(() => {});
@@ -91,8 +91,7 @@ export class FolderStore implements ObjectStore {
   }
 
   close(): void {
-    this.#isClosed = true;
-    for (const abort of this.#aborts) abort(new Error("it is closed"));
+    this.#operations.close();
   }
 
   async #collect(folder: string, options: ListOptions, found: ObjectInfo[]): Promise<void> {
@@ -118,12 +117,8 @@ export class FolderStore implements ObjectStore {
   async #makeFolder(path: string): Promise<void> {
     if ((await unlessMissing(fs.stat(path))) !== undefined) return;
     await this.#makeFolder(dirname(path));
-    // Whoever may read the files may enter the folders.
-    const mode = this.#mode | ((this.#mode & 0o444) >> 2);
     try {
-      await fs.mkdir(path, { mode });
-      // An inherited setgid bit passes the archive's group on to new files.
-      if (this.#mode !== ownerOnly) await fs.chmod(path, mode | ((await fs.stat(path)).mode & setgidBit));
+      await makeFolder(path, this.#mode);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
     }
@@ -153,28 +148,29 @@ export class FolderStore implements ObjectStore {
   }
 
   /** Runs an operation in its turn. One that timed out keeps its turn until the system call returns. */
-  async #run<Result>(action: string, operation: () => Promise<Result>): Promise<Result> {
-    let abort!: (error: Error) => void;
-    const aborted = new Promise<never>((_, reject) => {
-      abort = reject;
-    });
-    const timer = setTimeout(() => abort(new Error(`no response within ${timeoutMs / 1000} s`)), timeoutMs);
-    this.#aborts.add(abort);
-    try {
-      const isWanted = () => !this.#isClosed && this.#aborts.has(abort);
-      const running = this.#turns.run(() => (isWanted() ? operation() : Promise.reject(new Error("it is closed"))));
-      return await Promise.race([running, aborted]);
-    } catch (error) {
-      if (error instanceof ObjectStoreError) throw error;
-      throw new ObjectStoreError("unavailable", `cannot ${action} at ${this.url}: ${(error as Error).message}`);
-    } finally {
-      clearTimeout(timer);
-      this.#aborts.delete(abort);
-    }
+  #run<Result>(action: string, operation: () => Promise<Result>): Promise<Result> {
+    return this.#operations.run(action, (signal) =>
+      this.#turns.run(() => (signal.aborted ? Promise.reject(signal.reason) : operation())),
+    );
   }
 }
 
-async function unlessMissing<Result>(operation: Promise<Result>): Promise<Result | undefined> {
+/** Writes and fsyncs a file with this mode, whatever the umask. */
+export async function writeFile(path: string, { bytes, mode }: { bytes: Uint8Array; mode: number }): Promise<void> {
+  await fs.writeFile(path, bytes, { mode, flush: true });
+  if (mode !== ownerOnly) await fs.chmod(path, mode);
+}
+
+/** Creates a folder for files of this mode: whoever may read the files may enter it. */
+export async function makeFolder(path: string, fileMode: number): Promise<void> {
+  const mode = fileMode | ((fileMode & 0o444) >> 2);
+  await fs.mkdir(path, { mode });
+  // An inherited setgid bit passes the parent's group on to new files.
+  if (fileMode !== ownerOnly) await fs.chmod(path, mode | ((await fs.stat(path)).mode & setgidBit));
+}
+
+/** Returns the result of a file operation, or undefined if the file does not exist. */
+export async function unlessMissing<Result>(operation: Promise<Result>): Promise<Result | undefined> {
   try {
     return await operation;
   } catch (error) {

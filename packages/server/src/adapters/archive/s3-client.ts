@@ -1,8 +1,9 @@
 /** Configures the AWS SDK from an archive's URL, the AWS environment variables and the AWS profile, in this order. */
+import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
+import { type PutObjectCommandInput, S3Client, type S3ClientConfig, S3ServiceException } from "@aws-sdk/client-s3";
 import { loadConfig } from "@smithy/core/config";
-import type { S3Location } from "../../archive/index.ts";
+import type { S3Location } from "../../backup/archive/index.ts";
 import { forwardingAgent, type ProxyChoice, proxyOfEnvironment, tunnellingAgent } from "../http/proxy-agents.ts";
 import { parseProxy } from "../http/proxy-tunnel.ts";
 
@@ -38,6 +39,24 @@ export async function createS3Client(
       httpsAgent: tunnellingAgent(proxyFor, { ...pooling, ca }),
     },
   });
+}
+
+/** Returns the content of an upload, with its checksum and the server-side encryption that the location asks for. */
+export function putRequest({ sse, kmsKeyId }: S3Location, bytes: Uint8Array): Partial<PutObjectCommandInput> {
+  // Buckets with Object Lock require a checksum, and this is the one that every server knows.
+  const ContentMD5 = createHash("md5").update(bytes).digest("base64");
+  return { Body: bytes, ContentMD5, ServerSideEncryption: sse, SSEKMSKeyId: kmsKeyId };
+}
+
+/** Describes a failure. The text of a server's error is left out, because it can quote the access key or the session token. */
+export function describeS3Failure(error: Error): string {
+  const status = (error as Partial<S3ServiceException>).$metadata?.httpStatusCode;
+  if (error instanceof S3ServiceException) return `${error.name} (HTTP ${status})`;
+  if (status !== undefined) return `unexpected response (HTTP ${status}): check the S3 endpoint`;
+  if (error.name === "CredentialsProviderError") {
+    return "no AWS credentials found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use an AWS profile or role";
+  }
+  return error.message || ((error as NodeJS.ErrnoException).code ?? error.name);
 }
 
 /** Returns the first of the environment variables that is not empty, or else the profile's setting. */

@@ -2,7 +2,6 @@
  * An object store in an S3 bucket. It uses only PutObject, GetObject, ListObjectsV2 and DeleteObject, without the checksum headers
  * and conditional requests that S3-compatible servers often lack. This module is loaded only for an `s3://` URL.
  */
-import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   DeleteObjectCommand,
@@ -13,11 +12,12 @@ import {
   PutObjectCommand,
   type S3Client,
   type S3ClientConfig,
-  S3ServiceException,
+  type S3ServiceException,
 } from "@aws-sdk/client-s3";
-import type { S3Location } from "../../archive/index.ts";
+import type { S3Location } from "../../backup/archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
-import { createS3Client } from "./s3-client.ts";
+import { createS3Client, describeS3Failure, putRequest } from "./s3-client.ts";
+import { TimedOperations } from "./timed-operations.ts";
 
 /** The limit for a whole operation, including its retries. */
 const timeoutMs = 120_000;
@@ -30,8 +30,7 @@ export class S3Store implements ObjectStore {
   readonly url: string;
   readonly #location: S3Location;
   readonly #client: S3Client;
-  readonly #running = new Set<AbortController>();
-  #isClosed = false;
+  readonly #operations: TimedOperations;
   /** False for a server that sorts listings by time and ignores `StartAfter`, as rclone does. Found out at the first long listing. */
   #listsInOrder: boolean | undefined;
 
@@ -44,20 +43,18 @@ export class S3Store implements ObjectStore {
     this.url = location.url;
     this.#location = location;
     this.#client = client;
+    this.#operations = new TimedOperations({ url: location.url, timeoutMs, reasonOf: describeS3Failure });
   }
 
   put(name: string, bytes: Uint8Array): Promise<void> {
-    return this.#run({ action: "write", name }, async (abortSignal) => {
-      // Buckets with Object Lock require a checksum, and this is the one that every server knows.
-      const ContentMD5 = createHash("md5").update(bytes).digest("base64");
-      const { sse: ServerSideEncryption, kmsKeyId: SSEKMSKeyId } = this.#location;
-      const request = { ...this.#object(name), Body: bytes, ContentMD5, ServerSideEncryption, SSEKMSKeyId };
+    return this.#operations.run(`write ${name}`, async (abortSignal) => {
+      const request = { ...putRequest(this.#location, bytes), ...this.#object(name) };
       await this.#client.send(new PutObjectCommand(request), { abortSignal });
     });
   }
 
   get(name: string): Promise<Uint8Array> {
-    return this.#run({ action: "read", name }, async (abortSignal) => {
+    return this.#operations.run(`read ${name}`, async (abortSignal) => {
       for (let attempt = 0; ; attempt++) {
         let hasBegun = false;
         try {
@@ -65,6 +62,7 @@ export class S3Store implements ObjectStore {
           hasBegun = true;
           return (await Body?.transformToByteArray()) ?? new Uint8Array(0);
         } catch (error) {
+          if ((error as Error).name === "NoSuchKey") throw new ObjectStoreError("missing", `object ${name} is missing`);
           if (attempt === backoffsMs.length || !(hasBegun || isTransient(error as Error))) throw error;
           await sleep(backoffsMs[attempt], undefined, { signal: abortSignal });
         }
@@ -93,7 +91,7 @@ export class S3Store implements ObjectStore {
   }
 
   delete(name: string): Promise<void> {
-    return this.#run({ action: "delete", name }, async (abortSignal) => {
+    return this.#operations.run(`delete ${name}`, async (abortSignal) => {
       await this.#client.send(new DeleteObjectCommand(this.#object(name)), { abortSignal }).catch((error: Error) => {
         if (error.name !== "NoSuchKey") throw error;
       });
@@ -101,8 +99,7 @@ export class S3Store implements ObjectStore {
   }
 
   close(): void {
-    this.#isClosed = true;
-    for (const controller of this.#running) controller.abort(new Error("it is closed"));
+    this.#operations.close();
     this.#client.destroy();
   }
 
@@ -160,35 +157,11 @@ export class S3Store implements ObjectStore {
     let ContinuationToken: string | undefined;
     do {
       const command = new ListObjectsV2Command({ ...request, Bucket, Prefix, ContinuationToken });
-      const listing = { action: "list", name: folder || "the bucket" };
-      const page = await this.#run(listing, (abortSignal) => this.#client.send(command, { abortSignal }));
+      const listing = `list ${folder || "the bucket"}`;
+      const page = await this.#operations.run(listing, (abortSignal) => this.#client.send(command, { abortSignal }));
       yield page;
       ContinuationToken = page.IsTruncated === true ? page.NextContinuationToken : undefined;
     } while (ContinuationToken !== undefined);
-  }
-
-  async #run<Result>(
-    { action, name }: { readonly action: string; readonly name: string },
-    operation: (signal: AbortSignal) => Promise<Result>,
-  ): Promise<Result> {
-    const controller = new AbortController();
-    const { signal } = controller;
-    const timer = setTimeout(() => controller.abort(new Error(`no response within ${timeoutMs / 1000} s`)), timeoutMs);
-    // The signal does not reach the credential providers.
-    const aborted = new Promise<never>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
-    this.#running.add(controller);
-    try {
-      if (this.#isClosed) throw new Error("it is closed");
-      return await Promise.race([aborted, operation(signal)]);
-    } catch (error) {
-      if (action === "read" && (error as Error).name === "NoSuchKey") {
-        throw new ObjectStoreError("missing", `object ${name} is missing`);
-      }
-      throw new ObjectStoreError("unavailable", `cannot ${action} ${name} at ${this.url}: ${reasonOf(error as Error)}`);
-    } finally {
-      clearTimeout(timer);
-      this.#running.delete(controller);
-    }
   }
 }
 
@@ -199,15 +172,4 @@ function byName(a: ObjectInfo, b: ObjectInfo): number {
 function isTransient(error: Error): boolean {
   const status = (error as Partial<S3ServiceException>).$metadata?.httpStatusCode ?? 0;
   return status >= 500 || status === 429 || transientCodes.has((error as NodeJS.ErrnoException).code);
-}
-
-/** Describes a failure. The text of a server's error is left out, because it can quote the access key or the session token. */
-function reasonOf(error: Error): string {
-  const status = (error as Partial<S3ServiceException>).$metadata?.httpStatusCode;
-  if (error instanceof S3ServiceException) return `${error.name} (HTTP ${status})`;
-  if (status !== undefined) return `unexpected response (HTTP ${status}): check the S3 endpoint`;
-  if (error.name === "CredentialsProviderError") {
-    return "no AWS credentials found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use an AWS profile or role";
-  }
-  return error.message || ((error as NodeJS.ErrnoException).code ?? error.name);
 }

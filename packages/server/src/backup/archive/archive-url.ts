@@ -42,7 +42,7 @@ export function isArchiveUrl(text: string): boolean {
 export function parseArchiveUrl(text: string): ArchiveLocation {
   if (/^file:/i.test(text)) return parseFolder(text.slice("file:".length));
   if (/^s3:\/\//i.test(text)) return parseS3(text.slice("s3://".length));
-  throw new Error("an archive URL must have the form file:///absolute/path or s3://bucket/prefix");
+  throw new Error("the URL must have the form file:///absolute/path or s3://bucket/prefix");
 }
 
 function parseFolder(text: string): FolderLocation {

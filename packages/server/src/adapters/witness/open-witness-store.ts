@@ -1,0 +1,28 @@
+/** Opens the store of a witness. The S3 library is loaded here, on first use. */
+import { resolve } from "node:path";
+import { parseArchiveUrl } from "../../backup/archive/index.ts";
+import type { WitnessStore } from "../../ports/index.ts";
+import { FolderWitnessStore } from "./folder-witness-store.ts";
+
+/** The settings of the member that opens the store. */
+export interface WitnessAccess {
+  /** The member's data and WAL directories, which must not contain the witness. */
+  readonly ownDirs: readonly string[];
+  /** The limit for one operation. Default: 5 s. */
+  readonly timeoutMs?: number;
+}
+
+/** Opens a store without contacting it. The caller closes it. Rejects if the URL is invalid, with an error that does not quote it. */
+export async function openWitnessStore(
+  url: string,
+  { ownDirs, timeoutMs = 5_000 }: WitnessAccess,
+): Promise<WitnessStore> {
+  const location = parseArchiveUrl(url);
+  if (location.kind === "s3") {
+    const { S3WitnessStore } = await import("./s3-witness-store.ts");
+    return await S3WitnessStore.open(location, timeoutMs);
+  }
+  if (ownDirs.some((dir) => `${resolve(location.path)}/`.startsWith(`${resolve(dir)}/`)))
+    throw new Error("the folder of a witness must be outside the data directory, on a third machine");
+  return new FolderWitnessStore(location, timeoutMs);
+}
