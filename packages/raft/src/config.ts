@@ -30,6 +30,8 @@ export interface RaftConfig {
   electionTick: number;
   /** At least 1; absent means `electionTick`, as in the paper. */
   electionJitterTick?: number | undefined;
+  /** Further ticks that this node waits before it campaigns, so that others go first. It delays no vote; absent means 0. */
+  campaignDelayTick?: number | undefined;
   /** Ticks between heartbeats; less than `electionTick`, better a tenth of it. */
   heartbeatTick: number;
   storage: Storage;
@@ -74,6 +76,7 @@ export interface CheckedConfig {
   readonly id: bigint;
   readonly electionTick: number;
   readonly electionJitterTick: number;
+  readonly campaignDelayTick: number;
   readonly heartbeatTick: number;
   readonly storage: Storage;
   readonly random: Random;
@@ -101,6 +104,7 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
     id: config.id,
     electionTick: config.electionTick,
     electionJitterTick: config.electionJitterTick ?? config.electionTick,
+    campaignDelayTick: config.campaignDelayTick ?? 0,
     heartbeatTick: config.heartbeatTick,
     storage: config.storage,
     random: config.random,

@@ -73,7 +73,8 @@ export class Raft {
     this.transferee = noNode;
     this.electionElapsed = 0;
     this.heartbeatElapsed = 0;
-    this.electionTimeout = this.config.electionTick + this.config.random.below(this.config.electionJitterTick);
+    const { electionTick, campaignDelayTick, electionJitterTick, random } = this.config;
+    this.electionTimeout = electionTick + campaignDelayTick + random.below(electionJitterTick);
     this.tracker.resetVotes();
     const lastIndex = this.log.lastIndex();
     for (const progress of this.tracker.all) {
