@@ -13,6 +13,7 @@ import type { raftpb, walpb } from "@etcd-ts/proto";
 import { assert } from "../lib/assert.ts";
 import { ended } from "../lib/ended.ts";
 import type { Clock, Disk, DiskError, DiskFile, Logger } from "../ports/index.ts";
+import { RecentSyncs } from "./recent-syncs.ts";
 import { RecordEncoder } from "./record-encoder.ts";
 import { encodeSegmentHead, type Segment } from "./segment.ts";
 import { SegmentSupply, type SpareSegment } from "./segment-supply.ts";
@@ -86,6 +87,8 @@ interface Group {
 export class LogWriter {
   /** Returns whether an fsync may run on the event loop, which a disk that hangs would then block. */
   mayBlock: () => boolean = () => true;
+  /** The latencies of the last fsyncs. */
+  readonly recentSyncs = new RecentSyncs();
   readonly #deps: LogWriterDeps;
   readonly #state: LogWriterState;
   readonly #encoder: RecordEncoder;
@@ -400,6 +403,7 @@ export class LogWriter {
 
   #observeSync(tookMs: number): void {
     this.#deps.metrics.fsyncSeconds.observe(tookMs / 1000);
+    this.recentSyncs.add(tookMs);
     if (tookMs > slowSyncMs) {
       this.#deps.log.warn("slow fdatasync", { took: `${tookMs}ms`, "expected-duration": `${slowSyncMs}ms` });
     }

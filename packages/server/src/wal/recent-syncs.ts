@@ -1,0 +1,22 @@
+/** Keeps the latencies of a WAL's last fsyncs, so that members can compare their disks. */
+
+const samplesMax = 64;
+/** Fewer samples than this say little about a disk. */
+const samplesMin = 5;
+
+/** A ring of the latest fsync latencies. An idle member keeps those of its last writes. */
+export class RecentSyncs {
+  readonly #samplesMs = new Float64Array(samplesMax);
+  #count = 0;
+
+  add(tookMs: number): void {
+    this.#samplesMs[this.#count++ % samplesMax] = tookMs;
+  }
+
+  /** The median latency, which single stalls do not change; undefined until there are enough samples. */
+  get medianMs(): number | undefined {
+    if (this.#count < samplesMin) return undefined;
+    const sorted = this.#samplesMs.slice(0, this.#count).sort();
+    return sorted[sorted.length >> 1];
+  }
+}
