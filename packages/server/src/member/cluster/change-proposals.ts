@@ -3,18 +3,17 @@
  * it is applied or times out.
  */
 import { etcdError } from "@etcd-ts/proto";
-import type { ConfChange } from "@etcd-ts/raft";
 import type { ReadonlyMember } from "../../membership/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
 import type { PendingRequests, RequestIds } from "../requests/pending-requests.ts";
-import type { ChangeOutcome } from "./membership-changes.ts";
+import type { ChangeOutcome, ProposedChange } from "./membership-changes.ts";
 
 /** Dependencies of `ChangeProposals`: Raft and the table of pending requests. */
 export interface ChangeProposalsParts {
   readonly raft: Pick<RaftControl, "proposeConfChange">;
-  readonly pending: Pick<PendingRequests, "add" | "has">;
+  readonly pending: Pick<PendingRequests, "add" | "has" | "settle">;
   readonly ids: Pick<RequestIds, "next">;
   readonly lifetime: Pick<Lifetime, "isOver">;
   readonly clock: Clock;
@@ -22,18 +21,20 @@ export interface ChangeProposalsParts {
   readonly heartbeatMs: number;
 }
 
+type PendingChange = ProposedChange & { readonly id: bigint };
+
 /** Proposes membership changes, and retries those that were lost, for example in a leader change. */
 export class ChangeProposals {
   readonly #parts: ChangeProposalsParts;
   /** Changes that were accepted or forwarded to the leader, but are not applied yet. */
-  readonly #underWay = new Map<bigint, ConfChange>();
+  readonly #underWay = new Map<bigint, PendingChange>();
 
   constructor(parts: ChangeProposalsParts) {
     this.#parts = parts;
   }
 
   /** Proposes a membership change and waits until it is applied locally, which is after its commit index is durable. */
-  configure(change: Omit<ConfChange, "id">): Promise<ChangeOutcome> {
+  configure(change: ProposedChange): Promise<ChangeOutcome> {
     const { pending, ids, lifetime, clock } = this.#parts;
     if (lifetime.isOver) return Promise.resolve(etcdError("stopped"));
     const id = ids.next();
@@ -64,12 +65,17 @@ export class ChangeProposals {
   }
 
   /** Retries the proposal until the Raft core accepts it or the request times out. */
-  #propose(change: ConfChange): void {
+  #propose(change: PendingChange): void {
     const { raft, pending, clock, heartbeatMs } = this.#parts;
     if (!pending.has(change.id)) return;
+    const { isWanted, ...confChange } = change;
+    if (isWanted?.() === false) {
+      const error = new Error("the leader or the membership changed before the change was committed");
+      return void pending.settle(change.id, { error, response: undefined });
+    }
     // Register first: a single-member cluster may apply the change during the call.
     this.#underWay.set(change.id, change);
-    if (raft.proposeConfChange(change) === "accepted") return;
+    if (raft.proposeConfChange(confChange) === "accepted") return;
     this.#underWay.delete(change.id);
     clock.setTimer(heartbeatMs, () => this.#propose(change));
   }

@@ -32,6 +32,15 @@ const promoteRetryMs = 100;
 /** The member list after a change, or the error that prevented it. */
 export type ChangeOutcome = readonly ReadonlyMember[] | Error;
 
+/** A change to propose. It is not proposed, or proposed again, once `isWanted` returns false. */
+export type ProposedChange = Omit<ConfChange, "id"> & { readonly isWanted?: (() => boolean) | undefined };
+
+/** Options of a removal or a promotion. */
+export interface ChangeOptions {
+  /** Set for a change that this leader decided on. It fails instead of being retried under another leader or membership. */
+  readonly isAutomatic?: boolean;
+}
+
 /** Dependencies of `MembershipChanges`: the membership, peer connection state, and a way to propose a change. */
 export interface MembershipChangesParts {
   readonly memberId: bigint;
@@ -47,7 +56,7 @@ export interface MembershipChangesParts {
   /** Moves leadership away from a member that is about to be removed. Resolves even if the transfer fails. */
   releaseLeadership(id: bigint): Promise<void>;
   /** Proposes the change and waits until it is applied or fails. */
-  configure(change: Omit<ConfChange, "id">): Promise<ChangeOutcome>;
+  configure(change: ProposedChange): Promise<ChangeOutcome>;
 }
 
 /** Adds, removes, updates and promotes members, after checks that protect the quorum. */
@@ -76,12 +85,19 @@ export class MembershipChanges {
     return members instanceof Error ? members : { member, members };
   }
 
+  /** Adds a learner under the ID that it chose, as an automatic change of this leader. A learner does not affect the quorum. */
+  addLearner(member: ReadonlyMember): Promise<ChangeOutcome> {
+    const change = { type: ConfChangeType.addLearnerNode, nodeId: member.id, context: encodeMember(member) };
+    return this.#parts.configure({ ...change, isWanted: this.#guard({ isAutomatic: true }) });
+  }
+
   /** Removes a member from the cluster permanently. */
-  async remove(id: bigint): Promise<ChangeOutcome> {
+  async remove(id: bigint, options: ChangeOptions = {}): Promise<ChangeOutcome> {
+    const isWanted = this.#guard(options);
     const refusal = this.#mayRemove(id);
     if (refusal !== undefined) return this.#refuse("rejecting member remove request", refusal);
     await this.#parts.releaseLeadership(id);
-    return this.#parts.configure({ type: ConfChangeType.removeNode, nodeId: id, context: noBytes });
+    return this.#parts.configure({ type: ConfChangeType.removeNode, nodeId: id, context: noBytes, isWanted });
   }
 
   /** Updates the peer URLs of a member. */
@@ -94,7 +110,8 @@ export class MembershipChanges {
   }
 
   /** Promotes a learner to a voter. Only the leader knows whether the learner is in sync, so other members forward the request. */
-  async promote(id: bigint): Promise<ChangeOutcome> {
+  async promote(id: bigint, options: ChangeOptions = {}): Promise<ChangeOutcome> {
+    if (options.isAutomatic === true) return this.promoteHere(id, options);
     const { clock, timeoutMs } = this.#parts;
     const deadlineMs = clock.nowMs() + timeoutMs;
     while (clock.nowMs() < deadlineMs) {
@@ -108,21 +125,30 @@ export class MembershipChanges {
   }
 
   /** Promotes a learner if this member is the leader; otherwise fails with `notLeader`. */
-  async promoteHere(id: bigint): Promise<ChangeOutcome> {
-    const outcome = await this.#promoteHere(id);
+  async promoteHere(id: bigint, options: ChangeOptions = {}): Promise<ChangeOutcome> {
+    const outcome = await this.#promoteHere(id, options);
     const { learnerPromoteSuccesses, learnerPromoteFailures } = this.#parts.counters;
     if (!(outcome instanceof Error)) learnerPromoteSuccesses.inc();
     else if (!isNotLeader(outcome)) learnerPromoteFailures(outcome.message).inc();
     return outcome;
   }
 
-  async #promoteHere(id: bigint): Promise<ChangeOutcome> {
+  async #promoteHere(id: bigint, options: ChangeOptions): Promise<ChangeOutcome> {
     const refusal = this.#mayPromote(id);
     if (refusal !== undefined)
       return refusal.code === "notLeader" ? refusal : this.#refuse("rejecting promote learner", refusal);
     const member = { id, name: "", peerUrls: [], clientUrls: [], isLearner: false };
     const context = encodeConfigChangeContext({ member, isPromote: true });
-    return this.#parts.configure({ type: ConfChangeType.addNode, nodeId: id, context });
+    return this.#parts.configure({ type: ConfChangeType.addNode, nodeId: id, context, isWanted: this.#guard(options) });
+  }
+
+  /** Returns the condition under which an automatic change is still the one that the leader decided on. */
+  #guard({ isAutomatic }: ChangeOptions): ProposedChange["isWanted"] {
+    if (isAutomatic !== true) return undefined;
+    const { membership, memberId, status, leaderId } = this.#parts;
+    const { members } = membership;
+    const { term } = status();
+    return () => leaderId() === memberId && status().term === term && membership.members === members;
   }
 
   async #forwardPromotion(id: bigint): Promise<ChangeOutcome | undefined> {

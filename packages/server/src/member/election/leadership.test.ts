@@ -129,3 +129,20 @@ test("an operator moves leadership where it is told, or learns why not", async (
   assert.equal(await textOf(3n), undefined);
   assert.equal(await textOf(2n), "etcdserver: not leader");
 });
+
+test("a higher rank breaks a tie, and rank 0 is chosen only if no other voter is connected", async () => {
+  const { state, matches, since, leadership, finish } = fixture();
+  const handOver = async () => {
+    state.leader = 1n;
+    await finish(leadership.transferToSuccessor());
+    return state.leader;
+  };
+  leadership.rankOf = (id) => (id === 3n ? 5 : 1);
+  assert.equal(await handOver(), 3n);
+  matches.set(3n, 99);
+  assert.equal(await handOver(), 2n);
+  leadership.rankOf = (id) => (id === 3n ? 1 : 0);
+  assert.equal(await handOver(), 3n);
+  since.delete(3n);
+  assert.equal(await handOver(), 2n);
+});

@@ -29,6 +29,10 @@ export interface LeadershipParts {
 
 /** Transfers leadership to another member and waits for the transfer to complete. */
 export class Leadership {
+  /** Ranks a voter as this leader's successor; higher is better. Rank 0 is chosen only if there is no other candidate. */
+  rankOf: (id: bigint) => number = () => 1;
+  /** The last transfer that an operator asked this member for, with its `Clock.nowMs` time. */
+  lastRequested: { readonly target: bigint; readonly atMs: number } | undefined;
   readonly #parts: LeadershipParts;
   #transferring: Promise<void> | undefined;
   #lastFailed: bigint | undefined;
@@ -37,18 +41,24 @@ export class Leadership {
     this.#parts = parts;
   }
 
-  /** Transfers leadership to a voter. Resolves with an error if the transfer is rejected or times out. */
-  async moveTo(target: bigint): Promise<Error | undefined> {
-    const { memberId, membership, leaderId } = this.#parts;
+  /**
+   * Transfers leadership to a voter, on an operator's request unless `isAutomatic`. Resolves with an error if the transfer is
+   * rejected or times out.
+   */
+  async moveTo(target: bigint, { isAutomatic = false } = {}): Promise<Error | undefined> {
+    const { memberId, membership, leaderId, clock, timeoutMs, electionMs } = this.#parts;
     if (leaderId() !== memberId) return etcdError("notLeader");
     const member = membership.member(target);
     if (member === undefined || member.isLearner) return etcdError("badLeaderTransferee");
-    return this.#move(target, this.#parts.timeoutMs);
+    if (isAutomatic) return this.#move(target, 2 * electionMs);
+    // Recorded first: the new leader asks for it as soon as it is elected.
+    this.lastRequested = { target, atMs: clock.nowMs() };
+    return this.#move(target, timeoutMs);
   }
 
   /**
    * Transfers leadership to the best available voter, before a shutdown or after a stall. It prefers the voter with the most
-   * committed entries, then the one that has been connected longest. A failure is only logged.
+   * committed entries, then the higher rank, then the one that has been connected longest. A failure is only logged.
    */
   transferToSuccessor(): Promise<void> {
     this.#transferring ??= this.#transferToSuccessor().finally(() => {
@@ -108,7 +118,7 @@ export class Leadership {
       const sinceMs = id === memberId ? undefined : network.activeSinceMs(id);
       const match = progress.get(id)?.match;
       if (sinceMs !== undefined && match !== undefined)
-        candidates.push({ id, sinceMs, heldIndex: Math.min(match, commit) });
+        candidates.push({ id, sinceMs, rank: this.rankOf(id), heldIndex: Math.min(match, commit) });
     }
     candidates.sort(byFitness);
     // After a failed attempt, prefer a different candidate.
@@ -119,10 +129,12 @@ export class Leadership {
 interface Candidate {
   readonly id: bigint;
   readonly sinceMs: number;
+  readonly rank: number;
   /** The highest committed index that the candidate has replicated. */
   readonly heldIndex: number;
 }
 
 function byFitness(left: Candidate, right: Candidate): number {
-  return right.heldIndex - left.heldIndex || left.sinceMs - right.sinceMs;
+  const byWillingness = Math.sign(right.rank) - Math.sign(left.rank);
+  return byWillingness || right.heldIndex - left.heldIndex || right.rank - left.rank || left.sinceMs - right.sinceMs;
 }
