@@ -85,13 +85,13 @@ export class GrpcServerMetrics implements WireObserver {
     this.#options = options;
     this.#slowest = options.slowest ?? noCalls;
     this.#answerTimes = declareAnswerTimes(metrics);
-    const bytes = (direction: "received from" | "sent to") =>
+    const bytes = (verb: string, preposition: string) =>
       metrics.counter({
-        name: `etcd_network_client_grpc_${direction.split(" ")[0]}_bytes_total`,
-        help: `The total number of bytes ${direction} grpc clients.`,
+        name: `etcd_network_client_grpc_${verb}_bytes_total`,
+        help: `The total number of bytes ${verb} ${preposition} grpc clients.`,
       });
-    this.#receivedBytes = bytes("received from");
-    this.#sentBytes = bytes("sent to");
+    this.#receivedBytes = bytes("received", "from");
+    this.#sentBytes = bytes("sent", "to");
     this.#unversioned = this.#declareVersion(unknownVersion);
     metrics.declareLater(() => {
       for (const path of kinds.keys()) this.#methods.get(path) ?? this.#declareMethod(path);

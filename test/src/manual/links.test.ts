@@ -1,0 +1,42 @@
+/** Every relative link in a Markdown file, and every page of the manual that code, alerts or the chart name, must exist, with its anchor. */
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { join, posix } from "node:path";
+import { test } from "node:test";
+import { readText, repositoryRoot, trackedPaths } from "../tidy/index.ts";
+
+function withoutCode(page: string): string {
+  return page.replaceAll(/^```.*?^```$/gms, "");
+}
+
+/** Returns the anchors that GitHub gives the headings of a page. */
+function anchorsOf(path: string): string[] {
+  return [...withoutCode(readText(path) ?? "").matchAll(/^#+ (.*)$/gm)].map(([, heading = ""]) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, "")
+      .replaceAll(" ", "-"),
+  );
+}
+
+/** Returns what a file refers to, as paths from the repository's root with optional anchors. */
+function targetsOf(path: string): string[] {
+  const text = readText(path) ?? "";
+  if (!path.endsWith(".md")) return text.match(/(?<![\w/])docs\/[\w/-]+\.md(#[\w-]+)?/g) ?? [];
+  const links = [...withoutCode(text).matchAll(/(?:\]\(|\bsrc(?:set)?=")(?!\w+:)([^\s)"]+)/g)];
+  return links.map(([, link = ""]) => (link.startsWith("#") ? path + link : posix.join(posix.dirname(path), link)));
+}
+
+function exists(target: string): boolean {
+  const [path = "", anchor] = target.split("#");
+  return existsSync(join(repositoryRoot, path)) && (anchor === undefined || anchorsOf(path).includes(anchor));
+}
+
+test("links lead to files and headings that exist", () => {
+  const links = trackedPaths().flatMap((path) => targetsOf(path).map((target) => ({ path, target })));
+  assert.ok(links.length > 300, `${links.length} links`);
+  assert.deepEqual(
+    links.filter(({ target }) => !exists(target)).map(({ path, target }) => `${path}: ${target}`),
+    [],
+  );
+});
