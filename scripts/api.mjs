@@ -16,11 +16,16 @@ const sections = [
   ["Functions and constants", ReflectionKind.Function | ReflectionKind.Variable],
 ];
 
-const { children } = await readDeclarations(join(root, "dist/types/index.d.ts"));
+// Exported for the gRPC proxy and the embedded server. The page leaves out these types, and the members that use them.
+const plumbing =
+  /\b(Caller|ClientPorts|ClockJumps|Interval|KeySpace|StreamCall|StreamListener|Subscription|Target|Transport|WatchHub|WatchListener)\b/;
+
+const declared = await readDeclarations(join(root, "dist/types/index.d.ts"));
+const children = declared.filter(({ name }) => !plumbing.test(name));
 const groups = sections.map(([title, kind]) => [title, children.filter((child) => child.kindOf(kind))]);
 const text = `${[
   "# API reference",
-  "Everything that `etcd-ts` exports. `@etcd-ts/client` exports the same, without the embedded server. For an introduction, see [the client](client.md) and [embedding](embedding.md).",
+  "The API that `etcd-ts` exports for applications. `@etcd-ts/client` exports the same, without the embedded server. For an introduction, see [the client](client.md) and [embedding](embedding.md).",
   "This page is generated from the doc comments by `npm run api`.",
   ...groups.map(
     ([title, all]) => `**${title}:** ${all.map(({ name }) => `[${name}](#${name.toLowerCase()})`).join(", ")}`,
@@ -44,7 +49,7 @@ async function readDeclarations(entry) {
   app.options.setCompilerOptions([entry], compilerOptions, undefined);
   const project = await app.convert();
   if (project === undefined) throw new Error(`TypeDoc could not read ${entry}`);
-  return { children: project.children.toSorted((one, two) => one.name.localeCompare(two.name, "en")) };
+  return project.children.toSorted((one, two) => one.name.localeCompare(two.name, "en"));
 }
 
 /** Returns the paragraphs of one export: its comment, its base types, and a list of its own members. */
@@ -65,15 +70,17 @@ function describeExport(declaration) {
 
 function describeMember(member) {
   const { name, flags, getSignature, type } = member;
-  const item = (code, ...commented) => `- \`${code}\` ${commented.map(summaryOf).find(Boolean) ?? ""}`.trimEnd();
+  const item = (code, ...commented) =>
+    plumbing.test(code) ? [] : [`- \`${code}\` ${commented.map(summaryOf).find(Boolean) ?? ""}`.trimEnd()];
   // The types of `services` spell out every path and message. The names of the methods are enough.
   if (member.parent.name === "services")
     return [`- \`${name}\`: ${type.declaration.children.map((method) => `\`${method.name}\``).join(", ")}`];
   const signatures = member.signatures ?? (flags.isOptional ? undefined : type?.declaration?.signatures);
   if (signatures === undefined)
-    return [item(`${name}${flags.isOptional ? "?" : ""}: ${type ?? getSignature.type}`, member, getSignature)];
-  return signatures.map((signature) => {
-    const parameters = (signature.parameters ?? []).map(
+    return item(`${name}${flags.isOptional ? "?" : ""}: ${type ?? getSignature.type}`, member, getSignature);
+  return signatures.flatMap((signature) => {
+    const shown = (signature.parameters ?? []).filter((one) => !(one.flags.isOptional && plumbing.test(`${one.type}`)));
+    const parameters = shown.map(
       (one) =>
         `${one.flags.isRest ? "..." : ""}${one.name.replace("__namedParameters", "options")}${one.flags.isOptional ? "?" : ""}: ${one.type}`,
     );
