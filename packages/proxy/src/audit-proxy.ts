@@ -3,7 +3,7 @@
  * so the proxy searches them all.
  */
 import { type inspectpb, services } from "@etcd-ts/proto";
-import { answerUnary, type ForwardParts, optionsOf, statusOf } from "./forward.ts";
+import { type ForwardParts, optionsOf, serveUnary, statusOf } from "./forward.ts";
 import type { Namespace } from "./namespace.ts";
 
 const { Audit, Cluster, Maintenance } = services;
@@ -17,7 +17,7 @@ export function serveAudit({
   clock,
   namespace,
 }: ForwardParts & { readonly namespace: Namespace }): void {
-  answerUnary(server, Audit.FindChanges, async ({ key, revisions }, call) => {
+  serveUnary(server, Audit.FindChanges, async ({ key, revisions }, call) => {
     const { client } = identities.of(call.metadata);
     const request = { key: namespace.keyOf(key), revisions };
     const options = optionsOf(call, clock);

@@ -4,7 +4,7 @@
  */
 import type { EtcdClient, Lease } from "@etcd-ts/client";
 import { Member, services } from "@etcd-ts/proto";
-import { answerUnary, type ForwardParts, forwardUnary } from "./forward.ts";
+import { type ForwardParts, forwardUnary, serveUnary } from "./forward.ts";
 
 const { Cluster } = services;
 const retryMs = 1_000;
@@ -23,7 +23,7 @@ export function serveCluster(parts: ForwardParts & { readonly client: EtcdClient
   const { server, client } = parts;
   const { advertisedUrl, resolverPrefix, hostName } = registration;
   if (advertisedUrl === "") return forwardUnary(parts, Cluster.MemberList);
-  answerUnary(server, Cluster.MemberList, async () => {
+  serveUnary(server, Cluster.MemberList, async () => {
     const self = Member.create({ name: hostName, clientUrls: [advertisedUrl] });
     const registered = resolverPrefix === "" ? [] : await registeredProxies(client, resolverPrefix).catch(() => []);
     const members = registered.length === 0 ? [self] : registered;

@@ -66,7 +66,7 @@ export interface ForwardParts {
 }
 
 /** Answers the calls of a unary method with what `run` resolves to, or with its error. */
-export function answerUnary<Request, Response>(
+export function serveUnary<Request, Response>(
   server: GrpcServer,
   method: MethodInfo<Request, Response>,
   run: (request: Request, call: UnaryCall) => Promise<Response>,
@@ -105,7 +105,7 @@ export function translateUnary<Request, Response>(
   { server, identities, clock }: ForwardParts,
   { method, outward = same, inward = same }: Translation<Request, Response>,
 ): void {
-  answerUnary(server, method, async (request, call) => {
+  serveUnary(server, method, async (request, call) => {
     const { client } = identities.of(call.metadata);
     return inward(await client.call(method, outward(request), optionsOf(call, clock)));
   });

@@ -8,7 +8,7 @@ import type { Metadata } from "@etcd-ts/wire";
 const clientCountMax = 10_000;
 
 /** One who talks to the cluster, for all who show the same token. */
-export interface Speaker {
+export interface Identity {
   readonly token: string;
   readonly client: EtcdClient;
 }
@@ -17,14 +17,14 @@ export interface Speaker {
 export class Identities {
   readonly #root: EtcdClient;
   /** By token, the one used longest ago first. */
-  readonly #speakers = new Map<string, Speaker>();
+  readonly #speakers = new Map<string, Identity>();
 
   constructor(root: EtcdClient) {
     this.#root = root;
   }
 
   /** Returns the speaker for a request's metadata. */
-  of(metadata: Metadata): Speaker {
+  of(metadata: Metadata): Identity {
     const token = metadata.get("token") ?? metadata.get("authorization") ?? "";
     const found = this.#speakers.get(token) ?? { token, client: this.#root.as(token === "" ? undefined : { token }) };
     this.#speakers.delete(token);

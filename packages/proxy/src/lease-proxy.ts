@@ -6,7 +6,7 @@ import { type EtcdClient, EtcdError, type MessageStream } from "@etcd-ts/client"
 import { grpcCodes, type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, services } from "@etcd-ts/proto";
 import type { StreamCall, WireClock } from "@etcd-ts/wire";
 import { type ForwardParts, statusOf, translateUnary } from "./forward.ts";
-import type { Speaker } from "./identities.ts";
+import type { Identity } from "./identities.ts";
 import type { Namespace } from "./namespace.ts";
 
 const { Lease } = services;
@@ -19,7 +19,7 @@ const pendingCountMax = 1_000;
 /** Serves the methods of the Lease service that are not forwarded unchanged. */
 export class LeaseProxy {
   readonly #parts: ForwardParts;
-  readonly #renewers = new WeakMap<Speaker, Renewer>();
+  readonly #renewers = new WeakMap<Identity, Renewer>();
 
   constructor(parts: ForwardParts & { readonly namespace: Namespace }) {
     this.#parts = parts;

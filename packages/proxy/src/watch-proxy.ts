@@ -16,7 +16,7 @@ import {
 import type { StreamCall } from "@etcd-ts/wire";
 import { Broadcasts, type Listener, type SharingCounts } from "./broadcast.ts";
 import { type ForwardParts, statusOf } from "./forward.ts";
-import type { Speaker } from "./identities.ts";
+import type { Identity } from "./identities.ts";
 import type { Namespace } from "./namespace.ts";
 
 /** The watch id of answers that are about no watch. */
@@ -25,7 +25,7 @@ const noWatch = -1;
 /** Serves the watches of all clients. */
 export class WatchProxy {
   readonly #parts: ForwardParts & { readonly namespace: Namespace; readonly counts: SharingCounts };
-  readonly #broadcasts = new WeakMap<Speaker, Broadcasts>();
+  readonly #broadcasts = new WeakMap<Identity, Broadcasts>();
 
   constructor(parts: ForwardParts & { readonly namespace: Namespace; readonly counts: SharingCounts }) {
     this.#parts = parts;
@@ -51,7 +51,7 @@ export class WatchProxy {
 /** The watches of one stream of a client. */
 class ProxiedStream {
   readonly #call: StreamCall;
-  readonly #parts: { readonly speaker: Speaker; readonly broadcasts: Broadcasts; readonly namespace: Namespace };
+  readonly #parts: { readonly speaker: Identity; readonly broadcasts: Broadcasts; readonly namespace: Namespace };
   readonly #listeners = new Map<number, Listener>();
   readonly #needsLeader: boolean;
   #nextId = 0;
@@ -59,7 +59,7 @@ class ProxiedStream {
   /** Creations are answered in the order in which they were asked for: clients find their watches by that. */
   #creating: Promise<void> = Promise.resolve();
 
-  constructor(call: StreamCall, parts: { speaker: Speaker; broadcasts: Broadcasts; namespace: Namespace }) {
+  constructor(call: StreamCall, parts: { speaker: Identity; broadcasts: Broadcasts; namespace: Namespace }) {
     this.#call = call;
     this.#parts = parts;
     this.#needsLeader = call.metadata.get("hasleader") === "true";
@@ -103,7 +103,7 @@ class ProxiedStream {
       broadcasts.add(listener);
     } catch (error) {
       const { code, message } = statusOf(error);
-      if (code === grpcCodes.unavailable) return this.#askToReconnect(message);
+      if (code === grpcCodes.unavailable) return this.#requestReconnect(message);
       const cancelReason = formatStatus({ grpc: code as GrpcCode, text: message });
       this.#send({ header: emptyHeader, watchId: noWatch, created: true, canceled: true, cancelReason });
     }
@@ -127,7 +127,7 @@ class ProxiedStream {
         if (request.progressNotify) this.#send({ header: headerOf(revision), watchId });
       },
       end: (error: EtcdError) => {
-        if (isStaleToken(error)) return this.#askToReconnect(`the proxy cannot resume the watch: ${error.message}`);
+        if (isStaleToken(error)) return this.#requestReconnect(`the proxy cannot resume the watch: ${error.message}`);
         this.#drop(watchId);
         const { grpc, message, compactRevision = 0 } = error;
         const cancelReason = compactRevision > 0 ? message : formatStatus({ grpc: grpc as GrpcCode, text: message });
@@ -145,7 +145,7 @@ class ProxiedStream {
    * Clients take a canceled watch for final, but resume their watches when the stream is unavailable. They log in again as they do,
    * which the proxy cannot do for them.
    */
-  #askToReconnect(reason: string): void {
+  #requestReconnect(reason: string): void {
     if (this.#isClosed) return;
     this.close();
     this.#call.end({ code: grpcCodes.unavailable, message: reason });

@@ -9,13 +9,13 @@ import {
   NodeClock,
   NodeDisk,
   NodeRandom,
+  notifyServiceManager,
   openProcessMemory,
   PinoLogger,
   PromMetrics,
   parseYaml,
   releaseMemoryWhenIdle,
   type ServiceState,
-  tellServiceManager,
   watchDescriptors,
 } from "./adapters/index.ts";
 import {
@@ -88,7 +88,7 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
     metrics,
     memory: openProcessMemory(config.memoryLimit, log),
   };
-  const tell = (state: ServiceState) => tellServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
+  const tell = (state: ServiceState) => notifyServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
   let server: { stop(graceMs: number): Promise<void> } | undefined;
   const stop = async ({ graceMs, exitCode }: { graceMs: number; exitCode: number }) => {
     try {
@@ -160,7 +160,7 @@ async function runGateway(words: readonly string[]): Promise<void> {
   }
   if (parsed.value === "help") return void process.stdout.write(gatewayUsage);
   const log = new PinoLogger({ level: "info", format: "json", outputs: ["stderr"] });
-  const tell = (state: ServiceState) => tellServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
+  const tell = (state: ServiceState) => notifyServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
   try {
     const gateway = await startGateway(parsed.value, { clock: new NodeClock(), random: new NodeRandom(), log });
     stopOnSignals(log, () => {

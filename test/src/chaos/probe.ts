@@ -10,7 +10,7 @@ import type { Recorder, Seat } from "./recorder.ts";
 
 const everyMs = 20;
 const timeoutMs = 5_000;
-const patienceMs = 30_000;
+const waitMsMax = 30_000;
 const probeStep = -2;
 
 /** How long writes paused, and how long this process did. */
@@ -38,7 +38,7 @@ export async function probe(recorder: Recorder, seats: () => readonly Seat[]): P
     const nowMs = performance.now();
     stalledMs += Math.max(0, nowMs - lastMs - 2 * everyMs);
     lastMs = nowMs;
-    if (nowMs - begunMs > patienceMs) return undefined;
+    if (nowMs - begunMs > waitMsMax) return undefined;
   }
   return { outageMs: resumedMs - begunMs, stalledMs };
 }

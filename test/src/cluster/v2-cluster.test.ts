@@ -14,7 +14,7 @@ interface V2Node {
   readonly expiration?: string;
 }
 
-interface V2Answer {
+interface V2Reply {
   readonly errorCode?: number;
   readonly action?: string;
   readonly node?: V2Node;
@@ -27,11 +27,11 @@ before(async () => {
 });
 after(() => cluster.stop());
 
-async function ask(member: ClusterMember, path: string, form?: Record<string, string>): Promise<V2Answer> {
+async function ask(member: ClusterMember, path: string, form?: Record<string, string>): Promise<V2Reply> {
   const url = `http://127.0.0.1:${member.ports[0]}/v2/keys${path}`;
   const write = { method: "PUT", body: new URLSearchParams(form) };
   const response = await fetch(url, { ...(form === undefined ? {} : write), signal: AbortSignal.timeout(10_000) });
-  return (await response.json()) as V2Answer;
+  return (await response.json()) as V2Reply;
 }
 
 /** Everything a member's tree shows, as text, with the index it has reached. */

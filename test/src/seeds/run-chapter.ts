@@ -12,7 +12,7 @@ import { type Ended, type Server, Terminal } from "./terminal.ts";
 
 const startTimeoutMs = 30_000;
 const pollMs = 50;
-const askTimeoutMs = 5_000;
+const peerRequestTimeoutMs = 5_000;
 const padsMax = 100;
 
 /** Runs a chapter; the list of complaints is empty when the document is right. */
@@ -179,7 +179,7 @@ function parse(text: string): Json | undefined {
 }
 
 function ask(url: string, init: RequestInit = {}): Promise<Response> {
-  return fetch(url, { ...init, signal: AbortSignal.timeout(askTimeoutMs) });
+  return fetch(url, { ...init, signal: AbortSignal.timeout(peerRequestTimeoutMs) });
 }
 
 async function watchersAt(url: string): Promise<number> {

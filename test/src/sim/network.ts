@@ -43,16 +43,16 @@ interface Station {
 export class Network {
   readonly #world: World;
   readonly #random: SeededRandom;
-  readonly #answerTimeoutMs: number;
+  readonly #responseTimeoutMs: number;
   readonly #stations = new Map<number, Station>();
   readonly #cut = new Set<string>();
   /** When links were last repaired. */
   #repairedMs = 0;
   #weather = fair;
 
-  /** `answerTimeoutMs` limits the wait for the response to a request. */
-  constructor(world: World, seed: number, answerTimeoutMs = requestTimeoutMs) {
-    this.#answerTimeoutMs = answerTimeoutMs;
+  /** `responseTimeoutMs` limits the wait for the response to a request. */
+  constructor(world: World, seed: number, responseTimeoutMs = requestTimeoutMs) {
+    this.#responseTimeoutMs = responseTimeoutMs;
     this.#world = world;
     this.#random = new SeededRandom(seed);
   }
@@ -210,7 +210,7 @@ export class Network {
   ): Promise<PeerAnswer> {
     return new Promise((resolve, reject) => {
       const { clock } = from.life;
-      clock.setTimer(this.#answerTimeoutMs, () => reject(new Error("no answer in time")));
+      clock.setTimer(this.#responseTimeoutMs, () => reject(new Error("no answer in time")));
       const target = this.#reach(from, to);
       if (target === undefined) {
         clock.setTimer(chunkMs, () => reject(new Error("connection refused")));

@@ -41,7 +41,7 @@ export class Bookmarks {
     const asking = endpoint === undefined ? undefined : this.#caller.call(services.Maintenance.Status, {}, options);
     const status = await asking?.catch(() => undefined);
     if (status === undefined) this.#wait(() => void this.#begin());
-    else if (tellsProgressInOrder(status.version)) this.#repeat();
+    else if (sendsProgressInOrder(status.version)) this.#repeat();
   }
 
   #repeat(): void {
@@ -56,7 +56,7 @@ export class Bookmarks {
 }
 
 /** Whether an etcd version, such as `3.5.21`, sends progress notifications in order with events. */
-export function tellsProgressInOrder(version: string): boolean {
+export function sendsProgressInOrder(version: string): boolean {
   const [major = 0, minor = 0, patch = 0] = version.split(".").map((part) => Number.parseInt(part, 10));
   if (major !== 3) return major > 3;
   if (minor === 4) return patch >= 25;

@@ -13,7 +13,7 @@ import {
 import type { StreamCall } from "@etcd-ts/wire";
 import { EtcdClient } from "../index.ts";
 import { FakeMembers } from "../testing/index.ts";
-import { tellsProgressInOrder } from "./bookmarks.ts";
+import { sendsProgressInOrder } from "./bookmarks.ts";
 
 const text = new TextEncoder();
 const header = (revision: number) => ({ clusterId: 1n, memberId: 1n, revision, raftTerm: 1 });
@@ -147,7 +147,7 @@ test("a quiet watch remembers up to where nothing happened, and goes on from the
 test("releases that tell progress ahead of changes are not asked for it", () => {
   const sound = ["3.4.25", "3.5.8", "3.5.21", "3.6.0", "3.7.1", "4.0.0"];
   const unsound = ["3.4.23", "3.3.27", "3.5.7", "3.2.0"];
-  assert.deepEqual([...sound, ...unsound].filter(tellsProgressInOrder), sound);
+  assert.deepEqual([...sound, ...unsound].filter(sendsProgressInOrder), sound);
 });
 
 test("an unread watch is bounded in bytes, also within one fragmented response, and resumes without a gap", async () => {

@@ -50,9 +50,9 @@ const permissionNames = ["READ", "WRITE", "READWRITE"];
 export function roleView(role: string, response: AuthRoleGetResponse): View {
   const { header, perm } = response;
   const { WRITE, READ } = authpb.PermissionType;
-  const isAlmighty = role === "root" && perm.length === 0;
+  const hasFullAccess = role === "root" && perm.length === 0;
   const keysBut = (other: authpb.PermissionType): string => {
-    if (isAlmighty) return "\t[, <open ended>\n";
+    if (hasFullAccess) return "\t[, <open ended>\n";
     return perm
       .filter(({ permType }) => permType !== other)
       .map((one) => `\t${spellRange(one)}\n`)

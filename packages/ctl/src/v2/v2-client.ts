@@ -27,7 +27,7 @@ export interface V2Request {
   /** Asks one member only: another one might do it twice. */
   readonly isOnce?: boolean;
   /** Waits as long as it takes. */
-  readonly isPatient?: boolean;
+  readonly isLongPoll?: boolean;
 }
 
 /** No member answered; `reasons` tells why, one by one. */
@@ -77,7 +77,7 @@ export class V2Client {
     let isUnreachable = true;
     for (const endpoint of this.#endpoints) {
       try {
-        const answer = await this.#askAt(endpoint, request);
+        const answer = await this.#requestAt(endpoint, request);
         if (answer.status < 500) return answer;
         isUnreachable = false;
         const isLeaderless = answer.status === 500 || answer.status === 503;
@@ -91,9 +91,9 @@ export class V2Client {
     throw new ClusterError(reasons, isUnreachable);
   }
 
-  #askAt(
+  #requestAt(
     endpoint: string,
-    { path, method = "GET", query = {}, form, json, isPatient }: V2Request,
+    { path, method = "GET", query = {}, form, json, isLongPoll }: V2Request,
   ): Promise<PageAnswer> {
     const { tls, user, timeoutMs, isDebug } = this.#cluster;
     const parameters = formOf(query);
@@ -117,7 +117,7 @@ export class V2Client {
         ...(user && { authorization: `Basic ${btoa(binaryOf(`${user.name}:${user.password}`))}` }),
       },
       ...(body !== undefined && { body }),
-      ...(isPatient !== true && { timeoutMs }),
+      ...(isLongPoll !== true && { timeoutMs }),
     });
   }
 }

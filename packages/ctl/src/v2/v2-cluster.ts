@@ -116,10 +116,10 @@ async function checkMember({ shell }: V2Session, { id, clientURLs }: V2Member): 
   for (const url of clientURLs) {
     try {
       const { text } = await shell.askPage({ url: `${url}/health`, timeoutMs: healthPauseMs });
-      const isWell = String((JSON.parse(text) as { health?: unknown }).health) === "true";
-      const [state, result] = isWell ? ["healthy", "healthy"] : ["unhealthy", "unhealthy"];
+      const isHealthy = String((JSON.parse(text) as { health?: unknown }).health) === "true";
+      const [state, result] = isHealthy ? ["healthy", "healthy"] : ["unhealthy", "unhealthy"];
       shell.out(`member ${id} is ${state}: got ${result} result from ${url}\n`);
-      return isWell;
+      return isHealthy;
     } catch (error) {
       shell.out(`failed to check the health of member ${id} on ${url}: ${(error as Error).message}\n`);
     }

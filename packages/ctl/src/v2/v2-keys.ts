@@ -38,7 +38,7 @@ export function keyPath(key: string): string {
 }
 
 /** Asks for keys; throws a V2KeysError when the member refuses. */
-export async function askKeys(client: V2Client, request: V2Request): Promise<V2Response> {
+export async function sendKeysRequest(client: V2Client, request: V2Request): Promise<V2Response> {
   const { status, headers, text } = await client.ask(request);
   const parsed = parseJson(text);
   if (status !== 200 && status !== 201) throw new V2KeysError(parsed as V2Refusal);
@@ -79,7 +79,7 @@ function nodeForm(node: V2Node): object {
 
 /** Sends a request for keys, and ends the program when that fails. */
 async function requestKeys(session: V2Session, client: V2Client, request: V2Request): Promise<V2Response> {
-  return askKeys(client, request).catch((error: Error) => session.fail(v2ExitCodes.serverError, error));
+  return sendKeysRequest(client, request).catch((error: Error) => session.fail(v2ExitCodes.serverError, error));
 }
 
 function firstArgument(session: V2Session): string {
@@ -278,7 +278,7 @@ class V2Watcher {
     const { path, isRecursive } = this.#request;
     for (;;) {
       const query = { recursive: String(isRecursive), wait: "true", waitIndex: String(this.#index) };
-      const { status, headers, text } = await this.#client.ask({ path, query, isPatient: true });
+      const { status, headers, text } = await this.#client.ask({ path, query, isLongPoll: true });
       // A member that stops ends a wait with nothing.
       if (text === "" && status === 200) continue;
       const parsed = parseJson(text);

@@ -51,7 +51,7 @@ export async function clusterOf(flags: FlagValues, shell: Shell): Promise<Cluste
     auth:
       token !== ""
         ? { token }
-        : await askIdentity(
+        : await fetchIdentity(
             { user: flags.text("user"), password: flags.text("password"), prompt: "Password: " },
             shell,
           ),
@@ -59,7 +59,7 @@ export async function clusterOf(flags: FlagValues, shell: Shell): Promise<Cluste
 }
 
 /** Reads `name:password`, and asks for the password where there is none. */
-export async function askIdentity(
+export async function fetchIdentity(
   { user, password, prompt }: { readonly user: string; readonly password: string; readonly prompt: string },
   shell: Shell,
 ): Promise<Identity | undefined> {
@@ -71,7 +71,7 @@ export async function askIdentity(
 }
 
 /** Times that the global flags give for connections. */
-export interface Patience {
+export interface Timeouts {
   readonly dialTimeoutMs: number;
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
@@ -80,7 +80,7 @@ export interface Patience {
 /** Makes a client. It connects with its first call. */
 export async function connectTo(
   cluster: Cluster,
-  { shell, patience }: { shell: Shell; patience: Patience },
+  { shell, patience }: { shell: Shell; patience: Timeouts },
 ): Promise<EtcdClient> {
   if (cluster.endpoints.length === 0) {
     throw new ExitError(exitCodes.badConnection, "etcdclient: no available endpoints");

@@ -11,7 +11,7 @@ import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
 /** Time to think again before a range is deleted that was not called one. */
-const regretMs = 2_000;
+const gracePeriodMs = 2_000;
 
 /** Flags of `del`, which requests in a transaction take, too. */
 export const deleteFlags: readonly Flag[] = [
@@ -43,7 +43,7 @@ export async function deleteRequest(
     const range = `Keys between ${goQuote(first)} and ${goQuote(end)} will be deleted.`;
     const advice = "You can provide `--range` flag to avoid the delay.";
     shell.err(`Warning: ${range} Please interrupt the command within next 2 seconds to cancel. ${advice}\n`);
-    await shell.sleep(regretMs);
+    await shell.sleep(gracePeriodMs);
   }
   return { ...keyRange(first, { end, isPrefix, isFromKey }), prevKv: flags.isOn("prev-kv") };
 }

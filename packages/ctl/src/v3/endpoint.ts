@@ -74,7 +74,7 @@ const healthCommand: Command<Session> = {
 };
 
 /** Asks every endpoint the same and tells on stderr which gave no answer. */
-async function askEach<Request, Response>(
+async function callEach<Request, Response>(
   session: Session,
   {
     method,
@@ -101,7 +101,7 @@ const statusCommand: Command<Session> = {
   short: "Prints out the status of endpoints specified in `--endpoints` flag",
   long: `Prints the status of each endpoint. With --write-out=simple, each line lists: endpoint, ID, version, storage version, db size, size in use, percentage not in use, quota, is leader, is learner, raft term, raft index, raft applied index, errors, downgrade target version, downgrade enabled.`,
   async run(session) {
-    const { list, failure } = await askEach(session, {
+    const { list, failure } = await callEach(session, {
       method: services.Maintenance.Status,
       request: {},
       what: "status",
@@ -117,7 +117,7 @@ const hashKvCommand: Command<Session> = {
   commonFlags: [numberFlag("rev", "maximum revision to hash (default: latest revision)")],
   async run(session) {
     const request = { revision: session.flags.number("rev") };
-    const { list, failure } = await askEach(session, { method: services.Maintenance.HashKV, request, what: "hash" });
+    const { list, failure } = await callEach(session, { method: services.Maintenance.HashKV, request, what: "hash" });
     session.show(hashKvView(list));
     if (failure !== undefined) throw new ExitError(exitCodes.error, failure);
   },

@@ -15,7 +15,7 @@ export async function findAuthors(
   { key, changes }: { readonly key: Uint8Array; readonly changes: readonly mvccpb.Event[] },
 ): Promise<Map<number, inspectpb.AuditedChange>> {
   const revisions = changes.slice(-revisionsMax).map(({ kv }) => kv?.modRevision ?? 0);
-  const records = await askMembers(session, { key, revisions });
+  const records = await queryMembers(session, { key, revisions });
   const authors = new Map(records.filter(({ revokedLease }) => revokedLease === "").map((one) => [one.revision, one]));
   const revocations = new Map(records.map((one) => [`${one.revision}/${one.revokedLease}`, one]));
   for (const [at, { type, kv }] of changes.entries()) {
@@ -27,7 +27,10 @@ export async function findAuthors(
   return authors;
 }
 
-async function askMembers(session: Session, request: inspectpb.FindChangesRequest): Promise<inspectpb.AuditedChange[]> {
+async function queryMembers(
+  session: Session,
+  request: inspectpb.FindChangesRequest,
+): Promise<inspectpb.AuditedChange[]> {
   const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : searchTimeoutMs;
   const complaint = "failed to search the audit log";
   const first = await session.call(services.Audit.FindChanges, request, { timeoutMs, complaint });

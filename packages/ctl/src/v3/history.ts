@@ -64,7 +64,7 @@ interface Stretch {
 }
 
 /** How often the server is asked whether that was all: it answers once the watch has caught up. */
-const askAgainMs = 50;
+const retryMs = 50;
 
 /** Returns the changes from a revision on, or the revision of the compaction that took some of them. */
 async function changesFrom(
@@ -76,10 +76,10 @@ async function changesFrom(
   const stream = client.stream(services.Watch.Watch, { timeoutMs: session.timeoutMs });
   void stream.send({ createRequest: WatchCreateRequest.create({ key, startRevision: from }) });
   const done = new AbortController();
-  const askAgain = async (): Promise<void> => {
+  const retry = async (): Promise<void> => {
     while (!done.signal.aborted) {
       void stream.send({ progressRequest: WatchProgressRequest.create() });
-      await session.shell.sleep(askAgainMs, done.signal);
+      await session.shell.sleep(retryMs, done.signal);
     }
   };
   try {
@@ -90,7 +90,7 @@ async function changesFrom(
       const last = changes.at(-1)?.kv?.modRevision ?? 0;
       const isAnswered = !created && events.length === 0 && (header?.revision ?? 0) >= revision;
       if (until === undefined ? isAnswered : last >= until) return changes;
-      if (created && until === undefined) void askAgain();
+      if (created && until === undefined) void retry();
     }
     return changes;
   } catch (error) {

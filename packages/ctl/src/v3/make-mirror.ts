@@ -7,7 +7,7 @@ import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { bytesOf, joinBytes, prefixEnd } from "../text/index.ts";
 import { Backoff } from "./backoff.ts";
-import { askIdentity } from "./connect.ts";
+import { fetchIdentity } from "./connect.ts";
 import { numberFlag, switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import { ProgressLine } from "./progress-line.ts";
@@ -75,7 +75,7 @@ export const makeMirrorCommand: Command<Session> = {
       serverName: "",
       isInsecure: flags.isOn("dest-insecure-transport"),
       insecureSkipVerify: false,
-      auth: await askIdentity(login, shell),
+      auth: await fetchIdentity(login, shell),
     });
     const mirror = new Mirror(session, {
       source: await session.client(),

@@ -8,7 +8,7 @@ import { type Flag, type FlagValues, type Invocation, inheritedFlags, type Progr
 import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
 import { type Format, formats, showView, type View } from "../print/index.ts";
 import { isUtf8 } from "../text/index.ts";
-import { type Cluster, clusterOf, connectTo, type Patience } from "./connect.ts";
+import { type Cluster, clusterOf, connectTo, type Timeouts } from "./connect.ts";
 import { errorText } from "./error-text.ts";
 import { globalFlags, readEnvironment, variableOf } from "./global-flags.ts";
 
@@ -68,7 +68,7 @@ export class Session {
   async connect(cluster: Cluster): Promise<EtcdClient> {
     // A negative duration means no limit, like 0.
     const limitMs = (name: string): number => Math.max(0, this.flags.durationMs(name));
-    const patience: Patience = {
+    const patience: Timeouts = {
       dialTimeoutMs: limitMs("dial-timeout"),
       keepaliveIntervalMs: limitMs("keepalive-time"),
       keepaliveTimeoutMs: limitMs("keepalive-timeout"),

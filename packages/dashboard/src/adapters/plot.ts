@@ -90,9 +90,9 @@ export class Plot {
     ctx.strokeStyle = this.#colorOf("--warn");
     ctx.lineWidth = devicePixelRatio;
     ctx.globalAlpha = 0.5;
-    const inSight = this.#marksMs.filter((atMs) => atMs / 1000 >= min && atMs / 1000 <= max);
+    const visible = this.#marksMs.filter((atMs) => atMs / 1000 >= min && atMs / 1000 <= max);
     // Troubles come together: one line is enough for those of a moment.
-    const places = new Set(inSight.map((atMs) => 3 * Math.round(plot.valToPos(atMs / 1000, "x", true) / 3)));
+    const places = new Set(visible.map((atMs) => 3 * Math.round(plot.valToPos(atMs / 1000, "x", true) / 3)));
     for (const x of places) {
       ctx.beginPath();
       ctx.moveTo(x, bbox.top);

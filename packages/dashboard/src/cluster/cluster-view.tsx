@@ -3,7 +3,7 @@ import type { ClusterAnswer } from "@etcd-ts/server";
 import { formatCount, formatMoment, formatTime } from "../lib/format.ts";
 import { Command, Notice, StateMark } from "../ui/index.ts";
 import { alarmAdvice } from "./alarm-advice.ts";
-import { judgeCluster } from "./judge-cluster.ts";
+import { assessCluster } from "./assess-cluster.ts";
 import { LatencyTable } from "./latency-table.tsx";
 import { MemberTable } from "./member-table.tsx";
 import { Pulse } from "./pulse.tsx";
@@ -15,7 +15,7 @@ const newsMs = 5 * 60_000;
 
 /** Shows the cluster as the member that serves the page sees it. */
 export function ClusterView({ cluster }: { readonly cluster: ClusterAnswer }) {
-  const { state, title, detail } = judgeCluster(cluster);
+  const { state, title, detail } = assessCluster(cluster);
   const kinds = [...new Set(cluster.alarms.map(({ kind }) => kind))];
   const news = cluster.events.find(({ at }) => cluster.now - at < newsMs);
   const revision = Math.max(...cluster.members.map((member) => member.revision ?? 0));

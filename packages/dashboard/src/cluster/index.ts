@@ -1,2 +1,2 @@
+export { type Assessment, assessCluster, nameOf } from "./assess-cluster.ts";
 export { ClusterView } from "./cluster-view.tsx";
-export { type Judgement, judgeCluster, nameOf } from "./judge-cluster.ts";

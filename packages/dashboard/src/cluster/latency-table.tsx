@@ -2,7 +2,7 @@
 import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
 import { formatMs } from "../lib/format.ts";
 import { type Column, Table } from "../ui/index.ts";
-import { nameOf } from "./judge-cluster.ts";
+import { nameOf } from "./assess-cluster.ts";
 
 /** Shows the round trips between all members. */
 export function LatencyTable({ cluster: { members } }: { readonly cluster: ClusterAnswer }) {

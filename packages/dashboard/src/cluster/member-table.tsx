@@ -2,7 +2,7 @@
 import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
 import { formatBytes, formatCount, formatMs, formatShare, formatSpan } from "../lib/format.ts";
 import { type Column, placeText, StateMark, Table } from "../ui/index.ts";
-import { nameOf } from "./judge-cluster.ts";
+import { nameOf } from "./assess-cluster.ts";
 
 /** Shows each member's health, Raft progress and database size. */
 export function MemberTable({ cluster }: { readonly cluster: ClusterAnswer }) {

@@ -2,7 +2,7 @@
 import type { ClusterAnswer } from "@etcd-ts/server";
 import { Graph, type GraphLine, timesOfAll, useHistories } from "../graphs/index.ts";
 import { formatMs, threeDigits } from "../lib/format.ts";
-import { nameOf } from "./judge-cluster.ts";
+import { nameOf } from "./assess-cluster.ts";
 
 const colors = ["--line-1", "--line-2", "--line-3", "--line-4", "--line-5"];
 

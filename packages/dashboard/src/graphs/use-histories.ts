@@ -1,7 +1,7 @@
 /** Figures of members that grow while somebody looks. */
 import { useMemo, useRef } from "preact/hooks";
 import { MemberPages } from "../api/index.ts";
-import { useApp, useAsked } from "../ui/index.ts";
+import { useApp, useRequest } from "../ui/index.ts";
 import { FigureWindow, type SpanName, spans } from "./figure-window.ts";
 
 /** Which members, how far back, and the present moment on the member's clock. */
@@ -20,7 +20,7 @@ export function useHistories({ members, away = [], span, now }: HistoriesOptions
   const windows = useMemo(() => members.map(() => new FigureWindow(span)), [question]);
   const latest = useRef({ now, away });
   latest.current = { now, away };
-  useAsked(
+  useRequest(
     async (signal) => {
       const pages = new MemberPages(connection);
       const asked = members.map(async (member, at) => {

@@ -27,7 +27,7 @@ export interface Gap {
 }
 
 /** Names to ask for so that a row can be shown: behind a name, or from so many keys on. */
-export interface Wish {
+export interface WantedPage {
   readonly gap: Gap;
   /** Undefined for the first names of all. */
   readonly after: ByteString | undefined;
@@ -70,7 +70,7 @@ export class ChildList {
   }
 
   /** Returns what to ask for so that the row of a gap gets its name. */
-  wishFor(gap: Gap, row: number): Wish {
+  wantedPageFor(gap: Gap, row: number): WantedPage {
     const at = this.#parts.indexOf(gap);
     const after = nameAtEnd(this.#parts[at - 1]);
     if (row < sliceLength) return { gap, after, offset: undefined, rowsBefore: 0 };
@@ -83,7 +83,10 @@ export class ChildList {
   }
 
   /** Puts the answer to a wish where it belongs; `isLast` tells that nothing follows it. */
-  add({ gap, after, offset, rowsBefore }: Wish, { children, isLast }: Slice & { readonly isLast: boolean }): void {
+  add(
+    { gap, after, offset, rowsBefore }: WantedPage,
+    { children, isLast }: Slice & { readonly isLast: boolean },
+  ): void {
     const at = this.#parts.indexOf(gap);
     if (at < 0) return;
     const next = nameAtStart(this.#parts[at + 1]);

@@ -4,7 +4,7 @@ import { moveTo } from "../adapters/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { counted } from "../lib/format.ts";
 import { bytesOfShown, shownText } from "../lib/shown-text.ts";
-import { type Asked, Choice, placeText, useApp } from "../ui/index.ts";
+import { Choice, placeText, type RequestState, useApp } from "../ui/index.ts";
 import type { Extent, GoToKeys, KeySpace } from "./key-space.ts";
 import type { KeyTree } from "./key-tree.ts";
 import { Refusal } from "./refusal.tsx";
@@ -16,7 +16,7 @@ export interface FinderOptions {
   readonly space: KeySpace;
   readonly prefix: ByteString;
   readonly chosen: ByteString;
-  readonly asked: Asked<Extent>;
+  readonly asked: RequestState<Extent>;
   /** The last tree, which stays until there is one for the letters that were typed since. */
   readonly tree: KeyTree | undefined;
   readonly onGo: GoToKeys;

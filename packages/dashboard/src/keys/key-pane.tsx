@@ -4,7 +4,7 @@ import { explain } from "../api/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { formatBytes, formatCount, formatSpan } from "../lib/format.ts";
 import { shownText } from "../lib/shown-text.ts";
-import { Choice, CopyButton, Dialog, KeyText, Notice, placeText, useApp, useAsked, useNow } from "../ui/index.ts";
+import { Choice, CopyButton, Dialog, KeyText, Notice, placeText, useApp, useNow, useRequest } from "../ui/index.ts";
 import { ConflictError } from "./conflict-error.ts";
 import { HistoryView } from "./history-view.tsx";
 import type { Entry, KeySpace } from "./key-space.ts";
@@ -26,8 +26,8 @@ export interface KeyPaneOptions {
 /** Shows one key and lets somebody change it. */
 export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
   const [part, setPart] = useState<"value" | "history" | "edit">("value");
-  const asked = useAsked(async () => ({ entry: await space.read(name) }));
-  const newest = useAsked((signal) => space.revisionOf(name, signal), { everyMs: lookMs });
+  const asked = useRequest(async () => ({ entry: await space.read(name) }));
+  const newest = useRequest((signal) => space.revisionOf(name, signal), { everyMs: lookMs });
   const { entry } = asked.value ?? {};
   const isStale = asked.value !== undefined && newest.value !== undefined && newest.value > (entry?.revision ?? 0);
   const isGone = entry !== undefined && newest.value === 0 && newest.answeredMs > asked.answeredMs;
@@ -122,7 +122,7 @@ interface ToolsOptions {
 
 function Tools({ space, entry, part, setPart, onDeleted }: ToolsOptions) {
   const { isReadOnly, permissions } = useApp();
-  const [isAsking, setAsking] = useState(false);
+  const [isPrompting, setPrompt] = useState(false);
   const mayChange = !isReadOnly && (space.name === "v2" || permissions.mayWrite(entry.key));
   const remove = async () => {
     const outcome = await space.remove(entry);
@@ -152,20 +152,20 @@ function Tools({ space, entry, part, setPart, onDeleted }: ToolsOptions) {
           <button type="button" onClick={() => setPart("edit")}>
             Edit
           </button>
-          <button type="button" class="danger" onClick={() => setAsking(true)}>
+          <button type="button" class="danger" onClick={() => setPrompt(true)}>
             Delete
           </button>
         </>
       ) : (
         <span class="hint">{isReadOnly ? "This dashboard is read-only" : "You have read-only access to this key"}</span>
       )}
-      {isAsking && (
+      {isPrompting && (
         <Dialog
           title="Delete this key?"
           action="Delete"
           isDangerous
           onSubmit={() => remove().then(() => onDeleted())}
-          onClose={() => setAsking(false)}
+          onClose={() => setPrompt(false)}
         >
           <p>
             <KeyText bytes={entry.key} />

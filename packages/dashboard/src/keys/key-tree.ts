@@ -91,7 +91,7 @@ export class KeyTree {
   /** Folders that were open before, and have not come into sight since. */
   readonly #wanted: Set<ByteString>;
   /** Rows that were looked at last. */
-  #inSight = { from: 0, to: 0 };
+  #visible = { from: 0, to: 0 };
 
   constructor({ prefix, keys, separator, open = [] }: TreeOptions, parts: TreeParts) {
     this.#wanted = new Set(open);
@@ -113,7 +113,7 @@ export class KeyTree {
 
   /** Returns the rows of a stretch, and asks for the names that are missing there. */
   look(from: number, to: number): TreeRow[] {
-    if (to > from + 1) this.#inSight = { from, to };
+    if (to > from + 1) this.#visible = { from, to };
     return this.#rowsBetween({ from, to }, { onGap: (folder, place) => void this.#fill(folder, place) });
   }
 
@@ -125,7 +125,7 @@ export class KeyTree {
   /** Asks anew for the names in sight, so that what others did to the keys is seen; rejects when they cannot be loaded. */
   async refresh(): Promise<void> {
     const places = new Map<Slice | undefined, Folder>();
-    this.#rowsBetween(this.#inSight, {
+    this.#rowsBetween(this.#visible, {
       onName: (folder, { name }) => places.set(folder.list.sliceWith(name), folder),
     });
     if (this.#root.list.parts.length === 0) places.set(undefined, this.#root);
@@ -201,7 +201,7 @@ export class KeyTree {
   async #fill(folder: Folder, { gap, row }: GapRow): Promise<void> {
     if (folder.isLoading || folder.error !== undefined) return;
     folder.isLoading = true;
-    const wish = folder.list.wishFor(gap, row);
+    const wish = folder.list.wantedPageFor(gap, row);
     try {
       const { after, offset } = wish;
       const slice = await this.#load({ prefix: folder.prefix, after, offset, limit: sliceLength });

@@ -3,7 +3,7 @@ import { useMemo, useRef, useState } from "preact/hooks";
 import { moveTo, oncePerFrame } from "../adapters/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { bytesOfShown, shownText } from "../lib/shown-text.ts";
-import { type Place, placeText, useApp, useAsked } from "../ui/index.ts";
+import { type Place, placeText, useApp, useRequest } from "../ui/index.ts";
 import { Finder } from "./finder.tsx";
 import { KeyPane } from "./key-pane.tsx";
 import type { Extent, GoToKeys, KeySpace } from "./key-space.ts";
@@ -106,7 +106,7 @@ function useTree(space: KeySpace, prefix: ByteString) {
     const options = { prefix, keys, separator: space.separator, open: last.current?.tree.open ?? [] };
     return new KeyTree(options, { load: space.load, onChange });
   };
-  const asked = useAsked(
+  const asked = useRequest(
     async (signal): Promise<MeasuredTree> => {
       const extent = await space.measure(prefix, signal);
       const before = last.current;

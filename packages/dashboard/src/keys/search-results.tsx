@@ -1,7 +1,7 @@
 /** The v3 keys whose names contain a text. */
 import { type Connection, explain } from "../api/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
-import { KeyText, Notice, useApp, useAsked } from "../ui/index.ts";
+import { KeyText, Notice, useApp, useRequest } from "../ui/index.ts";
 
 const shownMax = 200;
 
@@ -18,7 +18,7 @@ export interface SearchResultsOptions extends Search {
 /** Lists the first matches among the keys with the prefix. */
 export function SearchResults({ prefix, text, onChoose }: SearchResultsOptions) {
   const { connection } = useApp();
-  const { value: keys, error } = useAsked((signal) => search(connection, { prefix, text }, signal), {
+  const { value: keys, error } = useRequest((signal) => search(connection, { prefix, text }, signal), {
     about: [prefix, text],
   });
   if (error !== undefined) return <Notice state="warn">{explain(error)}</Notice>;

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { type Lease, Leases } from "../api/index.ts";
 import { placeOfKey } from "../keys/index.ts";
 import { counted, formatCount, formatSpan } from "../lib/format.ts";
-import { Awaited, type Column, Dialog, KeyText, type Place, Table, useApp, useAsked, useNow } from "../ui/index.ts";
+import { Awaited, type Column, Dialog, KeyText, type Place, Table, useApp, useNow, useRequest } from "../ui/index.ts";
 
 const everyMs = 5_000;
 /** Each is a question of its own. */
@@ -17,7 +17,7 @@ export function LeasesView({ place }: { readonly place: Place }) {
   const [ending, setEnding] = useState<string>();
   const only = place.about.get("lease");
   const leases = new Leases(connection);
-  const asked = useAsked(
+  const asked = useRequest(
     async (signal) => {
       const ids = only === null ? await leases.list(signal) : [only];
       const found = await Promise.all(ids.slice(0, wantedMax).map((id) => leases.find(id, signal)));

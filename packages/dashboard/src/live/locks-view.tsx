@@ -3,7 +3,7 @@ import type { ClusterAnswer, LockAnswer, LockKey } from "@etcd-ts/server";
 import { MemberPages } from "../api/index.ts";
 import { placeOfKey } from "../keys/index.ts";
 import { counted, formatCount } from "../lib/format.ts";
-import { Awaited, type Column, KeyText, placeText, Table, useAllMembers, useApp, useAsked } from "../ui/index.ts";
+import { Awaited, type Column, KeyText, placeText, Table, useAllMembers, useApp, useRequest } from "../ui/index.ts";
 import { ValueExcerpt } from "./value-excerpt.tsx";
 
 const everyMs = 2_000;
@@ -23,7 +23,7 @@ const columnsOf = (owners: Owners): readonly Column<LockAnswer>[] => [
 /** Shows the locks that are held now. */
 export function LocksView({ cluster }: { readonly cluster: ClusterAnswer }) {
   const { connection } = useApp();
-  const asked = useAsked((signal) => new MemberPages(connection).locks(signal), { everyMs });
+  const asked = useRequest((signal) => new MemberPages(connection).locks(signal), { everyMs });
   // Only root may see clients. Other users see the leases alone.
   const reports = useAllMembers<readonly Owner[]>({ cluster, topic: "holders" }).value?.reports ?? [];
   const oldestFirst = reports.flatMap(({ report }) => report).sort((left, right) => left.at - right.at);

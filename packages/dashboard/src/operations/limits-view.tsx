@@ -1,7 +1,7 @@
 /** Each member's disk space and memory, the prefix quotas and the rate limits. */
 import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
 import { formatBytes, formatCount } from "../lib/format.ts";
-import { Awaited, type Column, KeyText, StateMark, Table, useApp, useAsked } from "../ui/index.ts";
+import { Awaited, type Column, KeyText, StateMark, Table, useApp, useRequest } from "../ui/index.ts";
 
 const everyMs = 2_000;
 const obstacles: Readonly<Record<string, string>> = {
@@ -42,12 +42,15 @@ export function LimitsView({ cluster }: { readonly cluster: ClusterAnswer }) {
   const { connection } = useApp();
   const list = <T,>(path: string, signal: AbortSignal) =>
     connection.ask<T>(`api/v3/${path}/list`, { body: {}, signal });
-  const quotas = useAsked(async (signal) => (await list<{ quotas?: Quota[] }>("quota", signal)).quotas ?? [], {
+  const quotas = useRequest(async (signal) => (await list<{ quotas?: Quota[] }>("quota", signal)).quotas ?? [], {
     everyMs,
   });
-  const limits = useAsked(async (signal) => (await list<{ limits?: RateLimit[] }>("rate-limit", signal)).limits ?? [], {
-    everyMs,
-  });
+  const limits = useRequest(
+    async (signal) => (await list<{ limits?: RateLimit[] }>("rate-limit", signal)).limits ?? [],
+    {
+      everyMs,
+    },
+  );
   return (
     <>
       <h2>Disk and memory</h2>

@@ -4,7 +4,7 @@ import { moveTo } from "../adapters/index.ts";
 import { explain } from "../api/index.ts";
 import { counted, formatBytes, formatCount } from "../lib/format.ts";
 import { bytesOfShown, shownText } from "../lib/shown-text.ts";
-import { type Column, KeyText, Notice, type Place, placeText, Table, useApp, useAsked } from "../ui/index.ts";
+import { type Column, KeyText, Notice, type Place, placeText, Table, useApp, useRequest } from "../ui/index.ts";
 
 const limit = 50;
 const timeoutMs = 120_000;
@@ -25,7 +25,7 @@ export function UsageView({ place }: { readonly place: Place }) {
   const prefix = bytesOfShown(place.about.get("prefix") ?? "");
   const [text, setText] = useState(shownText(prefix));
   const body = { prefix: btoa(prefix), depth: 1, limit };
-  const { value, error, again } = useAsked((signal) =>
+  const { value, error, again } = useRequest((signal) =>
     connection.ask<RawReport>("api/v3/usage", { body, signal, timeoutMs }),
   );
   const scan = (event: Event) => {

@@ -3,12 +3,12 @@ import type { ClusterAnswer } from "@etcd-ts/server";
 import { useEffect, useMemo } from "preact/hooks";
 import { setTitle } from "../adapters/index.ts";
 import { type Connection, MemberPages, RequestError } from "../api/index.ts";
-import { ClusterView, judgeCluster } from "../cluster/index.ts";
+import { assessCluster, ClusterView } from "../cluster/index.ts";
 import { GraphsView } from "../graphs/index.ts";
 import { KeysView } from "../keys/index.ts";
 import { LiveView } from "../live/index.ts";
 import { OperationsView } from "../operations/index.ts";
-import { appContext, Notice, type Place, useAsked, usePlace } from "../ui/index.ts";
+import { appContext, Notice, type Place, usePlace, useRequest } from "../ui/index.ts";
 import { UsersView } from "../users/index.ts";
 import { LoginView } from "./login-view.tsx";
 import { SilenceNotice, useTrouble } from "./silence-notice.tsx";
@@ -22,7 +22,7 @@ const signs = { good: "", warn: "▲ ", bad: "■ " };
 export function Dashboard({ connection }: { readonly connection: Connection }) {
   const session = useSession(connection);
   const place = usePlace();
-  const asked = useAsked((signal) => new MemberPages(connection).cluster(signal), { everyMs });
+  const asked = useRequest((signal) => new MemberPages(connection).cluster(signal), { everyMs });
   const { value: cluster } = asked;
   const trouble = useTrouble(asked);
   const isReadOnly = cluster?.isReadOnly ?? false;
@@ -31,13 +31,13 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
     () => ({ connection, isReadOnly, permissions, userName }),
     [connection, isReadOnly, permissions, userName],
   );
-  const judgement = cluster && judgeCluster(cluster);
+  const judgement = cluster && assessCluster(cluster);
   const title = judgement === undefined ? "etcd" : `${signs[judgement.state]}${judgement.title} · etcd`;
   useEffect(
     () => setTitle(trouble === undefined ? title : `${signs.bad}unreachable · etcd`),
     [title, trouble === undefined],
   );
-  const asksForLogin = trouble instanceof RequestError && trouble.failure === "login";
+  const needsLogin = trouble instanceof RequestError && trouble.failure === "login";
   const view = place.view || "cluster";
   return (
     <appContext.Provider value={app}>
@@ -48,7 +48,7 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
         judgement={trouble === undefined ? judgement : undefined}
       />
       <main class={`view-${view}`}>
-        {asksForLogin ? (
+        {needsLogin ? (
           <LoginView session={session} onDone={asked.again} />
         ) : (
           <>

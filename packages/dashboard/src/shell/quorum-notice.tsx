@@ -1,12 +1,14 @@
 /** Tells a user who cannot log in that the cluster has no quorum. */
-import { Command, Notice, useApp, useAsked } from "../ui/index.ts";
+import { Command, Notice, useApp, useRequest } from "../ui/index.ts";
 
 const everyMs = 1_000;
 
 /** Shows recovery steps while the member has no leader. Needs no login. */
 export function QuorumNotice() {
   const { connection } = useApp();
-  const { value } = useAsked((signal) => connection.ask<{ hasLeader: boolean }>("api/quorum", { signal }), { everyMs });
+  const { value } = useRequest((signal) => connection.ask<{ hasLeader: boolean }>("api/quorum", { signal }), {
+    everyMs,
+  });
   if (value?.hasLeader !== false) return null;
   return (
     <Notice state="bad">

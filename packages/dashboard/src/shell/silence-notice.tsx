@@ -3,20 +3,20 @@ import type { ClusterAnswer } from "@etcd-ts/server";
 import { explain, RequestError } from "../api/index.ts";
 import { nameOf } from "../cluster/index.ts";
 import { formatSpan, formatTime } from "../lib/format.ts";
-import { type Asked, Notice, useNow } from "../ui/index.ts";
+import { Notice, type RequestState, useNow } from "../ui/index.ts";
 
 /** A response that takes longer is reported as missing. The margin allows for distant members and slow links. */
 const responseTimeoutMs = 1_500;
 
 /** Returns why the page may not be up to date; undefined when it is. */
-export function useTrouble({ error, sentMs }: Asked<unknown>): unknown {
+export function useTrouble({ error, sentMs }: RequestState<unknown>): unknown {
   const waitedMs = useNow() - (sentMs() ?? Number.POSITIVE_INFINITY);
   return error ?? (waitedMs > responseTimeoutMs ? new RequestError("unreachable", "no response yet") : undefined);
 }
 
 /** The last response, and the error since then, if any. */
 export interface SilenceNoticeOptions {
-  readonly asked: Asked<ClusterAnswer>;
+  readonly asked: RequestState<ClusterAnswer>;
   readonly trouble: unknown;
 }
 

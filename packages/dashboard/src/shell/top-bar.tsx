@@ -1,7 +1,7 @@
 /** The bar above every view: where to go, how the cluster is, who looks, in which colours. */
 import { useEffect, useState } from "preact/hooks";
 import { keepText, keptText, showTheme, type Theme } from "../adapters/index.ts";
-import type { Judgement } from "../cluster/index.ts";
+import type { Assessment } from "../cluster/index.ts";
 import { StateMark } from "../ui/index.ts";
 import type { Session } from "./use-session.ts";
 
@@ -17,7 +17,7 @@ const views = [
 /** The view that is shown, and the state of the cluster in a sentence. */
 export interface TopBarOptions {
   readonly view: string;
-  readonly judgement: Judgement | undefined;
+  readonly judgement: Assessment | undefined;
   readonly isReadOnly: boolean;
   readonly session: Session;
 }

@@ -6,7 +6,7 @@ import { explain, RequestError } from "../api/index.ts";
 import { listed } from "../lib/format.ts";
 import { useApp } from "./app-context.ts";
 import { Notice } from "./state-mark.tsx";
-import { useAsked } from "./use-asked.ts";
+import { useRequest } from "./use-request.ts";
 
 const everyMs = 2_000;
 /** A member that hangs must not stall the view. */
@@ -45,7 +45,7 @@ export function useAllMembers<T>({ cluster, topic }: Omit<AllMembersOptions<T>, 
     });
     return { reports: (await Promise.all(reports)).flat(), missing: missing.sort() };
   };
-  return useAsked(collect, { everyMs, about: [topic] });
+  return useRequest(collect, { everyMs, about: [topic] });
 }
 
 /** Shows the reports of the members that respond, and names the others. */

@@ -2,11 +2,11 @@
 import type { ComponentChildren } from "preact";
 import { explain } from "../api/index.ts";
 import { Notice } from "./state-mark.tsx";
-import type { Asked } from "./use-asked.ts";
+import type { RequestState } from "./use-request.ts";
 
 /** An answer that is awaited, the words for an empty one, and how to show it. */
 export interface AwaitedOptions<T> {
-  readonly asked: Asked<readonly T[]>;
+  readonly asked: RequestState<readonly T[]>;
   readonly empty: ComponentChildren;
   readonly children: (rows: readonly T[]) => ComponentChildren;
 }

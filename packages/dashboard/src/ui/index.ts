@@ -8,4 +8,4 @@ export { KeyText } from "./key-text.tsx";
 export { type Place, parsePlace, placeText, usePlace } from "./place.ts";
 export { Notice, type State, StateMark } from "./state-mark.tsx";
 export { type Column, Table } from "./table.tsx";
-export { type Asked, useAsked, useNow } from "./use-asked.ts";
+export { type RequestState, useNow, useRequest } from "./use-request.ts";

@@ -20,7 +20,7 @@ export interface RolesTableOptions {
   readonly onChange: () => void;
 }
 
-type Asking = {
+type Prompt = {
   readonly about: "add" | "grant" | "delete" | "revoke";
   readonly role: string;
   readonly permission?: Permission;
@@ -28,13 +28,13 @@ type Asking = {
 
 /** Shows roles, and lets somebody add, change and delete them. */
 export function RolesTable({ users, rows, isReadOnly, onChange }: RolesTableOptions) {
-  const [asking, setAsking] = useState<Asking>();
+  const [asking, setPrompt] = useState<Prompt>();
   const revoke = (role: string) => (permission: Permission) => (
     <button
       type="button"
       class="quiet"
       aria-label="Revoke this permission"
-      onClick={() => setAsking({ about: "revoke", role, permission })}
+      onClick={() => setPrompt({ about: "revoke", role, permission })}
     >
       ✕
     </button>
@@ -55,11 +55,11 @@ export function RolesTable({ users, rows, isReadOnly, onChange }: RolesTableOpti
   const change = ({ name }: RoleRow) => (
     <>
       {name !== rootRole && (
-        <button type="button" onClick={() => setAsking({ about: "grant", role: name })}>
+        <button type="button" onClick={() => setPrompt({ about: "grant", role: name })}>
           Grant permission
         </button>
       )}{" "}
-      <button type="button" class="danger" onClick={() => setAsking({ about: "delete", role: name })}>
+      <button type="button" class="danger" onClick={() => setPrompt({ about: "delete", role: name })}>
         Delete
       </button>
     </>
@@ -69,7 +69,7 @@ export function RolesTable({ users, rows, isReadOnly, onChange }: RolesTableOpti
       <div class="toolbar">
         <h2>Roles</h2>
         {!isReadOnly && (
-          <button type="button" onClick={() => setAsking({ about: "add", role: "" })}>
+          <button type="button" onClick={() => setPrompt({ about: "add", role: "" })}>
             New role
           </button>
         )}
@@ -84,14 +84,14 @@ export function RolesTable({ users, rows, isReadOnly, onChange }: RolesTableOpti
         />
       )}
       {asking !== undefined && (
-        <RoleDialog users={users} asking={asking} onChange={onChange} onClose={() => setAsking(undefined)} />
+        <RoleDialog users={users} asking={asking} onChange={onChange} onClose={() => setPrompt(undefined)} />
       )}
     </section>
   );
 }
 
 interface RoleDialogOptions extends Pick<RolesTableOptions, "users" | "onChange"> {
-  readonly asking: Asking;
+  readonly asking: Prompt;
   readonly onClose: () => void;
 }
 

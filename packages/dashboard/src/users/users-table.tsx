@@ -18,11 +18,11 @@ export interface UsersTableOptions {
   readonly onChange: () => void;
 }
 
-type Asking = { readonly about: "add" | "password" | "delete"; readonly name: string };
+type Prompt = { readonly about: "add" | "password" | "delete"; readonly name: string };
 
 /** Shows users, and lets somebody add, change and delete them. */
 export function UsersTable({ users, rows, roles, isReadOnly, onChange }: UsersTableOptions) {
-  const [asking, setAsking] = useState<Asking>();
+  const [asking, setPrompt] = useState<Prompt>();
   const columns: Column<UserRow>[] = [
     { name: "User", show: ({ name }) => <bdi>{name}</bdi> },
     {
@@ -33,10 +33,10 @@ export function UsersTable({ users, rows, roles, isReadOnly, onChange }: UsersTa
   ];
   const change = ({ name }: UserRow) => (
     <>
-      <button type="button" onClick={() => setAsking({ about: "password", name })}>
+      <button type="button" onClick={() => setPrompt({ about: "password", name })}>
         Change password
       </button>{" "}
-      <button type="button" class="danger" onClick={() => setAsking({ about: "delete", name })}>
+      <button type="button" class="danger" onClick={() => setPrompt({ about: "delete", name })}>
         Delete
       </button>
     </>
@@ -46,7 +46,7 @@ export function UsersTable({ users, rows, roles, isReadOnly, onChange }: UsersTa
       <div class="toolbar">
         <h2>Users</h2>
         {!isReadOnly && (
-          <button type="button" onClick={() => setAsking({ about: "add", name: "" })}>
+          <button type="button" onClick={() => setPrompt({ about: "add", name: "" })}>
             New user
           </button>
         )}
@@ -61,14 +61,14 @@ export function UsersTable({ users, rows, roles, isReadOnly, onChange }: UsersTa
         />
       )}
       {asking !== undefined && (
-        <UserDialog users={users} asking={asking} onChange={onChange} onClose={() => setAsking(undefined)} />
+        <UserDialog users={users} asking={asking} onChange={onChange} onClose={() => setPrompt(undefined)} />
       )}
     </section>
   );
 }
 
 interface UserDialogOptions extends Pick<UsersTableOptions, "users" | "onChange"> {
-  readonly asking: Asking;
+  readonly asking: Prompt;
   readonly onClose: () => void;
 }
 

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { explain, type Permissions, rootRole, Users } from "../api/index.ts";
 import { listed } from "../lib/format.ts";
-import { Command, Dialog, Notice, useApp, useAsked } from "../ui/index.ts";
+import { Command, Dialog, Notice, useApp, useRequest } from "../ui/index.ts";
 import { PermissionList } from "./permission-list.tsx";
 import { RolesTable } from "./roles-table.tsx";
 import { UsersTable } from "./users-table.tsx";
@@ -11,7 +11,7 @@ import { UsersTable } from "./users-table.tsx";
 export function UsersView() {
   const { connection, permissions, userName, isReadOnly } = useApp();
   const users = new Users(connection);
-  const asked = useAsked(
+  const asked = useRequest(
     async () => {
       const isEnabled = await users.isEnabled();
       if (!permissions.isUnlimited) return { isEnabled, users: [], roles: [] };
@@ -78,7 +78,7 @@ interface LoginsOptions {
 
 function Logins({ isEnabled, hasRoot, onChange }: LoginsOptions) {
   const { connection, isReadOnly } = useApp();
-  const [isAsking, setAsking] = useState(false);
+  const [isPrompting, setPrompt] = useState(false);
   const users = new Users(connection);
   if (isEnabled && isReadOnly) return null;
   return (
@@ -95,17 +95,17 @@ function Logins({ isEnabled, hasRoot, onChange }: LoginsOptions) {
         </>
       )}
       {!isReadOnly && (isEnabled || hasRoot) && (
-        <button type="button" onClick={() => setAsking(true)}>
+        <button type="button" onClick={() => setPrompt(true)}>
           {isEnabled ? "Disable authentication" : "Enable authentication"}
         </button>
       )}
-      {isAsking && (
+      {isPrompting && (
         <Dialog
           title={isEnabled ? "Disable authentication?" : "Enable authentication?"}
           action={isEnabled ? "Disable authentication" : "Enable authentication"}
           isDangerous
           onSubmit={() => (isEnabled ? users.disable() : users.enable()).then(onChange)}
-          onClose={() => setAsking(false)}
+          onClose={() => setPrompt(false)}
         >
           <p>
             {isEnabled

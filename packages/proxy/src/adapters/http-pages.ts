@@ -21,7 +21,7 @@ export function proxyPages({
 }): RequestListener {
   return (request: IncomingMessage, response: ServerResponse) => {
     const path = (request.url ?? "/").split("?")[0];
-    if (path === "/health" || path === "/proxy/health") void tellHealth(client, response);
+    if (path === "/health" || path === "/proxy/health") void serveHealth(client, response);
     else if (path === "/metrics") copyMetrics(client.endpoints[0] ?? "", { response, tls });
     else if (path === "/proxy/metrics")
       response.setHeader("Content-Type", "text/plain; version=0.0.4").end(ownMetrics(proxy));
@@ -29,7 +29,7 @@ export function proxyPages({
   };
 }
 
-async function tellHealth(client: EtcdClient, response: ServerResponse): Promise<void> {
+async function serveHealth(client: EtcdClient, response: ServerResponse): Promise<void> {
   let reason = "";
   try {
     await client.get("a", { timeoutMs: healthTimeoutMs });

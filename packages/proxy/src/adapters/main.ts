@@ -13,11 +13,11 @@ import {
   discoverClients,
   type Logger,
   NodeClock,
+  notifyServiceManager,
   openProxyListener,
   PinoLogger,
   type ProxyTls,
   type ServiceState,
-  tellServiceManager,
 } from "@etcd-ts/server/node";
 import { type ByteStream, GrpcServer } from "@etcd-ts/wire";
 import { register } from "../cluster-proxy.ts";
@@ -69,7 +69,7 @@ async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
   const onRegistered = () => log.info("registered session with lease", { addr: registration.advertisedUrl });
   if (registration.resolverPrefix !== "") void register(client, { ...registration, onRegistered, pause });
   log.info("started gRPC proxy", { address: listener.address });
-  const tell = (state: ServiceState) => tellServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
+  const tell = (state: ServiceState) => notifyServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
   tell("READY=1");
   // `bin/launch.cjs` tunes V8 for a long-running process on this event.
   (process as EventEmitter).emit("settled");

@@ -32,7 +32,7 @@ export { openProcessMemory } from "./os/node-memory.ts";
 export { NodeRandom } from "./os/node-random.ts";
 export { openSha256 } from "./os/node-sha256.ts";
 export { parseYaml } from "./os/parse-yaml.ts";
-export { type ServiceState, tellServiceManager } from "./os/service-manager.ts";
+export { notifyServiceManager, type ServiceState } from "./os/service-manager.ts";
 export { PostgresJournal } from "./postgres/postgres-journal.ts";
 export { openPeerTls, type PeerTlsConfig, PeerTlsMaterial } from "./tls/peer-tls-material.ts";
 export { provesDomain } from "./tls/secure-endpoint.ts";

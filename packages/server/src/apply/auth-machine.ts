@@ -56,7 +56,7 @@ export type AuthAppliers = {
 };
 
 /** The logger and the response header factory that the appliers use. */
-interface Telling {
+interface Reporting {
   readonly log: Logger;
   header(): ResponseHeader;
 }
@@ -69,12 +69,12 @@ const everything: authpb.Permission = {
 };
 
 /** Creates the apply functions for all auth requests. */
-export function createAuthAppliers(auth: Auth, telling: Telling): AuthAppliers {
+export function createAuthAppliers(auth: Auth, reporting: Reporting): AuthAppliers {
   const { store, authoriser } = auth;
-  const { header } = telling;
+  const { header } = reporting;
   return {
-    ...changesOfUsers(auth, telling),
-    ...changesOfRoles(auth, telling),
+    ...changesOfUsers(auth, reporting),
+    ...changesOfRoles(auth, reporting),
     authenticate: (raw, { index }) => ({
       header: header(),
       token: authenticate(auth, etcdserverpb.InternalAuthenticateRequest.decode(raw), index),
@@ -105,8 +105,8 @@ export function createAuthAppliers(auth: Auth, telling: Telling): AuthAppliers {
   };
 }
 
-function changesOfUsers({ store, authoriser, tokens, clearPasswords }: Auth, telling: Telling) {
-  const parts = { authoriser, ...telling };
+function changesOfUsers({ store, authoriser, tokens, clearPasswords }: Auth, reporting: Reporting) {
+  const parts = { authoriser, ...reporting };
   const hashOf = ({ name, password, hashedPassword }: etcdserverpb.AuthUserChangePasswordRequest) =>
     password !== "" && hashedPassword === "" ? clearPasswords.take(name, password) : storedPassword(hashedPassword);
   return {
@@ -148,8 +148,8 @@ function changesOfUsers({ store, authoriser, tokens, clearPasswords }: Auth, tel
   };
 }
 
-function changesOfRoles({ store, authoriser }: Auth, telling: Telling) {
-  const parts = { authoriser, ...telling };
+function changesOfRoles({ store, authoriser }: Auth, reporting: Reporting) {
+  const parts = { authoriser, ...reporting };
   return {
     authRoleAdd: change(parts, etcdserverpb.AuthRoleAddRequest, {
       make: ({ name }) => store.addRole(name),
@@ -172,7 +172,7 @@ function changesOfRoles({ store, authoriser }: Auth, telling: Telling) {
 
 /** Returns an apply function for a change that requires the `root` role. A successful change is logged. */
 function change<Request>(
-  { authoriser, log, header }: Pick<Auth, "authoriser"> & Telling,
+  { authoriser, log, header }: Pick<Auth, "authoriser"> & Reporting,
   codec: MessageType<Request>,
   { make, says }: { make(request: Request): AuthRefusal; says(request: Request): [string, Record<string, string>?] },
 ): (raw: Uint8Array, from: Requester) => AuthEnableResponse {

@@ -34,7 +34,7 @@ export interface LeasedKeys {
   held(id: bigint): { readonly keys: Iterable<string>; readonly first: string; readonly last: string } | undefined;
 }
 
-export class Authoriser {
+export class Authorizer {
   readonly #store: AuthStore;
   readonly #leases: LeasedKeys;
 

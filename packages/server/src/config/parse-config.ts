@@ -47,7 +47,7 @@ export function parseConfig(input: ConfigInput): ConfigResult {
   const legacy = legacyCompat(input);
   const words = parseCommandLine(input.argv, legacy && legacyRow);
   if (!words.ok) return refused(words.error);
-  const compat = findCompat(compatTold(input) ?? "");
+  const compat = findCompat(requestedCompat(input) ?? "");
   if (words.value.kind === "help") return { help: helpText(compat ?? legacy ?? "3.7") };
   const typed = words.value.flags;
   const version = lastOf(typed, "version");
@@ -61,7 +61,7 @@ export function parseConfig(input: ConfigInput): ConfigResult {
   return path ? fromFile(path, input) : fromFlags(typed, { ...input, legacy });
 }
 
-function compatTold({ argv, env }: Pick<ConfigInput, "argv" | "env">): string | undefined {
+function requestedCompat({ argv, env }: Pick<ConfigInput, "argv" | "env">): string | undefined {
   const at = argv.findLastIndex((word) => /^--?compat(?:=|$)/.test(word));
   return at < 0 ? env["ETCD_COMPAT"] : (/=(.*)/.exec(argv[at]!)?.[1] ?? argv[at + 1]);
 }
@@ -69,7 +69,7 @@ function compatTold({ argv, env }: Pick<ConfigInput, "argv" | "env">): string | 
 /** The release before 2.0 whose command line this is: because it says so, or because of flags that only 0.2 had. */
 function legacyCompat({ argv, env }: ConfigInput): LegacyCompat | undefined {
   const words = namesOf(argv);
-  const compat = findCompat(compatTold({ argv, env }) ?? "");
+  const compat = findCompat(requestedCompat({ argv, env }) ?? "");
   if (compat !== undefined) return isLegacy(compat) ? compat : undefined;
   return words.some(isFlagOf02) ? "0.2" : undefined;
 }
@@ -104,7 +104,7 @@ function fromFlags(
     legacy === undefined
       ? words
       : [...modernFlags(words, { compat: legacy, warn }), { name: "compat", row: legacyRow("compat"), text: legacy }];
-  const compat = findCompat(compatTold(input) ?? "") ?? legacy ?? "3.7";
+  const compat = findCompat(requestedCompat(input) ?? "") ?? legacy ?? "3.7";
   const variables = readEnvironment(input.env, { typed, compat, warn });
   if (!variables.ok) return refused(variables.error);
   const own = typed.filter((flag) => flag.row !== undefined).map((flag) => ({ flag, source: commandLine }));

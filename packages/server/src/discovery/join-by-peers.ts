@@ -5,7 +5,7 @@
 import { waitMs } from "../lib/wait.ts";
 import { decodeMembers, formatId, type ReadonlyMember } from "../membership/index.ts";
 import type { Clock, Logger, PeerClient } from "../ports/index.ts";
-import { askPeer, type PeerReply } from "./ask-peer.ts";
+import { type PeerReply, requestPeer } from "./request-peer.ts";
 
 export interface JoinPorts {
   readonly client: PeerClient;
@@ -77,7 +77,7 @@ async function joinThrough(
   const wish = { name: self.name, raftURL: self.peerUrl, etcdURL: self.clientUrl };
   // The member that served under this ID lost its Raft state with its disk, so a new member replaces it.
   const body = JSON.stringify(own === undefined ? wish : { ...wish, replaces: formatId(own.id) });
-  const answer = await askPeer(ports.client, peer, { method: "POST", path: "/join", body });
+  const answer = await requestPeer(ports.client, peer, { method: "POST", path: "/join", body });
   if (answer.status === 200) return { reason: takenIn };
   if (codeOf(answer) === noMorePeers) {
     const peerUrls = members.flatMap((member) => member.peerUrls.slice(0, 1));
@@ -103,7 +103,7 @@ async function membersAt(
   { client }: JoinPorts,
   peer: string,
 ): Promise<{ members: readonly ReadonlyMember[] } | { reason: string }> {
-  const answer = await askPeer(client, peer, { method: "GET", path: "/members" });
+  const answer = await requestPeer(client, peer, { method: "GET", path: "/members" });
   if (answer.status !== 200) return { reason: reasonOf(peer, answer) };
   const members = decodeMembers(answer.text);
   const isCluster = members.ok && members.value.length > 0;

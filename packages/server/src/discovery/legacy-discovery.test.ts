@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { silentLogger, type WebAnswer, type WebClient, type WebRequest } from "../ports/index.ts";
+import { silentLogger, type WebClient, type WebRequest, type WebResponse } from "../ports/index.ts";
 import { FakeClock } from "../testing/index.ts";
 import { LegacyDiscovery } from "./legacy-discovery.ts";
 
@@ -12,7 +12,7 @@ class FakeService implements WebClient {
   readonly forms: (Readonly<Record<string, string>> | undefined)[] = [];
   isDown = false;
 
-  async ask({ method, url: asked, form }: WebRequest): Promise<WebAnswer> {
+  async ask({ method, url: asked, form }: WebRequest): Promise<WebResponse> {
     if (this.isDown) throw new Error("connect ECONNREFUSED");
     const { pathname, searchParams } = new URL(asked);
     const name = pathname.replace("/v2/keys/token", "").slice(1);
@@ -28,7 +28,7 @@ class FakeService implements WebClient {
 
 const isShown = ([name]: [string, string]) => !name.startsWith("_");
 const nodeOf = ([name, value]: [string, string]) => ({ key: `/token/${name}`, value, createdIndex: 1 });
-const tell = (status: number, body: object): WebAnswer => ({ status, headers: {}, body: JSON.stringify(body) });
+const tell = (status: number, body: object): WebResponse => ({ status, headers: {}, body: JSON.stringify(body) });
 
 function discoveryOf(web: FakeService, name: string, clock = new FakeClock()): LegacyDiscovery {
   return new LegacyDiscovery({ web, clock, log: silentLogger }, { url, name, peerUrl: `http://${name}:7001` });

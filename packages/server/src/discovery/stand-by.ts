@@ -3,7 +3,7 @@
  * vacancy. It reports its state to a callback, which persists it.
  */
 import type { Clock, Logger, PeerClient, Timer } from "../ports/index.ts";
-import { askPeer } from "./ask-peer.ts";
+import { requestPeer } from "./request-peer.ts";
 
 /** A machine as 0.4 lists it. */
 export interface ListedMachine {
@@ -102,7 +102,7 @@ export class StandBy {
   }
 
   async #json(url: string, path: string): Promise<unknown> {
-    const { status, text } = await askPeer(this.#parts.client, url, { method: "GET", path });
+    const { status, text } = await requestPeer(this.#parts.client, url, { method: "GET", path });
     return status === 200 ? parse(text) : undefined;
   }
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { silentLogger, type WebAnswer, type WebClient, type WebRequest } from "../ports/index.ts";
+import { silentLogger, type WebClient, type WebRequest, type WebResponse } from "../ports/index.ts";
 import { FakeClock } from "../testing/index.ts";
 import { discoverV2 } from "./v2-discovery.ts";
 
@@ -21,7 +21,7 @@ class FakeService implements WebClient {
   /** Requests that get no answer from now on, though they take effect when they `lose` it only. */
   failures = 0;
   lost = 0;
-  override: ((url: string) => WebAnswer | undefined) | undefined;
+  override: ((url: string) => WebResponse | undefined) | undefined;
 
   set(name: string, value: string): void {
     const key = `/token/${name}`;
@@ -29,7 +29,7 @@ class FakeService implements WebClient {
     for (const wake of this.#waiting.splice(0)) wake();
   }
 
-  async ask(request: WebRequest): Promise<WebAnswer> {
+  async ask(request: WebRequest): Promise<WebResponse> {
     this.asked.push(`${request.method} ${request.url.slice(base.length)}`);
     if (this.failures > 0) {
       this.failures--;
@@ -41,7 +41,7 @@ class FakeService implements WebClient {
     throw new Error("the answer was cut off");
   }
 
-  async #answer({ method, url, form }: WebRequest): Promise<WebAnswer> {
+  async #answer({ method, url, form }: WebRequest): Promise<WebResponse> {
     assert.ok(url.startsWith(base), url);
     const { pathname, searchParams } = new URL(url);
     const name = pathname.slice(new URL(base).pathname.length + 1);
@@ -59,17 +59,17 @@ class FakeService implements WebClient {
     return [{ key: "/token/_config", value: "", createdIndex: 1 }, ...bootstrapMembers];
   }
 
-  #create(name: string, value: string): WebAnswer {
+  #create(name: string, value: string): WebResponse {
     if (this.#nodes.has(name)) return this.#refuse(105, "Key already exists");
     this.set(name, value);
     return this.#tell({ node: this.#nodes.get(name) });
   }
 
-  #refuse(errorCode: number, message: string): WebAnswer {
+  #refuse(errorCode: number, message: string): WebResponse {
     return { ...this.#tell({ errorCode, message, cause: "/token/x", index: this.#index }), status: 404 };
   }
 
-  #tell(fields: object): WebAnswer {
+  #tell(fields: object): WebResponse {
     return { status: 200, headers: { "x-etcd-index": String(this.#index) }, body: JSON.stringify(fields) };
   }
 }

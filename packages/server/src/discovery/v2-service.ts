@@ -2,7 +2,7 @@
  * Client of a v2 discovery service. Below the URL of `--discovery` are `_config/size` and one key per initial member, named after its ID.
  * Responses are etcd's v2 JSON; failures of the service are reported with etcd's error texts.
  */
-import type { WebAnswer, WebClient, WebRequest } from "../ports/index.ts";
+import type { WebClient, WebRequest, WebResponse } from "../ports/index.ts";
 import { ServiceUnavailableError } from "./backoff.ts";
 
 const requestTimeoutMs = 5_000;
@@ -18,7 +18,7 @@ export interface V2Entry {
 }
 
 /** A response of the service: a node or an error. */
-type V2Answer =
+type V2Reply =
   | { readonly node: V2Node; readonly index: number }
   | { readonly errorCode: number; readonly reason: string };
 
@@ -88,7 +88,7 @@ export class V2Service {
     if (answer.status !== 200) throw new ServiceUnavailableError(`the watch ended with status ${answer.status}`);
   }
 
-  async #ask(request: WebRequest): Promise<V2Answer> {
+  async #ask(request: WebRequest): Promise<V2Reply> {
     return read(await this.#web.ask({ ...request, timeoutMs: requestTimeoutMs }).catch(unavailable));
   }
 }
@@ -97,7 +97,7 @@ function unavailable(error: Error): never {
   throw new ServiceUnavailableError(error.message, { cause: error });
 }
 
-function read({ status, headers, body }: WebAnswer): V2Answer {
+function read({ status, headers, body }: WebResponse): V2Reply {
   if (status >= 500) throw new ServiceUnavailableError(`etcd member returns server error [${status}]`);
   const fields = parseObject(body);
   const { node, errorCode } = fields;

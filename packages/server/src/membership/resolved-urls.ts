@@ -3,14 +3,14 @@
  * member advertises with what `--initial-cluster` says of it, and that with what a running cluster says. `localhost` and
  * socket files stand for themselves; an IPv6 address may be written in several ways.
  *
- * All hosts are looked up at once, each again every second until it is known or `patienceMs` is over.
+ * All hosts are looked up at once, each again every second until it is known or `timeoutMs` is over.
  */
 import { waitMs } from "../lib/wait.ts";
 import type { Clock, DnsResolver } from "../ports/index.ts";
 import { compareText, isIp, isUnix, type MemberUrl, parseUrls, quote } from "./urls.ts";
 
 /** A machine that has just booted may have no name server yet. */
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 const retryMs = 1_000;
 
 /** Collaborators for comparing resolved addresses: a resolver, and a clock for its deadline. */
@@ -46,7 +46,7 @@ export async function compareResolved(
 /** Looks up the hosts of all addresses; never rejects. */
 export async function resolveUrls(ports: ResolvingPorts, texts: readonly string[]): Promise<ResolvedUrls> {
   const byText = new Map<string, string>();
-  const giveUpMs = ports.clock.nowMs() + patienceMs;
+  const giveUpMs = ports.clock.nowMs() + timeoutMs;
   let failure: string | undefined;
   const resolveOne = async (text: string) => {
     const url = parseUrls([text]);

@@ -12,7 +12,7 @@ import type { UrlPicker } from "./url-picker.ts";
 
 const parallelMax = 4;
 const queuedMax = 64;
-const answerTimeoutMs = 5_000;
+const responseTimeoutMs = 5_000;
 
 /** Collaborators of the pipeline, and the peer that it posts to. */
 export interface PipelineParts {
@@ -93,7 +93,7 @@ export class Pipeline {
         path: "/raft",
         headers,
         body,
-        timeoutMs: answerTimeoutMs,
+        timeoutMs: responseTimeoutMs,
       });
       if (answer.status === 204) {
         this.#events.onSent(body.length);

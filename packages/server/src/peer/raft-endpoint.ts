@@ -81,7 +81,7 @@ export class RaftEndpoint implements PeerEndpoint {
     if (receiver === undefined) return textResponse(self, 503, "the member is starting");
     const problem = incompatibility(request.headers, self);
     if (problem !== undefined) return this.#refuse(request, { status: 412, text: problem });
-    this.#meet(request, receiver);
+    this.#addSender(request, receiver);
     try {
       const content = body[Symbol.asyncIterator]();
       const { message, rest } = await readAnnouncement(content);
@@ -143,7 +143,7 @@ export class RaftEndpoint implements PeerEndpoint {
     const from = parseId(idText ?? "");
     if (from === undefined) return textResponse(self, 404, "invalid from");
     if (receiver.isRemoved(from)) return this.#refuse(request, { status: 410, text: refusals.removedStream });
-    this.#meet(request, receiver);
+    this.#addSender(request, receiver);
     const peer = this.#parts.peer(from);
     if (peer === undefined) return this.#refuse(request, { status: 404, text: refusals.unknownSender });
     if (request.headers["x-raft-to"] !== formatId(self.memberId))
@@ -157,7 +157,7 @@ export class RaftEndpoint implements PeerEndpoint {
     if (request.method !== "POST") return textResponse(self, 405, "Method Not Allowed");
     const problem = incompatibility(request.headers, self);
     if (problem !== undefined) return this.#refuse(request, { status: 412, text: problem });
-    this.#meet(request, receiver);
+    this.#addSender(request, receiver);
     const message = decodedOrUndefined(body);
     if (message === undefined) {
       const sender = parseId(request.headers["x-server-from"] ?? "");
@@ -182,7 +182,7 @@ export class RaftEndpoint implements PeerEndpoint {
    * Adds a sender that is not known yet: it joined while this member was down and may lead by now, and could never be answered without its
    * addresses.
    */
-  #meet({ headers }: ArrivedRequest, receiver: PeerReceiver): void {
+  #addSender({ headers }: ArrivedRequest, receiver: PeerReceiver): void {
     const id = parseId(headers["x-server-from"] ?? "");
     if (id === undefined || this.#parts.peer(id) !== undefined || receiver.isRemoved(id)) return;
     const urls = parseUrls((headers["x-peerurls"] ?? "").split(","));

@@ -29,7 +29,7 @@ export async function addressMismatch(
   const wanted = hosts.map(plainName);
   const fits = (name: string) =>
     wanted.some((host) => (host.startsWith("*.") ? name.endsWith(host.slice(1)) : name === host));
-  const names = await answersOf(lookup.names(remote), failures);
+  const names = await recordsOf(lookup.names(remote), failures);
   if (names.some((name) => fits(plainName(name)))) return undefined;
   if (await isResolved({ lookup, remote, hosts, failures })) return undefined;
   const last = failures.at(-1);
@@ -48,13 +48,13 @@ interface Asked {
 
 async function isResolved({ lookup, remote, hosts, failures }: Asked): Promise<boolean> {
   for (const host of hosts.filter((one) => !one.startsWith("*.")).slice(0, lookupsMax)) {
-    const addresses = await answersOf(lookup.addresses(host), failures);
+    const addresses = await recordsOf(lookup.addresses(host), failures);
     if (addresses.some((address) => plainAddress(address) === remote)) return true;
   }
   return false;
 }
 
-async function answersOf(question: Promise<readonly string[]>, failures: string[]): Promise<readonly string[]> {
+async function recordsOf(question: Promise<readonly string[]>, failures: string[]): Promise<readonly string[]> {
   try {
     return await question;
   } catch (error) {

@@ -19,7 +19,7 @@ export const snapshotFormat = "store-pairs-1";
 export const probeHeaders = { "Content-Type": "application/json", [snapshotFormatHeader]: snapshotFormat } as const;
 const probeTimeoutMs = 4_000;
 /** How long the receiver may take after the last byte to bring the content into safety. */
-const answerTimeoutMs = 120_000;
+const responseTimeoutMs = 120_000;
 
 /** Where a snapshot goes, and what counts it. */
 export interface SnapshotSenderParts {
@@ -92,7 +92,7 @@ async function post(
       path: "/raft/snapshot",
       headers,
       body,
-      timeoutMs: answerTimeoutMs,
+      timeoutMs: responseTimeoutMs,
     });
     return answer.status === 204 ? undefined : `rejected with status ${answer.status}: ${textOf(answer)}`;
   } catch (error) {

@@ -71,6 +71,6 @@ export { type PairSlice, SlicedPairs, sliced, slicesOf } from "./sliced-pairs.ts
 export { readTextFile, replaceTextFile } from "./text-files.ts";
 export type { TlsConfig, TlsVersion } from "./tls.ts";
 export type { SignedUser, SigningConfig, TokenSigner, VerifiedToken } from "./token-signer.ts";
-export type { WebAnswer, WebClient, WebRequest } from "./web-client.ts";
+export type { WebClient, WebRequest, WebResponse } from "./web-client.ts";
 export { type Swap, type VersionedObject, type WitnessStore, witnessObjectBytesMax } from "./witness-store.ts";
 export { witnessStoreContract } from "./witness-store-contract.ts";

@@ -10,7 +10,7 @@ export interface WebRequest {
 }
 
 /** The response of an external HTTP server. */
-export interface WebAnswer {
+export interface WebResponse {
   readonly status: number;
   /** Headers by their names in lower case. */
   readonly headers: Readonly<Record<string, string | undefined>>;
@@ -22,5 +22,5 @@ export interface WebClient {
    * Sends a request and follows redirects. Resolves for any other status; rejects with a one-line error if there is no
    * response.
    */
-  ask(request: WebRequest): Promise<WebAnswer>;
+  ask(request: WebRequest): Promise<WebResponse>;
 }

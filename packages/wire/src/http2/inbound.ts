@@ -219,7 +219,7 @@ export class Inbound implements FrameSink {
 
   #dataOfGone(id: number): undefined {
     if (id === 0 || this.#isIdle(id)) return this.#violation("DATA on an idle stream");
-    if (!this.#spend(cost.goneStream) || this.#isForgivable(id)) return;
+    if (!this.#spend(cost.goneStream) || this.#mayIgnore(id)) return;
     this.refuse(id, ErrorCode.streamClosed);
   }
 
@@ -425,7 +425,7 @@ export class Inbound implements FrameSink {
     return this.#connection.role.isServer ? id > this.lastId : !this.#connection.hasOpened(id);
   }
 
-  #isForgivable(id: number): boolean {
+  #mayIgnore(id: number): boolean {
     return !this.#connection.role.isServer || this.#recentResets.has(id);
   }
 

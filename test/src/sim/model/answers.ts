@@ -1,7 +1,7 @@
 /** Brings answers of the server into the form of the model's, so that the two can be compared as texts. */
 import type { DeleteRangeResponse, mvccpb, PutResponse, RangeResponse, TxnResponse } from "@etcd-ts/proto";
 import { kvOf } from "../watch-client.ts";
-import type { OperationAnswer, RangeAnswer, TxnAnswer } from "./evaluate.ts";
+import type { OperationAnswer, RangeAnswer, TxnReply } from "./evaluate.ts";
 
 const kvs = (all: readonly mvccpb.KeyValue[]) => all.map(kvOf);
 
@@ -21,7 +21,7 @@ export function deleteAnswer({ deleted, prevKvs }: DeleteRangeResponse): Operati
 }
 
 /** A transaction as the server answered it. */
-export function txnAnswer({ succeeded, responses }: TxnResponse): TxnAnswer {
+export function txnAnswer({ succeeded, responses }: TxnResponse): TxnReply {
   const answers = responses.map(({ responseRange, responsePut, responseDeleteRange, responseTxn }): OperationAnswer => {
     if (responseRange !== undefined) return { range: rangeAnswer(responseRange) };
     if (responsePut !== undefined) return putAnswer(responsePut);

@@ -35,10 +35,10 @@ export type OperationAnswer =
   | { readonly range: RangeAnswer }
   | { readonly put: Kv | undefined }
   | { readonly deleted: number; readonly prevKvs: readonly Kv[] }
-  | TxnAnswer;
+  | TxnReply;
 
 /** The right answer of a transaction. */
-export interface TxnAnswer {
+export interface TxnReply {
   readonly succeeded: boolean;
   readonly answers: readonly OperationAnswer[];
 }
@@ -103,7 +103,7 @@ export class Draft {
   }
 
   /** Undefined when it cannot be done in this state. */
-  txn(request: TxnRequest, decidedIn: State = new Map(this.state)): TxnAnswer | undefined {
+  txn(request: TxnRequest, decidedIn: State = new Map(this.state)): TxnReply | undefined {
     const succeeded = request.compare.every((compare) => holds(decidedIn, compare));
     const answers: OperationAnswer[] = [];
     for (const operation of succeeded ? request.success : request.failure) {

@@ -22,7 +22,7 @@ import { openPlainStream } from "./plain-stream.ts";
 
 /** Idle timeout of pooled connections, short enough that this side closes them before the server does. */
 const idleTimeoutMs = 4_000;
-const answerBytesMax = 100 * 1024 * 1024;
+const responseBytesMax = 100 * 1024 * 1024;
 /** Size of the read buffer (high-water mark) of a stream. */
 const highWaterBytes = 256 * 1024;
 
@@ -150,7 +150,7 @@ export class HttpPeerConnector implements PeerConnector {
       // even if it trickles in.
       outgoing.setTimeout(timeoutMs, giveUp);
       let timer: NodeJS.Timeout | undefined;
-      const awaitAnswer = () => {
+      const awaitResponse = () => {
         if (!outgoing.destroyed) timer = setTimeout(giveUp, timeoutMs);
       };
       outgoing.on("error", fail);
@@ -166,8 +166,8 @@ export class HttpPeerConnector implements PeerConnector {
           if (!outgoing.writableEnded) outgoing.destroy();
         }, fail);
       });
-      if (!(body instanceof Uint8Array)) return void send(outgoing, body).then(awaitAnswer, fail);
-      awaitAnswer();
+      if (!(body instanceof Uint8Array)) return void send(outgoing, body).then(awaitResponse, fail);
+      awaitResponse();
       outgoing.end(body);
     });
   }
@@ -262,7 +262,7 @@ function collect(incoming: IncomingMessage): Promise<LinkResponse> {
     let size = 0;
     incoming.on("data", (chunk: Buffer) => {
       size += chunk.length;
-      if (size > answerBytesMax) incoming.destroy(new Error("the response is too large"));
+      if (size > responseBytesMax) incoming.destroy(new Error("the response is too large"));
       else chunks.push(chunk);
     });
     incoming.on("end", () => {

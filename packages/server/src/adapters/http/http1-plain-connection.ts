@@ -9,9 +9,9 @@
  */
 import type { Socket } from "node:net";
 import type { Clock, HttpHandler, HttpResponse, Logger } from "../../ports/index.ts";
-import { answerHead, chunkOf, hasBody, lastChunk } from "./http1-answer.ts";
 import { Http1PlainReader } from "./http1-plain-reader.ts";
 import type { Http1Request } from "./http1-request.ts";
+import { chunkOf, hasBody, lastChunk, responseHead } from "./http1-response.ts";
 
 /** Maximum buffered input from a client that pipelines requests. */
 const heldBytesMax = 64 * 1024;
@@ -116,22 +116,22 @@ export class Http1PlainConnection {
     this.#parts.began();
     try {
       const answer = this.#parts.handler(request);
-      if (answer instanceof Promise) answer.then(this.#onLaterAnswer, this.#onFailure);
-      else this.#onAnswer(answer)?.catch(this.#onFailure);
+      if (answer instanceof Promise) answer.then(this.#onLaterResponse, this.#onFailure);
+      else this.#onResponse(answer)?.catch(this.#onFailure);
     } catch (error) {
       this.#onFailure(error);
     }
   }
 
-  readonly #onLaterAnswer = (answer: HttpResponse): void => {
+  readonly #onLaterResponse = (answer: HttpResponse): void => {
     try {
-      this.#onAnswer(answer)?.catch(this.#onFailure);
+      this.#onResponse(answer)?.catch(this.#onFailure);
     } catch (error) {
       this.#onFailure(error);
     }
   };
 
-  readonly #onAnswer = (answer: HttpResponse): Promise<void> | undefined => {
+  readonly #onResponse = (answer: HttpResponse): Promise<void> | undefined => {
     const { body, status, headers } = answer;
     // The client has disconnected.
     if (!this.#socket.writable) return undefined;
@@ -152,7 +152,7 @@ export class Http1PlainConnection {
 
   #send(answer: HttpResponse, { body, closes }: { body: string | Uint8Array; closes: boolean }): void {
     const bodyBytes = typeof body === "string" && answer.isAscii !== true ? Buffer.byteLength(body) : body.length;
-    const head = answerHead(answer, { bodyBytes, closes, wallMs: this.#parts.clock.wallMs() });
+    const head = responseHead(answer, { bodyBytes, closes, wallMs: this.#parts.clock.wallMs() });
     if (typeof body === "string" && bodyBytes === body.length) this.#join(head + body);
     else {
       this.#join(head);
@@ -167,7 +167,7 @@ export class Http1PlainConnection {
     { answer, closes }: { answer: HttpResponse; closes: boolean },
   ): Promise<void> {
     const socket = this.#socket;
-    const head = answerHead(answer, { bodyBytes: undefined, closes, wallMs: this.#parts.clock.wallMs() });
+    const head = responseHead(answer, { bodyBytes: undefined, closes, wallMs: this.#parts.clock.wallMs() });
     this.#hasHead = true;
     this.#join(head);
     for await (const piece of body) {

@@ -62,7 +62,7 @@ interface Connection {
   /** Number of requests whose response is not complete; more than one with pipelining. */
   inFlight: number;
   /** Resolves when the latest `node:http` request has its response. As in Go, pipelined requests run sequentially. */
-  lastAnswered: Promise<void>;
+  lastResponded: Promise<void>;
   /** The `node:http` request that is being handled, if any. */
   served: Http1Request | undefined;
 }
@@ -117,7 +117,7 @@ export class Http1Server {
       socket,
       inFlight: 0,
       deadline,
-      lastAnswered: Promise.resolve(),
+      lastResponded: Promise.resolve(),
       served: undefined,
     };
     this.#connections.set(socket, connection);
@@ -169,14 +169,14 @@ export class Http1Server {
     if (connection === undefined) return;
     if (connection.inFlight >= pipelinedMax) return void message.socket.destroy();
     this.#begin(connection);
-    const answeredBefore = connection.lastAnswered;
-    connection.lastAnswered = new Promise((resolve) => response.on("close", resolve));
+    const respondedBefore = connection.lastResponded;
+    connection.lastResponded = new Promise((resolve) => response.on("close", resolve));
     response.on("close", () => this.#finish(connection));
     connection.deadline.set(this.#limits.bodyTimeoutMs);
     const body = await readBody(message, this.#limits.bodyBytesMax, this.#uploadPool);
     connection.deadline.lift();
     if (body === undefined) return;
-    await answeredBefore;
+    await respondedBefore;
     if (!message.socket.writable) return;
     if (body === "too large") return refuse(response, { status: 413, text: "http: request body too large" });
     // Reject duplicate Host headers: a reverse proxy may have validated a different one (RFC 9112, section 3.2).

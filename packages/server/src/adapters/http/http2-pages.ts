@@ -5,8 +5,8 @@
  */
 import { HeaderField, type HttpExchange, type HttpService, type OutgoingField } from "@etcd-ts/wire";
 import type { ClientSignal, HttpRequest, HttpResponse, HttpTls } from "../../ports/index.ts";
-import { dateOf, hasBody, isSendable } from "./http1-answer.ts";
 import { splitTarget } from "./http1-request.ts";
+import { dateOf, hasBody, isSendable } from "./http1-response.ts";
 import { type Http1ServerOptions, http1Limits } from "./http1-server.ts";
 import { LeaveSignal } from "./leave-signal.ts";
 

@@ -5,13 +5,13 @@
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest, type RequestOptions } from "node:https";
 import { connect as connectTls } from "node:tls";
-import type { WebAnswer, WebClient, WebRequest } from "../../ports/index.ts";
+import type { WebClient, WebRequest, WebResponse } from "../../ports/index.ts";
 import { SystemHosts } from "../net/system-hosts.ts";
 import { openTunnel, parseProxy } from "./proxy-tunnel.ts";
 
 const keepAliveMs = 30_000;
 const redirectsMax = 10;
-const answerBytesMax = 16 * 1024 * 1024;
+const responseBytesMax = 16 * 1024 * 1024;
 
 export class NodeWebClient implements WebClient {
   readonly #proxy: URL | undefined;
@@ -24,10 +24,10 @@ export class NodeWebClient implements WebClient {
     this.#proxy = proxy === "" ? undefined : parseProxy(proxy);
   }
 
-  async ask(request: WebRequest): Promise<WebAnswer> {
+  async ask(request: WebRequest): Promise<WebResponse> {
     let url = request.url;
     for (let redirects = 0; redirects <= redirectsMax; redirects++) {
-      const answer = await this.#askOnce(request, new URL(url));
+      const answer = await this.#requestOnce(request, new URL(url));
       const { location } = answer.headers;
       if (answer.status < 300 || answer.status >= 400 || location === undefined) return answer;
       url = new URL(location, url).href;
@@ -35,7 +35,7 @@ export class NodeWebClient implements WebClient {
     throw new Error(`stopped after ${redirectsMax} redirects`);
   }
 
-  async #askOnce({ method, form, timeoutMs }: WebRequest, url: URL): Promise<WebAnswer> {
+  async #requestOnce({ method, form, timeoutMs }: WebRequest, url: URL): Promise<WebResponse> {
     const body = form === undefined ? "" : new URLSearchParams(form).toString();
     const headers = {
       Host: url.host,
@@ -71,14 +71,14 @@ function isSecure(url: URL): boolean {
   return url.protocol === "https:";
 }
 
-async function collect(incoming: IncomingMessage): Promise<WebAnswer> {
+async function collect(incoming: IncomingMessage): Promise<WebResponse> {
   const chunks: Buffer[] = [];
   let size = 0;
   for await (const chunk of incoming as AsyncIterable<Buffer>) {
     size += chunk.length;
-    if (size > answerBytesMax) throw new Error("the response is too large");
+    if (size > responseBytesMax) throw new Error("the response is too large");
     chunks.push(chunk);
   }
-  const headers = incoming.headers as WebAnswer["headers"];
+  const headers = incoming.headers as WebResponse["headers"];
   return { status: incoming.statusCode ?? 0, headers, body: Buffer.concat(chunks).toString() };
 }

@@ -112,7 +112,7 @@ class PlainStream implements OpenedStream {
       const end = head.indexOf("\r\n\r\n");
       this.#head = head;
       if (end < 0 && head.length <= headBytesMax) return;
-      const answer = end < 0 ? undefined : answerOf(head.toString("latin1", 0, end + 2));
+      const answer = end < 0 ? undefined : parseResponseHead(head.toString("latin1", 0, end + 2));
       if (answer === undefined) return this.#giveUp();
       this.#head = undefined;
       content = head.subarray(end + 4);
@@ -163,7 +163,7 @@ function questionOf({ host, path, headers }: PlainStreamRequest): string {
 }
 
 /** The parsed head of a response. */
-interface AnswerHead {
+interface ResponseHead {
   readonly status: number;
   readonly headers: LinkHeaders;
   /** Content-Length of an error response; undefined when a stream follows. */
@@ -171,7 +171,7 @@ interface AnswerHead {
 }
 
 /** Parses a response head of CRLF-terminated lines. Returns undefined for an unsupported response. */
-function answerOf(head: string): AnswerHead | undefined {
+function parseResponseHead(head: string): ResponseHead | undefined {
   const lineEnd = head.indexOf("\r\n");
   const status = Number(/^HTTP\/1\.1 ([2-5]\d\d)(?: |$)/.exec(head.slice(0, lineEnd))?.[1]);
   const headers = readHeaderLines(head.slice(lineEnd + 2));

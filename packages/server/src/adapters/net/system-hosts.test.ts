@@ -16,11 +16,11 @@ interface World {
   readonly resolv?: string;
   /** By `name kind`; what is missing does not exist. */
   readonly records?: Readonly<Record<string, readonly string[] | Error | Promise<string[]>>>;
-  readonly patienceMs?: number;
+  readonly timeoutMs?: number;
 }
 
 /** A resolver with these files and name servers. `asked` records every query. */
-function machine({ hosts = "", resolv = "", records = {}, patienceMs = 10_000 }: World): {
+function machine({ hosts = "", resolv = "", records = {}, timeoutMs = 10_000 }: World): {
   asked: string[];
   hosts: SystemHosts;
 } {
@@ -35,13 +35,13 @@ function machine({ hosts = "", resolv = "", records = {}, patienceMs = 10_000 }:
     return answer instanceof Error ? Promise.reject(answer) : Promise.resolve([...answer]);
   };
   const resolver = { resolve4: ask("A"), resolve6: ask("AAAA") } as ReturnType<SystemHostsOptions["openResolver"]>;
-  const askSystem = async (host: string) => {
+  const lookUpInSystem = async (host: string) => {
     asked.push(`${host} system`);
     if (host !== "printer") throw failure("ENOTFOUND");
     return [{ address: "10.0.0.9", family: 4 }];
   };
   const openResolver = () => resolver;
-  return { asked, hosts: new SystemHosts({ hostsFile, resolverFile, openResolver, askSystem, patienceMs }) };
+  return { asked, hosts: new SystemHosts({ hostsFile, resolverFile, openResolver, lookUpInSystem, timeoutMs }) };
 }
 
 async function addresses(hosts: SystemHosts, host: string): Promise<string[]> {
@@ -100,7 +100,7 @@ test("who asks for a host of silent name servers waits once, and has the answer 
   const late = new Promise<string[]>((resolve) => {
     answer = resolve;
   });
-  const { hosts, asked } = machine({ records: { "m1 A": late }, patienceMs: 1 });
+  const { hosts, asked } = machine({ records: { "m1 A": late }, timeoutMs: 1 });
   await assert.rejects(addresses(hosts, "m1"), { code: "ETIMEOUT" });
   await assert.rejects(addresses(hosts, "m1"), { code: "ETIMEOUT" });
   answer(["10.0.0.1"]);

@@ -14,9 +14,9 @@ export interface SystemHostsOptions {
   readonly resolverFile: string;
   openResolver(): Pick<Resolver, "resolve4" | "resolve6">;
   /** Resolves a host with getaddrinfo. Rejects if the host is unknown. */
-  askSystem(host: string): Promise<readonly LookupAddress[]>;
+  lookUpInSystem(host: string): Promise<readonly LookupAddress[]>;
   /** Timeout for a caller that waits for name servers. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
 }
 
 /**
@@ -30,8 +30,8 @@ const theSystem: SystemHostsOptions = {
   resolverFile: "/etc/resolv.conf",
   // A new resolver picks up the current name servers. Its three attempts time out after 1, 2 and 4 seconds.
   openResolver: () => new Resolver({ timeout: 1_000, tries: 3 }),
-  askSystem: (host) => lookup(host, { all: true, order: "ipv4first" }),
-  patienceMs: 2_000,
+  lookUpInSystem: (host) => lookup(host, { all: true, order: "ipv4first" }),
+  timeoutMs: 2_000,
 };
 
 /** Time for which a result is cached, so that callers that timed out get it when they retry. */
@@ -65,7 +65,7 @@ export class SystemHosts {
       const silence = Object.assign(new Error(`DNS lookup of ${host} failed: the name servers did not respond`), {
         code: "ETIMEOUT",
       });
-      const timer = setTimeout(reject, this.#options.patienceMs, silence);
+      const timer = setTimeout(reject, this.#options.timeoutMs, silence);
       found.then(resolve, reject).finally(() => clearTimeout(timer));
     });
     this.#answers.set(host, inTime);
@@ -95,8 +95,8 @@ export class SystemHosts {
     if (listed.length > 0) return listed;
     if (host === "localhost") return loopback;
     const resolver = this.#options.openResolver();
-    const names = namesToAsk(contentOf(this.#options.resolverFile), host);
-    const answers = names.map((name) => askServers(resolver, name));
+    const names = namesToQuery(contentOf(this.#options.resolverFile), host);
+    const answers = names.map((name) => queryServers(resolver, name));
     let silence: Error | undefined;
     for (const answer of answers) {
       const { addresses, failure } = await answer;
@@ -104,7 +104,7 @@ export class SystemHosts {
       silence ??= failure;
     }
     if (silence !== undefined) throw silence;
-    return this.#options.askSystem(host);
+    return this.#options.lookUpInSystem(host);
   }
 }
 
@@ -134,7 +134,7 @@ function plainName(name: string): string {
 }
 
 /** Returns the fully qualified names to query for a host, in order; see `search` and `ndots` in resolv.conf(5). */
-function namesToAsk(text: string, host: string): string[] {
+function namesToQuery(text: string, host: string): string[] {
   if (host.endsWith(".")) return [host];
   let domains: string[] = [];
   let dotsOfFullName = 1;
@@ -154,7 +154,7 @@ interface Answer {
   readonly failure: Error | undefined;
 }
 
-async function askServers(resolver: ReturnType<SystemHostsOptions["openResolver"]>, name: string): Promise<Answer> {
+async function queryServers(resolver: ReturnType<SystemHostsOptions["openResolver"]>, name: string): Promise<Answer> {
   const inTime = answered(resolver.resolve6(name), 6);
   const four = await answered(resolver.resolve4(name), 4);
   const nothingSoon = () =>

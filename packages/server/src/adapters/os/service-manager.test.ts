@@ -6,7 +6,7 @@ import { after, test } from "node:test";
 import { type Logger, silentLogger } from "../../ports/index.ts";
 import { DatagramReceiver } from "../../testing/index.ts";
 import { JournalOutput } from "../log/journal-output.ts";
-import { tellServiceManager } from "./service-manager.ts";
+import { notifyServiceManager } from "./service-manager.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "notify-"));
 after(() => rmSync(dir, { recursive: true }));
@@ -19,7 +19,7 @@ async function received(path: string, send: () => void): Promise<string> {
 
 for (const path of [join(dir, "notify"), `@etcd-test-${process.pid}`])
   test(`systemd hears that the service is ready, at ${path[0] === "@" ? "an abstract name" : "a file"}`, async () => {
-    const tell = () => tellServiceManager("READY=1", { socket: path, log: silentLogger });
+    const tell = () => notifyServiceManager("READY=1", { socket: path, log: silentLogger });
     assert.equal(await received(path, tell), "READY=1");
   });
 
@@ -29,8 +29,8 @@ test("without systemd nothing is told, and one that does not listen is a warning
     ...silentLogger,
     warn: (message, fields) => void said.push(`${message}: ${fields?.["error"]}`),
   };
-  tellServiceManager("READY=1", { socket: undefined, log });
-  tellServiceManager("STOPPING=1", { socket: join(dir, "nobody"), log });
+  notifyServiceManager("READY=1", { socket: undefined, log });
+  notifyServiceManager("STOPPING=1", { socket: join(dir, "nobody"), log });
   assert.equal(said.length, 1);
   assert.match(said[0]!, /^failed to notify systemd: Error: cannot send to .*nobody: ENOENT$/);
 });

@@ -8,7 +8,10 @@ import { DatagramSocket } from "../net/datagram-socket.ts";
 export type ServiceState = "READY=1" | "STOPPING=1";
 
 /** Sends a state to `socket`, the value of `NOTIFY_SOCKET`. Does nothing if that is unset. A failure is only logged. */
-export function tellServiceManager(state: ServiceState, { socket, log }: { socket: string | undefined; log: Logger }) {
+export function notifyServiceManager(
+  state: ServiceState,
+  { socket, log }: { socket: string | undefined; log: Logger },
+) {
   if (socket === undefined || socket === "") return;
   try {
     const datagrams = new DatagramSocket(socket);

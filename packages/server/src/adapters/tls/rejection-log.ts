@@ -1,6 +1,6 @@
 /**
  * Rate-limited logging of rejected connections: one line per source and reason, repeated with a count after
- * `tellAgainMs` if the rejections continue. A member with a wrong certificate retries several times per second
+ * `logIntervalMs` if the rejections continue. A member with a wrong certificate retries several times per second
  * indefinitely.
  *
  * Bound: at most `sourcesMax` pairs are logged per interval. The others are counted, and the next line reports the
@@ -8,7 +8,7 @@
  */
 import type { Clock, LogFields, Logger } from "../../ports/index.ts";
 
-const tellAgainMs = 60_000;
+const logIntervalMs = 60_000;
 const sourcesMax = 1_024;
 
 /** The source and reason of one rejected connection. */
@@ -22,7 +22,7 @@ export class RejectionLog {
   readonly #clock: Clock;
   readonly #log: Logger;
   /** Recently logged pairs, oldest first, with their counts of suppressed lines. */
-  readonly #told = new Map<string, { readonly toldMs: number; unsaid: number }>();
+  readonly #told = new Map<string, { readonly loggedMs: number; suppressed: number }>();
   /** Rejections not logged since the last line because the table was full. */
   #others = 0;
 
@@ -36,21 +36,21 @@ export class RejectionLog {
     const key = `${source} ${reason}`;
     const nowMs = this.#clock.nowMs();
     const before = this.#told.get(key);
-    if (before !== undefined && nowMs - before.toldMs < tellAgainMs) {
-      before.unsaid++;
+    if (before !== undefined && nowMs - before.loggedMs < logIntervalMs) {
+      before.suppressed++;
       return;
     }
     this.#told.delete(key);
     const [oldest] = this.#told;
     if (oldest !== undefined && this.#told.size >= sourcesMax) {
-      if (nowMs - oldest[1].toldMs < tellAgainMs) {
+      if (nowMs - oldest[1].loggedMs < logIntervalMs) {
         this.#others++;
         return;
       }
       this.#told.delete(oldest[0]);
     }
-    this.#told.set(key, { toldMs: nowMs, unsaid: 0 });
-    const counts = { "rejected-before": before?.unsaid ?? 0, "rejected-others": this.#others };
+    this.#told.set(key, { loggedMs: nowMs, suppressed: 0 });
+    const counts = { "rejected-before": before?.suppressed ?? 0, "rejected-others": this.#others };
     this.#others = 0;
     const said = Object.entries(counts).filter(([, count]) => count > 0);
     this.#log.warn(message, { ...fields, ...Object.fromEntries(said) });

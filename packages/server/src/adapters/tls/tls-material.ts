@@ -65,7 +65,7 @@ export class TlsMaterial {
   #checkedMs: number;
   #isRenewing = false;
   /** Expiry date of the last certificate that was logged as expired. */
-  #toldEnd: string | undefined;
+  #loggedExpiry: string | undefined;
 
   /** Reads all files. Throws if one is missing, invalid or inconsistent with the others. */
   constructor(options: TlsMaterialOptions) {
@@ -86,7 +86,7 @@ export class TlsMaterial {
     );
     this.#context = this.#createContext();
     this.#checkedMs = clock.nowMs();
-    this.#tellEnd();
+    this.#logExpiry();
   }
 
   /** Whether clients must present a certificate. As in etcd, configuring a trusted CA implies this. */
@@ -149,16 +149,16 @@ export class TlsMaterial {
     this.#checkedMs = nowMs;
     if (isRunningOut(this.#own.value.chain[0]!, clock)) void this.#renew();
     const isReloaded = this.#reload();
-    this.#tellEnd();
+    this.#logExpiry();
     return isReloaded;
   }
 
   /** Logs once per certificate that it has expired. Otherwise only clients would notice. */
-  #tellEnd(): void {
+  #logExpiry(): void {
     const { config, clock, log } = this.#options;
     const { validTo } = this.#own.value.chain[0]!;
-    if (Date.parse(validTo) >= clock.wallMs() || validTo === this.#toldEnd) return;
-    this.#toldEnd = validTo;
+    if (Date.parse(validTo) >= clock.wallMs() || validTo === this.#loggedExpiry) return;
+    this.#loggedExpiry = validTo;
     log.warn("the certificate has expired", { "cert-file": config.certFile, "not-after": validTo });
   }
 

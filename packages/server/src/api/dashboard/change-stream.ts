@@ -4,15 +4,15 @@
  */
 import { WatchResponse } from "@etcd-ts/proto";
 import type { Clock, HttpRequest } from "../../ports/index.ts";
-import type { ChangeAnswer, ChangesAnswer } from "./answers.ts";
 import { bytesToBase64 } from "./base64.ts";
 import type { DashboardMember } from "./dashboard-member.ts";
+import type { ChangeAnswer, ChangesAnswer } from "./reports.ts";
 import type { KeyRange } from "./request-guard.ts";
 
 /** Pause behind an answer, by the number of changes in it. Nobody reads faster, and a browser takes up to a millisecond to draw one. */
 const pauseMs = { least: 200, perChange: 5, most: 1_000 };
 /** Changes that are told at once; those of one revision stay together. */
-const toldMax = 100;
+const reportedMax = 100;
 /** Changes that are held until they are told: one revision can have a million. */
 const heldMax = 2_000;
 /** Changes that may wait; of more the newest are told. */
@@ -119,7 +119,7 @@ class Follower {
 
   /** Returns what came next since the last time. */
   take(): ChangesAnswer {
-    let count = Math.min(toldMax, this.#changes.length);
+    let count = Math.min(reportedMax, this.#changes.length);
     while (count > 0 && this.#changes[count]?.revision === this.#changes[count - 1]!.revision) count++;
     const changes = this.#changes.splice(0, count);
     const taken = { revision: changes.at(-1)?.revision ?? this.#revision, changes, isCut: this.#isCut };
@@ -178,7 +178,7 @@ class Follower {
     }
     this.#wake?.();
     // Where the stream pauses, `take` opens the next one.
-    if (!fragment) return this.#changes.length < toldMax && compactRevision === 0;
+    if (!fragment) return this.#changes.length < reportedMax && compactRevision === 0;
     // The next stream skips the rest of this revision.
     this.#isCut ||= this.#changes.length === heldMax;
     return this.#changes.length < heldMax;

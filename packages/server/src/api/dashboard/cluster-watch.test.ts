@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
 import { type ClusterHost, FakeCluster } from "../../member/testing/index.ts";
-import { clusterAnswer } from "./cluster-answer.ts";
+import { clusterReport } from "./cluster-report.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
 import { parseReport, reportOf } from "./member-report.ts";
 import { ReportCollector } from "./report-collector.ts";
@@ -26,7 +26,7 @@ function watchOn(cluster: FakeCluster, host: ClusterHost) {
   const look = async () => {
     await cluster.finish(reports.refresh(member.membership.members.filter(({ id }) => id !== member.memberId)));
     watch.look();
-    return clusterAnswer({ member, reports, watch, now: clock.wallMs(), isReadOnly: false });
+    return clusterReport({ member, reports, watch, now: clock.wallMs(), isReadOnly: false });
   };
   return { look, watch, frozen };
 }

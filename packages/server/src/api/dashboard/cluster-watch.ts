@@ -6,12 +6,12 @@ import { AlarmType } from "@etcd-ts/proto";
 import { alarmName } from "../../alarm/index.ts";
 import { formatId, type ReadonlyMember } from "../../membership/index.ts";
 import type { Clock } from "../../ports/index.ts";
-import type { ClusterEvent } from "./answers.ts";
 import type { DashboardMember } from "./dashboard-member.ts";
+import type { ClusterEvent } from "./reports.ts";
 
 const eventsMax = 200;
 /** Members that start together need this long to find each other. */
-const meetingMs = 5_000;
+const startupGraceMs = 5_000;
 
 /** Whether another member answers, and since when that is so. */
 export interface Contact {
@@ -115,7 +115,7 @@ export class ClusterWatch {
     const known = this.#known.get(id) ?? { state: "awaited", isReachable, sinceMs: nowMs };
     const forMs = nowMs - known.sinceMs;
     // One that was added has a name only when it has started.
-    const isAwaited = known.state === "awaited" && (forMs < meetingMs || name === "");
+    const isAwaited = known.state === "awaited" && (forMs < startupGraceMs || name === "");
     if (isReachable && known.state !== "reached") {
       if (known.state === "lost")
         this.#say(`${this.#nameOf(id)} is reachable again after ${Math.round(forMs / 1000)} s`);

@@ -4,19 +4,19 @@ import { joined } from "../../lib/bytes.ts";
 import { keysBelow } from "../../lib/prefix.ts";
 import { formatId, parseId } from "../../membership/index.ts";
 import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
-import type { ChildAnswer, ClusterAnswer, LockAnswer, QuotaAnswer, SlowRequest } from "./answers.ts";
 import { bytesFromBase64, bytesToBase64 } from "./base64.ts";
 import type { ChangeStreams } from "./change-stream.ts";
 import { childrenOf } from "./children.ts";
-import { clusterAnswer } from "./cluster-answer.ts";
+import { clusterReport } from "./cluster-report.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import type { FigureHistory } from "./figure-history.ts";
-import { errorAnswer, jsonAnswer, jsonLines } from "./json-answers.ts";
+import { errorResponse, jsonAnswer, jsonLines } from "./json-responses.ts";
 import { searchKeys } from "./key-search.ts";
 import { type Lock, locksMax, locksOf, type QueuedKey } from "./locks.ts";
 import { type Activity, type ActivitySources, type ActivityTopic, activityReports } from "./member-activity.ts";
 import { activityPath, historyPath } from "./peer-pages.ts";
 import type { DashboardPeers, ReportCollector } from "./report-collector.ts";
+import type { ChildAnswer, ClusterAnswer, LockAnswer, QuotaReport, SlowRequest } from "./reports.ts";
 import type { KeyRange, RequestGuard } from "./request-guard.ts";
 
 /** The member, and what was noted about it. */
@@ -72,7 +72,7 @@ export class DashboardApi {
     request: HttpRequest,
     give: (request: HttpRequest, query: URLSearchParams) => Promise<HttpResponse>,
   ): Promise<HttpResponse> {
-    if (request.method !== "GET") return errorAnswer(405, "method not allowed: use GET", grpcCodes.unimplemented);
+    if (request.method !== "GET") return errorResponse(405, "method not allowed: use GET", grpcCodes.unimplemented);
     return (await this.#parts.guard.refusalOf(request)) ?? give(request, new URLSearchParams(request.query));
   }
 
@@ -81,7 +81,7 @@ export class DashboardApi {
     const others = member.membership.members.filter(({ id }) => id !== member.memberId);
     await reports.refresh(others);
     watch.look();
-    const answer = clusterAnswer({
+    const answer = clusterReport({
       member,
       reports,
       watch,
@@ -93,9 +93,9 @@ export class DashboardApi {
     return jsonAnswer({ ...answer, warnings: this.#parts.warnings(), fullestQuota } satisfies ClusterAnswer);
   }
 
-  #fullestQuota(request: HttpRequest): QuotaAnswer | undefined {
+  #fullestQuota(request: HttpRequest): QuotaReport | undefined {
     const { member, guard } = this.#parts;
-    let fullest: QuotaAnswer | undefined;
+    let fullest: QuotaReport | undefined;
     for (const { prefix, usedBytes, maxBytes, usedKeys, maxKeys } of member.quotas.prefixes.list())
       for (const [unit, used, limit] of [
         ["bytes", usedBytes, maxBytes],
@@ -112,27 +112,27 @@ export class DashboardApi {
     const since = query.get("since");
     if (since !== null && !/^\d{1,15}$/.test(since)) return invalid("since must be a whole number of milliseconds");
     const sinceMs = since === null ? undefined : Number(since);
-    return (await this.#askPeer(query, historyPath(sinceMs))) ?? jsonAnswer(this.#parts.history.since(sinceMs));
+    return (await this.#requestPeer(query, historyPath(sinceMs))) ?? jsonAnswer(this.#parts.history.since(sinceMs));
   }
 
   /** Returns the response of the member that the query names, or an error; undefined if that is this member. */
-  async #askPeer(query: URLSearchParams, path: string): Promise<HttpResponse | undefined> {
+  async #requestPeer(query: URLSearchParams, path: string): Promise<HttpResponse | undefined> {
     const { member, peers } = this.#parts;
     const wanted = query.get("member") ?? formatId(member.memberId);
     const other = member.membership.member(parseId(wanted) ?? 0n);
-    if (other === undefined) return errorAnswer(404, `member ${wanted} not found`, grpcCodes.notFound);
+    if (other === undefined) return errorResponse(404, `member ${wanted} not found`, grpcCodes.notFound);
     if (other.id === member.memberId) return undefined;
     for (const url of peers.addressesOf(other)) {
       try {
         const { status, body } = await peers.ask(url, { method: "GET", path, body: noBytes });
         if (status === 200) return jsonAnswer(body);
         const message = `${other.name} runs another etcd implementation or version, which does not report this`;
-        return errorAnswer(501, message, grpcCodes.unimplemented);
+        return errorResponse(501, message, grpcCodes.unimplemented);
       } catch {
         // It may answer at its next address.
       }
     }
-    return errorAnswer(503, `${other.name || wanted} is unreachable`, grpcCodes.unavailable);
+    return errorResponse(503, `${other.name || wanted} is unreachable`, grpcCodes.unavailable);
   }
 
   /** Responds with a report of the member that the query names, as `filter` leaves it. */
@@ -141,7 +141,7 @@ export class DashboardApi {
     query: URLSearchParams,
     filter: (report: Activity<Topic>) => object,
   ): Promise<HttpResponse> {
-    const answer = await this.#askPeer(query, activityPath(topic));
+    const answer = await this.#requestPeer(query, activityPath(topic));
     if (answer !== undefined && answer.status !== 200) return answer;
     const report: unknown =
       answer === undefined
@@ -211,7 +211,7 @@ export class DashboardApi {
     for (const lock of locksOf(this.#parts.member)) {
       // The queue consists of the keys below the name, so permission for the name alone does not reveal it.
       if (guard.mayRead(request, keysBelow(joined([lock.name, slash]))))
-        answers.push(lockAnswer(lock, (key) => this.#valueExcerpt(key)));
+        answers.push(lockReport(lock, (key) => this.#valueExcerpt(key)));
       if (answers.length === locksMax) break;
     }
     return jsonAnswer(answers);
@@ -228,10 +228,10 @@ function rangeOf({ key, rangeEnd }: Pick<SlowRequest, "key" | "rangeEnd">): KeyR
 }
 
 function invalid(message: string): HttpResponse {
-  return errorAnswer(400, message, grpcCodes.invalidArgument);
+  return errorResponse(400, message, grpcCodes.invalidArgument);
 }
 
-function lockAnswer({ name, queue }: Lock, excerptOf: (key: Uint8Array) => string | null): LockAnswer {
+function lockReport({ name, queue }: Lock, excerptOf: (key: Uint8Array) => string | null): LockAnswer {
   const shown = ({ key, lease, createRevision }: QueuedKey) => ({
     key: bytesToBase64(key),
     lease: formatId(BigInt.asUintN(64, lease)),

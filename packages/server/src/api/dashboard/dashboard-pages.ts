@@ -9,8 +9,8 @@ import { grpcCodes } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse, HttpRoute, PageFiles } from "../../ports/index.ts";
 import { plainError } from "../http/index.ts";
 import type { DashboardApi } from "./dashboard-api.ts";
-import { errorAnswer } from "./json-answers.ts";
-import { answerFile } from "./page-answers.ts";
+import { errorResponse } from "./json-responses.ts";
+import { serveFile } from "./page-responses.ts";
 
 /** The header that every request of the page has. */
 export const pageHeader = "x-etcd-dashboard";
@@ -29,14 +29,14 @@ export type DashboardPages = (request: HttpRequest, path: string) => ReturnType<
 /** Returns the handler of the dashboard, wherever it is mounted. */
 export function createDashboardPages({ files, api, others }: DashboardPagesParts): DashboardPages {
   return (request, path) => {
-    if (!path.startsWith("api/")) return answerFile(files, request, path === "" ? "index.html" : path);
+    if (!path.startsWith("api/")) return serveFile(files, request, path === "" ? "index.html" : path);
     const [, name = ""] = path.split("/", 2);
     const other = Object.hasOwn(others, name) ? others[name] : undefined;
     if (other === undefined || path === `api/${name}`)
       return api.answer(path.slice("api/".length), request) ?? plainError(404, "404 page not found");
     const isRead = request.method === "GET" || request.method === "HEAD";
     if (!isRead && request.headers[pageHeader] === undefined)
-      return errorAnswer(403, `requests to the dashboard need the header ${pageHeader}`, grpcCodes.permissionDenied);
+      return errorResponse(403, `requests to the dashboard need the header ${pageHeader}`, grpcCodes.permissionDenied);
     return other(moved(request, path.slice("api".length))) ?? plainError(404, "404 page not found");
   };
 }

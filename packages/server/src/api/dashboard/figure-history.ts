@@ -3,9 +3,9 @@
  * only after an incident sees it. Kept in memory, some 150 KiB; a restart forgets it.
  */
 import type { Clock, Timer } from "../../ports/index.ts";
-import { figureNames, type HistoryAnswer } from "./answers.ts";
 import { FigureRing } from "./figure-ring.ts";
 import { FigureSampler, type FigureSources } from "./figure-sampler.ts";
+import { figureNames, type HistoryAnswer } from "./reports.ts";
 
 const lengths = [
   { stepMs: 1_000, steps: 120 },

@@ -4,7 +4,7 @@
  */
 import { durationSteps, quantileMs } from "../../lib/duration-counts.ts";
 import type { MetricsReader } from "../../ports/index.ts";
-import { type FigureName, figureNames } from "./answers.ts";
+import { type FigureName, figureNames } from "./reports.ts";
 import { SeriesGroup } from "./series-group.ts";
 
 /** Figures that no metric holds, as of now. */

@@ -1,3 +1,13 @@
+export { ChangeStreams } from "./change-stream.ts";
+export { ClusterWatch } from "./cluster-watch.ts";
+export { DashboardApi } from "./dashboard-api.ts";
+export type { DashboardMember } from "./dashboard-member.ts";
+export { createDashboardPages, type DashboardPages, dashboardRedirect, pageHeader } from "./dashboard-pages.ts";
+export { FigureHistory } from "./figure-history.ts";
+export { errorResponse } from "./json-responses.ts";
+export { LeaseOwners } from "./lease-owners.ts";
+export { answerPeer } from "./peer-pages.ts";
+export { type DashboardPeers, ReportCollector } from "./report-collector.ts";
 export type {
   AlarmAnswer,
   ChangeAnswer,
@@ -12,17 +22,7 @@ export type {
   MemberAnswer,
   SlowRequest,
   WatchedAnswer,
-} from "./answers.ts";
-export { figureNames } from "./answers.ts";
-export { ChangeStreams } from "./change-stream.ts";
-export { ClusterWatch } from "./cluster-watch.ts";
-export { DashboardApi } from "./dashboard-api.ts";
-export type { DashboardMember } from "./dashboard-member.ts";
-export { createDashboardPages, type DashboardPages, dashboardRedirect, pageHeader } from "./dashboard-pages.ts";
-export { FigureHistory } from "./figure-history.ts";
-export { errorAnswer } from "./json-answers.ts";
-export { LeaseOwners } from "./lease-owners.ts";
-export { answerPeer } from "./peer-pages.ts";
-export { type DashboardPeers, ReportCollector } from "./report-collector.ts";
+} from "./reports.ts";
+export { figureNames } from "./reports.ts";
 export { RequestGuard, type RequestGuardParts } from "./request-guard.ts";
 export { SlowRequests } from "./slow-requests.ts";

@@ -4,11 +4,11 @@
  */
 import { keyBytes } from "../../lib/key-string.ts";
 import { formatId } from "../../membership/index.ts";
-import type { SlowRequest, WatchedAnswer } from "./answers.ts";
 import { bytesToBase64 } from "./base64.ts";
 import type { DashboardMember } from "./dashboard-member.ts";
 import type { LeaseOwner, LeaseOwners } from "./lease-owners.ts";
 import { locksMax, locksOf } from "./locks.ts";
+import type { SlowRequest, WatchedAnswer } from "./reports.ts";
 import type { SlowRequests } from "./slow-requests.ts";
 
 const slowMax = 50;

@@ -1,7 +1,7 @@
 /** The words of one member to another about itself, for the dashboard: JSON over the peer port. Members of other makes have none. */
 import { formatId } from "../../membership/index.ts";
-import type { MemberResources } from "./answers.ts";
 import type { DashboardMember } from "./dashboard-member.ts";
+import type { MemberResources } from "./reports.ts";
 
 /** A member by its own word. */
 export interface MemberReport {

@@ -1,7 +1,7 @@
 /** The pages that members have for each other's dashboards, on the peer port. Whoever reaches that port is trusted as a member is. */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import type { FigureHistory } from "./figure-history.ts";
-import { jsonAnswer } from "./json-answers.ts";
+import { jsonAnswer } from "./json-responses.ts";
 import { type ActivitySources, activityReports } from "./member-activity.ts";
 import { reportOf } from "./member-report.ts";
 import { reportPath } from "./report-collector.ts";

@@ -24,7 +24,7 @@ export interface DashboardPeers extends PeerClient {
   addressesOf(member: ReadonlyMember): readonly string[];
 }
 
-interface Asked {
+interface PollState {
   /** Which of its addresses is asked. */
   urlAt: number;
   askedMs: number;
@@ -36,7 +36,7 @@ interface Asked {
   report: MemberReport | undefined;
 }
 
-const neverAsked: Asked = {
+const neverPolled: PollState = {
   urlAt: 0,
   askedMs: Number.NEGATIVE_INFINITY,
   isWaiting: false,
@@ -49,7 +49,7 @@ const neverAsked: Asked = {
 export class ReportCollector {
   readonly #client: DashboardPeers;
   readonly #clock: Clock;
-  readonly #asked = new Map<bigint, Asked>();
+  readonly #asked = new Map<bigint, PollState>();
 
   constructor({ client, clock }: { readonly client: DashboardPeers; readonly clock: Clock }) {
     this.#client = client;
@@ -90,7 +90,7 @@ export class ReportCollector {
   async #ask(member: ReadonlyMember): Promise<void> {
     const { id } = member;
     const addresses = this.#client.addressesOf(member);
-    const asked = this.#asked.get(id) ?? { ...neverAsked };
+    const asked = this.#asked.get(id) ?? { ...neverPolled };
     const url = addresses[asked.urlAt % addresses.length];
     const isForeign = !asked.hasFailed && asked.answeredMs !== undefined && asked.report === undefined;
     const nowMs = this.#clock.nowMs();

@@ -6,7 +6,7 @@ import { grpcCodes } from "@etcd-ts/proto";
 import type { Auth } from "../../auth/index.ts";
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";
 import { bytesToBase64 } from "./base64.ts";
-import { errorAnswer } from "./json-answers.ts";
+import { errorResponse } from "./json-responses.ts";
 
 /** Keys as requests of v3 name them. */
 export interface KeyRange {
@@ -65,7 +65,7 @@ export class RequestGuard {
     if (answer.status !== 200) return answer;
     // Authentication may have been enabled while the call was queued.
     const isAllowed = this.mayRead(request, { key, rangeEnd });
-    return isAllowed ? undefined : errorAnswer(403, "etcdserver: permission denied", grpcCodes.permissionDenied);
+    return isAllowed ? undefined : errorResponse(403, "etcdserver: permission denied", grpcCodes.permissionDenied);
   }
 
   /** Returns the refusal for a caller without the role `root`. */

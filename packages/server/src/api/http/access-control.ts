@@ -4,8 +4,8 @@
  * Texts and order are etcd's.
  */
 import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
-import { plainError } from "./answers.ts";
 import { isForeign } from "./foreign-sites.ts";
+import { plainError } from "./responses.ts";
 
 /** The flag `--host-whitelist`, and whom to tell of refusals. */
 export interface HostWhitelistOptions {
@@ -40,8 +40,8 @@ export function withAccessControl(handler: HttpHandler, options: AccessControlOp
     const refusal = refuseHost(request, whitelist) ?? refuseCommonName(request, options);
     if (refusal !== undefined) return refusal;
     const { origin } = request.headers;
-    const isStranger = !isOpen && isForeign(request);
-    const common = isStranger || everywhere === undefined ? byOrigin.get(origin ?? "") : everywhere;
+    const isForeignRequest = !isOpen && isForeign(request);
+    const common = isForeignRequest || everywhere === undefined ? byOrigin.get(origin ?? "") : everywhere;
     if (request.method === "OPTIONS") return addHeaders({ status: 200, headers: {}, body: "" }, common);
     const response = handler(request);
     return response instanceof Promise ? response.then((one) => addHeaders(one, common)) : addHeaders(response, common);

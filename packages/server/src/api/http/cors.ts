@@ -9,7 +9,7 @@ export interface CorsForm {
   /** Sent with the allowed origin. */
   readonly others: Readonly<Record<string, string>>;
   /** Whether OPTIONS is answered at all: 0.2 did not know it. */
-  readonly answersOptions: boolean;
+  readonly servesOptions: boolean;
   /** 0.2 left the header out where no handler was found. */
   readonly skipsNotFound: boolean;
 }
@@ -19,12 +19,12 @@ const headers = (names: string): Record<string, string> => ({ "Access-Control-Al
 
 /** The headers of each release before 3.0. */
 export const corsForms: Readonly<Record<"0.2" | "0.3" | "0.4" | "2.3", CorsForm>> = {
-  "0.2": { others: {}, answersOptions: false, skipsNotFound: true },
-  "0.3": { others: methods, answersOptions: true, skipsNotFound: false },
-  "0.4": { others: { ...methods, ...headers("accept, content-type") }, answersOptions: true, skipsNotFound: false },
+  "0.2": { others: {}, servesOptions: false, skipsNotFound: true },
+  "0.3": { others: methods, servesOptions: true, skipsNotFound: false },
+  "0.4": { others: { ...methods, ...headers("accept, content-type") }, servesOptions: true, skipsNotFound: false },
   "2.3": {
     others: { ...methods, ...headers("accept, content-type, authorization") },
-    answersOptions: true,
+    servesOptions: true,
     skipsNotFound: false,
   },
 };
@@ -39,7 +39,7 @@ export function withCors(
     const origin = allowed.has("*") ? "*" : request.headers["origin"];
     const isAllowed = origin !== undefined && allowed.has(origin);
     const added: Record<string, string> = isAllowed ? { ...form.others, "Access-Control-Allow-Origin": origin } : {};
-    if (request.method === "OPTIONS" && form.answersOptions) return { status: 200, headers: added, body: "" };
+    if (request.method === "OPTIONS" && form.servesOptions) return { status: 200, headers: added, body: "" };
     const response = await handler(request);
     if (form.skipsNotFound && response.status === 404) return response;
     return { ...response, headers: { ...added, ...response.headers } };

@@ -1,6 +1,6 @@
 /** Routes in a row, as one handler. */
 import type { HttpHandler, HttpRoute } from "../../ports/index.ts";
-import { pageNotFound } from "./answers.ts";
+import { pageNotFound } from "./responses.ts";
 
 /** Returns a handler that asks the routes in turn: the first that knows the path answers, and without any Go's 404 does. */
 export function firstRoute(routes: readonly HttpRoute[]): HttpHandler {

@@ -7,7 +7,7 @@
  * Clients other than browsers are not affected: they send no `Origin` header.
  */
 import type { HttpHandler, HttpRequest } from "../../ports/index.ts";
-import { plainError } from "./answers.ts";
+import { plainError } from "./responses.ts";
 
 /** The flag `--cors`, and the names by which the cluster is known. */
 export interface ForeignSitesOptions {

@@ -1,15 +1,5 @@
 export type { AccessControlOptions, HostWhitelistOptions } from "./access-control.ts";
 export { withAccessControl, withHostWhitelist } from "./access-control.ts";
-export {
-  failureAnswer,
-  failureBody,
-  jsonAnswer,
-  messageAnswer,
-  pageNotFound,
-  plainError,
-  refuseMethod,
-  retryAfterHeader,
-} from "./answers.ts";
 export { type BasicCredentials, parseBasicCredentials } from "./basic-credentials.ts";
 export type { CorsForm } from "./cors.ts";
 export { corsForms, withCors } from "./cors.ts";
@@ -21,6 +11,16 @@ export type { RedirectForm } from "./go-url.ts";
 export { decodePath, escapeHtml, goRedirect, isLossyPath, withCleanPaths, withDecodablePaths } from "./go-url.ts";
 export { atMostSafe, expirationAfter, parseUnsigned } from "./parameter-numbers.ts";
 export { pathProblem } from "./path-limits.ts";
+export {
+  failureBody,
+  failureResponse,
+  jsonAnswer,
+  messageAnswer,
+  pageNotFound,
+  plainError,
+  refuseMethod,
+  retryAfterHeader,
+} from "./responses.ts";
 export {
   type AccessRule,
   clientRouteRules,

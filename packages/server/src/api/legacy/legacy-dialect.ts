@@ -11,7 +11,7 @@ export interface LegacyTraits {
   /** The text of the page `/version`. */
   readonly version: string;
   /** HEAD is answered like GET, but without body and mostly without headers. */
-  readonly answersHead: boolean;
+  readonly servesHead: boolean;
   /** Answers name the type of events, and of errors, as JSON; before, nobody set it and Go guessed. */
   readonly eventType: string | undefined;
   readonly errorType: string;
@@ -28,7 +28,7 @@ export interface LegacyTraits {
   /** Headers of a watch are sent before there is an event. */
   readonly watchSendsHeaders: boolean;
   /** Failed comparisons tell both halves, whether compared or not. */
-  readonly tellsWholeComparison: boolean;
+  readonly reportsWholeComparison: boolean;
   /** Files without a value show an empty one. */
   readonly showsEmptyValues: boolean;
   /** The event of an updated directory says that it is one. */
@@ -43,7 +43,7 @@ const json = "application/json";
 
 const first: LegacyTraits = {
   version: "etcd v0.2.0-rc1",
-  answersHead: false,
+  servesHead: false,
   eventType: undefined,
   errorType: text,
   firstTexts: true,
@@ -52,7 +52,7 @@ const first: LegacyTraits = {
   knowsDirectories: false,
   knowsQuorum: false,
   watchSendsHeaders: false,
-  tellsWholeComparison: true,
+  reportsWholeComparison: true,
   showsEmptyValues: false,
   marksUpdatedDirectories: false,
   watchRules: "0.2",
@@ -74,11 +74,11 @@ const third: LegacyTraits = {
 const fourth: LegacyTraits = {
   ...third,
   version: "etcd 0.4.9",
-  answersHead: true,
+  servesHead: true,
   errorType: json,
   knowsQuorum: true,
   watchSendsHeaders: true,
-  tellsWholeComparison: false,
+  reportsWholeComparison: false,
   showsEmptyValues: true,
   marksUpdatedDirectories: true,
 };

@@ -4,6 +4,8 @@ import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { isCreated, namespaces, nanosOf, type V2Failure, v2Methods } from "../../v2/index.ts";
 import { expirationAfter, isLossyPath, parseForm, parseUnsigned } from "../http/index.ts";
 import { propose } from "../v2/index.ts";
+import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";
+import { legacyEvent } from "./legacy-events.ts";
 import {
   accessError,
   type Handlers,
@@ -14,9 +16,7 @@ import {
   treeError,
   whenAllowed,
   writeError,
-} from "./legacy-answers.ts";
-import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";
-import { legacyEvent } from "./legacy-events.ts";
+} from "./legacy-responses.ts";
 import { watchKeys } from "./legacy-watch.ts";
 import { anyFormValues } from "./multipart-form.ts";
 

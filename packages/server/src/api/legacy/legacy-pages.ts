@@ -5,18 +5,18 @@ import { quote } from "../../lib/go-json.ts";
 import type { HttpResponse } from "../../ports/index.ts";
 import { jsonAnswer } from "../http/index.ts";
 import { type ClusterMember, formatFollower, timeText, transferStats } from "../v2/index.ts";
-import { parameterError, textAnswer } from "./legacy-answers.ts";
 import type { LegacyParts } from "./legacy-dialect.ts";
+import { parameterError, textResponse } from "./legacy-responses.ts";
 
 /** Returns the peer URL of the leader; an error during an election. */
 export function showLeader(parts: LegacyParts): HttpResponse {
   const leader = leaderOf(parts);
-  return leader === undefined ? parameterError(301, "", parts) : textAnswer(leader.peerUrls[0] ?? "");
+  return leader === undefined ? parameterError(301, "", parts) : textResponse(leader.peerUrls[0] ?? "");
 }
 
 /** Returns every member's client URL as one text, the leader's first. */
 export function showMachines(parts: LegacyParts): HttpResponse {
-  return textAnswer(machineUrls(parts).join(", "));
+  return textResponse(machineUrls(parts).join(", "));
 }
 
 /** Returns the client URLs of all members, the leader's first. */
@@ -34,7 +34,7 @@ export function machineUrls(parts: LegacyParts): string[] {
 export function showStoreStats(parts: LegacyParts): HttpResponse {
   const { compareAndDeleteSuccess, compareAndDeleteFail, expireCount, watchers, ...counts } = parts.member.storeStats();
   const added = parts.traits.knowsDirectories ? { compareAndDeleteSuccess, compareAndDeleteFail } : {};
-  return statsAnswer(JSON.stringify({ ...counts, ...added, expireCount, watchers }), parts);
+  return statsResponse(JSON.stringify({ ...counts, ...added, expireCount, watchers }), parts);
 }
 
 /** Returns figures of this member. A lone server never changed its role, so it showed none. */
@@ -42,7 +42,7 @@ export function showSelfStats(parts: LegacyParts): HttpResponse {
   const { member, traits } = parts;
   const stats = member.selfStats();
   const started = stats.leaderStartTimeMs ?? member.nowMs();
-  const startTime = traits.answersHead ? { startTime: timeText(started) } : {};
+  const startTime = traits.servesHead ? { startTime: timeText(started) } : {};
   const role = stats.isLeader ? "leader" : "follower";
   const body = {
     name: traits.flatEvents ? "" : ownName(parts),
@@ -55,16 +55,16 @@ export function showSelfStats(parts: LegacyParts): HttpResponse {
     },
     ...transferStats(stats),
   };
-  return statsAnswer(JSON.stringify(body), parts);
+  return statsResponse(JSON.stringify(body), parts);
 }
 
 /** Returns the leader's figures of its followers, by their names; 403 on other members. */
 export function showLeaderStats(parts: LegacyParts): HttpResponse {
   const followers = parts.member.followerStats();
-  if (followers === undefined) return { ...textAnswer("not current leader"), status: 403 };
+  if (followers === undefined) return { ...textResponse("not current leader"), status: 403 };
   const names = new Map(parts.member.members().map(({ id, name }) => [id, name]));
   const body = followers.map((one) => `${quote(names.get(one.id) ?? one.id.toString(16))}:${formatFollower(one)}`);
-  return statsAnswer(`{"leader":${quote(ownName(parts))},"followers":{${body.join(",")}}}`, parts);
+  return statsResponse(`{"leader":${quote(ownName(parts))},"followers":{${body.join(",")}}}`, parts);
 }
 
 /** Returns the member that leads; undefined during an election. */
@@ -78,6 +78,6 @@ function ownName({ member }: LegacyParts): string {
 }
 
 /** Returns figures in JSON, whose type only 0.4 named. */
-function statsAnswer(body: string, { traits }: LegacyParts): HttpResponse {
-  return traits.answersHead ? jsonAnswer(200, body) : textAnswer(body);
+function statsResponse(body: string, { traits }: LegacyParts): HttpResponse {
+  return traits.servesHead ? jsonAnswer(200, body) : textResponse(body);
 }

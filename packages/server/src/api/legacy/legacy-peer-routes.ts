@@ -8,9 +8,9 @@ import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.t
 import { decodePath, jsonAnswer, pageNotFound, plainError, withCleanPaths, withDecodablePaths } from "../http/index.ts";
 import { type ClusterMember, propose } from "../v2/index.ts";
 import { changedConfig, parseFields, readClusterConfig, recordClusterConfig } from "./cluster-config.ts";
-import { accessError, bareRedirect, textAnswer, whenAllowed } from "./legacy-answers.ts";
 import { type LegacyParts, legacyTraits } from "./legacy-dialect.ts";
 import { leaderOf } from "./legacy-pages.ts";
+import { accessError, bareRedirect, textResponse, whenAllowed } from "./legacy-responses.ts";
 import type { LegacyOptions } from "./legacy-routes.ts";
 import { dismiss, machineName, takeIn } from "./machine-changes.ts";
 
@@ -54,11 +54,11 @@ function showPeerPage(path: string, { member }: LegacyParts): HttpResponse | und
   if (check !== null) return { status: Number(check[1]) === Number(storeVersion) ? 200 : 403, headers: {}, body: "" };
   switch (path) {
     case "/name":
-      return textAnswer(own?.name ?? "");
+      return textResponse(own?.name ?? "");
     case "/version":
-      return textAnswer(storeVersion);
+      return textResponse(storeVersion);
     case "/etcdURL":
-      return textAnswer(own?.clientUrls[0] ?? "");
+      return textResponse(own?.clientUrls[0] ?? "");
     // The log itself is no longer in a form that anybody of that time could read.
     case "/log":
       return jsonAnswer(200, "[]\n");
@@ -92,7 +92,7 @@ function guardedAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Pro
 function serveAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Promise<HttpResponse> | undefined {
   const { method } = request;
   const { path } = call;
-  if (path === "/v2/admin/config" && method === "GET") return configAnswer(call);
+  if (path === "/v2/admin/config" && method === "GET") return configResponse(call);
   if (path === "/v2/admin/config" && method === "PUT") return changeConfig(request, call);
   if (path === "/v2/admin/machines" && method === "GET")
     return jsonAnswer(
@@ -108,7 +108,7 @@ function serveAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Promi
   return method === "DELETE" ? removeMachine(request, { ...call, machine }) : undefined;
 }
 
-function configAnswer({ member }: LegacyParts): HttpResponse {
+function configResponse({ member }: LegacyParts): HttpResponse {
   return jsonAnswer(200, `${JSON.stringify(readClusterConfig(member))}\n`);
 }
 
@@ -119,7 +119,7 @@ async function changeConfig(request: HttpRequest, call: AdminCall): Promise<Http
   const redirect = redirectToLeadingPeer(request, call);
   if (redirect !== undefined) return redirect;
   const { failure } = await propose(recordClusterConfig(changedConfig(readClusterConfig(member), fields)), member);
-  return failure === undefined ? configAnswer(call) : plainError(500, failure.cause);
+  return failure === undefined ? configResponse(call) : plainError(500, failure.cause);
 }
 
 /** Removing a machine that is not there is fine, and says nothing. */
@@ -131,7 +131,7 @@ async function removeMachine(
   const redirect = redirectToLeadingPeer(request, call);
   if (redirect !== undefined) return redirect;
   const answer = machine === undefined ? undefined : await dismiss(member, machine);
-  return answer ?? textAnswer("");
+  return answer ?? textResponse("");
 }
 
 function redirectToLeadingPeer(request: HttpRequest, call: LegacyParts): HttpResponse | undefined {

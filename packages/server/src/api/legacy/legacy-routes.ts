@@ -16,10 +16,10 @@ import {
   withDecodablePaths,
 } from "../http/index.ts";
 import type { V2AuthGuard, V2Member } from "../v2/index.ts";
-import { accessError, bareRedirect, textAnswer, whenAllowed } from "./legacy-answers.ts";
 import { guessedType, type LegacyDialect, type LegacyParts, legacyTraits } from "./legacy-dialect.ts";
 import { serveKeys } from "./legacy-keys.ts";
 import { showLeader, showLeaderStats, showMachines, showSelfStats, showStoreStats } from "./legacy-pages.ts";
+import { accessError, bareRedirect, textResponse, whenAllowed } from "./legacy-responses.ts";
 import { serveV1Keys, serveV1Watch } from "./v1-keys.ts";
 
 /** The member with its guard, and the release to serve its clients as. */
@@ -74,7 +74,7 @@ function createKeyRoutes(parts: LegacyParts): LegacyRoute {
     if (v1Key !== undefined) return serveV1Keys(request, { ...parts, key: v1Key });
     const watched = below("/v1/watch", path);
     const { method } = request;
-    const mayWatch = method === "GET" || method === "POST" || (method === "HEAD" && parts.traits.answersHead);
+    const mayWatch = method === "GET" || method === "POST" || (method === "HEAD" && parts.traits.servesHead);
     return watched !== undefined && mayWatch ? serveV1Watch(request, { ...parts, key: watched }) : undefined;
   };
 }
@@ -91,9 +91,9 @@ function createPages(parts: LegacyParts): LegacyRoute {
     pages.set(`${api}/stats/store`, () => showStoreStats(parts));
   }
   return (request, path) => {
-    if (path === "/version") return request.method === "GET" ? textAnswer(traits.version) : undefined;
+    if (path === "/version") return request.method === "GET" ? textResponse(traits.version) : undefined;
     const page = pages.get(path);
-    if (page === undefined || !(request.method === "GET" || (request.method === "HEAD" && traits.answersHead)))
+    if (page === undefined || !(request.method === "GET" || (request.method === "HEAD" && traits.servesHead)))
       return undefined;
     if (request.method !== "HEAD") return page();
     // Go guesses no type for what it does not send.

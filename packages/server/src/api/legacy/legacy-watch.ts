@@ -2,9 +2,9 @@
 import type { ClientSignal, HttpResponse } from "../../ports/index.ts";
 import type { V2Event, V2Watcher, WatchRules } from "../../v2/index.ts";
 import { atMostSafe, closeOnAbort, encodesOnce, eventStream, parseUnsigned } from "../http/index.ts";
-import { keysHeaders, parameterError, treeError } from "./legacy-answers.ts";
 import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";
 import { legacyEvent } from "./legacy-events.ts";
+import { keysHeaders, parameterError, treeError } from "./legacy-responses.ts";
 
 /** Resolves with the answer to a watch on a key, which goes on where the client asks for a stream. */
 export async function watchKeys(call: KeysCall): Promise<HttpResponse> {
@@ -20,7 +20,7 @@ export async function watchKeys(call: KeysCall): Promise<HttpResponse> {
   const format = (event: V2Event): string => (request.method === "HEAD" ? "" : legacyEvent(event, call));
   const { signal } = request;
   if (!traits.watchSendsHeaders || request.method === "HEAD")
-    return answerWithFirst(watcher, { format, stream, signal, call });
+    return respondWithFirst(watcher, { format, stream, signal, call });
   const body = eventStream(watcher, { encode: encodesOnce(format), stream, signal });
   return { status: 200, headers: keysHeaders(call, watcher.startIndex), body };
 }
@@ -32,7 +32,7 @@ interface FirstOptions {
   readonly call: KeysCall;
 }
 
-async function answerWithFirst(watcher: V2Watcher, options: FirstOptions): Promise<HttpResponse> {
+async function respondWithFirst(watcher: V2Watcher, options: FirstOptions): Promise<HttpResponse> {
   const { call, format, stream, signal } = options;
   const close = closeOnAbort(watcher, signal);
   const event = await watcher.next();

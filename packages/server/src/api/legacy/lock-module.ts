@@ -16,8 +16,8 @@ import {
 } from "../../v2/index.ts";
 import { closeOnAbort, expirationAfter, failureBody, plainError } from "../http/index.ts";
 import { propose, type V2Member } from "../v2/index.ts";
-import { textAnswer } from "./legacy-answers.ts";
 import { guessedType } from "./legacy-dialect.ts";
+import { textResponse } from "./legacy-responses.ts";
 import { anyFormValues } from "./multipart-form.ts";
 
 /** The keys of all locks, as clients of the tree see them. */
@@ -88,9 +88,9 @@ export class LockModule {
     const places = this.#places(lockPath(key));
     if ("code" in places) return failureText(places);
     const holder = places[0];
-    if (holder === undefined) return textAnswer("");
-    if (field === "index") return textAnswer(String(indexOf(holder)));
-    return field === "value" ? textAnswer(holder.value ?? "") : moduleError(209, "Get");
+    if (holder === undefined) return textResponse("");
+    if (field === "index") return textResponse(String(indexOf(holder)));
+    return field === "value" ? textResponse(holder.value ?? "") : moduleError(209, "Get");
   }
 
   /** Takes a lock, waiting for those before; a value that is in line already keeps its place. */
@@ -115,7 +115,7 @@ export class LockModule {
       const extended = await this.#extend(place);
       if (extended.failure !== undefined) return failureText(extended.failure);
     }
-    return textAnswer(String(indexOf({ key: path })));
+    return textResponse(String(indexOf({ key: path })));
   }
 
   /** Extends the time of somebody in line. */
@@ -126,7 +126,7 @@ export class LockModule {
     const place = this.#place(lockPath(key), { ...fields, cause: "Renew" });
     if ("status" in place) return place;
     const { failure } = await this.#extend({ path: place.path, value: fields.value || place.value, ttl });
-    return failure === undefined ? textAnswer("") : failureText(failure);
+    return failure === undefined ? textResponse("") : failureText(failure);
   }
 
   /** Lets a lock, or a place in line, go. */
@@ -140,7 +140,7 @@ export class LockModule {
         : this.#placeAt(directory, fields.index);
     if ("status" in place) return place;
     const { failure } = await this.#leave(place.path);
-    return failure === undefined ? textAnswer("") : failureText(failure);
+    return failure === undefined ? textResponse("") : failureText(failure);
   }
 
   /** Returns the place of somebody who is found by index or value. */

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock, SeededRandom } from "../../testing/index.ts";
 import { recordClusterConfig } from "./cluster-config.ts";
-import { MachineKeeper } from "./machine-keeper.ts";
+import { MachineKeeper } from "./machine-monitor.ts";
 import { createStandbyHandler } from "./standby-handler.ts";
 import { askHandler, serveDialect, textOf } from "./testing/ask.ts";
 

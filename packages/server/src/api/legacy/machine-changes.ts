@@ -5,10 +5,10 @@ import { machinesPath, recordMachine, recordMachineGone } from "../../v2/index.t
 import { plainError } from "../http/index.ts";
 import { type ClusterMember, propose, type V2Member } from "../v2/index.ts";
 import { parseFields } from "./cluster-config.ts";
-import { parameterError } from "./legacy-answers.ts";
 import type { LegacyParts } from "./legacy-dialect.ts";
+import { parameterError } from "./legacy-responses.ts";
 
-interface JoinWish {
+interface JoinRequest {
   readonly name: string;
   readonly peerUrl: string;
   readonly clientUrl: string;
@@ -21,17 +21,17 @@ export async function takeIn(
   request: HttpRequest,
   { activeSize, ...parts }: LegacyParts & { readonly activeSize: number },
 ): Promise<HttpResponse> {
-  const wish = wishIn(request.body);
+  const wish = joinRequestIn(request.body);
   if (wish === undefined) return plainError(500, "a join request must include name, raftURL and etcdURL");
   const { member } = parts;
   const members = member.members();
   const own = members.find(({ peerUrls }) => peerUrls.includes(wish.peerUrl));
-  const isNamesake = own !== undefined && (own.name === wish.name || own.name === "");
-  if (own === undefined ? members.some(({ name }) => name === wish.name) : !isNamesake) {
+  const hasSameName = own !== undefined && (own.name === wish.name || own.name === "");
+  if (own === undefined ? members.some(({ name }) => name === wish.name) : !hasSameName) {
     return parameterError(109, wish.clientUrl, parts);
   }
   const isLost = own !== undefined && wish.replaces === own.id.toString(16);
-  if (own !== undefined && !isLost) return indexAnswer(member);
+  if (own !== undefined && !isLost) return indexResponse(member);
   if (own === undefined && members.length >= activeSize) return parameterError(103, "", parts);
   return told(member, async () => {
     if (isLost) await member.removeMember(own.id);
@@ -73,7 +73,7 @@ export function machineName(member: V2Member, { name, peerUrls }: Pick<ClusterMe
 async function told(member: V2Member, change: () => Promise<string | undefined>): Promise<HttpResponse> {
   try {
     const failure = await change();
-    return failure === undefined ? indexAnswer(member) : plainError(500, failure);
+    return failure === undefined ? indexResponse(member) : plainError(500, failure);
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     return plainError(500, error.message);
@@ -81,7 +81,7 @@ async function told(member: V2Member, change: () => Promise<string | undefined>)
 }
 
 /** The raft index of a change, as a number of seven bits a byte, in eight bytes. */
-function indexAnswer(member: V2Member): HttpResponse {
+function indexResponse(member: V2Member): HttpResponse {
   const body = new Uint8Array(8);
   let rest = member.raftIndex();
   let at = 0;
@@ -93,7 +93,7 @@ function indexAnswer(member: V2Member): HttpResponse {
   return { status: 200, headers: { "Content-Type": "application/octet-stream" }, body };
 }
 
-function wishIn(body: Uint8Array): JoinWish | undefined {
+function joinRequestIn(body: Uint8Array): JoinRequest | undefined {
   const { name, raftURL: peerUrl, etcdURL: clientUrl, replaces } = parseFields(body) ?? {};
   if (typeof name !== "string" || name === "" || name.includes("/") || typeof clientUrl !== "string") return undefined;
   if (typeof peerUrl !== "string" || !/^https?:\/\/[^/]+$/.test(peerUrl)) return undefined;

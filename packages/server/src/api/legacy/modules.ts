@@ -7,7 +7,7 @@ import { goRedirect, pageNotFound, pathProblem, plainError } from "../http/index
 import type { V2AuthGuard, V2Member } from "../v2/index.ts";
 import { dashboardPage } from "./dashboard-page.ts";
 import { createLeaderModule } from "./leader-module.ts";
-import { bareRedirect } from "./legacy-answers.ts";
+import { bareRedirect } from "./legacy-responses.ts";
 import type { LegacyRoute } from "./legacy-routes.ts";
 import { LockModule, lockKeys, moduleError } from "./lock-module.ts";
 

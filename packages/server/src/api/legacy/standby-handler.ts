@@ -1,7 +1,7 @@
 /** The client port of a machine of 0.4 that stands by: it sends everybody to the leader. */
 import type { HttpHandler } from "../../ports/index.ts";
 import { corsForms, failureBody, withCors } from "../http/index.ts";
-import { redirectTo } from "./legacy-answers.ts";
+import { redirectTo } from "./legacy-responses.ts";
 
 /** Returns the handler, which calls `leaderUrl` for every request. */
 export function createStandbyHandler(options: {

@@ -4,20 +4,20 @@ import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { namespaces, nanosOf, type V2Event } from "../../v2/index.ts";
 import { atMostSafe, closeOnAbort, parseForm, parseUnsigned } from "../http/index.ts";
 import { propose } from "../v2/index.ts";
+import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";
+import { v1Event } from "./legacy-events.ts";
+import { expirationOf, inTheirWay } from "./legacy-keys.ts";
 import {
   accessError,
   type Handlers,
   handlerFor,
   parameterError,
   redirectToLeader,
-  textAnswer,
+  textResponse,
   treeError,
   whenAllowed,
   writeError,
-} from "./legacy-answers.ts";
-import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";
-import { v1Event } from "./legacy-events.ts";
-import { expirationOf, inTheirWay } from "./legacy-keys.ts";
+} from "./legacy-responses.ts";
 import { watchRulesOf } from "./legacy-watch.ts";
 
 /** Serves `/v1/keys`; `key` is what follows, decoded. */
@@ -66,7 +66,7 @@ async function watch(call: KeysCall): Promise<HttpResponse> {
   const close = closeOnAbort(watcher, request.signal);
   const event = await watcher.next();
   close();
-  return event === undefined ? textAnswer("") : found(event, call);
+  return event === undefined ? textResponse("") : found(event, call);
 }
 
 function callOf(request: HttpRequest, { key, ...parts }: LegacyParts & { key: string }): KeysCall {
@@ -77,13 +77,13 @@ function read(call: KeysCall): HttpResponse {
   const { member, path, request } = call;
   const { event, failure } = member.read({ path, recursive: false, sorted: false, nowMs: member.nowMs() });
   if (failure !== undefined) return treeError(failure, call);
-  if (request.method === "HEAD" || event === undefined) return textAnswer("");
+  if (request.method === "HEAD" || event === undefined) return textResponse("");
   return found(event, call);
 }
 
 /** Returns what a read or a watch found, with the index of the tree; 0.2 showed the node's. */
 function found(event: V2Event, { member, traits }: KeysCall): HttpResponse {
-  return textAnswer(v1Event(event, { traits, index: traits.flatEvents ? undefined : member.index() }));
+  return textResponse(v1Event(event, { traits, index: traits.flatEvents ? undefined : member.index() }));
 }
 
 function set(call: KeysCall): HttpResponse | Promise<HttpResponse> {
@@ -104,7 +104,7 @@ async function dispatch(request: Request, call: KeysCall & { makesNode: boolean 
   if (redirect !== undefined) return redirect;
   const { member, traits } = call;
   const { event, failure } = await propose({ ...request, time: nanosOf(member.nowMs()) }, member);
-  if (event !== undefined) return textAnswer(v1Event(event, { traits, index: undefined }));
+  if (event !== undefined) return textResponse(v1Event(event, { traits, index: undefined }));
   const problem = failure ?? { code: 300 as const, cause: "Empty result from raft", index: member.index() };
   const isDirectory = problem.code === 102 || problem.code === 107;
   const keepsSilent = isDirectory && request.method === "DELETE" && traits.firstTexts;

@@ -9,7 +9,7 @@ import type { Clock, HttpHandler, HttpRequest, HttpResponse, Logger } from "../.
 import {
   type AccessRule,
   decodePath,
-  failureAnswer,
+  failureResponse,
   messageAnswer,
   type RouteRule,
   routeRuleOf,
@@ -103,7 +103,7 @@ export class AccessGate {
   /** Returns what the handler would have responded had its proposal failed with this error. */
   #unavailable(route: RouteRule, error: Error): HttpResponse {
     const headers = { "X-Etcd-Cluster-Id": this.#parts.clusterId.toString(16) };
-    if (route.hasErrorCodes) return failureAnswer({ code: 300, cause: error.message, index: 0 }, headers);
+    if (route.hasErrorCodes) return failureResponse({ code: 300, cause: error.message, index: 0 }, headers);
     return messageAnswer(500, "Internal Server Error", headers);
   }
 
@@ -150,7 +150,7 @@ export class AccessGate {
       );
     }
     const cause = "Insufficient credentials";
-    return route.hasErrorCodes ? failureAnswer({ code: 110, cause, index: 0 }, {}) : messageAnswer(401, cause);
+    return route.hasErrorCodes ? failureResponse({ code: 110, cause, index: 0 }, {}) : messageAnswer(401, cause);
   }
 }
 

@@ -1,6 +1,6 @@
 /** `/v2/auth`: users, roles, and the switch. Nearly all of it is for root alone once the switch is on. */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
-import { failureAnswer, jsonAnswer, messageAnswer, refuseMethod } from "../http/index.ts";
+import { failureResponse, jsonAnswer, messageAnswer, refuseMethod } from "../http/index.ts";
 import { isAuthProblem } from "./auth-changes.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
 import {
@@ -165,5 +165,5 @@ function settle<T extends object>(
   if (isAuthProblem(outcome)) return messageAnswer(outcome.status, outcome.problem, headers);
   const { failure } = outcome;
   if (failure.code === 300) return messageAnswer(500, "Internal Server Error", headers);
-  return failureAnswer(failure, headers);
+  return failureResponse(failure, headers);
 }

@@ -17,7 +17,7 @@ import {
   v2Methods,
   type WatchRules,
 } from "../../v2/index.ts";
-import { encodesOnce, eventStream, failureAnswer, parseForm, refuseMethod } from "../http/index.ts";
+import { encodesOnce, eventStream, failureResponse, parseForm, refuseMethod } from "../http/index.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
 import { isProblem, type KeysRequest, parseKeysRequest } from "./keys-request.ts";
 import { listingBody, readInTurn } from "./large-listing.ts";
@@ -85,22 +85,22 @@ function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpRe
     const { path, recursive, sorted } = request;
     const { listings } = member;
     if (listings?.isLarge(request) !== true)
-      return answerResult(member.read({ path, recursive, sorted, nowMs: member.nowMs() }), asked);
+      return respondWithResult(member.read({ path, recursive, sorted, nowMs: member.nowMs() }), asked);
     return readInTurn(listings, http, () =>
       member.read({ path, recursive, sorted: false, nowMs: member.nowMs() }),
     ).then(
-      (one) => answerResult(one, { ...asked, sorts: sorted }),
-      (error: unknown) => answerResult(asFailure(error), asked),
+      (one) => respondWithResult(one, { ...asked, sorts: sorted }),
+      (error: unknown) => respondWithResult(asFailure(error), asked),
     );
   }
   // `asFailure` makes an answer of a rejection here and not in `propose`: on the path of every write, a promise less.
   return member.propose(isRead ? { ...request, method: v2Methods.quorumGet } : request).then(
-    (one) => answerResult(one, asked),
-    (error: unknown) => answerResult(asFailure(error), asked),
+    (one) => respondWithResult(one, asked),
+    (error: unknown) => respondWithResult(asFailure(error), asked),
   );
 }
 
-function answerResult(
+function respondWithResult(
   { event, failure }: V2Result,
   { call, http, ended, sorts }: { call: KeysCall; http: HttpRequest; ended: EndRequest | undefined; sorts?: boolean },
 ): HttpResponse {
@@ -120,7 +120,7 @@ function answerResult(
   if (member.listings !== undefined && (sorts === true || estimatedBytes !== undefined)) {
     ended?.(200);
     const body = listingBody(member.listings, event, { http, form: clientForm, sorted: sorts === true });
-    return { status: 200, headers: answerHeaders(member, event.storeIndex), body, estimatedBytes };
+    return { status: 200, headers: responseHeaders(member, event.storeIndex), body, estimatedBytes };
   }
   const isBrief = parsed.noValueOnSuccess && writeActions.has(event.action);
   const shown = isBrief ? `{"action":"${event.action}"}` : formatEvent(inDialect(event, dialect), clientForm);
@@ -130,7 +130,7 @@ function answerResult(
     node.nodes === undefined &&
     (prevNode === undefined || (prevNode.isPlain === true && prevNode.nodes === undefined));
   ended?.(status);
-  return { status, headers: answerHeaders(member, event.storeIndex), body: `${shown}\n`, isAscii };
+  return { status, headers: responseHeaders(member, event.storeIndex), body: `${shown}\n`, isAscii };
 }
 
 const noAccess: V2Failure = { code: 110, cause: "Insufficient credentials", index: 0 };
@@ -143,7 +143,7 @@ function watch(request: Request, parts: KeysCall & { signal: ClientSignal }): Ht
   if ("code" in watcher) return refuse(watcher, parts);
   return {
     status: 200,
-    headers: answerHeaders(member, watcher.startIndex),
+    headers: responseHeaders(member, watcher.startIndex),
     body: eventStream(watcher, { encode, stream, signal }),
   };
 }
@@ -160,7 +160,7 @@ function inDialect(event: V2Event, { marksExpiredDirectories }: KeysDialect): V2
   return { ...event, node: { ...event.node, dir: false } };
 }
 
-function answerHeaders(member: V2Member, index: number): Record<string, string> {
+function responseHeaders(member: V2Member, index: number): Record<string, string> {
   return {
     "Content-Type": "application/json",
     "X-Etcd-Cluster-Id": member.clusterId.toString(16),
@@ -173,5 +173,5 @@ function answerHeaders(member: V2Member, index: number): Record<string, string> 
 function refuse(failure: V2Failure, { member }: KeysParts): HttpResponse {
   const prefix = namespaces.keys;
   const cause = failure.cause.startsWith(prefix) ? failure.cause.slice(prefix.length) : failure.cause;
-  return failureAnswer({ ...failure, cause }, { "X-Etcd-Cluster-Id": member.clusterId.toString(16) });
+  return failureResponse({ ...failure, cause }, { "X-Etcd-Cluster-Id": member.clusterId.toString(16) });
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KeptTokens } from "./caller-tokens.ts";
+import { SimpleCallerTokens } from "./caller-tokens.ts";
 
 /** A member at index 10 that knows the token `abcdefghijklmnop.7` of `u`, and what catches it up. */
 function fixture({ hasEtcd34 = false } = {}) {
@@ -16,7 +16,7 @@ function fixture({ hasEtcd34 = false } = {}) {
     linearizableRead: (done: () => void) => void reads.push(done),
     cluster: { hasEtcdBefore: () => hasEtcd34 },
   };
-  return { known, reads, tokens: new KeptTokens(member as never, () => 0) };
+  return { known, reads, tokens: new SimpleCallerTokens(member as never, () => 0) };
 }
 
 test("a token of an entry that this member has not applied yet is judged when it has caught up", async () => {

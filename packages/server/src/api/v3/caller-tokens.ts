@@ -32,7 +32,7 @@ const form = /^([a-zA-Z]{16})\.(\d{1,15})$/;
  * Simple tokens, stored by every member: random letters, a dot, and a log index. etcd 3.4 uses the index of the entry
  * that created the token; later versions use the preceding index.
  */
-export class KeptTokens implements CallerTokens {
+export class SimpleCallerTokens implements CallerTokens {
   readonly #member: KeepingMember;
   readonly #below: (bound: number) => number;
 

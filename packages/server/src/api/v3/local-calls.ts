@@ -43,11 +43,11 @@ export class LocalCalls {
     caller.observed?.observer.onMessageReceived(path);
     const answer = await new Promise<Uint8Array>((resolve, reject) => {
       const done = (outcome: Uint8Array | GrpcStatus) => {
-        const isAnswer = outcome instanceof Uint8Array;
-        if (isAnswer) caller.observed?.observer.onMessageSent(path);
+        const isResponse = outcome instanceof Uint8Array;
+        if (isResponse) caller.observed?.observer.onMessageSent(path);
         const { observedAs } = call;
-        ended(isAnswer ? 0 : outcome.code, { message, answerBytes: isAnswer ? outcome.length : 0, observedAs });
-        if (isAnswer) resolve(outcome);
+        ended(isResponse ? 0 : outcome.code, { message, answerBytes: isResponse ? outcome.length : 0, observedAs });
+        if (isResponse) resolve(outcome);
         else reject(errorOfStatus(outcome));
       };
       const call = new LocalUnaryCall({ path, message, caller }, done);

@@ -59,13 +59,13 @@ export function quotaHandlers(router: V3Router, member: V3Member): Handlers<"Quo
   };
 }
 
-interface Asked {
+interface QuotaCall {
   readonly router: V3Router;
   readonly call: UnaryCall;
 }
 
 /** Returns the quotas whose keys the caller may all read, and could therefore count. */
-function readableQuotas(member: V3Member, { call, router }: Asked): quotapb.PrefixQuota[] {
+function readableQuotas(member: V3Member, { call, router }: QuotaCall): quotapb.PrefixQuota[] {
   return member.quotas.prefixes.list().filter(({ prefix }) => {
     const refusal = refusalIn(() => router.callers.mustRead(call, keysBelow(prefix)));
     // An outdated token must make the client log in again, not hide the quotas.
@@ -76,7 +76,7 @@ function readableQuotas(member: V3Member, { call, router }: Asked): quotapb.Pref
 
 function propose(
   member: V3Member,
-  { change, call, router }: Asked & { readonly change: quotapb.QuotaChange },
+  { change, call, router }: QuotaCall & { readonly change: quotapb.QuotaChange },
   done: Reply<never>,
 ): void {
   checkQuotaChange(change);
@@ -91,7 +91,7 @@ function propose(
 
 function reportUsage(
   member: V3Member,
-  { request, call, router }: Asked & { readonly request: quotapb.UsageRequest },
+  { request, call, router }: QuotaCall & { readonly request: quotapb.UsageRequest },
   reply: Reply<quotapb.UsageResponse>,
 ): void {
   const { prefix, depth, separator, limit } = request;

@@ -6,7 +6,7 @@ import { type AuditSearch, auditHandlers } from "./audit.ts";
 import { authHandlers } from "./auth.ts";
 import { backupHandlers } from "./backup.ts";
 import { CallGate, type V3Methods } from "./call-gate.ts";
-import { type CallerTokens, KeptTokens, SignedTokens } from "./caller-tokens.ts";
+import { type CallerTokens, SignedTokens, SimpleCallerTokens } from "./caller-tokens.ts";
 import { Callers } from "./callers.ts";
 import { clusterHandlers } from "./cluster.ts";
 import { electionHandlers } from "./election.ts";
@@ -114,5 +114,5 @@ export function createCallers(member: V3Member, login: LoginParts | undefined): 
 function tokensOf(member: V3Member, login: LoginParts | undefined): CallerTokens {
   if (login?.signer !== undefined)
     return new SignedTokens(login.signer, { auth: member.auth.store, clock: login.clock });
-  return new KeptTokens(member, (bound) => login?.random.below(bound) ?? 0);
+  return new SimpleCallerTokens(member, (bound) => login?.random.below(bound) ?? 0);
 }

@@ -3,7 +3,7 @@
  * behind that release's path and origin checks.
  */
 import { grpcCodes } from "@etcd-ts/proto";
-import { type DashboardPages, dashboardRedirect, errorAnswer, pageHeader } from "../../api/dashboard/index.ts";
+import { type DashboardPages, dashboardRedirect, errorResponse, pageHeader } from "../../api/dashboard/index.ts";
 import { readsOnly } from "../../api/gateway/index.ts";
 import {
   clientRouteRules,
@@ -28,7 +28,7 @@ import {
   type RequestMeter,
   type V2Auth,
   type V2Member,
-  withBusyAnswer,
+  withBusyResponse,
 } from "../../api/v2/index.ts";
 import type { Dialect, ServerConfig } from "../../config/index.ts";
 import type { Clock, HttpHandler, HttpRoute, Logger } from "../../ports/index.ts";
@@ -62,7 +62,7 @@ export function createClientPages(dialect: Dialect, parts: ClientPagesParts): Ht
   const { config, member, log } = parts;
   const { hostWhitelist, cors, dashboardReadOnly } = config;
   const onRefusedHost = (host: string) => log.warn("rejecting HTTP request to prevent DNS rebinding attacks", { host });
-  const pages = withBusyAnswer(withDashboard(pagesOf(dialect, parts), { ...parts, dialect }));
+  const pages = withBusyResponse(withDashboard(pagesOf(dialect, parts), { ...parts, dialect }));
   const guarded = withHostWhitelist(dashboardReadOnly ? withoutChanges(pages) : pages, {
     hostWhitelist,
     onRefusedHost,
@@ -110,7 +110,7 @@ function withoutChanges(handler: HttpHandler): HttpHandler {
     const isRead = method === "POST" && readsOnly({ path, query: request.query, body: request.body });
     return isRead
       ? handler(request)
-      : errorAnswer(403, "the dashboard of this member is read-only", grpcCodes.permissionDenied);
+      : errorResponse(403, "the dashboard of this member is read-only", grpcCodes.permissionDenied);
   };
 }
 

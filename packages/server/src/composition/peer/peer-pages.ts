@@ -6,7 +6,7 @@
 import { firstRoute, peerRouteRules, type RouteRule, refuseMethod } from "../../api/http/index.ts";
 import { createLegacyPeerHandler } from "../../api/legacy/index.ts";
 import { createOpsRoutes, type OpsOptions } from "../../api/ops/index.ts";
-import { createPeerMembers, type V2Auth, type V2Member, withBusyAnswer } from "../../api/v2/index.ts";
+import { createPeerMembers, type V2Auth, type V2Member, withBusyResponse } from "../../api/v2/index.ts";
 import { isLegacy, type ServerConfig } from "../../config/index.ts";
 import { isSecure } from "../../membership/index.ts";
 import { type HttpHandler, type HttpRequest, type HttpRoute, releaseHeader } from "../../ports/index.ts";
@@ -34,7 +34,7 @@ export function createPeerPages(
 ): (request: HttpRequest) => ReturnType<HttpHandler> | undefined {
   const { compat, legacyCluster } = config;
   const routes = { rules: rulesOf(config), redirects: () => member.leaderId() !== member.id };
-  const protect = (handler: HttpHandler) => withBusyAnswer(access.protect(handler, routes));
+  const protect = (handler: HttpHandler) => withBusyResponse(access.protect(handler, routes));
   const opsPages = firstRoute(createOpsRoutes(ops));
   const version: HttpRoute = (request) => (request.path === "/version" ? opsPages(request) : undefined);
   const pages = isLegacy(compat)

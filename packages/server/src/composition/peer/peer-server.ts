@@ -34,7 +34,7 @@ export interface PeerServerParts {
   readonly metrics: Metrics;
 }
 
-const askTimeoutMs = 5_000;
+const peerRequestTimeoutMs = 5_000;
 /** The connect timeout is this plus the election timeout, as in etcd. */
 const connectBaseMs = 1_000;
 const plainText = { "Content-Type": "text/plain; charset=utf-8" };
@@ -89,7 +89,7 @@ export class PeerServer {
   /** A client for members that are not peers yet. Each request has a timeout. */
   get client(): PeerClient {
     return {
-      ask: (url, request) => this.#connector.request(url, { ...request, headers: {}, timeoutMs: askTimeoutMs }),
+      ask: (url, request) => this.#connector.request(url, { ...request, headers: {}, timeoutMs: peerRequestTimeoutMs }),
     };
   }
 

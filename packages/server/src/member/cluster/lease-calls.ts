@@ -112,7 +112,7 @@ export class LeaseCalls {
       const leader = this.#parts.leaderId();
       if (leader !== 0n && !this.#parts.isLeader()) {
         const forwarded = network.request(leader, { method: "POST", ...request });
-        const answer = await this.#underThisLeader(answerOrUndefined(forwarded, decode));
+        const answer = await this.#underThisLeader(decodedOrUndefined(forwarded, decode));
         if (answer !== undefined) return answer;
       }
       await waitMs(clock, retryMs);
@@ -140,7 +140,7 @@ export class LeaseCalls {
 }
 
 /** Decodes the leader's response. Returns undefined, so that the caller retries, if the request failed or the response is invalid. */
-async function answerOrUndefined<T>(answer: Promise<PeerAnswer>, decode: (answer: PeerAnswer) => T) {
+async function decodedOrUndefined<T>(answer: Promise<PeerAnswer>, decode: (answer: PeerAnswer) => T) {
   try {
     const received = await answer;
     return received.status === 200 || received.status === 404 ? decode(received) : undefined;

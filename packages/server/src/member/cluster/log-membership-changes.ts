@@ -14,22 +14,22 @@ export function logMembershipChanges(
   { log, clusterId, memberId }: LogContext,
   { before, now }: { readonly before: readonly ReadonlyMember[]; readonly now: readonly ReadonlyMember[] },
 ): void {
-  const teller = { "cluster-id": formatId(clusterId), "local-member-id": formatId(memberId) };
+  const logFields = { "cluster-id": formatId(clusterId), "local-member-id": formatId(memberId) };
   for (const member of now) {
     const earlier = before.find(({ id }) => id === member.id);
     const id = formatId(member.id);
     if (earlier === undefined) {
       log.info("added member", {
-        ...teller,
+        ...logFields,
         "added-peer-id": id,
         "added-peer-peer-urls": member.peerUrls,
         "added-peer-is-learner": member.isLearner,
       });
     } else if (earlier.isLearner && !member.isLearner) {
-      log.info("promote member", { ...teller, "promoted-member-id": id });
+      log.info("promote member", { ...logFields, "promoted-member-id": id });
     } else if (earlier.peerUrls.join() !== member.peerUrls.join()) {
       log.info("updated member", {
-        ...teller,
+        ...logFields,
         "updated-remote-peer-id": id,
         "updated-remote-peer-urls": member.peerUrls,
         "updated-remote-peer-is-learner": member.isLearner,
@@ -39,7 +39,7 @@ export function logMembershipChanges(
   for (const { id, peerUrls, isLearner } of before) {
     if (now.some((member) => member.id === id)) continue;
     log.info("removed member", {
-      ...teller,
+      ...logFields,
       "removed-remote-peer-id": formatId(id),
       "removed-remote-peer-urls": peerUrls,
       "removed-remote-peer-is-learner": isLearner,

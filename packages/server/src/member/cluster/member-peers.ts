@@ -8,12 +8,12 @@ import type { PeerAnswer, PeerNetwork, PeerReceiver, PeerRequest } from "../../p
 import type { EarlyElection } from "../election/early-election.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
-import { answerSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
+import { serveSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
 import type { ExtensionFence } from "./extension-fence.ts";
-import { answerPeer, type PeerAnswerParts } from "./peer-requests.ts";
+import { answerPeer, type PeerResponseParts } from "./peer-requests.ts";
 
 /** Dependencies of `MemberPeers`: the peer network, and the components that handle incoming traffic. */
-export interface MemberPeersParts extends PeerAnswerParts {
+export interface MemberPeersParts extends PeerResponseParts {
   readonly memberId: bigint;
   readonly network: PeerNetwork;
   readonly membership: Membership;
@@ -77,7 +77,7 @@ export class MemberPeers implements PeerReceiver {
 
   onRequest(request: PeerRequest): Promise<PeerAnswer> {
     if (request.method === "POST" && request.path.startsWith(snapshotRequestPrefix)) {
-      return Promise.resolve(answerSnapshotRequest(this.#parts, request.path));
+      return Promise.resolve(serveSnapshotRequest(this.#parts, request.path));
     }
     return answerPeer(this.#parts, request);
   }

@@ -7,16 +7,16 @@ import { encodeMembers, type Membership } from "../../membership/index.ts";
 import type { MvccStore } from "../../mvcc/index.ts";
 import type { PeerAnswer, PeerRequest } from "../../ports/index.ts";
 import type { V2Store } from "../../v2/index.ts";
-import { answerHashKv, hashKvPath } from "../integrity/peer-hashes.ts";
+import { hashKvPath, serveHashKv } from "../integrity/peer-hashes.ts";
 import { catchUp } from "../requests/catch-up.ts";
 import type { ReadDone } from "../requests/read-queue.ts";
 import { holdsV2Path } from "../snapshot/missing-v2.ts";
-import { answerSpaceReport, type SpaceReport, spaceReportPath } from "../space/space-report.ts";
+import { type SpaceReport, serveSpaceReport, spaceReportPath } from "../space/space-report.ts";
 import type { LeaseCalls } from "./lease-calls.ts";
 import type { MembershipChanges } from "./membership-changes.ts";
 
 /** The state and operations that the peer request handlers use. */
-export interface PeerAnswerParts {
+export interface PeerResponseParts {
   readonly membership: Pick<Membership, "members" | "clusterVersion" | "downgrade">;
   /** The version that this member reports. */
   readonly version: string;
@@ -32,7 +32,7 @@ const promotePrefix = "/members/promote/";
 const noHeader: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
 
 /** Handles one request from a peer. An unknown path returns status 404. */
-export async function answerPeer(parts: PeerAnswerParts, request: PeerRequest): Promise<PeerAnswer> {
+export async function answerPeer(parts: PeerResponseParts, request: PeerRequest): Promise<PeerAnswer> {
   const { method, path, body } = request;
   const { membership, version } = parts;
   if (method === "GET") {
@@ -50,8 +50,8 @@ export async function answerPeer(parts: PeerAnswerParts, request: PeerRequest): 
       return { status: 200, headers: { "Content-Type": "text/plain" }, body: word };
     }
     if (path === holdsV2Path) return text(200, String(parts.v2.hasKeys));
-    if (path === spaceReportPath) return answerSpaceReport(parts.spaceReport());
-    if (path === hashKvPath) return answerHashKv(parts.store, body);
+    if (path === spaceReportPath) return serveSpaceReport(parts.spaceReport());
+    if (path === hashKvPath) return serveHashKv(parts.store, body);
     return text(404, "404 page not found");
   }
   if (path === "/leases") return keepAlive(parts, body);
@@ -60,7 +60,7 @@ export async function answerPeer(parts: PeerAnswerParts, request: PeerRequest): 
   return text(404, "404 page not found");
 }
 
-async function keepAlive({ leases }: PeerAnswerParts, body: Uint8Array): Promise<PeerAnswer> {
+async function keepAlive({ leases }: PeerResponseParts, body: Uint8Array): Promise<PeerAnswer> {
   const { id } = LeaseKeepAliveRequest.decode(body);
   const renewal = await leases.renewHere(id);
   if (renewal === "notLeader") return text(400, "not a primary lessor");
@@ -68,7 +68,7 @@ async function keepAlive({ leases }: PeerAnswerParts, body: Uint8Array): Promise
   return protobuf(LeaseKeepAliveResponse.encode({ header: noHeader, id, ttl: renewal.ttl }));
 }
 
-async function timeToLive({ leases }: PeerAnswerParts, body: Uint8Array): Promise<PeerAnswer> {
+async function timeToLive({ leases }: PeerResponseParts, body: Uint8Array): Promise<PeerAnswer> {
   const { leaseTimeToLiveRequest: request } = leasepb.LeaseInternalRequest.decode(body);
   if (request === undefined) return text(400, "error unmarshalling request");
   const here = await leases.timeToLiveHere(request.id, { keys: request.keys });
@@ -79,7 +79,7 @@ async function timeToLive({ leases }: PeerAnswerParts, body: Uint8Array): Promis
   return protobuf(leasepb.LeaseInternalResponse.encode({ leaseTimeToLiveResponse: answer }));
 }
 
-async function promote({ changes }: PeerAnswerParts, idText: string): Promise<PeerAnswer> {
+async function promote({ changes }: PeerResponseParts, idText: string): Promise<PeerAnswer> {
   if (!/^\d{1,20}$/.test(idText)) return text(404, `member ${idText} not found in cluster`);
   const outcome = await changes.promoteHere(BigInt(idText));
   if (!(outcome instanceof Error)) return json(200, encodeMembers(outcome));

@@ -61,7 +61,7 @@ export class CompactHashCheck {
       }
     }
     if (votes.some(({ hash }) => hash !== own.hash)) {
-      this.#accuse(own, { votes, memberCount: answers.length + 1 });
+      this.#reportMismatch(own, { votes, memberCount: answers.length + 1 });
       return true;
     }
     const checked = { "number-of-peers-checked": votes.length - 1 };
@@ -79,7 +79,7 @@ export class CompactHashCheck {
     return false;
   }
 
-  #accuse(own: HashKv, { votes, memberCount }: { votes: readonly Vote[]; memberCount: number }): void {
+  #reportMismatch(own: HashKv, { votes, memberCount }: { votes: readonly Vote[]; memberCount: number }): void {
     const { memberId, log, raise } = this.#parts;
     const leader = {
       "leader-id": formatId(memberId),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type PeerAnswer, type PeerRequest, silentLogger } from "../../ports/index.ts";
-import { answerHashKv, PeerHashes } from "./peer-hashes.ts";
+import { PeerHashes, serveHashKv } from "./peer-hashes.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 const store = {
@@ -22,7 +22,7 @@ test("members are answered in the JSON of etcd, which leaves out a revision of 0
     ["null", 400, "error unmarshalling request\n"],
   ];
   for (const [asked, status, expected] of bodies) {
-    const answer = await answerHashKv(store, encode(asked));
+    const answer = await serveHashKv(store, encode(asked));
     assert.deepEqual([answer.status, new TextDecoder().decode(answer.body)], [status, expected], asked);
   }
 });

@@ -75,7 +75,7 @@ export class PeerHashes {
 }
 
 /** Handles a peer's request for the hash at the revision given in `body`. */
-export async function answerHashKv(store: Pick<MvccStore, "hashKv">, body: Uint8Array): Promise<PeerAnswer> {
+export async function serveHashKv(store: Pick<MvccStore, "hashKv">, body: Uint8Array): Promise<PeerAnswer> {
   const revision = parseRevision(body);
   if (revision === undefined) return refuse("error unmarshalling request");
   const outcome: HashKv | Failure = await store.hashKv(revision);
@@ -110,7 +110,7 @@ function parseRevision(body: Uint8Array): number | undefined {
   return Number.isSafeInteger(revision) && (revision as number) >= 0 ? (revision as number) : undefined;
 }
 
-/** Parses a hash response from `answerHashKv` or Go etcd. Throws if it is malformed. */
+/** Parses a hash response from `serveHashKv` or Go etcd. Throws if it is malformed. */
 function parseHash(body: Uint8Array): MemberHash {
   const { header, hash = 0, compact_revision: compactRevision = 0 } = parseObject(body) ?? {};
   const { revision: currentRevision } = (header ?? {}) as Record<string, unknown>;

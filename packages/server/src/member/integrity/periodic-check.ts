@@ -38,7 +38,7 @@ export async function checkPeriodically(parts: PeriodicCheckParts): Promise<void
   const answers = all.filter((peer): peer is PeerHash & { found: MemberHash } => peer.found !== undefined);
   const comparison = { asked, later, answers, memberCount: all.length + 1 };
   const accused = new Set([
-    ...(changedUnasked(log, comparison) ? [memberId] : []),
+    ...(changedUnexpectedly(log, comparison) ? [memberId] : []),
     ...findAhead(parts, comparison),
     ...findDifferent(parts, comparison),
   ]);
@@ -53,7 +53,7 @@ async function hashOf(store: Pick<MvccStore, "hashKv">): Promise<HashKv> {
 }
 
 /** Returns whether the leader's own data changed without a write. */
-function changedUnasked(log: Logger, { asked, later }: Comparison): boolean {
+function changedUnexpectedly(log: Logger, { asked, later }: Comparison): boolean {
   const isSame = asked.hashRevision === later.hashRevision && asked.compactRevision === later.compactRevision;
   if (!isSame || asked.hash === later.hash) return false;
   log.warn("found hash mismatch", {

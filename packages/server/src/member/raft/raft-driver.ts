@@ -204,9 +204,9 @@ export class RaftDriver {
     this.#changes.appended(entries);
     // An fsync may block the event loop, so send the responses for committed entries first and let their clients continue. If
     // there are none, fsync first, because the leader is waiting for it.
-    const answersFirst =
+    const respondsFirst =
       entries.length > 0 && committedEntries.length > 0 && this.#parts.consumer().hasPendingProposals();
-    const release = answersFirst ? this.#parts.wal.hold() : undefined;
+    const release = respondsFirst ? this.#parts.wal.hold() : undefined;
     // A WAL failure during this loop stops the driver, and `onFatal` may have closed what the remaining messages need.
     for (let i = 0; i < messages.length && !this.#stopped; i++) {
       if (!isSuperseded(messages, i)) this.#dispatch(messages[i]!);

@@ -14,7 +14,7 @@ interface Round {
   readonly number: number;
   reads: ReadDone[];
   /** Whether `releaseConfirmed` has looked at its reads. */
-  isSifted?: boolean;
+  isFiltered?: boolean;
   readonly deadlineMs: number;
   index: number | undefined;
 }
@@ -89,10 +89,10 @@ export class ReadQueue {
 
   /** Completes those reads of confirmed rounds that need not wait for their index. */
   releaseConfirmed(isUrgent: (done: ReadDone) => boolean): void {
-    for (const round of this.#rounds.filter(({ index, isSifted }) => index !== undefined && isSifted !== true)) {
+    for (const round of this.#rounds.filter(({ index, isFiltered }) => index !== undefined && isFiltered !== true)) {
       const urgent = round.reads.filter(isUrgent);
       round.reads = round.reads.filter((done) => !isUrgent(done));
-      round.isSifted = true;
+      round.isFiltered = true;
       this.#answer(urgent, undefined);
     }
   }

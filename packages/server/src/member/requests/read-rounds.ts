@@ -41,7 +41,7 @@ export class ReadRounds {
   readonly #queue: ReadQueue;
   readonly #urgent = new WeakSet<ReadDone>();
   #scheduled = false;
-  #lastAskMs = 0;
+  #lastRequestMs = 0;
   /** Arrival time of the oldest read that is not in a round yet. */
   #collectingMs = 0;
 
@@ -79,7 +79,7 @@ export class ReadRounds {
   #begin(): void {
     if (!this.#queue.collecting) return;
     const nowMs = this.#parts.clock.nowMs();
-    if (this.#queue.unconfirmed !== undefined && nowMs - this.#lastAskMs < holdMsMax) return;
+    if (this.#queue.unconfirmed !== undefined && nowMs - this.#lastRequestMs < holdMsMax) return;
     this.#ask(this.#queue.startRound(this.#collectingMs), nowMs);
   }
 
@@ -104,7 +104,7 @@ export class ReadRounds {
     this.#parts.counters.slowReadIndexes.inc(this.#queue.expire(nowMs, () => etcdError("timeout")));
     this.#begin();
     const round = this.#queue.unconfirmed;
-    if (round !== undefined && nowMs - this.#lastAskMs >= retryMs) this.#ask(round, nowMs);
+    if (round !== undefined && nowMs - this.#lastRequestMs >= retryMs) this.#ask(round, nowMs);
   }
 
   /** Fails all unconfirmed reads, since the previous leader will not respond. Call it when a new leader is elected. */
@@ -118,7 +118,7 @@ export class ReadRounds {
   }
 
   #ask(round: number, nowMs: number): void {
-    this.#lastAskMs = nowMs;
+    this.#lastRequestMs = nowMs;
     scratchView.setBigUint64(0, this.#parts.nonce);
     scratchView.setFloat64(8, round);
     const context = new Uint8Array(scratch);

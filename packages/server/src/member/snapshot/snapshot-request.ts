@@ -24,7 +24,7 @@ export function snapshotRequest(memberId: bigint): PeerRequest {
 }
 
 /** Starts to send a snapshot to the member that the path names, unless one is being sent to it already. */
-export function answerSnapshotRequest(
+export function serveSnapshotRequest(
   { memberId, membership, snapshots }: SnapshotRequestParts,
   path: string,
 ): PeerAnswer {

@@ -21,7 +21,7 @@ export interface PeerSpace {
 }
 
 /** Encodes a space report as the response to a peer. */
-export function answerSpaceReport(report: SpaceReport): PeerAnswer {
+export function serveSpaceReport(report: SpaceReport): PeerAnswer {
   const body = new TextEncoder().encode(JSON.stringify(report));
   return { status: 200, headers: { "Content-Type": "application/json" }, body };
 }

@@ -66,17 +66,17 @@ class SnapshotFetcher implements PeerReceiver {
     const [peer] = this.#peers;
     if (peer === undefined) return false;
     try {
-      await this.#meetMembersOf(peer);
+      await this.#addMembersOf(peer);
       if (this.snapshot !== undefined) return true;
       if ((await network.request(peer, snapshotRequest(memberId))).status === snapshotOnItsWay) return true;
     } catch (error) {
       this.#parts.log.debug("failed to ask for a snapshot", { "remote-peer-id": formatId(peer), error: String(error) });
     }
-    this.#askLast(peer);
+    this.#tryLast(peer);
     return false;
   }
 
-  async #meetMembersOf(peer: bigint): Promise<void> {
+  async #addMembersOf(peer: bigint): Promise<void> {
     const { network, memberId } = this.#parts;
     const { body } = await network.request(peer, { method: "GET", path: "/members", body: new Uint8Array(0) });
     const members = decodeMembers(new TextDecoder().decode(body));
@@ -87,7 +87,7 @@ class SnapshotFetcher implements PeerReceiver {
     }
   }
 
-  #askLast(peer: bigint): void {
+  #tryLast(peer: bigint): void {
     if (this.#peers.delete(peer)) this.#peers.add(peer);
   }
 
@@ -108,7 +108,7 @@ class SnapshotFetcher implements PeerReceiver {
       await inbox.receive(snapshot, content);
       this.snapshot = snapshot;
     } catch (error) {
-      this.#askLast(from);
+      this.#tryLast(from);
       throw error;
     } finally {
       this.#isReceiving = false;

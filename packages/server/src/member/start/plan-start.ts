@@ -91,7 +91,7 @@ async function checkNotBootstrapped(
   // Use a short timeout: running members respond at once, and bootstrap must not wait for those that are unreachable or not
   // started.
   const impatient: PeerClient = { ask: (url, request) => inTime(clock, peerClient.ask(url, request)) };
-  const [running] = await askMembers(impatient, others);
+  const [running] = await queryMembers(impatient, others);
   const known = running?.members.find((member) => member.id === memberId);
   if (known !== undefined && known.clientUrls.length > 0) {
     throw new Error(`member ${formatId(memberId)} has already been bootstrapped`);
@@ -151,7 +151,7 @@ async function planJoin(ports: StartPorts, { options, cluster }: Planning): Prom
   const problem = checkJoin(cluster, options);
   if (problem !== undefined) throw new Error(problem);
   const others = othersOf(cluster, options.name);
-  const answers = await askMembers(ports.peerClient, others);
+  const answers = await queryMembers(ports.peerClient, others);
   if (answers.length === 0) {
     throw new Error(
       "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs",
@@ -186,9 +186,9 @@ function accepted<T>(parsed: Parsed<T>): T {
 }
 
 /** Requests the member list from all URLs concurrently. Returns the valid responses in URL order. */
-async function askMembers(client: PeerClient, urls: readonly string[]): Promise<RunningCluster[]> {
+async function queryMembers(client: PeerClient, urls: readonly string[]): Promise<RunningCluster[]> {
   const running: RunningCluster[] = [];
-  const answers = await Promise.all(urls.map((url) => askOrUndefined(client, url, "/members")));
+  const answers = await Promise.all(urls.map((url) => requestOrUndefined(client, url, "/members")));
   for (const answer of answers) {
     const clusterId = answer && clusterIdOf(answer.headers);
     if (answer?.status !== 200 || clusterId === undefined) continue;
@@ -204,7 +204,7 @@ async function checkVersions(
   { urls, version }: { urls: readonly string[]; version: string },
 ): Promise<void> {
   for (const url of urls) {
-    const answer = await askOrUndefined(client, url, "/version");
+    const answer = await requestOrUndefined(client, url, "/version");
     const cluster = answer && clusterVersionIn(answer.body);
     if (cluster !== undefined && compareMinor(cluster, version) > 0) {
       throw new Error(`incompatible with current running cluster: its version is ${cluster}, this member's ${version}`);
@@ -212,7 +212,7 @@ async function checkVersions(
   }
 }
 
-async function askOrUndefined(client: PeerClient, url: string, path: string): Promise<PeerAnswer | undefined> {
+async function requestOrUndefined(client: PeerClient, url: string, path: string): Promise<PeerAnswer | undefined> {
   try {
     return await client.ask(url, { method: "GET", path, body: new Uint8Array(0) });
   } catch {

@@ -6,8 +6,8 @@ import type { LeaseAttachments } from "../write-txn.ts";
 /** The parts of a member that a request is applied to, besides the store. */
 export interface ApplyContext {
   readonly leases: LeaseAttachments;
-  /** Longest response of a transaction; default `answerBytesMax`. */
-  readonly answerBytesMax?: number;
+  /** Longest response of a transaction; default `responseBytesMax`. */
+  readonly responseBytesMax?: number;
 }
 
 /** An applied request. The response's header carries the revision alone: the sender fills in the rest. */

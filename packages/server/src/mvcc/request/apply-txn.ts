@@ -16,7 +16,7 @@ import { refusedPut, writePut } from "./apply-put.ts";
 import { rangeResponse } from "./range-response.ts";
 import { type AppliedTxn, RangeDeferral, type TxnParts } from "./txn-parts.ts";
 import { findOnPath, operationsOn, refusedRange, type TxnPath, takePath } from "./txn-path.ts";
-import { answerBytesMax } from "./txn-reading.ts";
+import { responseBytesMax } from "./txn-reading.ts";
 
 type Part = TxnParts["parts"][number];
 
@@ -51,9 +51,9 @@ export function* applyTxnInSlices(
   tally.end();
   if (refused !== undefined) return refused;
   ctx.checkOperations?.(operationsOn(path));
-  const answer = new TxnAnswer(
+  const answer = new TxnReply(
     store,
-    ctx.answerBytesMax ?? answerBytesMax,
+    ctx.responseBytesMax ?? responseBytesMax,
     ctx.defersRanges === true ? path : undefined,
   );
   const parts: Part[] = [];
@@ -82,10 +82,10 @@ function isRead({ requestRange, requestTxn }: RequestOp): boolean {
 
 /**
  * Does the operations of a branch and collects their encoded ResponseOps. Every member does that for every transaction, at its
- * start too: one whose response found no memory would end them all, again and again. So from `answerBytesMax` on no more key-values
+ * start too: one whose response found no memory would end them all, again and again. So from `responseBytesMax` on no more key-values
  * are read or kept. The remaining writes still run, and the client gets an error that the response is too large, as from etcd.
  */
-class TxnAnswer {
+class TxnReply {
   readonly #store: MvccStore;
   readonly #bytesMax: number;
   readonly #deferredPath: TxnPath | undefined;

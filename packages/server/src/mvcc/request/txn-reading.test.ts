@@ -53,7 +53,7 @@ test("a transaction that writes does so even when its answer would be too large,
   const write = (name: string) =>
     RequestOp.create({ requestPut: PutRequest.create({ key: bytes(name), value: bytes("new") }) });
   const request = TxnRequest.create({ success: [write("first"), everything, everything, write("last")] });
-  const outcome = applyTxn(store, request, { leases, answerBytesMax: 3000 });
+  const outcome = applyTxn(store, request, { leases, responseBytesMax: 3000 });
   assert.ok(!isFailure(outcome));
   assert.equal(outcome.response.isTooLarge, true);
   assert.deepEqual(

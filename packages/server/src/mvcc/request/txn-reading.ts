@@ -2,7 +2,7 @@
  * A transaction that only reads, carried out in slices at one revision: its compares are evaluated and its ranges opened at once, so
  * that all of them see the same; what the ranges hold is then read incrementally. Nothing is proposed, nothing is changed.
  *
- * Bounds: reading fails when the key-values are longer than `answerBytesMax` together. Until it is done or closed, compaction
+ * Bounds: reading fails when the key-values are longer than `responseBytesMax` together. Until it is done or closed, compaction
  * keeps what it reads.
  */
 import { type RangeRequest, type RequestOp, ResponseHeader, raw, type TxnRequest } from "@etcd-ts/proto";
@@ -14,7 +14,7 @@ import { rangeResponse } from "./range-response.ts";
 import { findOnPath, refusedRange, type TxnPath, takePath } from "./txn-path.ts";
 
 /** Most bytes of key-values in the response of one transaction, all its ranges together. */
-export const answerBytesMax: number = 512 * 1024 * 1024;
+export const responseBytesMax: number = 512 * 1024 * 1024;
 
 /** One range of the transaction, and what was read of it. */
 interface OpenRead {
@@ -32,7 +32,7 @@ export class TxnReading {
   #bytes = 0;
 
   /** Evaluates the compares and opens the ranges, or returns why one cannot be read. */
-  static open(store: MvccStore, request: TxnRequest, bytesMax = answerBytesMax): TxnReading | Failure {
+  static open(store: MvccStore, request: TxnRequest, bytesMax = responseBytesMax): TxnReading | Failure {
     const tally = store.tally();
     const path = takePath(store, request, tally);
     const refused = findOnPath(path, ({ requestRange }) => requestRange && refusedRange(store, requestRange));

@@ -137,7 +137,7 @@ export class CatchUp {
       return this.#deliver(watcher, history.history(position, revision(), sliceEvents));
     this.remove(watcher);
     stream.endCompacted(watcher);
-    stream.answerProgress();
+    stream.sendRequestedProgress();
     return 1;
   }
 
@@ -210,7 +210,7 @@ export class CatchUp {
       // It got as far as the slice, or to the first event that was not sent.
       this.#advance(watcher, watcher.stream.dropPending(watcher) ?? through + 1);
     }
-    for (const watcher of served) watcher.stream.answerProgress();
+    for (const watcher of served) watcher.stream.sendRequestedProgress();
     return sentBytes;
   }
 
@@ -223,7 +223,7 @@ export class CatchUp {
       watcher.large = scan.shareOf(watcher);
       if (watcher.large === undefined) this.#advance(watcher, watcher.position + 1);
     }
-    for (const watcher of watchers) watcher.stream.answerProgress();
+    for (const watcher of watchers) watcher.stream.sendRequestedProgress();
     return cost;
   }
 

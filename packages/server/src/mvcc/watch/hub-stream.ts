@@ -159,13 +159,13 @@ export class HubStream implements WatchStream, WatcherStream {
     this.#watchers.delete(watcher.id);
     this.#drop(watcher);
     this.#control({ header: this.#header(), watchId: watcher.id, canceled: true, cancelReason });
-    this.answerProgress();
+    this.sendRequestedProgress();
   }
 
   progress(): void {
     if (this.#closed) return;
     this.#progressWanted = true;
-    this.answerProgress();
+    this.sendRequestedProgress();
   }
 
   writable(): void {
@@ -283,10 +283,10 @@ export class HubStream implements WatchStream, WatcherStream {
       metrics.sendSeconds.observe(tookSeconds);
       metrics.sendSecondsPerEvent.observe(tookSeconds / sent);
     }
-    this.answerProgress();
+    this.sendRequestedProgress();
   }
 
-  answerProgress(): void {
+  sendRequestedProgress(): void {
     if (!this.#progressWanted || this.pendingEvents > 0 || this.lagging.size > 0) return;
     this.#progressWanted = false;
     this.#control({ header: this.#header(), watchId: noWatch });

@@ -42,7 +42,7 @@ export interface WatcherStream {
   /** Returns how many bytes of events were written since the last call. */
   takeSentBytes(): number;
   /** Sends a progress response that is owed, if nothing is under way before it. */
-  answerProgress(): void;
+  sendRequestedProgress(): void;
   /** The watcher to which a large revision is being sent; nothing else is sent meanwhile. */
   readonly sendingTo: Watcher | undefined;
   /** Sends the next slice of a watcher's share of a large revision. `onSent` is called after the last. Returns the cost in events. */

@@ -22,7 +22,7 @@ export interface ClusterAnswer {
   /** Security warnings: APIs that are open without a login although authentication is enabled. */
   readonly warnings?: readonly string[];
   /** The fullest prefix quota of those whose keys the caller may read; absent if there is none. */
-  readonly fullestQuota?: QuotaAnswer | undefined;
+  readonly fullestQuota?: QuotaReport | undefined;
   /** The response of the Replica.Status RPC. */
   readonly replica?: {
     readonly state: string;
@@ -40,7 +40,7 @@ export interface ClusterAnswer {
 }
 
 /** The use of a prefix quota, by the limit that is closest to being reached. */
-export interface QuotaAnswer {
+export interface QuotaReport {
   readonly prefix: string;
   readonly unit: "bytes" | "keys";
   readonly used: number;

@@ -25,7 +25,7 @@ const encodings = ["br", "gzip"];
 const hashedFolder = "assets/";
 
 /** Answers the request for a file of the page; undefined when there is none at this path. */
-export function answerFile(files: PageFiles, request: HttpRequest, path: string): HttpResponse | undefined {
+export function serveFile(files: PageFiles, request: HttpRequest, path: string): HttpResponse | undefined {
   const file = files.find(path);
   if (file === undefined) return undefined;
   const refusal = refuseMethod(request.method, ["GET", "HEAD"]);

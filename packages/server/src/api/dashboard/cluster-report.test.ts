@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeCluster } from "../../member/testing/index.ts";
 import { formatId } from "../../membership/index.ts";
-import { clusterAnswer } from "./cluster-answer.ts";
+import { clusterReport } from "./cluster-report.ts";
 import { type MemberReport, reportOf } from "./member-report.ts";
 
 test("the age of a report is not shown as lag, and the leader's index is the highest", async () => {
@@ -14,7 +14,7 @@ test("the age of a report is not shown as lag, and the leader's index is the hig
   const otherId = formatId(other!.memberId);
   /** Returns index and lag of the leader and of the other follower, as the first follower shows them. */
   const shown = (ofLeader: Partial<MemberReport>, ofOther: Partial<MemberReport>) => {
-    const { members } = clusterAnswer({
+    const { members } = clusterReport({
       member: member!,
       reports: { reportOf: (id) => ({ ...reportOf(leader), ...(id === leader.memberId ? ofLeader : ofOther) }) },
       watch: { contactWith: () => ({ isReachable: true, sinceMs: 0 }), events: [] },

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
 import { formatShare } from "../lib/format.ts";
-import { judgeCluster } from "./judge-cluster.ts";
+import { assessCluster } from "./assess-cluster.ts";
 
 const now = 1_000_000;
 
@@ -92,7 +92,7 @@ const cases: readonly (readonly [cluster: ClusterAnswer, state: string, title: s
 
 for (const [cluster, state, title, detail] of cases)
   test(`the cluster in a sentence: ${title}, ${state}`, () => {
-    const judgement = judgeCluster(cluster);
+    const judgement = assessCluster(cluster);
     assert.deepEqual([judgement.state, judgement.title], [state, title]);
     assert.match(judgement.detail, detail);
   });

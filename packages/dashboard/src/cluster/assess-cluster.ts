@@ -7,7 +7,7 @@ import { counted, formatBytes, formatCount, formatShare, formatSpan, listed } fr
 import { shownText } from "../lib/shown-text.ts";
 
 /** A health summary: a headline and a line of detail. */
-export interface Judgement {
+export interface Assessment {
   readonly state: "good" | "warn" | "bad";
   readonly title: string;
   readonly detail: string;
@@ -19,7 +19,7 @@ const fullShare = 0.8;
 const lagMax = 5_000;
 
 /** Judges the cluster as one member sees it. */
-export function judgeCluster(cluster: ClusterAnswer): Judgement {
+export function assessCluster(cluster: ClusterAnswer): Assessment {
   for (const rule of rules) for (const judgement of rule(cluster)) return judgement;
   const leader = cluster.members.find(({ id }) => id === cluster.leader);
   const [only] = cluster.members;
@@ -55,7 +55,7 @@ function restartAdvice(members: readonly MemberAnswer[]): string {
 }
 
 /** Yields what is wrong; nothing when the cluster is healthy. */
-type Rule = (cluster: ClusterAnswer) => Iterable<Judgement>;
+type Rule = (cluster: ClusterAnswer) => Iterable<Assessment>;
 
 const rules: readonly Rule[] = [
   ofCorruption,
@@ -71,7 +71,7 @@ const rules: readonly Rule[] = [
   ofPrefixQuota,
 ];
 
-function* ofCorruption({ alarms, members }: ClusterAnswer): Iterable<Judgement> {
+function* ofCorruption({ alarms, members }: ClusterAnswer): Iterable<Assessment> {
   const named = alarms.filter(({ kind }) => kind === "CORRUPT");
   if (named.length === 0) return;
   const names = named.map(({ memberId }) => nameOf(members.find(({ id }) => id === memberId)));
@@ -82,7 +82,7 @@ function* ofCorruption({ alarms, members }: ClusterAnswer): Iterable<Judgement> 
   };
 }
 
-function* ofJournal(cluster: ClusterAnswer): Iterable<Judgement> {
+function* ofJournal(cluster: ClusterAnswer): Iterable<Assessment> {
   if (cluster.leader !== null || !usesJournal(cluster)) return;
   yield {
     state: "bad",
@@ -91,7 +91,7 @@ function* ofJournal(cluster: ClusterAnswer): Iterable<Judgement> {
   };
 }
 
-function* ofQuorum({ members }: ClusterAnswer): Iterable<Judgement> {
+function* ofQuorum({ members }: ClusterAnswer): Iterable<Assessment> {
   const voters = members.filter(({ role }) => role !== "learner");
   const needed = Math.floor(voters.length / 2) + 1;
   const there = voters.filter(({ isReachable }) => isReachable).length;
@@ -102,12 +102,12 @@ function* ofQuorum({ members }: ClusterAnswer): Iterable<Judgement> {
   yield { state: "bad", title, detail: `Writes fail until ${needed} are reachable. ${advice} ${lastResort}` };
 }
 
-function* ofLeader({ leader }: ClusterAnswer): Iterable<Judgement> {
+function* ofLeader({ leader }: ClusterAnswer): Iterable<Assessment> {
   if (leader !== null) return;
   yield { state: "bad", title: "The cluster has no leader", detail: "Writes fail until a leader is elected." };
 }
 
-function* ofSpace({ alarms }: ClusterAnswer): Iterable<Judgement> {
+function* ofSpace({ alarms }: ClusterAnswer): Iterable<Assessment> {
   if (!alarms.some(({ kind }) => kind === "NOSPACE")) return;
   yield {
     state: "bad",
@@ -116,7 +116,7 @@ function* ofSpace({ alarms }: ClusterAnswer): Iterable<Judgement> {
   };
 }
 
-function* ofAbsence({ members, now }: ClusterAnswer): Iterable<Judgement> {
+function* ofAbsence({ members, now }: ClusterAnswer): Iterable<Assessment> {
   const away = members.filter(({ isReachable }) => !isReachable);
   if (away.length === 0) return;
   const voters = members.filter(({ role }) => role !== "learner");
@@ -132,7 +132,7 @@ function* ofAbsence({ members, now }: ClusterAnswer): Iterable<Judgement> {
   };
 }
 
-function* ofMembers({ members }: ClusterAnswer): Iterable<Judgement> {
+function* ofMembers({ members }: ClusterAnswer): Iterable<Assessment> {
   for (const member of members) {
     const [error] = member.errors;
     if (error !== undefined) yield { state: "warn", title: `${nameOf(member)} is unhealthy`, detail: error };
@@ -145,7 +145,7 @@ function* ofMembers({ members }: ClusterAnswer): Iterable<Judgement> {
   }
 }
 
-function* ofQuota({ members, quotaBytes }: ClusterAnswer): Iterable<Judgement> {
+function* ofQuota({ members, quotaBytes }: ClusterAnswer): Iterable<Assessment> {
   const share = quotaBytes === null ? 0 : Math.max(...members.map(({ dbBytes }) => (dbBytes ?? 0) / quotaBytes));
   if (share < fullShare) return;
   yield {
@@ -155,7 +155,7 @@ function* ofQuota({ members, quotaBytes }: ClusterAnswer): Iterable<Judgement> {
   };
 }
 
-function* ofPrefixQuota({ fullestQuota }: ClusterAnswer): Iterable<Judgement> {
+function* ofPrefixQuota({ fullestQuota }: ClusterAnswer): Iterable<Assessment> {
   if (fullestQuota === undefined) return;
   const { prefix, unit, used, limit } = fullestQuota;
   if (used / limit < fullShare) return;
@@ -170,7 +170,7 @@ function* ofPrefixQuota({ fullestQuota }: ClusterAnswer): Iterable<Judgement> {
   };
 }
 
-function* ofBackup({ members }: ClusterAnswer): Iterable<Judgement> {
+function* ofBackup({ members }: ClusterAnswer): Iterable<Assessment> {
   const failing = members.filter(({ isBackupFailing }) => isBackupFailing);
   if (failing.length === 0) return;
   yield {

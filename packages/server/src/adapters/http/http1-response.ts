@@ -3,7 +3,7 @@ import { STATUS_CODES } from "node:http";
 import type { HttpResponse } from "../../ports/index.ts";
 
 /** Framing and timestamp of a response. */
-export interface AnswerFrame {
+export interface ResponseFraming {
   /** Body length in bytes; undefined for a chunked body. */
   readonly bodyBytes: number | undefined;
   /** Whether the connection closes after this response. */
@@ -20,7 +20,7 @@ export function isSendable(name: string, value: string): boolean {
 }
 
 /** Returns the status line, headers and blank line, to be written as latin1. Throws on an invalid header. */
-export function answerHead(answer: HttpResponse, { bodyBytes, closes, wallMs }: AnswerFrame): string {
+export function responseHead(answer: HttpResponse, { bodyBytes, closes, wallMs }: ResponseFraming): string {
   const { status, headers, commonHeaders } = answer;
   let head = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? "unknown"}\r\n`;
   for (const name in headers) head += headerLine(name, headers[name]!);

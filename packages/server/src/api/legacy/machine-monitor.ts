@@ -8,7 +8,7 @@ import { readClusterConfig } from "./cluster-config.ts";
 import { dismiss } from "./machine-changes.ts";
 
 /** The member, and the parts of the process that keeping machines needs. */
-export interface MachineKeeperParts {
+export interface MachineMonitorParts {
   readonly member: V2Member;
   readonly clock: Clock;
   readonly random: Random;
@@ -21,13 +21,13 @@ const roundMs = 1_000;
 
 /** Removes machines from `start()` to `stop()`, while this one leads. */
 export class MachineKeeper {
-  readonly #parts: MachineKeeperParts;
+  readonly #parts: MachineMonitorParts;
   /** When others were last reached, or this machine began to lead. */
   readonly #reachedMs = new Map<bigint, number>();
   #timer: Timer | undefined;
   #stopped = false;
 
-  constructor(parts: MachineKeeperParts) {
+  constructor(parts: MachineMonitorParts) {
     this.#parts = parts;
   }
 

@@ -6,7 +6,7 @@ import { escapeHtml, failureBody, type RedirectForm } from "../http/index.ts";
 import { guessedType, type LegacyParts } from "./legacy-dialect.ts";
 
 /** Returns a text whose type Go guesses. */
-export function textAnswer(body: string, headers: Readonly<Record<string, string>> = {}): HttpResponse {
+export function textResponse(body: string, headers: Readonly<Record<string, string>> = {}): HttpResponse {
   return { status: 200, headers: body === "" ? headers : { "Content-Type": guessedType, ...headers }, body };
 }
 
@@ -63,11 +63,11 @@ export function handlerFor<Call extends LegacyParts & { readonly request: HttpRe
   { request: { method }, traits }: Call,
   handlers: Handlers<Call>,
 ): ((call: Call) => Answer) | undefined {
-  return handlers.get(method === "HEAD" && traits.answersHead ? "GET" : method);
+  return handlers.get(method === "HEAD" && traits.servesHead ? "GET" : method);
 }
 
 function inWordsOf(failure: V2Failure, { traits }: LegacyParts): V2Failure {
-  if (failure.mismatch !== undefined && traits.tellsWholeComparison) {
+  if (failure.mismatch !== undefined && traits.reportsWholeComparison) {
     const { wantedValue, value, wantedIndex, wantedIndexText, index } = failure.mismatch;
     const wanted = wantedIndexText ?? wantedIndex;
     return { ...failure, cause: `[${wantedValue} != ${value}] [${wanted} != ${index}]` };

@@ -2,7 +2,7 @@
 import type { PeerClient } from "../ports/index.ts";
 
 /** One HTTP request to another member. */
-export interface PeerQuestion {
+export interface PeerQuery {
   readonly method: "GET" | "POST";
   readonly path: string;
   readonly body?: string;
@@ -17,7 +17,7 @@ export interface PeerReply {
 const redirectsMax = 10;
 
 /** Asks, and follows redirects; never rejects. */
-export async function askPeer(client: PeerClient, url: string, question: PeerQuestion): Promise<PeerReply> {
+export async function requestPeer(client: PeerClient, url: string, question: PeerQuery): Promise<PeerReply> {
   let [at, path] = [url, question.path];
   const body = new TextEncoder().encode(question.body ?? "");
   try {

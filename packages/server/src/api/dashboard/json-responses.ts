@@ -23,6 +23,6 @@ export function jsonLines(values: AsyncIterable<object>): HttpResponse {
 }
 
 /** Returns an error with its gRPC code, which tells programs what a text tells people. */
-export function errorAnswer(status: number, message: string, code: number): HttpResponse {
+export function errorResponse(status: number, message: string, code: number): HttpResponse {
   return { status, headers, body: JSON.stringify({ error: message, message, code }) };
 }

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PasswordsBusyError } from "../../ports/index.ts";
-import { withBusyAnswer } from "./busy-answer.ts";
+import { withBusyResponse } from "./busy-response.ts";
 
 test("who comes when the line of checks is full is told to come again", async () => {
-  const answer = await withBusyAnswer(() => Promise.reject(new PasswordsBusyError("too many passwords to check")))({
+  const answer = await withBusyResponse(() => Promise.reject(new PasswordsBusyError("too many passwords to check")))({
     method: "GET",
     path: "/",
     query: "",

@@ -3,7 +3,7 @@ import { type HttpHandler, PasswordsBusyError } from "../../ports/index.ts";
 import { plainError } from "../http/index.ts";
 
 /** Answers 503 where the line of password checks was full. */
-export function withBusyAnswer(handler: HttpHandler): HttpHandler {
+export function withBusyResponse(handler: HttpHandler): HttpHandler {
   return (request) => {
     const answer = handler(request);
     if (!(answer instanceof Promise)) return answer;

@@ -3,7 +3,7 @@ import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { nowMs, repeatWhileVisible } from "../adapters/index.ts";
 
 /** The last answer, and what went wrong since. */
-export interface Asked<T> {
+export interface RequestState<T> {
   /** Undefined until the first answer. */
   readonly value: T | undefined;
   /** Why the last question was not answered; undefined when it was. */
@@ -17,19 +17,19 @@ export interface Asked<T> {
 }
 
 /** The question; other `about` values make it another question, whose answer is awaited anew. */
-export interface AskedOptions {
+export interface RequestOptions {
   /** Pause between two questions; without it there is one. */
   readonly everyMs?: number;
   readonly about?: readonly unknown[];
 }
 
-type Held<T> = Omit<Asked<T>, "again" | "sentMs">;
+type Held<T> = Omit<RequestState<T>, "again" | "sentMs">;
 
 /** Asks while the page is visible and returns the last answer. */
-export function useAsked<T>(
+export function useRequest<T>(
   ask: (signal: AbortSignal) => Promise<T>,
-  { everyMs, about = [] }: AskedOptions = {},
-): Asked<T> {
+  { everyMs, about = [] }: RequestOptions = {},
+): RequestState<T> {
   const nothing: Held<T> = { value: undefined, error: undefined, answeredMs: 0 };
   const [held, hold] = useState(nothing);
   const [turn, setTurn] = useState(0);

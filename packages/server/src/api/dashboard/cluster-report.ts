@@ -2,14 +2,14 @@
 import { AlarmType } from "@etcd-ts/proto";
 import { alarmName } from "../../alarm/index.ts";
 import { formatId, type ReadonlyMember } from "../../membership/index.ts";
-import type { ClusterAnswer, MemberAnswer } from "./answers.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import type { DashboardMember } from "./dashboard-member.ts";
 import { type MemberReport, reportOf } from "./member-report.ts";
 import type { ReportCollector } from "./report-collector.ts";
+import type { ClusterAnswer, MemberAnswer } from "./reports.ts";
 
 /** The member, and what is known of the others. */
-export interface ClusterAnswerParts {
+export interface ClusterReportParts {
   readonly member: DashboardMember;
   readonly reports: Pick<ReportCollector, "reportOf">;
   readonly watch: Pick<ClusterWatch, "contactWith" | "events">;
@@ -19,7 +19,7 @@ export interface ClusterAnswerParts {
 }
 
 /** Puts together the answer of `api/cluster`. */
-export function clusterAnswer(parts: ClusterAnswerParts): ClusterAnswer {
+export function clusterReport(parts: ClusterReportParts): ClusterAnswer {
   const { member, reports, watch, now, isReadOnly } = parts;
   const { memberId, leaderId, membership, quota } = member;
   const own = reportOf(member, parts.auditFailure);
@@ -45,7 +45,7 @@ export function clusterAnswer(parts: ClusterAnswerParts): ClusterAnswer {
     replica: member.replica.status(),
     members: membership.members
       .toSorted((left, right) => (left.name < right.name ? -1 : left.name > right.name ? 1 : 0))
-      .map((one) => memberAnswer(one, reportBy(one.id), view)),
+      .map((one) => memberSummary(one, reportBy(one.id), view)),
     alarms: alarms.map((one) => ({ memberId: formatId(one.memberId), kind: alarmName(one.alarm) })),
     events: watch.events,
   };
@@ -60,7 +60,7 @@ interface View {
   readonly contactWith: ClusterWatch["contactWith"];
 }
 
-function memberAnswer(one: ReadonlyMember, report: MemberReport | undefined, view: View): MemberAnswer {
+function memberSummary(one: ReadonlyMember, report: MemberReport | undefined, view: View): MemberAnswer {
   const { member, own, committed, leaderReport, contactWith } = view;
   const id = formatId(one.id);
   const { isReachable, sinceMs } = contactWith(one.id);

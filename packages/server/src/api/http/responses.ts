@@ -48,7 +48,7 @@ export function failureBody(
 }
 
 /** Returns a numbered error as releases from 2.0 on answer it. */
-export function failureAnswer(failure: V2Failure, headers: Readonly<Record<string, string>>): HttpResponse {
+export function failureResponse(failure: V2Failure, headers: Readonly<Record<string, string>>): HttpResponse {
   const { message, http } = v2Errors[failure.code];
   return jsonAnswer(http, failureBody(failure, message), { ...headers, "X-Etcd-Index": String(failure.index) });
 }
