@@ -1,3 +1,4 @@
+export { useTestCredentials } from "./backup/index.ts";
 export {
   Bystander,
   type BystanderReport,
@@ -5,9 +6,11 @@ export {
   EtcdClient,
   encodeNodeLease,
   encodePod,
+  eventually,
   figuresAvailable,
   freePorts,
   journalServerOptions,
+  Link,
   nodeLeaseKey,
   numberOption,
   type Options,
@@ -23,3 +26,4 @@ export {
   startJournalServer,
   textOption,
 } from "./harness/index.ts";
+export { openMinio } from "./witness/index.ts";

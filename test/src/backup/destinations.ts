@@ -14,12 +14,18 @@ export interface Destination {
   start(): Promise<void>;
 }
 
-/** The credentials of the S3 server, with the metadata service turned off. The suite sets them for itself and its children. */
+/** The credentials of the S3 server, with the metadata service turned off. */
 export const s3Environment = {
   AWS_ACCESS_KEY_ID: "test-access-key",
   AWS_SECRET_ACCESS_KEY: "test-secret-key",
   AWS_EC2_METADATA_DISABLED: "true",
 } as const;
+
+/** Replaces all AWS settings of this process and its children with `s3Environment`. */
+export function useTestCredentials(): void {
+  for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name];
+  Object.assign(process.env, s3Environment);
+}
 
 /** Returns a folder behind a symbolic link. During an outage the link points at a file. */
 export async function openFolder(dir: string): Promise<Destination> {

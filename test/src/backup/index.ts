@@ -1,1 +1,2 @@
-export { openS3, s3Environment } from "./destinations.ts";
+export { attempt, memberFlags, printed, snapshot } from "./commands.ts";
+export { type Destination, openFolder, openS3, s3Environment, useTestCredentials } from "./destinations.ts";

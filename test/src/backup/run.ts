@@ -11,7 +11,7 @@ import { openArchive } from "@etcd-ts/server/node";
 import { objectStoreContract } from "@etcd-ts/server/testing";
 import { numberOption, parseOptions, SeededRandom, textOption } from "../harness/index.ts";
 import { simulateBackup } from "../sim/index.ts";
-import { openFolder, openS3, s3Environment } from "./destinations.ts";
+import { openFolder, openS3, useTestCredentials } from "./destinations.ts";
 import { runDisaster } from "./disaster.ts";
 import { runFailover } from "./failover.ts";
 import { runMistakes } from "./mistakes.ts";
@@ -27,8 +27,7 @@ const lanes = [["s3"], ["folder", "failover"], ["runbooks", "mistakes", "kuberne
 export async function main(args: readonly string[]): Promise<number> {
   const options = parseOptions(args, ["only", "seed", "seeds", "points", "other"]);
   const [seed, points] = [numberOption(options, "seed", 1), numberOption(options, "points", 100)];
-  for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name];
-  Object.assign(process.env, s3Environment);
+  useTestCredentials();
   const scenarios: Record<string, (dir: string) => Promise<string>> = {
     s3: async (dir) => {
       const destination = await openS3(dir);

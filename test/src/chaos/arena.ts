@@ -1,11 +1,12 @@
 /**
  * Where members run so that the network between any two of them can be cut, in one direction or both, while clients reach all of
  * them. The real one is a network namespace for each member on one bridge: a cut gives the sender a wrong hardware address of the other,
- * so that packets vanish, as they do when a cable is pulled. It wants a namespace of its own around it (see scripts/chaos.mjs),
+ * so that packets vanish, as they do when a cable is pulled. It wants a namespace of its own around it (see scripts/in-namespaces.mjs),
  * which takes everything along when it ends.
  */
 import { execFileSync } from "node:child_process";
-import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Place } from "../harness/index.ts";
 import { freePorts } from "../harness/index.ts";
@@ -19,6 +20,12 @@ export interface Arena {
   cut(from: string, to: string): void;
   /** Ends all cuts between members. */
   heal(): void;
+}
+
+/** Returns the arena that `--arena` names. */
+export function openArena(kind: string): Arena {
+  if (kind === "namespaces") return new NamespaceArena();
+  return new SimulatedArena(join(mkdtempSync(join(tmpdir(), "etcd-chaos-")), "network"));
 }
 
 const nowhere = "02:77:ff:ff:ff:ff";

@@ -5,11 +5,8 @@
  * because the yardstick is wanted. With `--beside` two of the three founders are that server, and what happens is another
  * (`mixed-episodes.ts`). `--maintenance` runs `maintenance-episodes.ts` instead of faults.
  */
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { numberOption, parseOptions, textOption } from "../harness/index.ts";
-import { type Arena, NamespaceArena, SimulatedArena } from "./arena.ts";
+import { openArena } from "./arena.ts";
 import { castOf } from "./cast.ts";
 import { type Measured, summaryOf } from "./outages.ts";
 import { printResult, runRound } from "./round.ts";
@@ -29,7 +26,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
   const isMaintenance = options["maintenance"] !== undefined;
   const cast = castOf({ exec, beside: otherServer(besides), isMaintenance, times });
   const measured: Measured[] = [];
-  const arena = makeArena(textOption(options, "arena", "simulated"));
+  const arena = openArena(textOption(options, "arena", "simulated"));
   for (let round = seed; round === seed || performance.now() < endMs; round++) {
     print(`round with seed ${round}, network ${arena.kind}`);
     const result = await runRound({ arena, seed: round, only, cast, print });
@@ -48,9 +45,4 @@ export async function main(args: readonly string[], print: (line: string) => voi
 function otherServer(command: string): OtherServer | undefined {
   const [binary = "", ...flags] = command.split(" ");
   return binary === "" ? undefined : { binary, flags };
-}
-
-function makeArena(kind: string): Arena {
-  if (kind === "namespaces") return new NamespaceArena();
-  return new SimulatedArena(join(mkdtempSync(join(tmpdir(), "etcd-chaos-")), "network"));
 }

@@ -3,6 +3,7 @@ export { EtcdClient, type Message, type Stream } from "./etcd-client.ts";
 export { freePorts } from "./free-ports.ts";
 export { type JournalServerOptions, journalServerOptions, startJournalServer } from "./journal-server.ts";
 export { encodeNodeLease, encodePod, nodeLeaseKey, podKey } from "./kubernetes-objects.ts";
+export { Link } from "./link.ts";
 export { NameServer, type Service } from "./name-server.ts";
 export { numberOption, type Options, parseOptions, textOption } from "./options.ts";
 export {

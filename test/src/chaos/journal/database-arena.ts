@@ -2,9 +2,8 @@
  * A PostgreSQL primary with one standby, and a proxy from every journal server to each of the two. A server's URL names both hosts,
  * and stays valid through any number of failovers, because a new standby takes the place of the failed primary.
  */
-import { eventually, freePorts, type Place, PostgresProcess } from "../../harness/index.ts";
+import { eventually, freePorts, Link, type Place, PostgresProcess } from "../../harness/index.ts";
 import type { Arena } from "../arena.ts";
-import { Link } from "./link.ts";
 
 /** The name of the database in `Arena.cut`. */
 export const database = "database";

@@ -1,0 +1,1 @@
+export { type Arena, openArena } from "./arena.ts";

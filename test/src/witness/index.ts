@@ -1,0 +1,1 @@
+export { openMinio } from "./minio.ts";

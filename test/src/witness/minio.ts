@@ -1,0 +1,48 @@
+/** A real S3 server that enforces conditional writes, on loopback. */
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { s3Environment } from "../backup/index.ts";
+import { eventually, freePorts } from "../harness/index.ts";
+
+/** A server with one bucket. Its objects outlast `stop`. */
+export interface Minio {
+  readonly port: number;
+  /** Returns the URL of a witness, through a proxy's port or directly. */
+  urlAt(port: number, prefix?: string): string;
+  start(): Promise<void>;
+  /** Kills the server, and waits for its exit. */
+  stop(): Promise<void>;
+}
+
+/** Starts `minio` from PATH, with its data in a folder. */
+export async function openMinio(dir: string): Promise<Minio> {
+  const root = join(dir, "minio");
+  mkdirSync(join(root, "bucket"), { recursive: true });
+  const [port = 0] = await freePorts(1);
+  const env = {
+    PATH: process.env["PATH"],
+    HOME: dir,
+    MINIO_ROOT_USER: s3Environment.AWS_ACCESS_KEY_ID,
+    MINIO_ROOT_PASSWORD: s3Environment.AWS_SECRET_ACCESS_KEY,
+    MINIO_UPDATE: "off",
+    MINIO_BROWSER: "off",
+  };
+  let child: ChildProcess | undefined;
+  process.once("exit", () => child?.kill("SIGKILL"));
+  const start = async () => {
+    child = spawn("minio", ["server", root, "--address", `127.0.0.1:${port}`], { stdio: "ignore", env });
+    await once(child, "spawn").catch((cause) => {
+      throw new Error("cannot run minio: put it on PATH", { cause });
+    });
+    const health = `http://127.0.0.1:${port}/minio/health/cluster`;
+    await eventually("minio serves", async () => (await fetch(health)).ok || undefined, 60_000);
+  };
+  const stop = async () => {
+    if (child?.kill("SIGKILL") === true) await once(child, "close");
+    child = undefined;
+  };
+  await start();
+  return { port, urlAt: (at, prefix = "etcd") => `s3://bucket/${prefix}?endpoint=http://127.0.0.1:${at}`, start, stop };
+}
