@@ -155,9 +155,9 @@ async function put(endpoint: string, key: string): Promise<boolean> {
   call.on("timeout", () => call.destroy());
   call.end(body);
   try {
-    const [answer] = await once(call, "response");
-    answer.resume();
-    return answer.statusCode === 200;
+    const [response] = await once(call, "response");
+    response.resume();
+    return response.statusCode === 200;
   } catch {
     return false;
   }

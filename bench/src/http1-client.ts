@@ -8,7 +8,7 @@ const headEnd = Buffer.from("\r\n\r\n");
 const lastChunk = Buffer.from("\r\n0\r\n\r\n");
 
 /** Told once: the status, and the whole answer as it came. */
-export type Answered = (error: string | undefined, status: number, answer: Buffer) => void;
+export type Answered = (error: string | undefined, status: number, response: Buffer) => void;
 
 /** See the top of this file; made by `Http1Connection.open`. */
 export class Http1Connection {
@@ -41,12 +41,12 @@ export class Http1Connection {
 
   #onData(chunk: Buffer): void {
     this.#received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk]);
-    const answer = this.#received;
-    if (!isWhole(answer)) return;
+    const response = this.#received;
+    if (!isWhole(response)) return;
     this.#received = Buffer.alloc(0);
     const answered = this.#answered;
     this.#answered = undefined;
-    answered?.(undefined, Number(answer.toString("latin1", 9, 12)), answer);
+    answered?.(undefined, Number(response.toString("latin1", 9, 12)), response);
   }
 
   #end(reason: string): void {
@@ -57,11 +57,11 @@ export class Http1Connection {
 }
 
 /** Whether an answer is complete: by its length, or by its last chunk. */
-function isWhole(answer: Buffer): boolean {
-  const at = answer.indexOf(headEnd);
+function isWhole(response: Buffer): boolean {
+  const at = response.indexOf(headEnd);
   if (at < 0) return false;
-  const head = answer.toString("latin1", 0, at);
+  const head = response.toString("latin1", 0, at);
   const length = /\r\ncontent-length: (\d+)/i.exec(head)?.[1];
-  if (length !== undefined) return answer.length >= at + headEnd.length + Number(length);
-  return answer.subarray(-lastChunk.length).equals(lastChunk);
+  if (length !== undefined) return response.length >= at + headEnd.length + Number(length);
+  return response.subarray(-lastChunk.length).equals(lastChunk);
 }

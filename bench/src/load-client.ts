@@ -4,7 +4,7 @@
  */
 
 /** Receives an answer, or the reason why there is none; the bytes may be reused after the call returns. */
-export type AnswerHandler = (error: string | undefined, answer: Uint8Array) => void;
+export type AnswerHandler = (error: string | undefined, response: Uint8Array) => void;
 
 /** A bidirectional stream of encoded messages. */
 export interface LoadStream {

@@ -82,10 +82,10 @@ async function startLongPolls(
       });
     }
     startedMs = performance.now();
-    writer.send(set(watchedPath, load), (error, _, answer) => {
+    writer.send(set(watchedPath, load), (error, _, response) => {
       if (stopped) return;
       if (error !== undefined) return meter.fail(error);
-      index = indexOf(answer);
+      index = indexOf(response);
       arrived();
     });
   };
@@ -97,12 +97,14 @@ async function startLongPolls(
 
 function ask(connection: Http1Connection, request: string): Promise<Buffer> {
   return new Promise((resolve, reject) =>
-    connection.send(request, (error, _, answer) => (error === undefined ? resolve(answer) : reject(new Error(error)))),
+    connection.send(request, (error, _, response) =>
+      error === undefined ? resolve(response) : reject(new Error(error)),
+    ),
   );
 }
 
-function indexOf(answer: Buffer): number {
-  return Number(/"modifiedIndex":(\d+)/.exec(answer.toString("latin1"))?.[1]);
+function indexOf(response: Buffer): number {
+  return Number(/"modifiedIndex":(\d+)/.exec(response.toString("latin1"))?.[1]);
 }
 
 function anyKey({ keyCount }: Load): number {

@@ -56,6 +56,6 @@ export async function connectWire(
 
 /** Returns the metadata that shows who calls. */
 async function logIn(call: (path: string, request: Uint8Array) => Promise<Uint8Array>): Promise<Metadata> {
-  const answer = await call("/etcdserverpb.Auth/Authenticate", AuthenticateRequest.encode(benchUser));
-  return Metadata.of([["token", AuthenticateResponse.decode(answer).token]]);
+  const response = await call("/etcdserverpb.Auth/Authenticate", AuthenticateRequest.encode(benchUser));
+  return Metadata.of([["token", AuthenticateResponse.decode(response).token]]);
 }

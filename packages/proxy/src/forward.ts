@@ -71,10 +71,10 @@ export function serveUnary<Request, Response>(
   method: MethodInfo<Request, Response>,
   run: (request: Request, call: UnaryCall) => Promise<Response>,
 ): void {
-  const answer = async (call: UnaryCall): Promise<Uint8Array> =>
+  const respond = async (call: UnaryCall): Promise<Uint8Array> =>
     method.response.encode(await run(method.request.decode(call.message), call));
   server.unary(method.path, (call) => {
-    answer(call).then(
+    respond(call).then(
       (message) => call.reply(message),
       (error: unknown) => call.fail(statusOf(error)),
     );

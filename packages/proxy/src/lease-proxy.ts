@@ -36,9 +36,9 @@ export class LeaseProxy {
 
   #keepAlive(call: StreamCall): void {
     const { identities, clock } = this.#parts;
-    const speaker = identities.of(call.metadata);
-    const renewer = this.#renewers.get(speaker) ?? new Renewer(speaker.client, clock);
-    this.#renewers.set(speaker, renewer);
+    const identity = identities.of(call.metadata);
+    const renewer = this.#renewers.get(identity) ?? new Renewer(identity.client, clock);
+    this.#renewers.set(identity, renewer);
     let [pendingCount, isHalfClosed] = [0, false];
     const end = (error?: unknown): void => {
       renewer.leave(listener);

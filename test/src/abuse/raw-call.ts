@@ -67,8 +67,8 @@ export function rawCall(port: number, { path, body, headers = {} }: RawCall): Pr
 /** Makes an HTTP/1.1 request from its text and tells status and body; ids and dates do not take part. */
 export async function rawHttp(port: number, request: string): Promise<RawOutcome> {
   const { bytes } = await talk(port, { pieces: [Buffer.from(request, "latin1")], listenMs: 1_500 });
-  const answer = bytes.toString("latin1");
-  const [head = "", ...body] = answer.split("\r\n\r\n");
+  const response = bytes.toString("latin1");
+  const [head = "", ...body] = response.split("\r\n\r\n");
   return { status: head.split("\r\n")[0] ?? "", code: "", text: body.join("\r\n\r\n").trim() };
 }
 

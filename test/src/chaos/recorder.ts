@@ -118,17 +118,17 @@ export class Recorder {
     return call;
   }
 
-  #finish(call: AnyCall, answer: Answer<AnyCall["response"]>): void {
+  #finish(call: AnyCall, response: Answer<AnyCall["response"]>): void {
     call.returnedAt = this.nextSequence();
     call.returnedMs = performance.now();
-    if (!answer.ok) {
-      call.error = answer.text;
+    if (!response.ok) {
+      call.error = response.text;
       return;
     }
-    call.response = answer.response as never;
+    call.response = response.response as never;
     this.answered++;
-    this.saw(answer.response?.header?.revision ?? 0);
-    this.term = Math.max(this.term, answer.response?.header?.raftTerm ?? 0);
+    this.saw(response.response?.header?.revision ?? 0);
+    this.term = Math.max(this.term, response.response?.header?.raftTerm ?? 0);
   }
 }
 

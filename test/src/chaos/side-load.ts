@@ -131,7 +131,7 @@ async function usersOf(seat: Seat): Promise<string> {
 }
 
 async function ask<I, O>(seat: Seat, method: MethodInfo<I, O>, request: Partial<I>): Promise<O> {
-  const answer = await seat.call(method, method.request.create(request), timeoutMs);
-  if (!answer.ok) throw new Error(answer.text);
-  return answer.response;
+  const response = await seat.call(method, method.request.create(request), timeoutMs);
+  if (!response.ok) throw new Error(response.text);
+  return response.response;
 }

@@ -94,8 +94,8 @@ function wordsOf(args: string | readonly string[]): readonly string[] {
 }
 
 async function watchersAt({ endpoint }: ServerProcess): Promise<number> {
-  const answer = await fetch(`http://${endpoint}/v2/stats/store`);
-  return ((await answer.json()) as { watchers: number }).watchers;
+  const response = await fetch(`http://${endpoint}/v2/stats/store`);
+  return ((await response.json()) as { watchers: number }).watchers;
 }
 
 /** Lists come in the order of a Go map: none. */

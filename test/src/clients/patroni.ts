@@ -180,14 +180,14 @@ function giveAway(path: string): void {
 }
 
 async function leaderKeyOfV2({ endpoint }: ServerProcess): Promise<string> {
-  const answer = await fetch(`http://${endpoint}/v2/keys/service/story/leader`);
-  return ((await answer.json()) as { node: { value: string } }).node.value;
+  const response = await fetch(`http://${endpoint}/v2/keys/service/story/leader`);
+  return ((await response.json()) as { node: { value: string } }).node.value;
 }
 
 async function leaderKeyOfV3({ endpoint }: ServerProcess): Promise<string> {
   const body = JSON.stringify({ key: Buffer.from("/service/story/leader").toString("base64") });
-  const answer = await fetch(`http://${endpoint}/v3/kv/range`, { method: "POST", body });
-  const { kvs = [] } = (await answer.json()) as { kvs?: { value: string }[] };
+  const response = await fetch(`http://${endpoint}/v3/kv/range`, { method: "POST", body });
+  const { kvs = [] } = (await response.json()) as { kvs?: { value: string }[] };
   return Buffer.from(kvs[0]?.value ?? "", "base64").toString();
 }
 

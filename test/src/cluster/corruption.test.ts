@@ -50,8 +50,8 @@ test("a member whose store was damaged is named, everybody refuses writes and sa
   await cluster.spawn(bad, "new");
   const good = cluster.members.find((member) => member !== bad)!;
   const { alarms } = await eventually("the alarm is raised", async () => {
-    const answer = await good.client.call("Maintenance.Alarm", { action: 0 }, 2_000);
-    return answer.alarms.length > 0 ? answer : undefined;
+    const response = await good.client.call("Maintenance.Alarm", { action: 0 }, 2_000);
+    return response.alarms.length > 0 ? response : undefined;
   });
   assert.deepEqual(alarms, [{ memberID, alarm: "Corrupt" }]);
   for (const member of cluster.members) {

@@ -77,8 +77,8 @@ function watchWithEtcdctl(endpoints: string) {
 /** Waits until the cluster has a version. */
 async function settleVersion({ ports }: ClusterMember, version: string): Promise<void> {
   await eventually(`the cluster has version ${version}`, async () => {
-    const answer = await fetch(`http://127.0.0.1:${ports[0]}/version`);
-    const { etcdcluster } = (await answer.json()) as { etcdcluster: string };
+    const response = await fetch(`http://127.0.0.1:${ports[0]}/version`);
+    const { etcdcluster } = (await response.json()) as { etcdcluster: string };
     return etcdcluster === version ? true : undefined;
   });
 }

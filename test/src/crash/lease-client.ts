@@ -58,8 +58,8 @@ export class LeaseClient {
 
   /** Compares the server's list with what was acknowledged. */
   async check(client: EtcdClient): Promise<string[]> {
-    const answer = await client.call("Lease.LeaseLeases", {});
-    const listed = new Set<string>(answer.leases.map((lease: Message) => lease.ID));
+    const response = await client.call("Lease.LeaseLeases", {});
+    const listed = new Set<string>(response.leases.map((lease: Message) => lease.ID));
     const lost = [...this.#granted].filter((id) => id !== this.#inDoubt && !listed.has(id));
     const back = [...this.#revoked].filter((id) => listed.has(id));
     if (this.#inDoubt !== undefined) {

@@ -140,8 +140,8 @@ class CrashRun {
     if (this.#random.below(3) !== 0 || seen < 10) return;
     const revision = seen - this.#random.below(5);
     const compaction = anchor.compact(client, { revision, physical: this.#random.below(2) === 0 });
-    const patience = this.#random.pick([0, 2, 5, 100]);
-    await Promise.race([sleep(patience), compaction.catch(() => {})]);
+    const timeouts = this.#random.pick([0, 2, 5, 100]);
+    await Promise.race([sleep(timeouts), compaction.catch(() => {})]);
     compaction.catch(() => {});
   }
 

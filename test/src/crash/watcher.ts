@@ -38,8 +38,8 @@ export class Watcher {
     const stream = client.stream("Watch.Watch");
     this.#stream = stream;
     stream.on("error", () => {});
-    stream.on("data", (answer: Message) => {
-      if (this.#stream === stream) this.#take(answer);
+    stream.on("data", (response: Message) => {
+      if (this.#stream === stream) this.#take(response);
     });
     const startRevision = this.#revision + 1;
     stream.write({ createRequest: { key: everything, rangeEnd: everything, startRevision } });
@@ -64,10 +64,11 @@ export class Watcher {
     });
   }
 
-  #take(answer: Message): void {
-    if (answer.canceled) this.#complain(`canceled: ${answer.cancelReason} compacted at ${answer.compactRevision}`);
-    for (const event of answer.events) this.#takeEvent(event);
-    const last = answer.events.at(-1);
+  #take(response: Message): void {
+    if (response.canceled)
+      this.#complain(`canceled: ${response.cancelReason} compacted at ${response.compactRevision}`);
+    for (const event of response.events) this.#takeEvent(event);
+    const last = response.events.at(-1);
     if (last !== undefined) this.#revision = Number(last.kv.modRevision);
     if (this.#waiting !== undefined && this.#revision >= this.#waiting.revision) {
       this.#waiting.done();

@@ -34,14 +34,14 @@ export class Writer {
     while (!stopped()) {
       const { effects, request } = this.#next();
       this.#inDoubt = effects;
-      let answer: Message;
+      let response: Message;
       try {
-        answer = await client.call("KV.Txn", request);
+        response = await client.call("KV.Txn", request);
       } catch (error) {
         if (stopped()) return;
         throw new Error(`${this.name}: a living server refused a write: ${String(error)}`);
       }
-      this.#acknowledge(effects, answer);
+      this.#acknowledge(effects, response);
     }
   }
 
@@ -55,9 +55,9 @@ export class Writer {
     return [];
   }
 
-  #acknowledge(effects: readonly Effect[], answer: Message): void {
-    const revision = Number(answer.header.revision);
-    if (!answer.succeeded)
+  #acknowledge(effects: readonly Effect[], response: Message): void {
+    const revision = Number(response.header.revision);
+    if (!response.succeeded)
       throw new Error(`${this.name}: a comparison with acknowledged content failed at ${revision}`);
     if (revision <= this.#lastRevision) {
       throw new Error(`${this.name}: revision went from ${this.#lastRevision} to ${revision}`);

@@ -58,10 +58,10 @@ export const incidentScenario: Scenario = {
 async function showsLeaderAhead(page: Page, { client }: ClusterMember, shoot: ScenarioParts["shoot"]) {
   const json = await eventually("the leader's report is older than the follower's", async () => {
     await client.call("KV.Put", { key: Buffer.from("busy"), value: Buffer.from("") });
-    const answer = (await (await fetch(new URL("api/cluster", page.url()))).json()) as Message;
-    const memberOf = (id: string) => answer.members.find((member: Message) => member.id === id);
-    const reported = memberOf(answer.leader)?.appliedIndex ?? Number.POSITIVE_INFINITY;
-    return reported < memberOf(answer.self).raftIndex ? answer : undefined;
+    const response = (await (await fetch(new URL("api/cluster", page.url()))).json()) as Message;
+    const memberOf = (id: string) => response.members.find((member: Message) => member.id === id);
+    const reported = memberOf(response.leader)?.appliedIndex ?? Number.POSITIVE_INFINITY;
+    return reported < memberOf(response.self).raftIndex ? response : undefined;
   });
   await page.route("**/api/cluster", (route) => route.fulfill({ json }));
   const newest = Math.max(...json.members.map(({ raftIndex }: Message) => raftIndex));

@@ -66,9 +66,9 @@ function createProxy(prefix: string, port: number) {
   const server = createServer((incoming, outgoing) => {
     const path = incoming.url!.slice(prefix.length - 1);
     const headers = { ...incoming.headers, host: "etcd" };
-    const asked = request({ host: "127.0.0.1", port, path, method: incoming.method, headers }, (answer) => {
-      outgoing.writeHead(answer.statusCode!, answer.headers);
-      answer.pipe(outgoing);
+    const asked = request({ host: "127.0.0.1", port, path, method: incoming.method, headers }, (response) => {
+      outgoing.writeHead(response.statusCode!, response.headers);
+      response.pipe(outgoing);
     });
     asked.on("error", () => outgoing.destroy());
     outgoing.on("close", () => asked.destroy());

@@ -53,7 +53,7 @@ export class EtcdClient {
         request,
         metadata,
         { deadline },
-        (error, answer) => (error ? reject(error) : resolve(answer)),
+        (error, response) => (error ? reject(error) : resolve(response)),
       );
     });
   }

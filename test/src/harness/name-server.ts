@@ -25,8 +25,8 @@ export class NameServer {
 
   private constructor(services: ReadonlyMap<string, readonly Service[]>) {
     this.#services = services;
-    this.#socket = createSocket("udp4", (question, { port, address }) =>
-      this.#socket.send(this.#answerTo(question), port, address),
+    this.#socket = createSocket("udp4", (request, { port, address }) =>
+      this.#socket.send(this.#answerTo(request), port, address),
     );
   }
 
@@ -46,25 +46,25 @@ export class NameServer {
     this.#socket.close();
   }
 
-  #answerTo(question: Buffer): Buffer {
-    const { name, end } = readName(question);
+  #answerTo(request: Buffer): Buffer {
+    const { name, end } = readName(request);
     this.asked.push(name);
-    const isSrv = question.readUInt16BE(end) === srvType;
+    const isSrv = request.readUInt16BE(end) === srvType;
     const records = (isSrv ? this.#services.get(name) : undefined) ?? [];
     const head = Buffer.alloc(12);
-    question.copy(head, 0, 0, 2);
+    request.copy(head, 0, 0, 2);
     head.writeUInt16BE(answerFlags | (records.length > 0 ? 0 : nameError), 2);
     head.writeUInt16BE(1, 4);
     head.writeUInt16BE(records.length, 6);
-    return Buffer.concat([head, question.subarray(12, end + 4), ...records.map(srvRecord)]);
+    return Buffer.concat([head, request.subarray(12, end + 4), ...records.map(srvRecord)]);
   }
 }
 
-function readName(question: Buffer): { name: string; end: number } {
+function readName(request: Buffer): { name: string; end: number } {
   const labels: string[] = [];
   let at = 12;
-  for (let size = question[at]!; size > 0; size = question[at]!) {
-    labels.push(question.toString("latin1", at + 1, at + 1 + size));
+  for (let size = request[at]!; size > 0; size = request[at]!) {
+    labels.push(request.toString("latin1", at + 1, at + 1 + size));
     at += 1 + size;
   }
   return { name: labels.join("."), end: at + 1 };

@@ -226,8 +226,8 @@ export async function eventually<T>(what: string, ask: () => Promise<T | undefin
   let last: unknown = "no answer";
   for (let askedMs = performance.now(); askedMs < deadline; askedMs = performance.now()) {
     try {
-      const answer = await ask();
-      if (answer !== undefined) return answer;
+      const response = await ask();
+      if (response !== undefined) return response;
     } catch (error) {
       last = error;
     }

@@ -177,9 +177,9 @@ async function isHealthy(endpoint: string, isSecure: boolean): Promise<boolean> 
   call.end();
   call.on("timeout", () => call.destroy());
   try {
-    const [answer] = await once(call, "response");
-    answer.resume();
-    return answer.statusCode === 200;
+    const [response] = await once(call, "response");
+    response.resume();
+    return response.statusCode === 200;
   } catch {
     return false;
   }

@@ -103,9 +103,9 @@ async function addWatchers(
   let [created, gotEvent] = [0, () => {}];
   await new Promise<void>((resolve, reject) => {
     const onMessage = (message: Uint8Array): void => {
-      const answer = WatchResponse.decode(message);
-      if (answer.created && ++created === count) resolve();
-      if (answer.events.length > 0) gotEvent();
+      const response = WatchResponse.decode(message);
+      if (response.created && ++created === count) resolve();
+      if (response.events.length > 0) gotEvent();
     };
     const onEnd = ({ message }: { message: string }): void => reject(new Error(`a watch stream ended: ${message}`));
     const streams = Array.from({ length: 10 }, () =>
@@ -165,10 +165,10 @@ async function connect(
     clients.push(another);
     await put(another, `connection/${index}`, bytes("x"));
   });
-  const answer = `${count} connections in ${since(begun)}: ${memoryOf(server) - before} MB`;
+  const response = `${count} connections in ${since(begun)}: ${memoryOf(server) - before} MB`;
   await put(client, "still", bytes("serves"));
   for (const one of clients) one.close();
-  return answer;
+  return response;
 }
 
 async function inParallel(count: number, run: (index: number) => Promise<void>): Promise<void> {

@@ -63,6 +63,7 @@ async function checkPage(t: TestContext, name: string): Promise<void> {
   }
   shell.stdin.end(examples.map(({ command }) => `{ ${command}\n} < /dev/null; echo "${mark}"\n`).join(""));
   await once(shell, "close");
-  const answers = printed.split(`${mark}\n`);
-  for (const [at, { command, shown }] of examples.entries()) assert.match(answers[at] ?? "", patternOf(shown), command);
+  const responses = printed.split(`${mark}\n`);
+  for (const [at, { command, shown }] of examples.entries())
+    assert.match(responses[at] ?? "", patternOf(shown), command);
 }

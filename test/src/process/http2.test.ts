@@ -18,8 +18,8 @@ function ask(
     const stream = session.request(headers);
     const chunks: Buffer[] = [];
     let status = "";
-    stream.on("response", (answer) => {
-      status = String(answer["grpc-status"] ?? answer[":status"]);
+    stream.on("response", (response) => {
+      status = String(response["grpc-status"] ?? response[":status"]);
     });
     stream.on("trailers", (trailers) => {
       status = String(trailers["grpc-status"]);

@@ -54,8 +54,8 @@ async function storedValue(): Promise<string | undefined> {
   const server = await start();
   try {
     const body = JSON.stringify({ key: btoa("key") });
-    const answer = await fetch(`http://${server.endpoint}/v3/kv/range`, { method: "POST", body });
-    const { kvs } = (await answer.json()) as { kvs?: { value: string }[] };
+    const response = await fetch(`http://${server.endpoint}/v3/kv/range`, { method: "POST", body });
+    const { kvs } = (await response.json()) as { kvs?: { value: string }[] };
     return kvs && atob(kvs[0]!.value);
   } finally {
     await server.stop();

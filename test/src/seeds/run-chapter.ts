@@ -120,8 +120,8 @@ class ChapterRun {
     await this.#until(`a member is ${role}`, async () => {
       for (const server of this.#servers.values()) {
         if (!server.alive) continue;
-        const answer = await ask(`${server.url}/v2/stats/self`);
-        const { state } = (await answer.json()) as { state: string };
+        const response = await ask(`${server.url}/v2/stats/self`);
+        const { state } = (await response.json()) as { state: string };
         if (state.toLowerCase().endsWith(role)) found = server;
       }
       return found !== undefined;
@@ -183,8 +183,8 @@ function ask(url: string, init: RequestInit = {}): Promise<Response> {
 }
 
 async function watchersAt(url: string): Promise<number> {
-  const answer = await ask(`${url}/v2/stats/store`);
-  return ((await answer.json()) as { watchers: number }).watchers;
+  const response = await ask(`${url}/v2/stats/store`);
+  return ((await response.json()) as { watchers: number }).watchers;
 }
 
 async function statusOf(url: string): Promise<number | undefined> {

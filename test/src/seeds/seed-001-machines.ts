@@ -22,12 +22,12 @@ function peer(i: 1 | 2 | 3 | 4): Start {
 /** Starts of the three machines of a cluster. */
 export const cluster: readonly Step[] = [peer(1), peer(2), peer(3)];
 
-function configured(config: string, answer: Json): Run {
+function configured(config: string, response: Json): Run {
   return {
     run: `curl -L http://127.0.0.1:7001/v2/admin/config -XPUT -d '${config}'`,
     status: 200,
     headers: { "Content-Type": "application/json" },
-    json: answer,
+    json: response,
   };
 }
 

@@ -59,8 +59,8 @@ export class AuthSimulation {
 
   #change(life: Life, { change, user, role }: Extract<AuthSpec, { kind: "auth" }>): void {
     this.#possible++;
-    const done = (answer: Answer<unknown>) => {
-      if (answer.ok && !repeatable.has(change)) this.#made++;
+    const done = (response: Answer<unknown>) => {
+      if (response.ok && !repeatable.has(change)) this.#made++;
     };
     const perm = { permType: authpb.PermissionType.READWRITE, key, rangeEnd: bytesOf(role) };
     const call = <Request>(method: MethodInfo<Request, unknown>, request: Partial<Request>) =>

@@ -64,23 +64,23 @@ export class Clients {
       error: undefined,
     } as unknown as AnyCall;
     this.#history.calls.push(call);
-    const done = (answer: Answer<AnyCall["response"]>) => this.#done(call, life, answer);
+    const done = (response: Answer<AnyCall["response"]>) => this.#done(call, life, response);
     life.clock.enter(() => start(life, { kind, request } as Request, done));
   }
 
-  #done(call: AnyCall, life: Life, answer: Answer<AnyCall["response"]>): void {
+  #done(call: AnyCall, life: Life, response: Answer<AnyCall["response"]>): void {
     if (life.clock.dead || call.returnedAt !== Number.POSITIVE_INFINITY) return;
     call.returnedAt = this.#world.nextSequence();
     call.returnedMs = this.#world.clock.nowMs();
-    if (!answer.ok) call.error = answer.text;
+    if (!response.ok) call.error = response.text;
     else {
-      call.response = answer.response as never;
+      call.response = response.response as never;
       this.latest = Math.max(this.latest, headerOf(call)?.revision ?? 0);
     }
   }
 }
 
-function start(life: Life, { kind, request }: Request, done: (answer: Answer<AnyCall["response"]>) => void): void {
+function start(life: Life, { kind, request }: Request, done: (response: Answer<AnyCall["response"]>) => void): void {
   if (kind !== "keepAlive") {
     life.calls.call(methods[kind] as MethodInfo<unknown, never>, request, done);
     return;

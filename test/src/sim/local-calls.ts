@@ -50,7 +50,7 @@ export class LocalCalls {
   call<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Request,
-    done: (answer: Answer<Response>) => void,
+    done: (response: Answer<Response>) => void,
     user?: string,
   ): void {
     const { path } = method;

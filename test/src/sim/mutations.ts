@@ -225,14 +225,14 @@ function without(clock: Clock, delayMs: number): Clock {
 }
 
 /** Every third answer to the same range is the last one. */
-function remembering(answers: Map<string, unknown>) {
+function remembering(responses: Map<string, unknown>) {
   let count = 0;
   return (path: string, response: unknown, request: unknown): unknown => {
     if (path !== rangePath) return response;
     const name = show(request);
-    const earlier = answers.get(name);
+    const earlier = responses.get(name);
     if (earlier !== undefined && ++count % 3 === 0) return earlier;
-    answers.set(name, response as RangeResponse);
+    responses.set(name, response as RangeResponse);
     return response;
   };
 }

@@ -216,9 +216,9 @@ export class Network {
         clock.setTimer(chunkMs, () => reject(new Error("connection refused")));
         return;
       }
-      const answered = (answer: PeerAnswer) => {
+      const answered = (response: PeerAnswer) => {
         if (this.#reach(target, from.index) !== undefined || !this.#cut.has(`${target.index}>${from.index}`)) {
-          clock.setTimer(this.#delayMs(), () => resolve(withClusterId(answer, target.identity.clusterId)));
+          clock.setTimer(this.#delayMs(), () => resolve(withClusterId(response, target.identity.clusterId)));
         }
       };
       this.#world.clock.setTimer(this.#delayMs(), () => {
@@ -255,6 +255,6 @@ function meet(target: Station, { identity, index }: Station): void {
   if (!target.indexes.has(identity.memberId)) target.indexes.set(identity.memberId, index);
 }
 
-function withClusterId(answer: PeerAnswer, clusterId: bigint): PeerAnswer {
-  return { ...answer, headers: { ...answer.headers, "x-etcd-cluster-id": clusterId.toString(16) } };
+function withClusterId(response: PeerAnswer, clusterId: bigint): PeerAnswer {
+  return { ...response, headers: { ...response.headers, "x-etcd-cluster-id": clusterId.toString(16) } };
 }

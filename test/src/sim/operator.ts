@@ -148,7 +148,7 @@ export class Operator {
       if (life === undefined) return resolve(undefined);
       world.clock.setTimer(answerMs, () => resolve(undefined));
       life.clock.enter(() => {
-        life.calls.call(method, request, (answer) => resolve(answer.ok ? answer.response : undefined));
+        life.calls.call(method, request, (response) => resolve(response.ok ? response.response : undefined));
       });
     });
   }

@@ -201,10 +201,10 @@ class QuotaSimulation {
   #call<Request>(method: MethodInfo<Request, unknown>, request: Partial<Request>): void {
     const { life } = this.#hosts[this.#random.below(this.#hosts.length)]!;
     if (life?.serving !== true) return;
-    const done = (answer: Answer<unknown>) => {
-      if (answer.ok) this.#outcome.accepted++;
-      else if (answer.text.startsWith("etcdserver: quota exceeded")) this.#outcome.rejected++;
-      if (answer.ok) this.#checkUse(life.member!);
+    const done = (response: Answer<unknown>) => {
+      if (response.ok) this.#outcome.accepted++;
+      else if (response.text.startsWith("etcdserver: quota exceeded")) this.#outcome.rejected++;
+      if (response.ok) this.#checkUse(life.member!);
     };
     life.clock.enter(() => life.calls.call(method, method.request.create(request), done));
   }

@@ -49,8 +49,8 @@ export const acknowledgedBySending: Interference = {
 export const votingForAll: Interference = {
   receiving: (message, send) => {
     const { type, to, from } = message;
-    const answer = type === MessageType.vote ? MessageType.voteResp : MessageType.preVoteResp;
+    const response = type === MessageType.vote ? MessageType.voteResp : MessageType.preVoteResp;
     if (type !== MessageType.vote && type !== MessageType.preVote) return;
-    send({ ...message, type: answer, to: from, from: to, logTerm: 0, index: 0, reject: false });
+    send({ ...message, type: response, to: from, from: to, logTerm: 0, index: 0, reject: false });
   },
 };

@@ -76,7 +76,7 @@ export class V2Clients {
       error: undefined,
     };
     this.#history.calls.push(call);
-    life.clock.enter(() => void askV2(life.v2!, asked, never).then((answer) => this.#done(call, life, answer)));
+    life.clock.enter(() => void askV2(life.v2!, asked, never).then((response) => this.#done(call, life, response)));
   }
 
   /** Remembers what an event tells about a key. */
@@ -86,15 +86,15 @@ export class V2Clients {
     this.#seen.set(node.key, { value: node.value ?? "", index: node.modifiedIndex });
   }
 
-  #done(call: V2Call, life: Life, answer: HttpResponse): void {
+  #done(call: V2Call, life: Life, response: HttpResponse): void {
     if (life.clock.dead) return;
     call.returnedAt = this.#world.nextSequence();
     call.returnedMs = this.#world.clock.nowMs();
     call.returnedWallMs = life.clock.wallMs();
-    call.status = answer.status;
-    const index = answer.headers["X-Etcd-Index"];
+    call.status = response.status;
+    const index = response.headers["X-Etcd-Index"];
     if (index !== undefined) call.index = Number(index);
-    const json = readJson(answer.body);
+    const json = readJson(response.body);
     if (json === undefined) return;
     if ("errorCode" in json) call.error = json;
     else {

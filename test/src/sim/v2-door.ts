@@ -51,8 +51,8 @@ export function openV2({ member: inner, clock, dialect }: V2DoorParts): HttpRout
 /** Sends a request; whatever the handler throws is an answer with status 500, as the listener gives. */
 export async function askV2(route: HttpRoute, asked: V2Asked, signal: AbortSignal): Promise<HttpResponse> {
   try {
-    const answer = await route(requestOf(asked, signal));
-    return answer ?? { status: 404, headers: {}, body: "" };
+    const response = await route(requestOf(asked, signal));
+    return response ?? { status: 404, headers: {}, body: "" };
   } catch (error) {
     return { status: 500, headers: {}, body: String(error) };
   }

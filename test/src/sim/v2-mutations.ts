@@ -110,9 +110,9 @@ export function readsLocally(route: HttpRoute): HttpRoute {
 /** A stream loses every tenth event. */
 export function losesOfStreams(route: HttpRoute): HttpRoute {
   return async (request) => {
-    const answer = (await route(request))!;
-    if (!(typeof answer.body === "object" && Symbol.asyncIterator in answer.body)) return answer;
-    return { ...answer, body: withoutTenths(answer.body) };
+    const response = (await route(request))!;
+    if (!(typeof response.body === "object" && Symbol.asyncIterator in response.body)) return response;
+    return { ...response, body: withoutTenths(response.body) };
   };
 }
 

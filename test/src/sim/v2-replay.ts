@@ -98,9 +98,9 @@ export class V2Replay {
     if (author.event === undefined) return;
     const { dialect } = this.#parts.history;
     const isBrief = dialect === "3.4" && form["noValueOnSuccess"] === "true" && author.asked.method !== "DELETE";
-    const answer = withoutTtl(author.event);
+    const response = withoutTtl(author.event);
     const expected = isBrief ? { action: told.action } : told;
-    if (!isAlike(answer, expected)) this.#complain(author, `was answered ${show(answer)}, not ${show(expected)}`);
+    if (!isAlike(response, expected)) this.#complain(author, `was answered ${show(response)}, not ${show(expected)}`);
     const isNew = event.action === "create" || (event.action === "set" && event.prevNode === undefined);
     if (author.status !== (isNew ? 201 : 200)) this.#complain(author, `was answered with status ${author.status}`);
   }
@@ -138,15 +138,15 @@ export class V2Replay {
     if (isLogged(call)) this.#parts.times.checkPresent(this.#model, call);
     const { event, failure } = this.#model.predict(asked, { index: index + 1, expiration: "" });
     if (call.event !== undefined) {
-      const [answer, expected] = [withoutTtl(call.event), event === undefined ? failure : withoutTtl(event)];
-      if (!isAlike(answer, expected))
-        this.#complain(call, `at index ${index} was answered ${show(answer)}, not ${show(expected)}`);
+      const [response, expected] = [withoutTtl(call.event), event === undefined ? failure : withoutTtl(event)];
+      if (!isAlike(response, expected))
+        this.#complain(call, `at index ${index} was answered ${show(response)}, not ${show(expected)}`);
       return;
     }
-    const answer = { code: call.error!.errorCode, cause: call.error!.cause ?? "" };
+    const response = { code: call.error!.errorCode, cause: call.error!.cause ?? "" };
     const expected = failure ?? event;
-    if (!isAlike(answer, expected))
-      this.#complain(call, `at index ${index} was refused ${show(answer)}, not ${show(expected)}`);
+    if (!isAlike(response, expected))
+      this.#complain(call, `at index ${index} was refused ${show(response)}, not ${show(expected)}`);
     if (call.error!.index !== index)
       this.#complain(call, `names index ${call.error!.index} in the error, ${index} in the header`);
   }

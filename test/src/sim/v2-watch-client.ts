@@ -79,11 +79,11 @@ export class V2WatchClient {
       stream: stream ? "true" : undefined,
       waitIndex: since === 0 ? undefined : String(since),
     };
-    const answer = await askV2(life.v2!, { method: "GET", key, form }, abort.signal);
+    const response = await askV2(life.v2!, { method: "GET", key, form }, abort.signal);
     if (life.clock.dead) return;
-    this.#began(log, answer);
-    if (typeof answer.body === "object" && Symbol.asyncIterator in answer.body) {
-      for await (const chunk of answer.body) {
+    this.#began(log, response);
+    if (typeof response.body === "object" && Symbol.asyncIterator in response.body) {
+      for await (const chunk of response.body) {
         if (life.clock.dead) return;
         for (const line of decoder.decode(chunk).trimEnd().split("\n")) this.#tell(log, line);
       }

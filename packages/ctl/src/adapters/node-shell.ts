@@ -153,8 +153,8 @@ export class NodeShell implements Shell {
     return discoverEndpoints(domain, serviceName);
   }
 
-  askPage(question: PageQuestion): Promise<PageAnswer> {
-    return askPage(question);
+  askPage(request: PageQuestion): Promise<PageAnswer> {
+    return askPage(request);
   }
 }
 

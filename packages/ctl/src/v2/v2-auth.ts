@@ -33,8 +33,8 @@ function listCommand(usage: string, what: "users" | "roles"): V2Command {
     usage,
     async run(session) {
       if (session.args.length > 0) session.refuse("No arguments accepted");
-      const answer = await session.ask(await session.client(), { path: `/auth/${what}` }, [200]);
-      const list = (answer as Record<string, readonly { readonly user?: string; readonly role?: string }[] | null>)[
+      const response = await session.ask(await session.client(), { path: `/auth/${what}` }, [200]);
+      const list = (response as Record<string, readonly { readonly user?: string; readonly role?: string }[] | null>)[
         what
       ];
       for (const { user, role } of list ?? []) session.shell.out(`${user ?? role}\n`);
@@ -85,8 +85,11 @@ const userCommands: readonly V2Command[] = [
     args: "<user>",
     async run(session) {
       const { client, name } = await named(session, "username");
-      const answer = await session.ask(client, { path: userPath(name) }, [200]);
-      const { user, roles } = answer as { user: string; roles: readonly (string | { readonly role: string })[] | null };
+      const response = await session.ask(client, { path: userPath(name) }, [200]);
+      const { user, roles } = response as {
+        user: string;
+        roles: readonly (string | { readonly role: string })[] | null;
+      };
       // Go's client keeps an empty name for each role that comes with its permissions, and scripts cut at the spaces.
       const names = (roles ?? []).map((role) => (typeof role === "string" ? role : role.role));
       if (roles?.some((role) => typeof role !== "string")) names.unshift(...names.map(() => ""));

@@ -77,11 +77,11 @@ export class V2Client {
     let isUnreachable = true;
     for (const endpoint of this.#endpoints) {
       try {
-        const answer = await this.#requestAt(endpoint, request);
-        if (answer.status < 500) return answer;
+        const response = await this.#requestAt(endpoint, request);
+        if (response.status < 500) return response;
         isUnreachable = false;
-        const isLeaderless = answer.status === 500 || answer.status === 503;
-        const what = isLeaderless ? "has no leader" : `returns server error [${answer.status}]`;
+        const isLeaderless = response.status === 500 || response.status === 503;
+        const what = isLeaderless ? "has no leader" : `returns server error [${response.status}]`;
         reasons.push(`client: etcd member ${endpoint} ${what}`);
       } catch (error) {
         reasons.push((error as Error).message);

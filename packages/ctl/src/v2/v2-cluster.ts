@@ -159,11 +159,11 @@ export const v2ClusterCommands: readonly V2Command[] = [
     async run(session) {
       const { shell, flags } = session;
       const client = await session.client({ isSynced: false });
-      const answer = await client.ask({ path: "/members" }).catch((error: Error) => {
+      const response = await client.ask({ path: "/members" }).catch((error: Error) => {
         shell.out("cluster may be unhealthy: failed to list members\n");
         return session.fail(v2ExitCodes.serverError, error);
       });
-      const { members } = JSON.parse(answer.text) as { members: readonly V2Member[] };
+      const { members } = JSON.parse(response.text) as { members: readonly V2Member[] };
       for (;;) {
         let well = 0;
         for (const member of members) if (await checkMember(session, member)) well++;

@@ -30,8 +30,8 @@ export const alarmCommand: Command<Session> = {
         const { alarms } = await session.call(Maintenance.Alarm, { action: AlarmAction.GET });
         const disarmed: AlarmMember[] = [];
         for (const { memberId, alarm } of alarms) {
-          const answer = await session.call(Maintenance.Alarm, { action: AlarmAction.DEACTIVATE, memberId, alarm });
-          disarmed.push(...answer.alarms);
+          const response = await session.call(Maintenance.Alarm, { action: AlarmAction.DEACTIVATE, memberId, alarm });
+          disarmed.push(...response.alarms);
         }
         session.show(alarmView(Maintenance.Alarm.response.create({ alarms: disarmed })));
       },

@@ -15,10 +15,10 @@ export async function readWatchedKeys(session: Session): Promise<readonly inspec
   const client = await session.client();
   const options = { timeoutMs: session.timeoutMs };
   try {
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       endpoints.map((endpoint) => client.call(services.Inspect.Watched, {}, { ...options, endpoint })),
     );
-    return answers.flatMap(({ ranges }) => ranges);
+    return responses.flatMap(({ ranges }) => ranges);
   } catch {
     return undefined;
   }

@@ -18,15 +18,16 @@ export interface HttpReply {
 
 /** Sends a request and returns its answer; throws when there is none, or when it was ended. */
 export async function sendRequest(request: HttpRequest): Promise<HttpReply> {
-  const answer = await start(request);
-  return { status: answer.status, text: await answer.text() };
+  const response = await start(request);
+  return { status: response.status, text: await response.text() };
 }
 
 /** Sends a request and yields the lines of its answer as they come. An answer other than 200 is returned whole. */
 export async function* readLines(request: HttpRequest): AsyncGenerator<string, HttpReply | undefined, undefined> {
-  const answer = await start(request);
-  if (answer.status !== 200 || answer.body === null) return { status: answer.status, text: await answer.text() };
-  const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+  const response = await start(request);
+  if (response.status !== 200 || response.body === null)
+    return { status: response.status, text: await response.text() };
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   const pieces: string[] = [];
   try {
     for (let next = await reader.read(); !next.done; next = await reader.read()) {

@@ -91,14 +91,14 @@ test("ids are read and written as etcd does, those with a high bit too", () => {
 
 test("changes come with their bytes, and say when others are left out", async () => {
   const change = { kind: "put", revision: 3, isNew: true };
-  const answers = [
+  const responses = [
     { revision: 3, changes: [{ ...change, key: btoa("a"), value: btoa("v") }], isCut: false },
     { revision: 4, changes: [{ ...change, key: btoa("\xff"), value: null }], isCut: true },
   ];
   const { connection, requests } = memberThatSays(
     200,
     "",
-    answers.map((result) => ({ result })),
+    responses.map((result) => ({ result })),
   );
   const seen = [];
   const wanted = { prefix: "\xfb\xef", fromRevision: 3, signal: new AbortController().signal };

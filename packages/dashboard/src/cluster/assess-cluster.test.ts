@@ -92,7 +92,7 @@ const cases: readonly (readonly [cluster: ClusterAnswer, state: string, title: s
 
 for (const [cluster, state, title, detail] of cases)
   test(`the cluster in a sentence: ${title}, ${state}`, () => {
-    const judgement = assessCluster(cluster);
-    assert.deepEqual([judgement.state, judgement.title], [state, title]);
-    assert.match(judgement.detail, detail);
+    const assessment = assessCluster(cluster);
+    assert.deepEqual([assessment.state, assessment.title], [state, title]);
+    assert.match(assessment.detail, detail);
   });

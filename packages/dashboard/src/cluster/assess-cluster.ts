@@ -20,7 +20,7 @@ const lagMax = 5_000;
 
 /** Judges the cluster as one member sees it. */
 export function assessCluster(cluster: ClusterAnswer): Assessment {
-  for (const rule of rules) for (const judgement of rule(cluster)) return judgement;
+  for (const rule of rules) for (const assessment of rule(cluster)) return assessment;
   const leader = cluster.members.find(({ id }) => id === cluster.leader);
   const [only] = cluster.members;
   if (cluster.members.length === 1)

@@ -82,9 +82,9 @@ export class FigureWindow {
   }
 
   /** The calendar of the member was put right, or the page slept for long. */
-  #beginAnew(answer: HistoryAnswer): void {
+  #beginAnew(response: HistoryAnswer): void {
     this.#timesMs = [];
     this.#series.clear();
-    this.add(answer);
+    this.add(response);
   }
 }

@@ -16,8 +16,8 @@ export interface HistoriesOptions {
 /** Returns a window of figures for each member; one that does not answer keeps what it has. */
 export function useHistories({ members, away = [], span, now }: HistoriesOptions): readonly FigureWindow[] {
   const { connection } = useApp();
-  const question = [span, ...members].join(" ");
-  const windows = useMemo(() => members.map(() => new FigureWindow(span)), [question]);
+  const request = [span, ...members].join(" ");
+  const windows = useMemo(() => members.map(() => new FigureWindow(span)), [request]);
   const latest = useRef({ now, away });
   latest.current = { now, away };
   useRequest(
@@ -31,7 +31,7 @@ export function useHistories({ members, away = [], span, now }: HistoriesOptions
       await Promise.allSettled(asked);
       return asked.length;
     },
-    { everyMs: spans[span].stepMs, about: [question] },
+    { everyMs: spans[span].stepMs, about: [request] },
   );
   return windows;
 }

@@ -28,9 +28,9 @@ export function keySpace2(connection: Connection, authorization: string | undefi
     const path = pathOf(key) + queryOf(query);
     const body = form && queryOf(form).slice(1);
     const reply = await connection.reply(path, { method, authorization, ...(body === undefined ? {} : { body }) });
-    const answer = reply.text.startsWith("{") ? (JSON.parse(reply.text) as { node?: Node; errorCode?: number }) : {};
-    if (answer.node === undefined && answer.errorCode === undefined) throw errorOfReply(reply);
-    return { ...answer, failed: () => errorOfReply(reply) };
+    const response = reply.text.startsWith("{") ? (JSON.parse(reply.text) as { node?: Node; errorCode?: number }) : {};
+    if (response.node === undefined && response.errorCode === undefined) throw errorOfReply(reply);
+    return { ...response, failed: () => errorOfReply(reply) };
   };
   const read = async (key: ByteString): Promise<Entry | undefined> => {
     const { node, errorCode, failed } = await ask(key);

@@ -83,11 +83,11 @@ function childrenFrom(connection: Connection, separator: string): LoadChildren {
     const query = new URLSearchParams({ prefix: btoa(prefix), separator, limit: String(limit) });
     if (offset !== undefined) query.set("offset", String(offset));
     else if (after !== undefined) query.set("after", btoa(after));
-    const answer = await connection.ask<readonly RawChild[]>(`api/children?${query}`);
-    const children = answer.map(({ name, count }): Child => {
+    const response = await connection.ask<readonly RawChild[]>(`api/children?${query}`);
+    const children = response.map(({ name, count }): Child => {
       const bytes = atob(name);
       return { name: bytes, count, isFolder: separator !== "" && bytes.endsWith(separator) };
     });
-    return { children, isLast: answer.length < limit };
+    return { children, isLast: response.length < limit };
   };
 }

@@ -10,12 +10,12 @@ import { keySpace3 } from "./key-space-3.ts";
 type Answers = Readonly<Record<string, { readonly status?: number; readonly json: object }>>;
 
 /** A member that answers by the last part of the path, and the requests that it got. */
-function memberWith(answers: Answers) {
+function memberWith(responses: Answers) {
   const requests: { readonly path: string; readonly method: string; readonly body: string | undefined }[] = [];
   const sendRequest = async ({ path, method, body }: HttpRequest): Promise<HttpReply> => {
     requests.push({ path, method, body });
-    const name = Object.keys(answers).find((one) => path.split("?")[0]!.endsWith(one));
-    const { status = 200, json } = answers[name ?? ""] ?? { json: {} };
+    const name = Object.keys(responses).find((one) => path.split("?")[0]!.endsWith(one));
+    const { status = 200, json } = responses[name ?? ""] ?? { json: {} };
     return { status, text: JSON.stringify(json) };
   };
   const readLines = () => assert.fail("nobody watches here");
@@ -71,11 +71,11 @@ test("v3 keeps the lease that a key has, and gives none to a key without", async
 
 test("v3 deletes many keys piece by piece, and stops at one that changed", async () => {
   const kvs = Array.from({ length: 5_000 }, (_, at) => ({ key: btoa(`a/${at + 10_000}`) }));
-  const answers = [{ kvs }, { succeeded: true }, { kvs: kvs.slice(0, 3) }, {}];
+  const responses = [{ kvs }, { succeeded: true }, { kvs: kvs.slice(0, 3) }, {}];
   const requests: string[] = [];
   const sendRequest = async ({ body }: HttpRequest): Promise<HttpReply> => {
     requests.push(body!);
-    return { status: 200, text: JSON.stringify({ header: { revision: "9" }, ...answers[requests.length - 1] }) };
+    return { status: 200, text: JSON.stringify({ header: { revision: "9" }, ...responses[requests.length - 1] }) };
   };
   const space = keySpace3(new Connection({ sendRequest, readLines: () => assert.fail("nobody watches here") }), "/");
   await assert.rejects(

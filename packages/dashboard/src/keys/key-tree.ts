@@ -189,23 +189,23 @@ export class KeyTree {
   async #renew(folder: Folder, slice: Slice | undefined): Promise<void> {
     const renewal = folder.list.renewalOf(slice);
     const { after, limit } = renewal;
-    const answer = await this.#load({
+    const response = await this.#load({
       prefix: folder.prefix,
       after,
       offset: undefined,
       limit: Math.min(limit, limitMax),
     });
-    for (const name of folder.list.renew(renewal, answer)) folder.open.delete(name);
+    for (const name of folder.list.renew(renewal, response)) folder.open.delete(name);
   }
 
   async #fill(folder: Folder, { gap, row }: GapRow): Promise<void> {
     if (folder.isLoading || folder.error !== undefined) return;
     folder.isLoading = true;
-    const wish = folder.list.wantedPageFor(gap, row);
+    const wanted = folder.list.wantedPageFor(gap, row);
     try {
-      const { after, offset } = wish;
+      const { after, offset } = wanted;
       const slice = await this.#load({ prefix: folder.prefix, after, offset, limit: sliceLength });
-      folder.list.add(wish, slice);
+      folder.list.add(wanted, slice);
       for (const child of slice.children) if (this.#wanted.delete(folder.prefix + child.name)) openIn(folder, child);
     } catch (error) {
       folder.error = error;

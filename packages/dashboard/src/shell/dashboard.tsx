@@ -31,8 +31,8 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
     () => ({ connection, isReadOnly, permissions, userName }),
     [connection, isReadOnly, permissions, userName],
   );
-  const judgement = cluster && assessCluster(cluster);
-  const title = judgement === undefined ? "etcd" : `${signs[judgement.state]}${judgement.title} · etcd`;
+  const assessment = cluster && assessCluster(cluster);
+  const title = assessment === undefined ? "etcd" : `${signs[assessment.state]}${assessment.title} · etcd`;
   useEffect(
     () => setTitle(trouble === undefined ? title : `${signs.bad}unreachable · etcd`),
     [title, trouble === undefined],
@@ -45,7 +45,7 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
         view={view}
         isReadOnly={isReadOnly}
         session={session}
-        judgement={trouble === undefined ? judgement : undefined}
+        judgement={trouble === undefined ? assessment : undefined}
       />
       <main class={`view-${view}`}>
         {needsLogin ? (

@@ -51,9 +51,9 @@ function copyMetrics(
   const asked = url.startsWith("https:")
     ? requestHttps(url, { ...tls, agent: false })
     : requestHttp(url, { agent: false });
-  asked.on("response", (answer) => {
-    response.writeHead(answer.statusCode ?? 502, { "Content-Type": answer.headers["content-type"] ?? "text/plain" });
-    answer.pipe(response);
+  asked.on("response", (reply) => {
+    response.writeHead(reply.statusCode ?? 502, { "Content-Type": reply.headers["content-type"] ?? "text/plain" });
+    reply.pipe(response);
   });
   asked.on("error", (error) => {
     if (response.headersSent) response.destroy();

@@ -50,9 +50,9 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
 /** Adds this node's term to a local read, in a field that reads do not otherwise use. A read from another node is returned unchanged. */
 function withOwnTerm(raft: Raft, message: Message): Message {
   if (!raft.config.forwardsTermWithReads || message.from !== noNode) return message;
-  const question = readdressed(message, message.to);
-  question.logTerm = raft.term;
-  return question;
+  const request = readdressed(message, message.to);
+  request.logTerm = raft.term;
+  return request;
 }
 
 /** Handles an append, a heartbeat or a snapshot of the leader that this node follows. */
@@ -64,9 +64,9 @@ export function takeFromLeader(raft: Raft, message: Message): void {
 
 function takeHeartbeat(raft: Raft, message: Message): void {
   raft.log.commitTo(message.commit);
-  const answer = newMessage(MessageType.heartbeatResp, message.from);
-  answer.context = message.context;
-  send(raft, answer);
+  const response = newMessage(MessageType.heartbeatResp, message.from);
+  response.context = message.context;
+  send(raft, response);
 }
 
 function takeAppend(raft: Raft, message: Message): void {
@@ -81,9 +81,9 @@ function takeAppend(raft: Raft, message: Message): void {
 }
 
 function acknowledge(raft: Raft, to: bigint, index: number): void {
-  const answer = newMessage(MessageType.appResp, to);
-  answer.index = index;
-  send(raft, answer);
+  const response = newMessage(MessageType.appResp, to);
+  response.index = index;
+  send(raft, response);
 }
 
 /**
@@ -93,12 +93,12 @@ function acknowledge(raft: Raft, to: bigint, index: number): void {
 function rejectAppend(raft: Raft, message: Message): void {
   const from = Math.min(message.index, raft.log.lastIndex());
   const hint = raft.log.findConflict(from, message.logTerm);
-  const answer = newMessage(MessageType.appResp, message.from);
-  answer.index = message.index;
-  answer.reject = true;
-  answer.rejectHint = hint.index;
-  answer.logTerm = hint.term;
-  send(raft, answer);
+  const response = newMessage(MessageType.appResp, message.from);
+  response.index = message.index;
+  response.reject = true;
+  response.rejectHint = hint.index;
+  response.logTerm = hint.term;
+  send(raft, response);
 }
 
 function takeSnapshot(raft: Raft, message: Message): void {

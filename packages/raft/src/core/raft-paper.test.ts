@@ -68,9 +68,9 @@ test("5.2: a node votes for one candidate a term, first come first served, and a
   const voter = group.node(1);
   const ask = (from: bigint) => {
     voter.step(message(MessageType.vote, { from, term: 5, index: 9, logTerm: 4 }));
-    const answer = voter.ready().messages.find(({ to }) => to === from);
+    const response = voter.ready().messages.find(({ to }) => to === from);
     voter.advance();
-    return answer?.reject;
+    return response?.reject;
   };
   assert.deepEqual([ask(2n), ask(3n), ask(2n)], [false, true, false]);
 });
@@ -127,8 +127,8 @@ test("5.3: an entry that no majority holds is not committed", () => {
 test("5.3: a follower without the preceding entry refuses, and says where the logs may agree", () => {
   const group = new Group({ voters: 3, logs: [[1, 1]] });
   group.node(1).step(message(MessageType.app, { term: 3, index: 7, logTerm: 2 }));
-  const [answer] = group.node(1).ready().messages;
-  assert.deepEqual([answer?.reject, answer?.index, answer?.rejectHint, answer?.logTerm], [true, 7, 3, 1]);
+  const [response] = group.node(1).ready().messages;
+  assert.deepEqual([response?.reject, response?.index, response?.rejectHint, response?.logTerm], [true, 7, 3, 1]);
 });
 
 /** Figure 7 of the paper: what followers' logs can look like when a leader comes to power. */

@@ -89,11 +89,11 @@ export class GrpcKeys implements V3Keys {
       const watch = client.stream(path, metadata === undefined ? {} : { metadata }, {
         onMessage: (message) => {
           if (isDone) return;
-          const answer = decoded(response, message);
-          if (!(answer instanceof Error) && answer.events.length === 0 && !answer.canceled) return;
+          const reply = decoded(response, message);
+          if (!(reply instanceof Error) && reply.events.length === 0 && !reply.canceled) return;
           isDone = true;
           watch.cancel();
-          if (answer instanceof Error) reject(answer);
+          if (reply instanceof Error) reject(reply);
           else resolve();
         },
         onEnd: ({ code, message }) => {
@@ -119,9 +119,9 @@ export class GrpcKeys implements V3Keys {
     return new Promise<Response>((resolve, reject) => {
       client.unary(path, codecs.request.encode(request), options, (result) => {
         if (!result.ok) return reject(this.#failure(result.code, result.message));
-        const answer = decoded(codecs.response, result.message);
-        if (answer instanceof Error) reject(answer);
-        else resolve(answer);
+        const response = decoded(codecs.response, result.message);
+        if (response instanceof Error) reject(response);
+        else resolve(response);
       });
     });
   }

@@ -25,10 +25,10 @@ class Cluster {
     if (path === "/members") return answer(200, JSON.stringify(this.members));
     if (url === "http://b:1") return { ...answer(307, ""), headers: { location: `http://a:1${path}` } };
     if (this.refusals-- > 0) return this.refusal;
-    const wish = JSON.parse(new TextDecoder().decode(body)) as Record<string, string>;
-    this.wishes.push(wish);
-    this.members = this.members.filter(({ id }) => id !== wish["replaces"]);
-    this.members.push({ id: "3", name: "", peerURLs: [wish["raftURL"] ?? ""], clientURLs: [] });
+    const wanted = JSON.parse(new TextDecoder().decode(body)) as Record<string, string>;
+    this.wishes.push(wanted);
+    this.members = this.members.filter(({ id }) => id !== wanted["replaces"]);
+    this.members.push({ id: "3", name: "", peerURLs: [wanted["raftURL"] ?? ""], clientURLs: [] });
     return answer(200, "");
   };
 }

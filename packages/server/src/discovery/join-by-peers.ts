@@ -74,16 +74,16 @@ async function joinThrough(
     const entries = members.flatMap((one) => one.peerUrls.map((url) => `${nameOf(one)}=${url}`));
     return { cluster: entries.join(",") };
   }
-  const wish = { name: self.name, raftURL: self.peerUrl, etcdURL: self.clientUrl };
+  const wanted = { name: self.name, raftURL: self.peerUrl, etcdURL: self.clientUrl };
   // The member that served under this ID lost its Raft state with its disk, so a new member replaces it.
-  const body = JSON.stringify(own === undefined ? wish : { ...wish, replaces: formatId(own.id) });
-  const answer = await requestPeer(ports.client, peer, { method: "POST", path: "/join", body });
-  if (answer.status === 200) return { reason: takenIn };
-  if (codeOf(answer) === noMorePeers) {
+  const body = JSON.stringify(own === undefined ? wanted : { ...wanted, replaces: formatId(own.id) });
+  const response = await requestPeer(ports.client, peer, { method: "POST", path: "/join", body });
+  if (response.status === 200) return { reason: takenIn };
+  if (codeOf(response) === noMorePeers) {
     const peerUrls = members.flatMap((member) => member.peerUrls.slice(0, 1));
     throw new ClusterFullError(`the cluster is full with ${members.length} machines`, peerUrls);
   }
-  return { reason: reasonOf(peer, answer) };
+  return { reason: reasonOf(peer, response) };
 }
 
 /** A name stands for one machine, and so does an address. */
@@ -103,9 +103,9 @@ async function membersAt(
   { client }: JoinPorts,
   peer: string,
 ): Promise<{ members: readonly ReadonlyMember[] } | { reason: string }> {
-  const answer = await requestPeer(client, peer, { method: "GET", path: "/members" });
-  if (answer.status !== 200) return { reason: reasonOf(peer, answer) };
-  const members = decodeMembers(answer.text);
+  const response = await requestPeer(client, peer, { method: "GET", path: "/members" });
+  if (response.status !== 200) return { reason: reasonOf(peer, response) };
+  const members = decodeMembers(response.text);
   const isCluster = members.ok && members.value.length > 0;
   return isCluster ? { members: members.value } : { reason: `${peer} is not an etcd peer URL` };
 }

@@ -17,15 +17,15 @@ export interface PeerReply {
 const redirectsMax = 10;
 
 /** Asks, and follows redirects; never rejects. */
-export async function requestPeer(client: PeerClient, url: string, question: PeerQuery): Promise<PeerReply> {
-  let [at, path] = [url, question.path];
-  const body = new TextEncoder().encode(question.body ?? "");
+export async function requestPeer(client: PeerClient, url: string, request: PeerQuery): Promise<PeerReply> {
+  let [at, path] = [url, request.path];
+  const body = new TextEncoder().encode(request.body ?? "");
   try {
     for (let redirects = 0; redirects <= redirectsMax; redirects++) {
-      const answer = await client.ask(at, { method: question.method, path, body });
-      const { location } = answer.headers;
-      if (answer.status !== 307 || location === undefined) {
-        return { status: answer.status, text: new TextDecoder().decode(answer.body) };
+      const response = await client.ask(at, { method: request.method, path, body });
+      const { location } = response.headers;
+      if (response.status !== 307 || location === undefined) {
+        return { status: response.status, text: new TextDecoder().decode(response.body) };
       }
       const target = new URL(location, at);
       [at, path] = [target.origin, target.pathname];

@@ -26,8 +26,8 @@ function dnsOf(services: Record<string, readonly ServiceRecord[]>): DnsResolver 
 
 function ask(dns: DnsResolver, more: { advertise?: string; serviceName?: string } = {}): Promise<string> {
   const { advertise = "http://10.0.0.1:2380", serviceName = "" } = more;
-  const question = { domain: "example.com", serviceName, name: "infra1", advertisePeerUrls: [advertise] };
-  return clusterFromSrv({ dns, log: silentLogger }, question);
+  const request = { domain: "example.com", serviceName, name: "infra1", advertisePeerUrls: [advertise] };
+  return clusterFromSrv({ dns, log: silentLogger }, request);
 }
 
 const three = [3, 1, 2].map((i) => ({ host: `m${i}.example.com.`, port: 2380 }));

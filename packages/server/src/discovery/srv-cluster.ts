@@ -22,13 +22,13 @@ interface SrvPorts {
 }
 
 /** The initial cluster that the records describe; rejects with etcd's error texts when they describe none. */
-export async function clusterFromSrv(ports: SrvPorts, question: SrvQuestion): Promise<string> {
+export async function clusterFromSrv(ports: SrvPorts, request: SrvQuestion): Promise<string> {
   const entries: string[] = [];
   const failures: string[] = [];
   for (const scheme of ["https", "http"] as const) {
-    const service = serviceName("etcd-server", { scheme, suffix: question.serviceName });
+    const service = serviceName("etcd-server", { scheme, suffix: request.serviceName });
     try {
-      entries.push(...(await entriesOf(ports.dns, { ...question, scheme, service })));
+      entries.push(...(await entriesOf(ports.dns, { ...request, scheme, service })));
     } catch (error) {
       failures.push(`error querying DNS SRV records for _${service} ${(error as Error).message}`);
     }
@@ -36,8 +36,8 @@ export async function clusterFromSrv(ports: SrvPorts, question: SrvQuestion): Pr
   for (const failure of failures) ports.log.warn("failed to resolve during SRV discovery", { error: failure });
   if (entries.length === 0 && failures.length > 0) throw new Error(failures.join("; "));
   for (const node of entries) ports.log.info("got bootstrap from DNS for etcd-server", { node });
-  const isNamed = entries.some((entry) => entry.startsWith(`${question.name}=`));
-  if (!isNamed) throw new Error(`cannot find local etcd member ${JSON.stringify(question.name)} in SRV records`);
+  const isNamed = entries.some((entry) => entry.startsWith(`${request.name}=`));
+  if (!isNamed) throw new Error(`cannot find local etcd member ${JSON.stringify(request.name)} in SRV records`);
   return entries.join(",");
 }
 
@@ -46,9 +46,9 @@ interface ServiceQuestion extends SrvQuestion {
   readonly service: string;
 }
 
-async function entriesOf(dns: DnsResolver, question: ServiceQuestion): Promise<string[]> {
-  const own = await ownAddresses(dns, question.advertisePeerUrls);
-  const records = [...(await dns.services(`_${question.service}._tcp.${question.domain}`))];
+async function entriesOf(dns: DnsResolver, request: ServiceQuestion): Promise<string[]> {
+  const own = await ownAddresses(dns, request.advertisePeerUrls);
+  const records = [...(await dns.services(`_${request.service}._tcp.${request.domain}`))];
   const hosts = records.map(({ host, port }) => ({ host: host.replace(/\.$/, ""), port }));
   hosts.sort((a, b) => compareText(a.host, b.host) || a.port - b.port);
   const entries: string[] = [];
@@ -57,10 +57,10 @@ async function entriesOf(dns: DnsResolver, question: ServiceQuestion): Promise<s
   for (const { host, port } of hosts) {
     try {
       const self = own.get(joinHostPort(await dns.address(host), port));
-      const name = self === undefined ? String(strangers++) : question.name;
-      const url = `${question.scheme}://${joinHostPort(host, port)}`;
-      if (self !== undefined && self.scheme !== question.scheme) {
-        const from = `bootstrap at ${url} from DNS for ${question.service}`;
+      const name = self === undefined ? String(strangers++) : request.name;
+      const url = `${request.scheme}://${joinHostPort(host, port)}`;
+      if (self !== undefined && self.scheme !== request.scheme) {
+        const from = `bootstrap at ${url} from DNS for ${request.service}`;
         throw new Error(`${from} has scheme mismatch with expected peer ${self.text}`);
       }
       entries.push(`${name}=${url}`);

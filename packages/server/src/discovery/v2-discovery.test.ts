@@ -35,8 +35,8 @@ class FakeService implements WebClient {
       this.failures--;
       throw new Error("connection refused");
     }
-    const answer = this.override?.(request.url) ?? (await this.#answer(request));
-    if (this.lost === 0 || request.method === "GET") return answer;
+    const response = this.override?.(request.url) ?? (await this.#answer(request));
+    if (this.lost === 0 || request.method === "GET") return response;
     this.lost--;
     throw new Error("the answer was cut off");
   }

@@ -43,32 +43,32 @@ export class V2Service {
 
   /** Returns the number of initial members. */
   async size(): Promise<number> {
-    const answer = await this.#ask({ method: "GET", url: `${this.#base}/_config/size?quorum=true` });
-    if ("errorCode" in answer) {
-      throw new Error(answer.errorCode === keyNotFound ? "discovery: size key not found" : answer.reason);
+    const response = await this.#ask({ method: "GET", url: `${this.#base}/_config/size?quorum=true` });
+    if ("errorCode" in response) {
+      throw new Error(response.errorCode === keyNotFound ? "discovery: size key not found" : response.reason);
     }
-    const text = answer.node.value ?? "";
+    const text = response.node.value ?? "";
     if (!/^\d{1,9}$/.test(text) || Number(text) === 0) throw new Error("discovery: size key is bad");
     return Number(text);
   }
 
   /** Lists the registered members, in order of creation, and the index from which to watch. */
   async entries(): Promise<{ readonly entries: readonly V2Entry[]; readonly index: number }> {
-    const answer = await this.#ask({ method: "GET", url: `${this.#base}?quorum=true` });
-    if ("errorCode" in answer) throw new Error(answer.reason);
-    const entries = (answer.node.nodes ?? [])
+    const response = await this.#ask({ method: "GET", url: `${this.#base}?quorum=true` });
+    if ("errorCode" in response) throw new Error(response.reason);
+    const entries = (response.node.nodes ?? [])
       .map(({ key = "", value = "", createdIndex = 0 }) => ({ name: key.replace(/^.*\//, ""), value, createdIndex }))
       .filter(({ name }) => name !== "_config");
-    return { entries: entries.sort((a, b) => a.createdIndex - b.createdIndex), index: answer.index };
+    return { entries: entries.sort((a, b) => a.createdIndex - b.createdIndex), index: response.index };
   }
 
   /** Registers an initial member; returns false if it is already registered. */
   async create(name: string, value: string): Promise<boolean> {
     const url = `${this.#base}/${name}?prevExist=false`;
-    const answer = await this.#ask({ method: "PUT", url, form: { value } });
-    if (!("errorCode" in answer)) return true;
-    if (answer.errorCode === nodeExists) return false;
-    throw new Error(answer.reason);
+    const response = await this.#ask({ method: "PUT", url, form: { value } });
+    if (!("errorCode" in response)) return true;
+    if (response.errorCode === nodeExists) return false;
+    throw new Error(response.reason);
   }
 
   /** Writes a key, whether it is there or not. */
@@ -77,15 +77,15 @@ export class V2Service {
     { value, ttlSeconds }: { readonly value: string; readonly ttlSeconds: number },
   ): Promise<void> {
     const form = { value, ttl: String(ttlSeconds) };
-    const answer = await this.#ask({ method: "PUT", url: `${this.#base}/${encodeURIComponent(name)}`, form });
-    if ("errorCode" in answer) throw new Error(answer.reason);
+    const response = await this.#ask({ method: "PUT", url: `${this.#base}/${encodeURIComponent(name)}`, form });
+    if ("errorCode" in response) throw new Error(response.reason);
   }
 
   /** Resolves when something has changed after an index, or when the service thinks that it is time to ask again. */
   async waitForChange(index: number): Promise<void> {
     const url = `${this.#base}?wait=true&recursive=true&waitIndex=${index + 1}`;
-    const answer = await this.#web.ask({ method: "GET", url }).catch(unavailable);
-    if (answer.status !== 200) throw new ServiceUnavailableError(`the watch ended with status ${answer.status}`);
+    const response = await this.#web.ask({ method: "GET", url }).catch(unavailable);
+    if (response.status !== 200) throw new ServiceUnavailableError(`the watch ended with status ${response.status}`);
   }
 
   async #ask(request: WebRequest): Promise<V2Reply> {

@@ -89,7 +89,7 @@ export class Mailbox {
     const [method, path = ""] = new TextDecoder().decode(data.subarray(headerBytes, bodyAt)).split(" ");
     void onRequest({ method: method as PeerRequest["method"], path, body })
       .catch((error: Error) => ({ status: 500, body: new TextEncoder().encode(error.message) }))
-      .then((answer) => this.#send({ to: from, id, line: "", status: answer.status, body: answer.body }));
+      .then((response) => this.#send({ to: from, id, line: "", status: response.status, body: response.body }));
   }
 
   #settle(id: bigint, outcome: PeerAnswer | Error): void {

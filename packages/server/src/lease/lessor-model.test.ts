@@ -97,8 +97,11 @@ class Run {
         model.keys.delete(each.key);
         break;
       case "keepAlive": {
-        const answer = this.lessor.keepAlive(each.id);
-        assert.equal(answer.outcome === "renewed" ? answer.ttl : undefined, model.keepAlive(each.id, clock.nowMs()));
+        const response = this.lessor.keepAlive(each.id);
+        assert.equal(
+          response.outcome === "renewed" ? response.ttl : undefined,
+          model.keepAlive(each.id, clock.nowMs()),
+        );
         break;
       }
       case "checkpoint":
@@ -123,10 +126,10 @@ class Run {
     assert.deepEqual(this.lessor.leases().sort(), [...this.model.leases.keys()].sort());
     for (const [each, lease] of this.model.leases) {
       const left = lease.expiryMs - nowMs;
-      const answer = this.lessor.timeToLive(each, { keys: true });
+      const response = this.lessor.timeToLive(each, { keys: true });
       const keys = [...this.model.keys].filter(([, holder]) => holder === each).map(([name]) => name);
       const wanted = { ttl: Math.floor(left / 1000), grantedTtl: lease.ttl, keys: keys.sort() };
-      const names = answer && { ...answer, keys: answer.keys.map((name) => Buffer.from(name).toString()) };
+      const names = response && { ...response, keys: response.keys.map((name) => Buffer.from(name).toString()) };
       assert.deepEqual(names, left > 0 ? wanted : undefined);
     }
   }

@@ -61,8 +61,8 @@ test("names are looked up all at once, again until they are known, and one nobod
     "http://[::1]:1",
     "http://localhost:1",
   ];
-  void resolveUrls({ dns: { address, services: async () => [] }, clock }, texts).then((answer) => {
-    resolved = answer;
+  void resolveUrls({ dns: { address, services: async () => [] }, clock }, texts).then((response) => {
+    resolved = response;
   });
   for (let round = 0; round < 1000 && resolved === undefined; round++) {
     for (let hop = 0; hop < 20; hop++) await undefined;

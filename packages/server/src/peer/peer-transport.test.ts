@@ -35,10 +35,10 @@ function fixture(connector = nobody) {
   const connect = (release: LinkHeaders) => {
     const headers = { "x-etcd-cluster-id": "c", "x-raft-to": "1", "x-server-from": "2", ...release };
     const request = { method: "GET", path: "/raft/stream/msgapp/2", headers, remoteAddress: "m2" };
-    const answer = network.endpoint.onStream(request);
-    assert.ok("attach" in answer);
+    const response = network.endpoint.onStream(request);
+    assert.ok("attach" in response);
     const [decoder, read]: [AppendDecoder, Message[]] = [new AppendDecoder({ local: 2n, remote: 1n }), []];
-    const disconnect = answer.attach({
+    const disconnect = response.attach({
       write: (pieces) => decoder.push(joined(pieces), read),
       queuedBytes: 0,
       close() {},

@@ -288,9 +288,9 @@ export class Peer {
   }
 
   /** Logs clock drift once, until it is corrected. Raft does not depend on wall-clock time, but certificates and operators do. */
-  #compareClocks(answer: Uint8Array, roundTripMs: number): void {
+  #compareClocks(response: Uint8Array, roundTripMs: number): void {
     const { clock, log, remote } = this.#parts;
-    const theirMs = Date.parse(/"Now":"([^"]+)"/.exec(new TextDecoder().decode(answer))?.[1] ?? "");
+    const theirMs = Date.parse(/"Now":"([^"]+)"/.exec(new TextDecoder().decode(response))?.[1] ?? "");
     const driftMs = Math.abs(clock.wallMs() - roundTripMs / 2 - theirMs);
     const isOff = driftMs > driftMsMax;
     if (isOff && !this.#hasOtherTime)

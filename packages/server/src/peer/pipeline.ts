@@ -88,19 +88,19 @@ export class Pipeline {
     const body = raftpb.Message.encode(message);
     const headers = { ...requestHeaders(self), "Content-Type": "application/protobuf" };
     try {
-      const answer = await connector.request(url, {
+      const response = await connector.request(url, {
         method: "POST",
         path: "/raft",
         headers,
         body,
         timeoutMs: responseTimeoutMs,
       });
-      if (answer.status === 204) {
+      if (response.status === 204) {
         this.#events.onSent(body.length);
         return undefined;
       }
       urls.failed(url);
-      return `rejected with status ${answer.status}: ${textOf(answer)}`;
+      return `rejected with status ${response.status}: ${textOf(response)}`;
     } catch (error) {
       urls.failed(url);
       return error instanceof Error ? error.message : String(error);

@@ -71,8 +71,8 @@ export class RaftEndpoint implements PeerEndpoint {
     const clusterId = request.headers["x-etcd-cluster-id"] ?? "";
     if (request.path === "/members/hashkv" && clusterId !== "" && clusterId !== formatId(self.clusterId))
       return this.#refuse(request, { status: 412, text: refusals.clusterId });
-    const answer = await receiver.onRequest({ method: request.method, path: request.path, body });
-    return { ...answer, headers: { ...responseHeaders(self), ...answer.headers } };
+    const response = await receiver.onRequest({ method: request.method, path: request.path, body });
+    return { ...response, headers: { ...responseHeaders(self), ...response.headers } };
   }
 
   async onUpload(request: ArrivedRequest, body: AsyncIterable<Uint8Array>): Promise<LinkResponse> {

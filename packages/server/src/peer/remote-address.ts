@@ -54,9 +54,9 @@ async function isResolved({ lookup, remote, hosts, failures }: Asked): Promise<b
   return false;
 }
 
-async function recordsOf(question: Promise<readonly string[]>, failures: string[]): Promise<readonly string[]> {
+async function recordsOf(request: Promise<readonly string[]>, failures: string[]): Promise<readonly string[]> {
   try {
-    return await question;
+    return await request;
   } catch (error) {
     failures.push((error as Error).message);
     return [];

@@ -87,14 +87,14 @@ async function post(
   };
   const body = counted(message, content, (bytes) => metrics.sentBytes.inc(bytes));
   try {
-    const answer = await connector.request(url, {
+    const response = await connector.request(url, {
       method: "POST",
       path: "/raft/snapshot",
       headers,
       body,
       timeoutMs: responseTimeoutMs,
     });
-    return answer.status === 204 ? undefined : `rejected with status ${answer.status}: ${textOf(answer)}`;
+    return response.status === 204 ? undefined : `rejected with status ${response.status}: ${textOf(response)}`;
   } catch (error) {
     urls.failed(url);
     return error instanceof Error ? error.message : String(error);

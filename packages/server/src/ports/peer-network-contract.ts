@@ -113,9 +113,9 @@ export const peerNetworkContract: readonly PeerNetworkCase[] = [
   {
     name: "carries questions and answers, whatever their status",
     async run({ one }, assert) {
-      const answer = await one.network.request(2n, question("/echo"));
-      assert.equal(new TextDecoder().decode(answer.body), "hello");
-      assert.equal(answer.headers["x-etcd-cluster-id"], "c");
+      const response = await one.network.request(2n, question("/echo"));
+      assert.equal(new TextDecoder().decode(response.body), "hello");
+      assert.equal(response.headers["x-etcd-cluster-id"], "c");
       assert.equal((await one.network.request(2n, question("/none"))).status, 404);
     },
   },

@@ -21,8 +21,8 @@ export class DatagramReceiver {
     const set = system.func("int setsockopt(int descriptor, int level, int name, const uint8_t *value, uint32_t size)");
     const descriptor = open(1, 2, 0) as number;
     const address = new TextEncoder().encode(`\x01\0${path.replace(/^@/, "\0")}`);
-    const patience = new Uint8Array(BigUint64Array.of(patienceSeconds, 0n).buffer);
-    set(descriptor, ...patienceOption, patience, patience.length);
+    const timeouts = new Uint8Array(BigUint64Array.of(patienceSeconds, 0n).buffer);
+    set(descriptor, ...patienceOption, timeouts, timeouts.length);
     if (bind(descriptor, address, address.length) !== 0) throw new Error(`cannot receive at ${path}`);
     return new DatagramReceiver(descriptor);
   }

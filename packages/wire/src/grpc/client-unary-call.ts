@@ -61,9 +61,9 @@ export class GrpcClientUnaryCall extends GrpcClientCall implements ClientCall {
   }
 
   protected override onEnded(end: CallEnd): void {
-    const answer = this.#answer;
+    const response = this.#answer;
     if (end.code !== GrpcCode.ok) this.#done({ ok: false, ...end });
-    else if (answer !== undefined) this.#done({ ok: true, message: answer, trailers: end.trailers });
+    else if (response !== undefined) this.#done({ ok: true, message: response, trailers: end.trailers });
     else this.#done({ ok: false, ...end, code: GrpcCode.internal, message: "a unary call was not answered" });
   }
 

@@ -56,10 +56,10 @@ describe("a streaming call", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     link.settle();
-    const answers = [3, 300_000, 2_000_000, 5].map((size) =>
+    const responses = [3, 300_000, 2_000_000, 5].map((size) =>
       calls[0]!.sendWith(size, (buffer, offset) => buffer.fill(0x61, offset, offset + size)),
     );
-    assert.deepEqual([answers[0], answers[2]], [true, false]);
+    assert.deepEqual([responses[0], responses[2]], [true, false]);
     calls[0]!.end();
     link.settle();
     assert.equal(heard.sizeBytes, 2_300_008);

@@ -39,8 +39,8 @@ describe("a request that is no gRPC call", () => {
     exchange!.end(new Uint8Array(3));
     link.settle();
     assert.deepEqual([link.peer.dataSize(1), link.peer.dataSize(3)], [3, 7]);
-    const answer = link.peer.sections().find(({ id }) => id === 1);
-    assert.deepEqual(answer?.fields, { ":status": "200", "content-type": "text/plain" });
+    const response = link.peer.sections().find(({ id }) => id === 1);
+    assert.deepEqual(response?.fields, { ":status": "200", "content-type": "text/plain" });
     const last = link.peer.frames.filter(({ id }) => id === 1).at(-1);
     assert.deepEqual([last?.type, last?.flags], [FrameType.data, 1]);
   });

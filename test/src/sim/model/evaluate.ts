@@ -107,9 +107,9 @@ export class Draft {
     const succeeded = request.compare.every((compare) => holds(decidedIn, compare));
     const answers: OperationAnswer[] = [];
     for (const operation of succeeded ? request.success : request.failure) {
-      const answer = this.#operation(operation, decidedIn);
-      if (answer === undefined) return undefined;
-      answers.push(answer);
+      const response = this.#operation(operation, decidedIn);
+      if (response === undefined) return undefined;
+      answers.push(response);
     }
     return { succeeded, answers };
   }

@@ -121,7 +121,7 @@ export class HttpPeerConnector implements PeerConnector {
       incoming.on("error", (error) => end({ error }));
       if (incoming.statusCode !== 200) {
         void collect(incoming).then(
-          (answer) => end({ refusal: answer }),
+          (response) => end({ refusal: response }),
           (error: Error) => end({ error }),
         );
         return;
@@ -160,8 +160,8 @@ export class HttpPeerConnector implements PeerConnector {
       });
       outgoing.on("response", (incoming) => {
         isAnswered = true;
-        void collect(incoming).then((answer) => {
-          resolve(answer);
+        void collect(incoming).then((response) => {
+          resolve(response);
           // The peer responded before the upload finished, so abort the rest.
           if (!outgoing.writableEnded) outgoing.destroy();
         }, fail);

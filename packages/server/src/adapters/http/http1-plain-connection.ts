@@ -115,17 +115,17 @@ export class Http1PlainConnection {
     this.#request = request;
     this.#parts.began();
     try {
-      const answer = this.#parts.handler(request);
-      if (answer instanceof Promise) answer.then(this.#onLaterResponse, this.#onFailure);
-      else this.#onResponse(answer)?.catch(this.#onFailure);
+      const response = this.#parts.handler(request);
+      if (response instanceof Promise) response.then(this.#onLaterResponse, this.#onFailure);
+      else this.#onResponse(response)?.catch(this.#onFailure);
     } catch (error) {
       this.#onFailure(error);
     }
   }
 
-  readonly #onLaterResponse = (answer: HttpResponse): void => {
+  readonly #onLaterResponse = (response: HttpResponse): void => {
     try {
-      this.#onResponse(answer)?.catch(this.#onFailure);
+      this.#onResponse(response)?.catch(this.#onFailure);
     } catch (error) {
       this.#onFailure(error);
     }
@@ -150,9 +150,9 @@ export class Http1PlainConnection {
     else this.#send(internalError, { body: internalError.body, closes: true });
   };
 
-  #send(answer: HttpResponse, { body, closes }: { body: string | Uint8Array; closes: boolean }): void {
-    const bodyBytes = typeof body === "string" && answer.isAscii !== true ? Buffer.byteLength(body) : body.length;
-    const head = responseHead(answer, { bodyBytes, closes, wallMs: this.#parts.clock.wallMs() });
+  #send(response: HttpResponse, { body, closes }: { body: string | Uint8Array; closes: boolean }): void {
+    const bodyBytes = typeof body === "string" && response.isAscii !== true ? Buffer.byteLength(body) : body.length;
+    const head = responseHead(response, { bodyBytes, closes, wallMs: this.#parts.clock.wallMs() });
     if (typeof body === "string" && bodyBytes === body.length) this.#join(head + body);
     else {
       this.#join(head);

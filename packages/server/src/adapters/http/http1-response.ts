@@ -20,8 +20,8 @@ export function isSendable(name: string, value: string): boolean {
 }
 
 /** Returns the status line, headers and blank line, to be written as latin1. Throws on an invalid header. */
-export function responseHead(answer: HttpResponse, { bodyBytes, closes, wallMs }: ResponseFraming): string {
-  const { status, headers, commonHeaders } = answer;
+export function responseHead(response: HttpResponse, { bodyBytes, closes, wallMs }: ResponseFraming): string {
+  const { status, headers, commonHeaders } = response;
   let head = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? "unknown"}\r\n`;
   for (const name in headers) head += headerLine(name, headers[name]!);
   if (commonHeaders !== undefined) head += linesOf(commonHeaders);

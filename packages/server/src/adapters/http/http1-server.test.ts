@@ -80,11 +80,11 @@ const echo: HttpHandler = (request: HttpRequest) => ({
 
 test("a request arrives whole, and its answer carries length and type", async () => {
   const server = await start(echo);
-  const answer = await send(server, { method: "PUT", path: "/v2/keys/a%20b?x=1&y", body: "value=1" });
-  assert.equal(answer.body, "PUT /v2/keys/a%20b ?x=1&y value=1");
-  assert.equal(answer.headers["content-length"], String(answer.body.length));
-  assert.equal(answer.headers["content-type"], "text/plain");
-  assert.ok(answer.headers.date);
+  const response = await send(server, { method: "PUT", path: "/v2/keys/a%20b?x=1&y", body: "value=1" });
+  assert.equal(response.body, "PUT /v2/keys/a%20b ?x=1&y value=1");
+  assert.equal(response.headers["content-length"], String(response.body.length));
+  assert.equal(response.headers["content-type"], "text/plain");
+  assert.ok(response.headers.date);
 });
 
 test("a connection serves request after request", async () => {
@@ -284,8 +284,8 @@ test("a failing handler is a 500 that tells nothing", async () => {
   const server = await start(() => {
     throw new Error("secret");
   });
-  const answer = await send(server);
-  assert.deepEqual([answer.status, answer.body], [500, "Internal Server Error\n"]);
+  const response = await send(server);
+  assert.deepEqual([response.status, response.body], [500, "Internal Server Error\n"]);
 });
 
 test("connections beyond the bound are closed at once", async () => {
@@ -295,21 +295,21 @@ test("connections beyond the bound are closed at once", async () => {
 });
 
 test("close() ends idle connections and lets an answer under way finish", async () => {
-  let answer: (() => void) | undefined;
+  let respond: (() => void) | undefined;
   const server = await start(async (request) => {
     if (request.path === "/slow")
       await new Promise<void>((done) => {
-        answer = done;
+        respond = done;
       });
     return { status: 200, headers: text, body: request.path };
   });
   const idle = raw(server.port, "GET /fast HTTP/1.1\r\nHost: x\r\n\r\n");
   await new Promise((done) => idle.socket.once("data", done));
   const busy = raw(server.port, "GET /slow HTTP/1.1\r\nHost: x\r\n\r\n");
-  while (answer === undefined) await new Promise((done) => setImmediate(done));
+  while (respond === undefined) await new Promise((done) => setImmediate(done));
   const closed = server.http.close({ graceMs: 1000 });
   await idle.closed;
-  answer();
+  respond();
   await closed;
   assert.match(await busy.closed, /Connection: close[\s\S]*\/slow$/);
   assert.equal(server.http.connectionCount, 0);
@@ -353,19 +353,19 @@ function sentOnly(text: string): string {
 }
 
 test("a request that comes before the answer to the one before is answered after it", async () => {
-  let answer: (() => void) | undefined;
+  let respond: (() => void) | undefined;
   const server = await start(async ({ path }) => {
     if (path === "/a")
       await new Promise<void>((done) => {
-        answer = done;
+        respond = done;
       });
     return { status: 200, headers: text, body: path };
   });
   const { socket, closed } = raw(server.port, "GET /a HTTP/1.1\r\nHost: x\r\n\r\n");
-  while (answer === undefined) await new Promise((done) => setImmediate(done));
+  while (respond === undefined) await new Promise((done) => setImmediate(done));
   socket.write("GET /b HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
   await new Promise((done) => setImmediate(done));
-  answer();
+  respond();
   assert.match(await closed, /\/aHTTP[\s\S]*\/b$/);
 });
 
@@ -384,8 +384,11 @@ test("a client that sends without end instead of waiting for its answer is not r
 
 test("a header that would end itself is not sent", async () => {
   const server = await start(() => ({ status: 301, headers: { Location: "/a\r\nSet-Cookie: b" }, body: "" }));
-  const answer = await send(server);
-  assert.deepEqual([answer.status, answer.headers.location, answer.headers["set-cookie"]], [500, undefined, undefined]);
+  const response = await send(server);
+  assert.deepEqual(
+    [response.status, response.headers.location, response.headers["set-cookie"]],
+    [500, undefined, undefined],
+  );
 });
 
 test("texts beyond ASCII, and bytes of any size, arrive as they are", async () => {

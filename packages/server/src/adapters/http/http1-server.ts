@@ -194,8 +194,8 @@ export class Http1Server {
     if (socket.readableEnded) request.halfClose();
     if (response.destroyed) request.leave();
     try {
-      const answer = await this.#handler(request);
-      await this.#send(answer, { response, request });
+      const reply = await this.#handler(request);
+      await this.#send(reply, { response, request });
     } catch (error) {
       this.#log.error("HTTP handler failed", { path: request.path, method: request.method, error });
       refuse(response, { status: 500, text: "Internal Server Error" });

@@ -54,9 +54,9 @@ export class Http2Pages implements HttpService {
     this.#servedCount--;
   }
 
-  async #send(answer: HttpResponse, exchange: HttpExchange): Promise<void> {
-    const { status, body } = answer;
-    const fields = [...fieldsOf(answer.headers), ...fieldsOf(answer.commonHeaders ?? {})];
+  async #send(response: HttpResponse, exchange: HttpExchange): Promise<void> {
+    const { status, body } = response;
+    const fields = [...fieldsOf(response.headers), ...fieldsOf(response.commonHeaders ?? {})];
     fields.push(fieldOf("date", dateOf(this.#options.clock.wallMs())));
     const isShown = hasBody(status) && exchange.head.method !== "HEAD";
     if (typeof body === "string" || body instanceof Uint8Array) {

@@ -8,7 +8,7 @@ let server: Server;
 let proxy: Server;
 const through: string[] = [];
 
-async function listen(handler: (incoming: IncomingMessage, answer: ServerResponse) => void): Promise<Server> {
+async function listen(handler: (incoming: IncomingMessage, response: ServerResponse) => void): Promise<Server> {
   const made = createServer(handler);
   await new Promise<void>((resolve) => made.listen(0, "127.0.0.1", resolve));
   return made;
@@ -17,25 +17,25 @@ async function listen(handler: (incoming: IncomingMessage, answer: ServerRespons
 const portOf = (of: Server) => (of.address() as AddressInfo).port;
 const urlOf = (path: string) => `http://127.0.0.1:${portOf(server)}${path}`;
 
-function serve(incoming: IncomingMessage, answer: ServerResponse): void {
+function serve(incoming: IncomingMessage, response: ServerResponse): void {
   const { method, url = "" } = incoming;
   if (url === "/silent") return;
-  if (url === "/away") return void answer.writeHead(307, { Location: "/here" }).end();
-  if (url === "/circle") return void answer.writeHead(307, { Location: "/circle" }).end();
+  if (url === "/away") return void response.writeHead(307, { Location: "/here" }).end();
+  if (url === "/circle") return void response.writeHead(307, { Location: "/circle" }).end();
   let body = "";
   incoming.on("data", (chunk) => {
     body += chunk;
   });
   incoming.on("end", () => {
-    answer.writeHead(url === "/missing" ? 404 : 200, { "X-Etcd-Index": "7" }).end(`${method} ${url} ${body}`);
+    response.writeHead(url === "/missing" ? 404 : 200, { "X-Etcd-Index": "7" }).end(`${method} ${url} ${body}`);
   });
 }
 
-function forward(incoming: IncomingMessage, answer: ServerResponse): void {
+function forward(incoming: IncomingMessage, response: ServerResponse): void {
   through.push(incoming.url ?? "");
   const outgoing = request(incoming.url ?? "", { method: incoming.method, headers: incoming.headers }, (found) => {
-    answer.writeHead(found.statusCode ?? 502, found.headers);
-    found.pipe(answer);
+    response.writeHead(found.statusCode ?? 502, found.headers);
+    found.pipe(response);
   });
   incoming.pipe(outgoing);
 }

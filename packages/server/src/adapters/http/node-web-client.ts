@@ -27,9 +27,9 @@ export class NodeWebClient implements WebClient {
   async ask(request: WebRequest): Promise<WebResponse> {
     let url = request.url;
     for (let redirects = 0; redirects <= redirectsMax; redirects++) {
-      const answer = await this.#requestOnce(request, new URL(url));
-      const { location } = answer.headers;
-      if (answer.status < 300 || answer.status >= 400 || location === undefined) return answer;
+      const response = await this.#requestOnce(request, new URL(url));
+      const { location } = response.headers;
+      if (response.status < 300 || response.status >= 400 || location === undefined) return response;
       url = new URL(location, url).href;
     }
     throw new Error(`stopped after ${redirectsMax} redirects`);

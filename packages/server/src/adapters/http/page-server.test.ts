@@ -44,10 +44,10 @@ interface Answer {
 function ask(session: ClientHttp2Session, { path = "/", method = "GET", body }: Asked): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const stream = session.request({ ":path": path, ":method": method, "x-told": "1" });
-    let answer: IncomingHttpHeaders = {};
+    let response: IncomingHttpHeaders = {};
     let said = "";
     stream.on("response", (headers) => {
-      answer = headers;
+      response = headers;
     });
     stream.on("data", (chunk) => {
       said += chunk;
@@ -55,7 +55,7 @@ function ask(session: ClientHttp2Session, { path = "/", method = "GET", body }: 
     stream.on("error", reject);
     stream.on("end", () => {
       // Node adds a symbol of its own, which entries leave out.
-      const { ":status": status, date, ...headers } = Object.fromEntries(Object.entries(answer));
+      const { ":status": status, date, ...headers } = Object.fromEntries(Object.entries(response));
       assert.ok(date);
       resolve({ status: Number(status), headers, body: said });
     });
@@ -65,10 +65,10 @@ function ask(session: ClientHttp2Session, { path = "/", method = "GET", body }: 
 
 /** The same request over HTTP/1.1. */
 async function askPlainly(url: string, { path = "/", ...request }: Asked): Promise<Answer> {
-  const answer = await fetch(url + path, { ...request, headers: { "x-told": "1", connection: "close" } });
-  const { date, connection, ...headers } = Object.fromEntries(answer.headers);
+  const response = await fetch(url + path, { ...request, headers: { "x-told": "1", connection: "close" } });
+  const { date, connection, ...headers } = Object.fromEntries(response.headers);
   assert.ok(date && connection);
-  return { status: answer.status, headers, body: await answer.text() };
+  return { status: response.status, headers, body: await response.text() };
 }
 
 async function* pieces(...texts: string[]): AsyncGenerator<Uint8Array> {
@@ -141,22 +141,22 @@ test("a handler learns that its client has gone, whose connection goes on", asyn
 });
 
 test("requests beyond the bound are refused, so that clients ask again", async () => {
-  let answer = () => {};
+  let respond = () => {};
   const { session } = await start(
     () =>
       new Promise((resolve) => {
-        answer = () => resolve({ status: 200, headers: text, body: "late" });
+        respond = () => resolve({ status: 200, headers: text, body: "late" });
       }),
     { connectionsMax: 1 },
   );
   const first = ask(session, {});
   await assert.rejects(ask(session, {}), /NGHTTP2_REFUSED_STREAM/);
-  answer();
+  respond();
   assert.equal((await first).body, "late");
 });
 
 test("close() lets an answer under way finish, then ends the connection", async () => {
-  let answer = () => {};
+  let respond = () => {};
   let asked = () => {};
   const begun = new Promise<void>((resolve) => {
     asked = resolve;
@@ -164,13 +164,13 @@ test("close() lets an answer under way finish, then ends the connection", async 
   const { pages, session } = await start(() => {
     asked();
     return new Promise((resolve) => {
-      answer = () => resolve({ status: 200, headers: text, body: "late" });
+      respond = () => resolve({ status: 200, headers: text, body: "late" });
     });
   });
   const first = ask(session, {});
   await begun;
   const closed = pages.close({ graceMs: 60_000 });
-  answer();
+  respond();
   assert.equal((await first).body, "late");
   await closed;
 });

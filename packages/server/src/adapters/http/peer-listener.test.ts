@@ -19,11 +19,11 @@ for (const [what, text, afterMs] of slow)
     const listener = await PeerListener.open({ where, tls: undefined, clock, log: silentLogger });
     let asked = 0;
     const refusal = { status: 404, headers: {}, body: new Uint8Array(0) };
-    const answer = async () => {
+    const response = async () => {
       asked++;
       return refusal;
     };
-    listener.serve({ onStream: () => ({ refusal }), onUpload: answer, onRequest: answer });
+    listener.serve({ onStream: () => ({ refusal }), onUpload: response, onRequest: response });
     const socket = connect(Number(listener.address.split(":").at(-1)), "127.0.0.1");
     // Send a complete request first: later requests on the connection have a timeout too.
     socket.write("GET /first HTTP/1.1\r\nHost: m\r\n\r\n");

@@ -149,11 +149,11 @@ test("streams are refused with etcd's statuses and texts", async () => {
   const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_000 });
   closing.push(async () => connector.close());
   for (const { what, path, headers, status, text } of refused) {
-    const answer = await new Promise<LinkResponse | undefined>((resolve) => {
+    const response = await new Promise<LinkResponse | undefined>((resolve) => {
       const request = { path, headers: { ...baseHeaders, "X-Raft-To": "2", ...headers }, silenceMs: 5_000 };
       connector.openStream(two.url, request, { onOpen() {}, onData() {}, onEnd: ({ refusal }) => resolve(refusal) });
     });
-    assert.deepEqual([answer?.status, new TextDecoder().decode(answer?.body)], [status, `${text}\n`], what);
+    assert.deepEqual([response?.status, new TextDecoder().decode(response?.body)], [status, `${text}\n`], what);
   }
 });
 
@@ -232,8 +232,8 @@ test("a snapshot is taken when it names this server's form, or names none as Go'
       yield new TextEncoder().encode("content");
     })();
     const request = { method: "POST", path: "/raft/snapshot", headers: { ...baseHeaders, ...headers }, body } as const;
-    const answer = await connector.request(two.url, { ...request, timeoutMs: 5_000 });
-    assert.equal(answer.status, status, `${data} ${JSON.stringify(headers)}`);
+    const response = await connector.request(two.url, { ...request, timeoutMs: 5_000 });
+    assert.equal(response.status, status, `${data} ${JSON.stringify(headers)}`);
   }
   assert.equal(two.snapshots.length, 3);
 });

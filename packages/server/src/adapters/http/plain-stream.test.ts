@@ -20,13 +20,13 @@ interface Heard {
 }
 
 /** Opens a stream to a server that responds to every request with `answer`. */
-async function hear(answer: (socket: Socket) => void, silenceMs = 60_000): Promise<Heard> {
+async function hear(respond: (socket: Socket) => void, silenceMs = 60_000): Promise<Heard> {
   const questions: string[] = [];
   const server = createServer((socket) => {
     socket.on("error", () => {});
     socket.once("data", (bytes: Buffer) => {
       questions.push(bytes.toString());
-      answer(socket);
+      respond(socket);
     });
   });
   server.listen(0, "127.0.0.1");

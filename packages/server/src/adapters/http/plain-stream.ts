@@ -68,7 +68,7 @@ class PlainStream implements OpenedStream {
   #hasEnded = false;
 
   constructor(request: PlainStreamRequest, events: PlainStreamEvents) {
-    const question = questionOf(request);
+    const query = questionOf(request);
     this.#events = events;
     const onread = { buffer: () => this.#room, callback: (count: number) => this.#take(count) };
     const where = { ...request.where, onread };
@@ -86,7 +86,7 @@ class PlainStream implements OpenedStream {
         this.#head === undefined ? "the stream ended unexpectedly" : "the connection was closed without a response";
       this.#end({ error: new Error(reason) });
     });
-    this.#socket.write(question);
+    this.#socket.write(query);
   }
 
   close(): void {
@@ -112,11 +112,11 @@ class PlainStream implements OpenedStream {
       const end = head.indexOf("\r\n\r\n");
       this.#head = head;
       if (end < 0 && head.length <= headBytesMax) return;
-      const answer = end < 0 ? undefined : parseResponseHead(head.toString("latin1", 0, end + 2));
-      if (answer === undefined) return this.#giveUp();
+      const response = end < 0 ? undefined : parseResponseHead(head.toString("latin1", 0, end + 2));
+      if (response === undefined) return this.#giveUp();
       this.#head = undefined;
       content = head.subarray(end + 4);
-      const { status, headers, length } = answer;
+      const { status, headers, length } = response;
       if (length === undefined) this.#events.onOpen(headers);
       else this.#refusal = { status, headers, length, body: new Uint8Array(0) };
     }

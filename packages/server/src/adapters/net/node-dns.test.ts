@@ -10,12 +10,12 @@ const nameError = 3;
 const srvType = 33;
 
 /** A name server for two SRV records of one name (RFC 1035, RFC 2782). */
-function answerTo(question: Buffer): Buffer {
-  const asked = question.subarray(12);
+function answerTo(request: Buffer): Buffer {
+  const asked = request.subarray(12);
   const known = asked.includes(Buffer.from("\x0c_etcd-server\x04_tcp\x07example\x03com"));
   const records = known ? [1, 2].map((i) => srvRecord(`m${i}`, 2379 + i)) : [];
   const head = Buffer.alloc(12);
-  question.copy(head, 0, 0, 2);
+  request.copy(head, 0, 0, 2);
   head.writeUInt16BE(0x8180 | (known ? 0 : nameError), 2);
   head.writeUInt16BE(1, 4);
   head.writeUInt16BE(records.length, 6);
@@ -34,7 +34,7 @@ function srvRecord(host: string, port: number): Buffer {
 
 before(async () => {
   server = createSocket("udp4");
-  server.on("message", (question, { port, address }) => server.send(answerTo(question), port, address));
+  server.on("message", (request, { port, address }) => server.send(answerTo(request), port, address));
   await new Promise<void>((resolve) => server.bind(0, "127.0.0.1", resolve));
   dns = new NodeDns({ servers: [`127.0.0.1:${server.address().port}`] });
 });

@@ -34,13 +34,13 @@ export class NodeDns implements DnsResolver, HostLookup {
   }
 }
 
-async function answered<T>(question: string, answer: Promise<T>): Promise<T> {
+async function answered<T>(request: string, response: Promise<T>): Promise<T> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     const { code, message } = error as Error & { code?: string };
     // Use Go's error text for the most common failure.
     const reason = code === "ENOTFOUND" || code === "ENODATA" ? "no such host" : message;
-    throw new Error(`lookup ${question}: ${reason}`, { cause: error });
+    throw new Error(`lookup ${request}: ${reason}`, { cause: error });
   }
 }

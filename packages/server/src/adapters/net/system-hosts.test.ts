@@ -30,9 +30,9 @@ function machine({ hosts = "", resolv = "", records = {}, timeoutMs = 10_000 }: 
   const asked: string[] = [];
   const ask = (kind: string) => (name: string) => {
     asked.push(`${name} ${kind}`);
-    const answer = records[`${name} ${kind}`] ?? failure("ENOTFOUND");
-    if (answer instanceof Promise) return answer;
-    return answer instanceof Error ? Promise.reject(answer) : Promise.resolve([...answer]);
+    const response = records[`${name} ${kind}`] ?? failure("ENOTFOUND");
+    if (response instanceof Promise) return response;
+    return response instanceof Error ? Promise.reject(response) : Promise.resolve([...response]);
   };
   const resolver = { resolve4: ask("A"), resolve6: ask("AAAA") } as ReturnType<SystemHostsOptions["openResolver"]>;
   const lookUpInSystem = async (host: string) => {
@@ -70,11 +70,7 @@ test("name servers are asked along the search list, names with enough dots as th
   const records = { "m1.b.local A": ["10.0.0.1"], "x.y.z A": ["10.0.0.2"], "x.y.z AAAA": ["fd00::2"] };
   const { hosts, asked } = machine({ resolv, records });
   assert.deepEqual(await addresses(hosts, "m1"), ["10.0.0.1"]);
-  assert.deepEqual(asked.filter((question) => question.endsWith(" A")).sort(), [
-    "m1 A",
-    "m1.a.local A",
-    "m1.b.local A",
-  ]);
+  assert.deepEqual(asked.filter((request) => request.endsWith(" A")).sort(), ["m1 A", "m1.a.local A", "m1.b.local A"]);
   assert.deepEqual(await addresses(hosts, "x.y.z"), ["10.0.0.2", "fd00::2"]);
   await assert.rejects(addresses(hosts, "m1."), { code: "ENOTFOUND" });
   assert.ok(!asked.includes("m1..a.local A"));
@@ -90,20 +86,20 @@ test("the system is asked for what name servers do not know, and never while the
   assert.deepEqual(await addresses(hosts, "printer"), ["10.0.0.9"]);
   await assert.rejects(addresses(hosts, "gone"), silent);
   assert.deepEqual(
-    asked.filter((question) => question.endsWith(" system")),
+    asked.filter((request) => request.endsWith(" system")),
     ["printer system"],
   );
 });
 
 test("who asks for a host of silent name servers waits once, and has the answer as soon as it is there", async () => {
-  let answer = (_addresses: string[]): void => {};
+  let respond = (_addresses: string[]): void => {};
   const late = new Promise<string[]>((resolve) => {
-    answer = resolve;
+    respond = resolve;
   });
   const { hosts, asked } = machine({ records: { "m1 A": late }, timeoutMs: 1 });
   await assert.rejects(addresses(hosts, "m1"), { code: "ETIMEOUT" });
   await assert.rejects(addresses(hosts, "m1"), { code: "ETIMEOUT" });
-  answer(["10.0.0.1"]);
+  respond(["10.0.0.1"]);
   await late;
   await new Promise(setImmediate);
   assert.deepEqual(await addresses(hosts, "m1"), ["10.0.0.1"]);
@@ -112,8 +108,8 @@ test("who asks for a host of silent name servers waits once, and has the answer 
 
 test("those who ask at the same time share a question, and sockets get the answer in both forms", async () => {
   const { hosts, asked } = machine({ records: { "m1 A": ["10.0.0.1", "10.0.0.2"] } });
-  const one = new Promise((resolve) => hosts.lookup("m1", {}, (...answer) => resolve(answer)));
-  const all = new Promise((resolve) => hosts.lookup("m1", { all: true }, (...answer) => resolve(answer)));
+  const one = new Promise((resolve) => hosts.lookup("m1", {}, (...response) => resolve(response)));
+  const all = new Promise((resolve) => hosts.lookup("m1", { all: true }, (...response) => resolve(response)));
   assert.deepEqual(await one, [null, "10.0.0.1", 4]);
   const both = [
     { address: "10.0.0.1", family: 4 },

@@ -96,10 +96,10 @@ export class SystemHosts {
     if (host === "localhost") return loopback;
     const resolver = this.#options.openResolver();
     const names = namesToQuery(contentOf(this.#options.resolverFile), host);
-    const answers = names.map((name) => queryServers(resolver, name));
+    const responses = names.map((name) => queryServers(resolver, name));
     let silence: Error | undefined;
-    for (const answer of answers) {
-      const { addresses, failure } = await answer;
+    for (const response of responses) {
+      const { addresses, failure } = await response;
       if (addresses.length > 0) return addresses;
       silence ??= failure;
     }
@@ -163,9 +163,9 @@ async function queryServers(resolver: ReturnType<SystemHostsOptions["openResolve
   return { addresses: [...four.addresses, ...six.addresses], failure: four.failure ?? six.failure };
 }
 
-async function answered(question: Promise<readonly string[]>, family: 4 | 6): Promise<Answer> {
+async function answered(request: Promise<readonly string[]>, family: 4 | 6): Promise<Answer> {
   try {
-    return { addresses: (await question).map((address) => ({ address, family })), failure: undefined };
+    return { addresses: (await request).map((address) => ({ address, family })), failure: undefined };
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     const isKnown = code === "ENOTFOUND" || code === "ENODATA" || code === "ECONNREFUSED";

@@ -29,9 +29,9 @@ async function ask(address: string, text: string): Promise<string> {
   const [host, port] = address.split(":");
   const socket = connect({ host: host!, port: Number(port), allowHalfOpen: true });
   socket.end(text);
-  let answer = "";
-  for await (const bytes of socket) answer += bytes.toString();
-  return answer;
+  let response = "";
+  for await (const bytes of socket) response += bytes.toString();
+  return response;
 }
 
 test("connections go to members that answer; one that comes back is used again", async (t) => {
@@ -57,8 +57,8 @@ test("connections go to members that answer; one that comes back is used again",
   clock.advance(retryDelayMs);
   await isTried;
   while (pool.silent.length > 0) await new Promise((resolve) => setImmediate(resolve));
-  const answers = [await ask(gateway.address, "e"), await ask(gateway.address, "e")];
-  assert.deepEqual(answers.sort(), ["again: e", "second: e"]);
+  const responses = [await ask(gateway.address, "e"), await ask(gateway.address, "e")];
+  assert.deepEqual(responses.sort(), ["again: e", "second: e"]);
 });
 
 test("with no member left a client is hung up on", async (t) => {
@@ -70,6 +70,6 @@ test("with no member left a client is hung up on", async (t) => {
   const where = { host: "127.0.0.1", port: 0 };
   const gateway = await TcpGateway.open({ where, pool, retryDelayMs, clock: new FakeClock(), log: silentLogger });
   t.after(() => gateway.close());
-  const answer = await ask(gateway.address, "a").catch(() => "");
-  assert.equal(answer, "");
+  const response = await ask(gateway.address, "a").catch(() => "");
+  assert.equal(response, "");
 });

@@ -81,7 +81,7 @@ export class DashboardApi {
     const others = member.membership.members.filter(({ id }) => id !== member.memberId);
     await reports.refresh(others);
     watch.look();
-    const answer = clusterReport({
+    const response = clusterReport({
       member,
       reports,
       watch,
@@ -90,7 +90,7 @@ export class DashboardApi {
       auditFailure: auditFailure?.(),
     });
     const fullestQuota = this.#fullestQuota(request);
-    return jsonAnswer({ ...answer, warnings: this.#parts.warnings(), fullestQuota } satisfies ClusterAnswer);
+    return jsonAnswer({ ...response, warnings: this.#parts.warnings(), fullestQuota } satisfies ClusterAnswer);
   }
 
   #fullestQuota(request: HttpRequest): QuotaReport | undefined {
@@ -141,12 +141,12 @@ export class DashboardApi {
     query: URLSearchParams,
     filter: (report: Activity<Topic>) => object,
   ): Promise<HttpResponse> {
-    const answer = await this.#requestPeer(query, activityPath(topic));
-    if (answer !== undefined && answer.status !== 200) return answer;
+    const response = await this.#requestPeer(query, activityPath(topic));
+    if (response !== undefined && response.status !== 200) return response;
     const report: unknown =
-      answer === undefined
+      response === undefined
         ? activityReports[topic](this.#parts)
-        : JSON.parse(new TextDecoder().decode(answer.body as Uint8Array));
+        : JSON.parse(new TextDecoder().decode(response.body as Uint8Array));
     return jsonAnswer(filter(report as Activity<Topic>));
   }
 
@@ -207,14 +207,14 @@ export class DashboardApi {
 
   async #locks(request: HttpRequest): Promise<HttpResponse> {
     const { guard } = this.#parts;
-    const answers: LockAnswer[] = [];
+    const responses: LockAnswer[] = [];
     for (const lock of locksOf(this.#parts.member)) {
       // The queue consists of the keys below the name, so permission for the name alone does not reveal it.
       if (guard.mayRead(request, keysBelow(joined([lock.name, slash]))))
-        answers.push(lockReport(lock, (key) => this.#valueExcerpt(key)));
-      if (answers.length === locksMax) break;
+        responses.push(lockReport(lock, (key) => this.#valueExcerpt(key)));
+      if (responses.length === locksMax) break;
     }
-    return jsonAnswer(answers);
+    return jsonAnswer(responses);
   }
 
   #valueExcerpt(key: Uint8Array): string | null {

@@ -61,11 +61,11 @@ export class ReportCollector {
     const wanted = new Set(members.map(({ id }) => id));
     for (const id of this.#asked.keys()) if (!wanted.has(id)) this.#asked.delete(id);
     const first = members.filter(({ id }) => !this.#asked.has(id));
-    const answers = members.map((member) => this.#ask(member));
+    const responses = members.map((member) => this.#ask(member));
     if (first.length === 0) return;
     await new Promise<void>((resolve) => {
       const timer = this.#clock.setTimer(firstWaitMs, resolve);
-      void Promise.all(answers).then(() => {
+      void Promise.all(responses).then(() => {
         timer.cancel();
         resolve();
       });

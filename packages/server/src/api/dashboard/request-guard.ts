@@ -38,10 +38,10 @@ export class RequestGuard {
   /** Returns the refusal for a caller who is no user; undefined lets the request in. */
   async refusalOf(request: HttpRequest): Promise<HttpResponse | undefined> {
     if (!this.#parts.auth.store.isEnabled) return undefined;
-    const answer = await this.#ask(request, "/v3/maintenance/status", {});
-    if (answer.status === 200) return undefined;
+    const response = await this.#ask(request, "/v3/maintenance/status", {});
+    if (response.status === 200) return undefined;
     // An empty request has nothing wrong in it but that nobody is named.
-    return answer.status === 400 ? { ...answer, status: 401 } : answer;
+    return response.status === 400 ? { ...response, status: 401 } : response;
   }
 
   /** Returns whether a row about these keys may be shown. The caller has not asked for them, so this is neither audited nor rate-limited. */
@@ -61,8 +61,8 @@ export class RequestGuard {
   async refusalToRead(request: HttpRequest, { key, rangeEnd }: KeyRange): Promise<HttpResponse | undefined> {
     const [from, to] = [key, rangeEnd].map(bytesToBase64);
     const range = { key: from, range_end: to, count_only: true, serializable: true };
-    const answer = await this.#ask(request, "/v3/kv/range", range);
-    if (answer.status !== 200) return answer;
+    const response = await this.#ask(request, "/v3/kv/range", range);
+    if (response.status !== 200) return response;
     // Authentication may have been enabled while the call was queued.
     const isAllowed = this.mayRead(request, { key, rangeEnd });
     return isAllowed ? undefined : errorResponse(403, "etcdserver: permission denied", grpcCodes.permissionDenied);
@@ -72,8 +72,8 @@ export class RequestGuard {
   async refusalUnlessRoot(request: HttpRequest): Promise<HttpResponse | undefined> {
     if (!this.#parts.auth.store.isEnabled) return undefined;
     // This call requires root, and works without a quorum.
-    const answer = await this.#ask(request, "/v3/usage/clients", {});
-    return answer.status === 200 ? undefined : answer;
+    const response = await this.#ask(request, "/v3/usage/clients", {});
+    return response.status === 200 ? undefined : response;
   }
 
   async #ask(request: HttpRequest, path: string, body: object): Promise<HttpResponse> {

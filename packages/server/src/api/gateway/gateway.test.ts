@@ -172,7 +172,7 @@ test("other paths and other methods of HTTP are not taken", async () => {
 
 test("a stream is opened by the requests before the first that is malformed", async () => {
   const { host, post } = await fixture();
-  const answer = async (body: string) => {
+  const respond = async (body: string) => {
     const { status, body: pieces } = await post("/v3/lease/keepalive", body);
     let text = "";
     let isOver = false;
@@ -183,8 +183,8 @@ test("a stream is opened by the requests before the first that is malformed", as
     await host.until(() => isOver);
     return { status, lines: text.split("\n").length - 1 };
   };
-  assert.deepEqual(await answer('{"ID":7}{"ID":8}x{"ID":9}'), { status: 200, lines: 2 });
-  assert.deepEqual(await answer(""), { status: 200, lines: 0 });
+  assert.deepEqual(await respond('{"ID":7}{"ID":8}x{"ID":9}'), { status: 200, lines: 2 });
+  assert.deepEqual(await respond(""), { status: 200, lines: 0 });
   assert.equal((await post("/v3/lease/keepalive", "x")).status, 400);
 });
 

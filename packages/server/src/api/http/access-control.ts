@@ -96,7 +96,7 @@ function corsHeaders(origin: string): Headers {
 }
 
 /** On the path of every request: to put them among the others costs as much as all the rest of an answer's head. */
-function addHeaders(answer: HttpResponse, commonHeaders: Headers | undefined): HttpResponse {
-  const { status, headers, body, isAscii = false } = answer;
+function addHeaders(response: HttpResponse, commonHeaders: Headers | undefined): HttpResponse {
+  const { status, headers, body, isAscii = false } = response;
   return { status, headers, commonHeaders, body, isAscii };
 }

@@ -37,9 +37,9 @@ async function status({
     remoteAddress: from,
     signal: new AbortController().signal,
   };
-  const answer = await handler(request);
-  assert.equal(refused.length, answer.status === 200 ? 0 : 1);
-  return answer.status;
+  const response = await handler(request);
+  assert.equal(refused.length, response.status === 200 ? 0 : 1);
+  return response.status;
 }
 
 const evil = "http://evil.example";

@@ -28,7 +28,7 @@ export function createLeaderModule(
 }
 
 /** Status and body of the lock's answer; its headers were left behind, and the type guessed anew. */
-async function passedOn(answer: HttpResponse | Promise<HttpResponse>): Promise<HttpResponse> {
-  const { status, body } = await answer;
+async function passedOn(response: HttpResponse | Promise<HttpResponse>): Promise<HttpResponse> {
+  const { status, body } = await response;
   return { status, headers: body === "" ? {} : { "Content-Type": guessedType }, body };
 }

@@ -82,9 +82,9 @@ for (const dialect of ["0.3", "0.4"] as const) {
 test("0.2 names the root where it is no file to write, and nothing where it is not removed", async () => {
   const { ask } = serveDialect("0.2");
   const causeOf = async (line: string, form = "value=1") => {
-    const answer = JSON.parse(await textOf(await ask(line, { form }))) as { errorCode: number; cause?: string };
-    assert.equal(answer.errorCode, 102, line);
-    return answer.cause;
+    const response = JSON.parse(await textOf(await ask(line, { form }))) as { errorCode: number; cause?: string };
+    assert.equal(response.errorCode, 102, line);
+    return response.cause;
   };
   for (const condition of ["prevExist=true", "prevExist=false", "prevValue=x", "prevIndex=7", "ttl=5"])
     assert.equal(await causeOf(`PUT /v2/keys/?${condition}`), "/", condition);

@@ -130,8 +130,8 @@ async function removeMachine(
   const { member, machine } = call;
   const redirect = redirectToLeadingPeer(request, call);
   if (redirect !== undefined) return redirect;
-  const answer = machine === undefined ? undefined : await dismiss(member, machine);
-  return answer ?? textResponse("");
+  const response = machine === undefined ? undefined : await dismiss(member, machine);
+  return response ?? textResponse("");
 }
 
 function redirectToLeadingPeer(request: HttpRequest, call: LegacyParts): HttpResponse | undefined {

@@ -89,9 +89,9 @@ test("the index of a lock leads to no key outside the lock", async () => {
   const out = encodeURIComponent("../../../../secret");
   for (const line of ["DELETE", "PUT&value=y&ttl=9", "PUT&ttl=9"]) {
     const [method, ...fields] = line.split("&");
-    const answer = await ask(`${method} /mod/v2/lock/l?${[`index=${out}`, ...fields].join("&")}`);
-    assert.equal(answer.status, 500, line);
-    assert.match(await textOf(answer), /^100: Key not found/);
+    const response = await ask(`${method} /mod/v2/lock/l?${[`index=${out}`, ...fields].join("&")}`);
+    assert.equal(response.status, 500, line);
+    assert.match(await textOf(response), /^100: Key not found/);
   }
   assert.equal(member.peek("/1/secret")?.value, "x");
   assert.equal(member.peek("/1/secret")?.expiration, 0n);
@@ -115,9 +115,9 @@ test("a lock whose last renewal failed is not told as held", async () => {
   const { ask, member } = serveDialect("0.3");
   const propose = member.propose.bind(member);
   member.propose = (request) => (request.method === "PUT" ? Promise.reject(etcdError("timeout")) : propose(request));
-  const answer = await ask("POST /mod/v2/lock/l", { form: "ttl=100&value=a" });
-  assert.equal(answer.status, 500);
-  assert.match(await textOf(answer), /^300: Raft Internal Error/);
+  const response = await ask("POST /mod/v2/lock/l", { form: "ttl=100&value=a" });
+  assert.equal(response.status, 500);
+  assert.match(await textOf(response), /^300: Raft Internal Error/);
 });
 
 test("a renewal that fails unexpectedly ends the wait, not the process", async () => {

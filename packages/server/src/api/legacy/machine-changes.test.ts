@@ -69,9 +69,9 @@ for (const [what, fields, status, text] of refused) {
   test(`a machine with ${what} does not join, and nothing is changed`, async () => {
     const { member, join } = joining();
     const [members, index] = [member.members(), member.index()];
-    const answer = await join(fields);
-    assert.equal(answer.status, status);
-    assert.match(String(answer.body), text);
+    const response = await join(fields);
+    assert.equal(response.status, status);
+    assert.match(String(response.body), text);
     assert.deepEqual([member.members(), member.index()], [members, index]);
   });
 }
@@ -165,8 +165,8 @@ test("a machine that stands by sends everybody to the leader, and says when it k
   assert.equal(lost.status, 400);
   assert.equal(lost.body, '{"errorCode":402,"message":"Standby Internal Error","index":0}\n');
   leader = "http://c:2";
-  const answer = await askHandler(handler, "PUT /v2/keys/a?prevExist=true");
-  assert.deepEqual([answer.status, answer.headers["Location"]], [307, "http://c:2/v2/keys/a?prevExist=true"]);
+  const response = await askHandler(handler, "PUT /v2/keys/a?prevExist=true");
+  assert.deepEqual([response.status, response.headers["Location"]], [307, "http://c:2/v2/keys/a?prevExist=true"]);
 });
 
 for (const dialect of ["0.2", "0.3", "0.4"] as const) {

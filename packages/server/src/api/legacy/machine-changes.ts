@@ -21,26 +21,26 @@ export async function takeIn(
   request: HttpRequest,
   { activeSize, ...parts }: LegacyParts & { readonly activeSize: number },
 ): Promise<HttpResponse> {
-  const wish = joinRequestIn(request.body);
-  if (wish === undefined) return plainError(500, "a join request must include name, raftURL and etcdURL");
+  const wanted = joinRequestIn(request.body);
+  if (wanted === undefined) return plainError(500, "a join request must include name, raftURL and etcdURL");
   const { member } = parts;
   const members = member.members();
-  const own = members.find(({ peerUrls }) => peerUrls.includes(wish.peerUrl));
-  const hasSameName = own !== undefined && (own.name === wish.name || own.name === "");
-  if (own === undefined ? members.some(({ name }) => name === wish.name) : !hasSameName) {
-    return parameterError(109, wish.clientUrl, parts);
+  const own = members.find(({ peerUrls }) => peerUrls.includes(wanted.peerUrl));
+  const hasSameName = own !== undefined && (own.name === wanted.name || own.name === "");
+  if (own === undefined ? members.some(({ name }) => name === wanted.name) : !hasSameName) {
+    return parameterError(109, wanted.clientUrl, parts);
   }
-  const isLost = own !== undefined && wish.replaces === own.id.toString(16);
+  const isLost = own !== undefined && wanted.replaces === own.id.toString(16);
   if (own !== undefined && !isLost) return indexResponse(member);
   if (own === undefined && members.length >= activeSize) return parameterError(103, "", parts);
   return told(member, async () => {
     if (isLost) await member.removeMember(own.id);
     // Before the machine counts: until it has started, nothing may be possible any more.
-    const { failure } = await propose(recordMachine({ ...wish, dialect: parts.dialect }), member);
+    const { failure } = await propose(recordMachine({ ...wanted, dialect: parts.dialect }), member);
     if (failure !== undefined) return failure.cause;
-    const outcome = await member.addMember([wish.peerUrl]);
+    const outcome = await member.addMember([wanted.peerUrl]);
     if (typeof outcome !== "string") return undefined;
-    await propose(recordMachineGone(wish.name), member);
+    await propose(recordMachineGone(wanted.name), member);
     return outcome;
   });
 }
@@ -48,7 +48,7 @@ export async function takeIn(
 /** Removes a machine from the cluster and from the list of machines; gives the index, or nothing when it has gone already. */
 export function dismiss(member: V2Member, machine: ClusterMember): Promise<HttpResponse | undefined> {
   let isThere = true;
-  const answer = told(member, async () => {
+  const response = told(member, async () => {
     isThere = (await member.removeMember(machine.id)) === "done";
     const name = machineName(member, machine);
     if (!isThere || name === "") return undefined;
@@ -56,7 +56,7 @@ export function dismiss(member: V2Member, machine: ClusterMember): Promise<HttpR
     // A record that is not there is no failure.
     return failure === undefined || failure.code === 100 ? undefined : failure.cause;
   });
-  return answer.then((one) => (isThere ? one : undefined));
+  return response.then((one) => (isThere ? one : undefined));
 }
 
 /** The name of a machine: one that was taken in and has not started yet has only told it. */

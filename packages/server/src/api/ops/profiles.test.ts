@@ -36,13 +36,13 @@ const refusals: readonly [target: string, status: number, text: string][] = [
 ];
 for (const [target, status, text] of refusals)
   test(`refused: ${target}`, async () => {
-    const answer = await fixture()(target);
-    assert.deepEqual([answer?.status, answer?.body], [status, text]);
+    const response = await fixture()(target);
+    assert.deepEqual([response?.status, response?.body], [status, text]);
   });
 
 test("while a profile is taken, others are refused", async () => {
-  const answer = await fixture(() => Promise.resolve(undefined))("/debug/pprof/heap");
-  assert.equal(answer?.status, 503);
+  const response = await fixture(() => Promise.resolve(undefined))("/debug/pprof/heap");
+  assert.equal(response?.status, 503);
 });
 
 test("the index lists what there is, other paths are left to others", async () => {

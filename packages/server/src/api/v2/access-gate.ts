@@ -109,9 +109,9 @@ export class AccessGate {
 
   #read(gated: Gated, handler: HttpHandler): Answer {
     const state = this.#state;
-    const answer = this.#ifAllowed(gated, handler);
-    if (!(answer instanceof Promise)) return this.#watched(answer, { gated, state });
-    return answer.then(async (response) => {
+    const reply = this.#ifAllowed(gated, handler);
+    if (!(reply instanceof Promise)) return this.#watched(reply, { gated, state });
+    return reply.then(async (response) => {
       if (this.#state === state || isStream(response.body)) return this.#watched(response, { gated, state });
       return (await this.#allows(gated)) ? response : this.#reject(gated);
     });

@@ -8,8 +8,8 @@ type Step = readonly [line: string, json: unknown, status: number, body: string]
 
 async function run({ ask }: ServedDialect, steps: readonly Step[]): Promise<void> {
   for (const [line, json, status, body] of steps) {
-    const answer = await ask(line, json === undefined ? {} : { json });
-    assert.deepEqual([answer.status, (await textOf(answer)).trimEnd()], [status, body], line);
+    const response = await ask(line, json === undefined ? {} : { json });
+    assert.deepEqual([response.status, (await textOf(response)).trimEnd()], [status, body], line);
   }
 }
 

@@ -135,8 +135,8 @@ for (const line of ["GET /v2/keys/pub/k?wait=true&waitIndex=1", "POST /v1/watch/
     member.store.apply(Request.create({ method: "PUT", path: "/2/roles/guest", val: guest }));
     member.store.apply(Request.create({ method: "PUT", path: "/1/pub/k-secret", val: "hidden" }));
     const leaving = new AbortController();
-    const answer = ask(line, { signal: leaving.signal });
+    const response = ask(line, { signal: leaving.signal });
     await settled();
     leaving.abort();
-    assert.equal((await textOf(await answer)).includes("hidden"), false);
+    assert.equal((await textOf(await response)).includes("hidden"), false);
   });

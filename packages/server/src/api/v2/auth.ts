@@ -159,9 +159,9 @@ async function putRole(call: Call, name: string): Promise<HttpResponse> {
 function settle<T extends object>(
   outcome: AuthOutcome<T>,
   { headers }: Call,
-  answer: (done: T) => HttpResponse,
+  respond: (done: T) => HttpResponse,
 ): HttpResponse {
-  if ("done" in outcome) return answer(outcome.done);
+  if ("done" in outcome) return respond(outcome.done);
   if (isAuthProblem(outcome)) return messageAnswer(outcome.status, outcome.problem, headers);
   const { failure } = outcome;
   if (failure.code === 300) return messageAnswer(500, "Internal Server Error", headers);

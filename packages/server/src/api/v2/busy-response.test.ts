@@ -4,7 +4,7 @@ import { PasswordsBusyError } from "../../ports/index.ts";
 import { withBusyResponse } from "./busy-response.ts";
 
 test("who comes when the line of checks is full is told to come again", async () => {
-  const answer = await withBusyResponse(() => Promise.reject(new PasswordsBusyError("too many passwords to check")))({
+  const response = await withBusyResponse(() => Promise.reject(new PasswordsBusyError("too many passwords to check")))({
     method: "GET",
     path: "/",
     query: "",
@@ -14,5 +14,5 @@ test("who comes when the line of checks is full is told to come again", async ()
     remoteAddress: "",
     signal: new AbortController().signal,
   });
-  assert.equal(answer.status, 503);
+  assert.equal(response.status, 503);
 });

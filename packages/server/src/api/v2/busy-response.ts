@@ -5,9 +5,9 @@ import { plainError } from "../http/index.ts";
 /** Answers 503 where the line of password checks was full. */
 export function withBusyResponse(handler: HttpHandler): HttpHandler {
   return (request) => {
-    const answer = handler(request);
-    if (!(answer instanceof Promise)) return answer;
-    return answer.catch((error: unknown) => {
+    const response = handler(request);
+    if (!(response instanceof Promise)) return response;
+    return response.catch((error: unknown) => {
       if (error instanceof PasswordsBusyError) return plainError(503, error.message);
       throw error;
     });

@@ -35,8 +35,8 @@ for (const dialect of ["0.4", "2.3", "3.4"] as const) {
   test(`a read through the log answers at once in ${dialect}, asked to wait or not`, async () => {
     const { ask } = serveDialect(dialect);
     await ask("PUT /v2/keys/a", { form: "value=x" });
-    const answer = await ask("GET /v2/keys/a?wait=true&quorum=true&waitIndex=999");
-    assert.match(await textOf(answer), /^\{"action":"get",/);
+    const response = await ask("GET /v2/keys/a?wait=true&quorum=true&waitIndex=999");
+    assert.match(await textOf(response), /^\{"action":"get",/);
     assert.equal((await ask("GET /v2/keys/none?wait=true&quorum=true")).status, 404);
   });
 }
@@ -51,10 +51,10 @@ for (const dialect of ["0.2", "0.3", "0.4", "2.3", "3.4"] as const) {
     ];
     for (const line of lines) {
       const leaving = new AbortController();
-      const answer = ask(line, { signal: leaving.signal });
+      const response = ask(line, { signal: leaving.signal });
       await settled();
       leaving.abort();
-      await textOf(await answer);
+      await textOf(await response);
       const gone = await ask(line, { signal: leaving.signal });
       assert.notEqual(gone.status, 500);
       assert.equal(member.store.stats.watchers, 0, line);
@@ -65,11 +65,11 @@ for (const dialect of ["0.2", "0.3", "0.4", "2.3", "3.4"] as const) {
 test("what the member cannot do now is an internal error that moves nothing", async () => {
   const { ask, member } = serveDialect("3.4");
   member.propose = () => Promise.reject(etcdError("timeout"));
-  const answer = await ask("PUT /v2/keys/a", { form: "value=x" });
-  assert.equal(answer.status, 500);
+  const response = await ask("PUT /v2/keys/a", { form: "value=x" });
+  assert.equal(response.status, 500);
   const expected =
     '{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: request timed out","index":0}\n';
-  assert.equal(await textOf(answer), expected);
+  assert.equal(await textOf(response), expected);
 });
 
 test("a bug in the member is not taken for an answer", async () => {

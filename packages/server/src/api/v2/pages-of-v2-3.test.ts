@@ -12,6 +12,6 @@ const pages = [
 for (const [status, body, expected] of pages)
   test(`2.3 tells ${body.trim()} in its own form`, async () => {
     const handler = asPagesOf23(() => ({ status, headers: {}, body }));
-    const answer = await handler({ path: "/health" } as HttpRequest);
-    assert.deepEqual([answer.status, answer.body], [status, expected]);
+    const response = await handler({ path: "/health" } as HttpRequest);
+    assert.deepEqual([response.status, response.body], [status, expected]);
   });

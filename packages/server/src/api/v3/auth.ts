@@ -83,10 +83,10 @@ class AuthService {
     handle: (request: Request, call: UnaryCall) => Promise<Response>,
   ): UnaryHandler<Request, Response> {
     return unary((request, reply, call) => {
-      const answer = completed(this.#member, reply);
+      const respond = completed(this.#member, reply);
       handle(request, call).then(
-        (response) => answer(undefined, response),
-        (error) => answer(error instanceof PasswordsBusyError ? etcdError("requestTooManyRequests") : error),
+        (response) => respond(undefined, response),
+        (error) => respond(error instanceof PasswordsBusyError ? etcdError("requestTooManyRequests") : error),
       );
     });
   }

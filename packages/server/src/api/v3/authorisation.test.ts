@@ -17,8 +17,8 @@ async function verdict(api: ApiMember, { method, request }: AccessCase, token: s
   try {
     if (method.kind === "unary") await api.ask(method, request as object, { token });
     else {
-      const answer = await api.first(method, request as object, { token });
-      return verdictOf((answer as WatchResponse | undefined)?.cancelReason ?? "");
+      const response = await api.first(method, request as object, { token });
+      return verdictOf((response as WatchResponse | undefined)?.cancelReason ?? "");
     }
     return "+";
   } catch (error) {

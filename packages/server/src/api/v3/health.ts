@@ -27,7 +27,7 @@ export function healthHandlers(isolation: Isolation): Handlers<"Health"> {
     ),
     Watch: streaming((call) => {
       let cancel: (() => void) | undefined;
-      const send = (answer: healthpb.HealthCheckResponse) => void call.send(HealthCheckResponse.encode(answer));
+      const send = (response: healthpb.HealthCheckResponse) => void call.send(HealthCheckResponse.encode(response));
       return {
         onRequest({ service }) {
           if (service !== "") return send(HealthCheckResponse.create({ status: SERVICE_UNKNOWN }));

@@ -41,7 +41,7 @@ export class LocalCalls {
     const message = method.request.encode(request);
     const ended = observeCall(path, caller);
     caller.observed?.observer.onMessageReceived(path);
-    const answer = await new Promise<Uint8Array>((resolve, reject) => {
+    const response = await new Promise<Uint8Array>((resolve, reject) => {
       const done = (outcome: Uint8Array | GrpcStatus) => {
         const isResponse = outcome instanceof Uint8Array;
         if (isResponse) caller.observed?.observer.onMessageSent(path);
@@ -53,7 +53,7 @@ export class LocalCalls {
       const call = new LocalUnaryCall({ path, message, caller }, done);
       handler(call);
     });
-    return method.response.decode(answer, { messagesMax: Number.POSITIVE_INFINITY });
+    return method.response.decode(response, { messagesMax: Number.POSITIVE_INFINITY });
   }
 
   /** Opens a streaming call. An error status is thrown from the iteration over its responses. */

@@ -20,11 +20,11 @@ test("a member of 3.4 answers in the order of the keys when it does not know the
         .ask(KV.Txn, { success: [RequestOp.create({ requestRange })] })
         .then(({ responses }) => responses[0]!.responseRange!.kvs),
     ];
-    for (const answer of asked) {
-      if (version === "3.7.1") await assert.rejects(answer, { code: "invalidSortOption" });
+    for (const response of asked) {
+      if (version === "3.7.1") await assert.rejects(response, { code: "invalidSortOption" });
       else
         assert.deepEqual(
-          (await answer).map(({ key }) => new TextDecoder().decode(key)),
+          (await response).map(({ key }) => new TextDecoder().decode(key)),
           ["a", "b"],
         );
     }

@@ -59,8 +59,8 @@ for (const dialect of dialects) {
   test(`a listener of ${dialect} shows other websites nothing unless it is told to`, async () => {
     const headers = { origin: "http://evil" };
     const allowed = async (limits: Limits) => {
-      const answer = await askHandler(api(dialect, limits), "GET /v2/keys/", { headers });
-      return { ...answer.headers, ...answer.commonHeaders }["Access-Control-Allow-Origin"];
+      const response = await askHandler(api(dialect, limits), "GET /v2/keys/", { headers });
+      return { ...response.headers, ...response.commonHeaders }["Access-Control-Allow-Origin"];
     };
     assert.equal(await allowed({}), undefined);
     assert.equal(await allowed({ cors: ["*"] }), "*");

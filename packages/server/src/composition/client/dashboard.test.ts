@@ -20,9 +20,9 @@ async function serve(t: TestContext, flags: Readonly<Record<string, string | boo
   const [url] = server.urls;
   const ask = async (path: string, body?: object, headers: Readonly<Record<string, string>> = pageHeaders) => {
     const posted = body === undefined ? {} : { method: "POST", body: JSON.stringify(body) };
-    const answer = await fetch(`${url}${path}`, { ...posted, headers, redirect: "manual" });
-    const text = await answer.text();
-    return { status: answer.status, json: text.startsWith("{") || text.startsWith("[") ? JSON.parse(text) : text };
+    const response = await fetch(`${url}${path}`, { ...posted, headers, redirect: "manual" });
+    const text = await response.text();
+    return { status: response.status, json: text.startsWith("{") || text.startsWith("[") ? JSON.parse(text) : text };
   };
   return { ask, url };
 }
@@ -236,8 +236,8 @@ test("a tenant sees the use of its own quota, and not that of a quota which it s
     await root("v3/quota/set", { prefix: btoa(prefix), max_keys: keys });
   for (const key of ["t/a/1", "t/b/1", "t/b/2"]) await root("v3/kv/put", { key: btoa(key) });
   const one = (key: string) => ({ request_put: { key: btoa(key) } });
-  const errorOf = async (answer: Promise<Answer>) =>
-    (await answer).json.message.replace("etcdserver: quota exceeded: ", "");
+  const errorOf = async (response: Promise<Answer>) =>
+    (await response).json.message.replace("etcdserver: quota exceeded: ", "");
   const errors = [
     await errorOf(alice("v3/kv/put", one("t/a/2").request_put)),
     await errorOf(alice("v3/kv/txn", { success: [one("t/a/2")] })),

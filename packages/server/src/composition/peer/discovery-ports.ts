@@ -34,8 +34,8 @@ function discoveryOf(config: ServerConfig, ports: DiscoveryPorts): ClusterDiscov
       return undefined;
     case "srv": {
       const { domain, serviceName } = discovery;
-      const question = { domain, serviceName, name, advertisePeerUrls };
-      return { kind: "look-up", lookUp: () => clusterFromSrv(ports, question) };
+      const request = { domain, serviceName, name, advertisePeerUrls };
+      return { kind: "look-up", lookUp: () => clusterFromSrv(ports, request) };
     }
     case "v2":
       return { kind: "join", token: discovery.url, join: (self) => joinV2Discovery(discovery, { ports, self }) };

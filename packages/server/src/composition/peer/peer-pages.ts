@@ -48,9 +48,9 @@ export function createPeerPages(
     if (path === "/members" && method === "GET") return undefined;
     if (path !== "/version") return dashboard?.answerPeer(request) ?? pages(request);
     // The cluster version depends on the members' real releases, not on those they emulate.
-    return Promise.resolve(pages(request)).then((answer) => ({
-      ...answer,
-      headers: { ...answer.headers, [releaseHeader]: release },
+    return Promise.resolve(pages(request)).then((response) => ({
+      ...response,
+      headers: { ...response.headers, [releaseHeader]: release },
     }));
   };
 }

@@ -136,9 +136,9 @@ export class PeerServer {
       onRequest: async (request, body) => {
         // These routes never block for long, so client disconnects are not signaled.
         const { signal } = new AbortController();
-        const answer = this.#pages?.({ ...request, query: "", body, tls: undefined, signal });
-        if (answer === undefined) return endpoint.onRequest(request, body);
-        const page = await answer;
+        const response = this.#pages?.({ ...request, query: "", body, tls: undefined, signal });
+        if (response === undefined) return endpoint.onRequest(request, body);
+        const page = await response;
         const bytes = typeof page.body === "string" ? new TextEncoder().encode(page.body) : page.body;
         if (!(bytes instanceof Uint8Array)) throw new Error("streaming responses are not supported on the peer port");
         return { status: page.status, headers: page.headers, body: bytes };

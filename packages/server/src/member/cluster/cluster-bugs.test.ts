@@ -123,28 +123,28 @@ test("a leader that was stopped, and replaced meanwhile, answers no read with wh
   await write(cluster, successor.member!, ["after"]);
   const least = successor.member!.store.currentRevision;
   assert.ok(leader.member!.isLeader, "it has noticed nothing yet");
-  const answer = read(leader.member!);
+  const response = read(leader.member!);
   leader.clock.resume();
   await cluster.pass(10);
   cluster.network.heal();
-  const told = await cluster.finish(answer);
+  const told = await cluster.finish(response);
   assert.ok(typeof told === "string" || told >= least, `told revision ${told}, written was ${least}`);
 });
 
 test("a read that was on its way to a leader when another was elected is not answered by the old one (etcd-io/etcd#21378)", async () => {
   const { cluster, leader } = await started(3);
   const { successor, follower } = await stopAndReplace(cluster, leader);
-  const answers: (readonly [number, Promise<number | string>])[] = [];
+  const responses: (readonly [number, Promise<number | string>])[] = [];
   for (let round = 0; round < 5; round++) {
     await write(cluster, successor.member!, [`key ${round}`]);
     for (const { member } of [leader, follower, successor])
-      answers.push([successor.member!.store.currentRevision, read(member!)]);
+      responses.push([successor.member!.store.currentRevision, read(member!)]);
     if (round === 1) leader.clock.resume();
     await cluster.pass(1);
     if (round === 2) cluster.network.heal();
   }
-  for (const [least, answer] of answers) {
-    const told = await cluster.finish(answer);
+  for (const [least, response] of responses) {
+    const told = await cluster.finish(response);
     assert.ok(typeof told === "string" || told >= least, `told revision ${told}, written was ${least}`);
   }
 });

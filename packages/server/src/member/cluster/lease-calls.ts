@@ -52,7 +52,7 @@ export class LeaseCalls {
         return renewed === "notLeader" ? undefined : renewed.ttl;
       },
       { path: "/leases", body },
-      (answer) => (answer.status === 404 ? 0 : LeaseKeepAliveResponse.decode(answer.body).ttl),
+      (response) => (response.status === 404 ? 0 : LeaseKeepAliveResponse.decode(response.body).ttl),
     );
   }
 
@@ -84,7 +84,7 @@ export class LeaseCalls {
     const found = await this.#atLeader<{ lease: LeaseTimeToLive | undefined }>(
       () => this.timeToLiveHere(id, options),
       { path: "/leases/internal", body: leasepb.LeaseInternalRequest.encode(request) },
-      (answer) => ({ lease: answer.status === 404 ? undefined : leaseIn(answer) }),
+      (response) => ({ lease: response.status === 404 ? undefined : leaseIn(response) }),
     );
     return found instanceof Error ? found : found.lease;
   }
@@ -102,7 +102,7 @@ export class LeaseCalls {
   async #atLeader<T>(
     here: () => Promise<T | undefined>,
     request: { readonly path: string; readonly body: Uint8Array },
-    decode: (answer: PeerAnswer) => T,
+    decode: (response: PeerAnswer) => T,
   ): Promise<T | Error> {
     const { clock, timeoutMs, network } = this.#parts;
     const deadlineMs = clock.nowMs() + timeoutMs;
@@ -112,8 +112,8 @@ export class LeaseCalls {
       const leader = this.#parts.leaderId();
       if (leader !== 0n && !this.#parts.isLeader()) {
         const forwarded = network.request(leader, { method: "POST", ...request });
-        const answer = await this.#underThisLeader(decodedOrUndefined(forwarded, decode));
-        if (answer !== undefined) return answer;
+        const response = await this.#underThisLeader(decodedOrUndefined(forwarded, decode));
+        if (response !== undefined) return response;
       }
       await waitMs(clock, retryMs);
     }
@@ -140,9 +140,9 @@ export class LeaseCalls {
 }
 
 /** Decodes the leader's response. Returns undefined, so that the caller retries, if the request failed or the response is invalid. */
-async function decodedOrUndefined<T>(answer: Promise<PeerAnswer>, decode: (answer: PeerAnswer) => T) {
+async function decodedOrUndefined<T>(response: Promise<PeerAnswer>, decode: (response: PeerAnswer) => T) {
   try {
-    const received = await answer;
+    const received = await response;
     return received.status === 200 || received.status === 404 ? decode(received) : undefined;
   } catch {
     return undefined;

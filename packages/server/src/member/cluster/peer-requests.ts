@@ -75,8 +75,8 @@ async function timeToLive({ leases }: PeerResponseParts, body: Uint8Array): Prom
   if (here === undefined) return text(500, "not a primary lessor");
   const { lease } = here;
   if (lease === undefined) return text(404, "lease not found");
-  const answer = { header: noHeader, id: request.id, ttl: lease.ttl, grantedTtl: lease.grantedTtl, keys: lease.keys };
-  return protobuf(leasepb.LeaseInternalResponse.encode({ leaseTimeToLiveResponse: answer }));
+  const response = { header: noHeader, id: request.id, ttl: lease.ttl, grantedTtl: lease.grantedTtl, keys: lease.keys };
+  return protobuf(leasepb.LeaseInternalResponse.encode({ leaseTimeToLiveResponse: response }));
 }
 
 async function promote({ changes }: PeerResponseParts, idText: string): Promise<PeerAnswer> {

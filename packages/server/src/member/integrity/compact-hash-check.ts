@@ -39,17 +39,17 @@ export class CompactHashCheck {
     let checkedCount = 0;
     for (const own of unchecked) {
       checkedCount++;
-      const answers = await peers.at(own.hashRevision);
-      if (answers.length > 0 && this.#compare(own, answers)) break;
+      const responses = await peers.at(own.hashRevision);
+      if (responses.length > 0 && this.#compare(own, responses)) break;
     }
     log.info("finished compaction hash check", { "number-of-hashes-checked": checkedCount });
   }
 
   /** Compares the hashes at one revision. Returns whether the result is conclusive: all members agree, or there is a mismatch. */
-  #compare(own: HashKv, answers: readonly PeerHash[]): boolean {
+  #compare(own: HashKv, responses: readonly PeerHash[]): boolean {
     const { memberId, log } = this.#parts;
     const votes: Vote[] = [{ id: memberId, hash: own.hash }];
-    for (const { id, found } of answers) {
+    for (const { id, found } of responses) {
       if (found?.compactRevision === own.compactRevision) votes.push({ id, hash: found.hash });
       else {
         const reason =
@@ -57,23 +57,23 @@ export class CompactHashCheck {
             ? "no response"
             : `the peer's CompactRevision ${found.compactRevision} doesn't match leader's CompactRevision ${own.compactRevision}`;
         const who = { "leader-id": formatId(memberId), "peer-id": formatId(id) };
-        log.warn("Skipped peer's hash", { "number-of-peers": answers.length, ...who, reason });
+        log.warn("Skipped peer's hash", { "number-of-peers": responses.length, ...who, reason });
       }
     }
     if (votes.some(({ hash }) => hash !== own.hash)) {
-      this.#reportMismatch(own, { votes, memberCount: answers.length + 1 });
+      this.#reportMismatch(own, { votes, memberCount: responses.length + 1 });
       return true;
     }
     const checked = { "number-of-peers-checked": votes.length - 1 };
     const revisions = { revision: own.hashRevision, compactRevision: own.compactRevision };
-    if (votes.length > answers.length) {
+    if (votes.length > responses.length) {
       log.info("successfully checked hash on whole cluster", { ...checked, ...revisions });
       this.#checkedRevision = own.hashRevision;
       return true;
     }
     log.warn("skipped revision in compaction hash check; was not able to check all peers", {
       ...checked,
-      "number-of-peers": answers.length,
+      "number-of-peers": responses.length,
       ...revisions,
     });
     return false;

@@ -22,13 +22,13 @@ test("members are answered in the JSON of etcd, which leaves out a revision of 0
     ["null", 400, "error unmarshalling request\n"],
   ];
   for (const [asked, status, expected] of bodies) {
-    const answer = await serveHashKv(store, encode(asked));
-    assert.deepEqual([answer.status, new TextDecoder().decode(answer.body)], [status, expected], asked);
+    const response = await serveHashKv(store, encode(asked));
+    assert.deepEqual([response.status, new TextDecoder().decode(response.body)], [status, expected], asked);
   }
 });
 
 test("whoever does not answer with a hash has a reason, which is told apart where it means something", async () => {
-  const answers: Record<string, PeerAnswer | undefined> = {
+  const responses: Record<string, PeerAnswer | undefined> = {
     "2": { status: 200, headers: {}, body: encode('{"header":{"revision":9},"hash":5,"compact_revision":4}') },
     "3": { status: 400, headers: {}, body: encode("mvcc: required revision has been compacted\n") },
     "4": { status: 412, headers: {}, body: encode("cluster ID mismatch\n") },
@@ -36,7 +36,7 @@ test("whoever does not answer with a hash has a reason, which is told apart wher
     "6": undefined,
   };
   const asked: PeerRequest[] = [];
-  const members = ["1", ...Object.keys(answers)].map((id) => ({
+  const members = ["1", ...Object.keys(responses)].map((id) => ({
     id: BigInt(id),
     name: id,
     peerUrls: [`http://m${id}:2380`],
@@ -50,7 +50,7 @@ test("whoever does not answer with a hash has a reason, which is told apart wher
     network: {
       request: async (id, request) => {
         asked.push(request);
-        return answers[String(id)] ?? Promise.reject(new Error("nobody answers"));
+        return responses[String(id)] ?? Promise.reject(new Error("nobody answers"));
       },
     },
   });

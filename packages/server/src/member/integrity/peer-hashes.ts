@@ -62,11 +62,11 @@ export class PeerHashes {
     };
     try {
       const body = new TextEncoder().encode(JSON.stringify({ revision }));
-      const answer = await network.request(peer.id, { method: "GET", path: hashKvPath, body });
-      if (answer.status === 200) return { ...peer, found: parseHash(answer.body), failure: undefined };
-      const error = new TextDecoder().decode(answer.body).trim();
+      const response = await network.request(peer.id, { method: "GET", path: hashKvPath, body });
+      if (response.status === 200) return { ...peer, found: parseHash(response.body), failure: undefined };
+      const error = new TextDecoder().decode(response.body).trim();
       log.warn("failed hash kv request", { ...fields, error });
-      return { ...peer, found: undefined, failure: failureOf(answer.status, error) };
+      return { ...peer, found: undefined, failure: failureOf(response.status, error) };
     } catch (error) {
       log.warn("failed hash kv request", { ...fields, error: (error as Error).message });
       return { ...peer, found: undefined, failure: "unreachable" };
@@ -81,14 +81,14 @@ export async function serveHashKv(store: Pick<MvccStore, "hashKv">, body: Uint8A
   const outcome: HashKv | Failure = await store.hashKv(revision);
   if (isFailure(outcome)) return refuse(failureTexts[outcome.error as keyof typeof failureTexts] ?? outcome.error);
   const { hash, currentRevision, compactRevision, hashRevision } = outcome;
-  const answer = {
+  const response = {
     header: { revision: currentRevision },
     hash,
     compact_revision: compactRevision,
     hash_revision: hashRevision,
   };
   const headers = { "Content-Type": "application/json" };
-  return { status: 200, headers, body: new TextEncoder().encode(JSON.stringify(answer)) };
+  return { status: 200, headers, body: new TextEncoder().encode(JSON.stringify(response)) };
 }
 
 function refuse(reason: string): PeerAnswer {

@@ -44,7 +44,7 @@ test("expired leases are revoked when the quorum confirms the leader, not before
 test("a deposed leader that was paused for long revokes no lease when it wakes (etcd-io/etcd#15247)", () => {
   const { clock, asked, revoked } = fixture();
   clock.advance(100_000);
-  for (const answer of asked) answer(false);
+  for (const respond of asked) respond(false);
   assert.ok(asked.length > 0);
   assert.deepEqual(revoked, []);
 });
@@ -54,7 +54,7 @@ test("a leader that was deposed and elected again while it asked revokes nothing
   clock.advance(11_000);
   expiry.follow();
   expiry.lead(0);
-  for (const answer of asked) answer(true);
+  for (const respond of asked) respond(true);
   assert.deepEqual(revoked, []);
   const before = asked.length;
   clock.advance(11_000);

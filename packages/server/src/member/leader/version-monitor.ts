@@ -125,8 +125,8 @@ export class VersionMonitor {
   async #versionOf(id: bigint): Promise<string | undefined> {
     const { network, log } = this.#parts;
     try {
-      const answer = await network.request(id, { method: "GET", path: "/version", body: new Uint8Array(0) });
-      return answer.headers[releaseHeader] ?? versionsIn(answer.body)?.server;
+      const response = await network.request(id, { method: "GET", path: "/version", body: new Uint8Array(0) });
+      return response.headers[releaseHeader] ?? versionsIn(response.body)?.server;
     } catch (error) {
       log.debug("failed to get a member's version", { "remote-member-id": formatId(id), error: String(error) });
       return undefined;

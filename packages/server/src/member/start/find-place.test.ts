@@ -20,10 +20,10 @@ const former = clusterWith(memberOf(2, { id: 9n, name: "m2" }));
 const formerUnstarted = clusterWith(memberOf(2, { id: 9n, name: "" }));
 
 /** The id that the third takes, or why it takes none. */
-function idAmong(...answers: (typeof waiting)[]): bigint | string {
+function idAmong(...responses: (typeof waiting)[]): bigint | string {
   const cluster = parseInitialCluster(urls.map((url, index) => `m${index}=${url}`).join(","));
   assert.ok(cluster.ok);
-  const place = findPlace(answers, { name: "m2", cluster: cluster.value });
+  const place = findPlace(responses, { name: "m2", cluster: cluster.value });
   return place.ok ? place.value.self.id : place.error;
 }
 

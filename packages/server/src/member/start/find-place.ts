@@ -18,10 +18,10 @@ export interface Place {
 }
 
 /** Finds the unstarted member entry that matches this member. `answers` must not be empty. */
-export function findPlace(answers: readonly RunningCluster[], view: OwnView): Parsed<Place> {
+export function findPlace(responses: readonly RunningCluster[], view: OwnView): Parsed<Place> {
   const places: Place[] = [];
   const refusals: string[] = [];
-  for (const running of answers) {
+  for (const running of responses) {
     const self = findSelf(running.members, view);
     if (!self.ok) refusals.push(self.error);
     else if (isStarted(self.value)) refusals.push(`member ${formatId(self.value.id)} has already been bootstrapped`);

@@ -101,10 +101,10 @@ async function checkNotBootstrapped(
 /** Per-peer timeout of the bootstrap check, as in etcd. */
 const bootstrapTimeoutMs = 1_000;
 
-function inTime(clock: Clock, answer: Promise<PeerAnswer>): Promise<PeerAnswer> {
+function inTime(clock: Clock, response: Promise<PeerAnswer>): Promise<PeerAnswer> {
   return new Promise((resolve, reject) => {
     const timer = clock.setTimer(bootstrapTimeoutMs, () => reject(new Error("request timed out")));
-    answer.then(resolve, reject).finally(() => timer.cancel());
+    response.then(resolve, reject).finally(() => timer.cancel());
   });
 }
 
@@ -188,11 +188,11 @@ function accepted<T>(parsed: Parsed<T>): T {
 /** Requests the member list from all URLs concurrently. Returns the valid responses in URL order. */
 async function queryMembers(client: PeerClient, urls: readonly string[]): Promise<RunningCluster[]> {
   const running: RunningCluster[] = [];
-  const answers = await Promise.all(urls.map((url) => requestOrUndefined(client, url, "/members")));
-  for (const answer of answers) {
-    const clusterId = answer && clusterIdOf(answer.headers);
-    if (answer?.status !== 200 || clusterId === undefined) continue;
-    const members = decodeMembers(new TextDecoder().decode(answer.body));
+  const responses = await Promise.all(urls.map((url) => requestOrUndefined(client, url, "/members")));
+  for (const response of responses) {
+    const clusterId = response && clusterIdOf(response.headers);
+    if (response?.status !== 200 || clusterId === undefined) continue;
+    const members = decodeMembers(new TextDecoder().decode(response.body));
     if (members.ok && members.value.length > 0) running.push({ clusterId, members: members.value });
   }
   return running;
@@ -204,8 +204,8 @@ async function checkVersions(
   { urls, version }: { urls: readonly string[]; version: string },
 ): Promise<void> {
   for (const url of urls) {
-    const answer = await requestOrUndefined(client, url, "/version");
-    const cluster = answer && clusterVersionIn(answer.body);
+    const response = await requestOrUndefined(client, url, "/version");
+    const cluster = response && clusterVersionIn(response.body);
     if (cluster !== undefined && compareMinor(cluster, version) > 0) {
       throw new Error(`incompatible with current running cluster: its version is ${cluster}, this member's ${version}`);
     }

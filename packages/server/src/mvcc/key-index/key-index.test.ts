@@ -77,9 +77,9 @@ function compactBoth(index: KeyIndex, model: NaiveIndex, revision: number, workM
 function assertSame(
   index: KeyIndex,
   model: NaiveIndex,
-  question: { start: Uint8Array; end?: Uint8Array; revision: number },
+  request: { start: Uint8Array; end?: Uint8Array; revision: number },
 ) {
-  const { start, end, revision } = question;
+  const { start, end, revision } = request;
   const found: { main: number; sub: number }[] = [];
   for (let from: Uint8Array | undefined = start; from !== undefined; ) {
     const before = found.length;

@@ -51,19 +51,19 @@ export function* applyTxnInSlices(
   tally.end();
   if (refused !== undefined) return refused;
   ctx.checkOperations?.(operationsOn(path));
-  const answer = new TxnReply(
+  const reply = new TxnReply(
     store,
     ctx.responseBytesMax ?? responseBytesMax,
     ctx.defersRanges === true ? path : undefined,
   );
   const parts: Part[] = [];
-  const changes = yield* store.writeInSlices(ctx.leases, (txn) => answer.run(txn, path, parts));
+  const changes = yield* store.writeInSlices(ctx.leases, (txn) => reply.run(txn, path, parts));
   const header = revisionHeader(store.currentRevision);
   const { succeeded } = path;
   const response: AppliedTxn = isEncoded(parts)
     ? { header, succeeded, responses: parts }
     : { header, succeeded, responses: [], deferred: { succeeded, parts } };
-  if (answer.isTooLarge) response.isTooLarge = true;
+  if (reply.isTooLarge) response.isTooLarge = true;
   return { response, changes };
 }
 
