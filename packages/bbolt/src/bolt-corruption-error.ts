@@ -1,6 +1,6 @@
 /** The error of a file that is no whole bbolt file: damaged, cut off, or something else altogether. */
 
-/** Thrown when a file is not what the format asks for. */
+/** Thrown when a file does not conform to the format. */
 export class BoltCorruptionError extends Error {
   override readonly name = "BoltCorruptionError";
   /** Where, in bytes from the start of the file. */

@@ -18,7 +18,7 @@ export interface FilePiece {
 }
 
 /**
- * Encodes a file piece by piece; each is to be written at its position. With the layout that `measureFile` answered for the same
+ * Encodes a file piece by piece; each is to be written at its position. With the layout that `measureFile` returned for the same
  * content they follow each other from the first byte to the last; without one, the first pages come last.
  */
 export async function* encodeFile(
@@ -37,7 +37,7 @@ export async function* encodeFile(
   yield* pieces;
 }
 
-/** Tells what `encodeFile` would write, without writing it. */
+/** Returns what `encodeFile` would write, without writing it. */
 export async function measureFile(
   content: FileContent,
   options: { readonly pageSizeBytes?: number } = {},

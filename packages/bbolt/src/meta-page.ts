@@ -53,7 +53,7 @@ export function encodeMeta(meta: Meta): Uint8Array {
   return page;
 }
 
-/** Reads a meta page that begins at `offset` in its file; answers what is wrong with one that does not count. */
+/** Reads a meta page that begins at `offset` in its file; returns the reason if it is invalid. */
 export function decodeMeta(page: Uint8Array, offset: number): Meta | BoltCorruptionError {
   const wrong = (place: number, expected: string, found: string) =>
     new BoltCorruptionError({ offset: offset + place, expected, found });

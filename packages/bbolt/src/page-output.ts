@@ -41,7 +41,7 @@ export class PageOutput {
     return Math.max(0, Math.ceil(sizeBytes / this.#pageSizeBytes) - 1);
   }
 
-  /** Writes a page, as long as its parts are together; answers its id. */
+  /** Writes a page, as long as its parts are together; returns its id. */
   page(parts: readonly Uint8Array[]): number {
     const id = this.#pageCount;
     let sizeBytes = 0;

@@ -1,15 +1,15 @@
 /**
- * Reads pages of a file, and nothing twice for being near: pages that follow each other are read at once, and the next ones while somebody
+ * Reads pages of a file, and nothing twice for being near: pages that follow each other are read at once, and the next ones while the caller
  * looks at those before. Bounds of memory: two runs of neighbours, or one page with all that belongs to it.
  */
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { Page } from "./page.ts";
 import { pageHeadBytes, readNumber } from "./page-format.ts";
 
-/** The bytes of a file; a shorter answer than asked for means its end. */
+/** The bytes of a file; a short read means its end. */
 export interface BoltSource {
   sizeBytes(): Promise<number>;
-  /** Fills `into` from `position` on and answers how many bytes there were. */
+  /** Fills `into` from `position` on and returns the number of bytes read. */
   read(into: Uint8Array, position: number): Promise<number>;
 }
 
@@ -73,7 +73,7 @@ export class PageReader implements PageSource {
     let end = start + 1;
     while (end < ids.length && isNeighbour(ids[end]!, ids[end - 1]!)) end++;
     const bytes = this.read(first, ids[end - 1]! - first + 1);
-    // Whoever waits for it hears of its failure; it may be that nobody reads on.
+    // A reader that awaits it gets its failure, but there may be no further read.
     bytes.catch(() => {});
     return { first, start, end, bytes };
   }

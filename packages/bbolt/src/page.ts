@@ -5,13 +5,13 @@
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { bucketFlag, compareKeys, elementBytes, pageHeadBytes, pageKinds, readNumber } from "./page-format.ts";
 
-/** One key of a bucket. Both arrays are views of what was read: whoever keeps a small one for long copies it. */
+/** One key of a bucket. Both arrays are views of what was read: copy a small one before keeping it for long. */
 export interface BoltEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   /** Whether the key names a bucket inside this one; the value is of no use to others then. */
   readonly isBucket: boolean;
-  /** Where the value stands, in bytes from the start of the file: for whoever finds it damaged. */
+  /** Where the value stands, in bytes from the start of the file: for corruption reports. */
   readonly offset: number;
 }
 

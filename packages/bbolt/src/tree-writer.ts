@@ -42,7 +42,7 @@ export class TreeWriter {
     return isSmall ? this.#leaf.finish(0) : undefined;
   }
 
-  /** Writes what is left; answers the root page. */
+  /** Writes what is left; returns the root page. */
   finish(): number {
     if (this.#leaf.count > 0 || this.#branches.isEmpty) this.#finishLeaf();
     return this.#branches.finish()!.page;

@@ -1,5 +1,5 @@
 /**
- * One watch at the cluster for all clients that watch the same. Each of them has its own place in time: a broadcast tells a client only
+ * One watch at the cluster for all clients that watch the same. Each of them has its own place in time: a broadcast sends a client only
  * what is behind that. A client that wants older revisions gets a broadcast of its own, which joins the common one when it has caught up.
  */
 import { type EtcdError, type Interval, Subscription, type WatchHub } from "@etcd-ts/client";
@@ -9,7 +9,7 @@ import { bytesName } from "./bytes-name.ts";
 /** A client's watch, as a broadcast sees it. */
 export interface Listener {
   readonly request: WatchCreateRequest;
-  /** The first revision that it has not been told of. */
+  /** The first revision that it has not been sent. */
   nextRevision: number;
   tell(events: readonly Event[], revision: number): void;
   progress(revision: number): void;
@@ -40,7 +40,7 @@ class Broadcast {
     this.#counts = counts;
     this.#onAdvance = onAdvance;
     const { key, rangeEnd } = request;
-    // Everything is asked for, so that it fits everybody; what one of them does not want is left out on the way to it.
+    // The shared watch requests everything; each client's filters are applied when its events are sent.
     const whole = WatchCreate.create({
       key,
       rangeEnd,
@@ -100,7 +100,7 @@ export class Broadcasts {
     this.#counts = counts;
   }
 
-  /** Tells a client's watch everything from its `nextRevision` on. */
+  /** Sends a client's watch all events from its `nextRevision` on. */
   add(listener: Listener): void {
     const name = nameOf(listener.request);
     const common = this.#common.get(name);
@@ -120,7 +120,7 @@ export class Broadcasts {
     this.#hub.add(broadcast.subscription);
   }
 
-  /** Tells a client's watch nothing more; the last one takes the cluster's watch along. */
+  /** Removes a client's watch; removing the last one cancels the watch at the cluster. */
   remove(listener: Listener): void {
     const home = this.#homes.get(listener);
     if (home === undefined) return;
@@ -134,7 +134,7 @@ export class Broadcasts {
     broadcast.listeners.add(listener);
   }
 
-  /** Moves everybody to the common broadcast once that tells all they still need. */
+  /** Moves all watches to the common broadcast once that sends all they still need. */
   #join(name: string, broadcast: Broadcast): void {
     const common = this.#common.get(name);
     if (common === undefined || common === broadcast || broadcast.listeners.size === 0) return;

@@ -1,6 +1,6 @@
 /**
- * The Cluster service of the proxy: clients that ask for members are told of the proxies, so that they stay with them. Proxies with one
- * `--resolver-prefix` register there and tell of each other.
+ * The Cluster service of the proxy: clients that list the members get the proxies, so that they stay with them. Proxies with one
+ * `--resolver-prefix` register there and list each other.
  */
 import type { EtcdClient, Lease } from "@etcd-ts/client";
 import { Member, services } from "@etcd-ts/proto";
@@ -11,7 +11,7 @@ const retryMs = 1_000;
 
 /** How a proxy makes itself known. */
 export interface Registration {
-  /** Address that clients are told; empty to tell them of the members. */
+  /** Address that is advertised to clients; empty to list the members. */
   readonly advertisedUrl: string;
   readonly resolverPrefix: string;
   readonly ttlSeconds: number;
@@ -31,7 +31,7 @@ export function serveCluster(parts: ForwardParts & { readonly client: EtcdClient
   });
 }
 
-/** Keeps the proxy registered for as long as the client is open; tells of each new registration. */
+/** Keeps the proxy registered for as long as the client is open; reports each new registration. */
 export async function register(
   client: EtcdClient,
   {

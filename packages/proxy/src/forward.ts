@@ -65,7 +65,7 @@ export interface ForwardParts {
   readonly clock: WireClock;
 }
 
-/** Answers the calls of a unary method with what `run` resolves to, or with its error. */
+/** Responds to the calls of a unary method with what `run` resolves to, or with its error. */
 export function serveUnary<Request, Response>(
   server: GrpcServer,
   method: MethodInfo<Request, Response>,

@@ -1,6 +1,6 @@
 /**
  * The proxy's clients towards the cluster: one for each token that its own clients show, all on the same connections. So a member
- * judges every request by who made it, and watches are shared only among those who are the same to it.
+ * authorizes every request as its caller, and watches are shared only among those who are the same to it.
  */
 import type { EtcdClient } from "@etcd-ts/client";
 import type { Metadata } from "@etcd-ts/wire";
@@ -33,7 +33,7 @@ export class Identities {
     return found;
   }
 
-  /** Ends everything that is under way for anybody. */
+  /** Ends the in-flight calls of all identities. */
   close(): void {
     for (const { client } of this.#speakers.values()) client.close();
   }

@@ -137,7 +137,7 @@ function problemOf(flags: ProxyFlags): string | undefined {
   const ttl = flags["resolver-ttl"];
   if (flags["resolver-prefix"] !== "" && ttl < 1) return `invalid resolver-ttl ${ttl}`;
   if (flags["resolver-prefix"] === "" && ttl > 0) return 'invalid resolver-prefix ""';
-  // Proxies that share such a prefix answer reads by themselves, and would not hear of writes through one that ignores it.
+  // Proxies that share such a prefix serve reads by themselves, and would not hear of writes through one that ignores it.
   if (flags["experimental-leasing-prefix"] !== "")
     return "--experimental-leasing-prefix is not supported by this proxy";
   return tlsProblemOf(flags);
@@ -152,7 +152,7 @@ function tlsProblemOf(flags: ProxyFlags): string | undefined {
     return "cipher suites cannot be configured when only TLS1.3 is enabled";
   const years = flags["self-signed-cert-validity"];
   if (flags["auto-tls"] && years === 0) return "selfSignedCertValidity is invalid,it should be greater than 0";
-  // A CA file asks for client certificate authentication, which is impossible without TLS.
+  // A CA file implies client certificate authentication, which is impossible without TLS.
   const isWanted = cert !== "" || key !== "" || flags["trusted-ca-file"] !== "";
   if (isWanted && (cert === "" || key === ""))
     return `KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`;

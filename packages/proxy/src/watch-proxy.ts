@@ -19,7 +19,7 @@ import { type ForwardParts, statusOf } from "./forward.ts";
 import type { Identity } from "./identities.ts";
 import type { Namespace } from "./namespace.ts";
 
-/** The watch id of answers that are about no watch. */
+/** The watch id of responses that are about no watch. */
 const noWatch = -1;
 
 /** Serves the watches of all clients. */
@@ -56,7 +56,7 @@ class ProxiedStream {
   readonly #needsLeader: boolean;
   #nextId = 0;
   #isClosed = false;
-  /** Creations are answered in the order in which they were asked for: clients find their watches by that. */
+  /** Create requests get their responses in order, because clients match them to their watches by that order. */
   #creating: Promise<void> = Promise.resolve();
 
   constructor(call: StreamCall, parts: { speaker: Identity; broadcasts: Broadcasts; namespace: Namespace }) {
@@ -84,7 +84,7 @@ class ProxiedStream {
     this.#listeners.clear();
   }
 
-  /** A read of the range asks whether the client may see it, and tells which revision is now. */
+  /** A read of the range checks the client's permission, and returns the current revision. */
   async #create(wanted: WatchCreateRequest): Promise<void> {
     if (this.#isClosed) return;
     const { speaker, namespace, broadcasts } = this.#parts;

@@ -38,7 +38,7 @@ export interface RaftConfig {
   random: Random;
   /** The last applied index, when restarting with an application that remembers it. */
   applied?: number | undefined;
-  /** Storage work as messages that may be answered out of step with Readys, in place of `advance`. */
+  /** Storage work as messages that may be acknowledged out of step with Readys, in place of `advance`. */
   asyncStorageWrites?: boolean | undefined;
   /** Bytes of entries in one append message; 0 means one entry a message. */
   maxSizePerMsg?: number | undefined;
@@ -50,9 +50,9 @@ export interface RaftConfig {
   maxInflightMsgs?: number | undefined;
   /** Bytes in flight to one follower, at least `maxSizePerMsg`; 0 or absent means no limit. */
   maxInflightBytes?: number | undefined;
-  /** A leader that a quorum does not answer for an election timeout steps down; followers in touch with it refuse votes. */
+  /** A leader without responses from a quorum for an election timeout steps down; followers in touch with it refuse votes. */
   checkQuorum?: boolean | undefined;
-  /** Ask before raising the term, so that a node that was cut off does not disturb the others (thesis, 9.6). */
+  /** Hold a pre-vote before raising the term, so that a node that was cut off does not disturb the others (thesis, 9.6). */
   preVote?: boolean | undefined;
   readOnlyOption?: ReadOnlyOption | undefined;
   /**

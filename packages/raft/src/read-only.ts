@@ -1,7 +1,7 @@
 // Linearizable reads without log entries (Raft thesis, section 6.4). A leader notes its commit index for every read and
-// asks the voters, with the next heartbeats, whether it still leads. Reads are numbered within a term; a heartbeat carries
+// checks with the voters, with the next heartbeats, whether it still leads. Reads are numbered within a term; a heartbeat carries
 // the number of the newest read, an echo of number n confirms every read up to n. So one round confirms any number of reads.
-// Bound: `maxUnconfirmedReads`; further reads are dropped, as any message may be, and their askers ask again.
+// Bound: `maxUnconfirmedReads`; further reads are dropped, as any message may be, and their callers retry.
 
 import type { Message } from "./message.ts";
 import { noBytes } from "./types.ts";

@@ -15,7 +15,7 @@ export interface Entry {
   data: Uint8Array;
 }
 
-/** State that must be durable before a node answers anyone (Raft paper, figure 2: persistent state). */
+/** State that must be durable before a node sends a response (Raft paper, figure 2: persistent state). */
 export interface HardState {
   term: number;
   vote: bigint;
@@ -60,7 +60,7 @@ export interface SoftState {
   role: Role;
 }
 
-/** The answer to one `readIndex`: once everything up to `index` is applied, the read is linearizable. */
+/** The response to one `readIndex`: once everything up to `index` is applied, the read is linearizable. */
 export interface ReadState {
   index: number;
   context: Uint8Array;

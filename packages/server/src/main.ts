@@ -29,11 +29,11 @@ import {
 import { gatewayUsage, isLegacy, parseConfig, parseGatewayCommand, type ServerConfig } from "./config/index.ts";
 import type { LogLevel } from "./ports/index.ts";
 
-/** How long calls under way may take after a signal to stop. */
+/** How long in-flight calls may take during a graceful shutdown. */
 const stopGraceMs = 5_000;
-/** How long they may take when the member has failed: what can be answered is answered at once. */
+/** How long they may take when the member has failed: those that can complete do so at once. */
 const failGraceMs = 500;
-/** Work that may wait until a fresh member has answered its first requests. */
+/** Work that may wait until a fresh member has served its first requests. */
 const settledMs = 1_000;
 const releaseVersion = "3.7.1";
 

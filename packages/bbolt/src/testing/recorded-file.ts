@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 
-/** Names of the files; `testdata/README.md` tells how each was made. */
+/** Names of the files; `testdata/README.md` describes how each was made. */
 export const recordedNames = ["etcd-3.4.23-snapshot", "bbolt-1.4.3-pages-4k", "bbolt-1.4.3-pages-1k"] as const;
 
 /** One of them; a new array. */

@@ -36,7 +36,7 @@ export interface UnaryRequest<Response> {
 
 const backoffMinMs = 25;
 const backoffMaxMs = 500;
-/** The most that is added to a delay that a member asked for. */
+/** The most that is added to a delay that a member requested. */
 const spreadMaxMs = 1_000;
 /**
  * Retries after `authOldRevision` with a fixed token: enough for a race with a role change, while an outdated JWT still

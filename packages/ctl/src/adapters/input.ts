@@ -1,5 +1,5 @@
 /**
- * Standard input of this process: whole, by lines, or a secret typed at the terminal. It is opened when somebody first asks, so that
+ * Standard input of this process: whole, by lines, or a secret typed at the terminal. It is opened on first use, so that
  * a command that reads nothing leaves it to others.
  */
 import { type Line, passwordOf } from "../ports/index.ts";
@@ -59,7 +59,7 @@ export class Input {
 
   /**
    * Reads a line that a terminal does not show while it is typed; from a pipe, simply a line. `ask` is called once nothing shows any more,
-   * so that whoever types at once, a program say, is not read along. Lines that come together are read one after the other.
+   * so that input that a program sends at once is not consumed early. Lines that come together are read one after the other.
    */
   async readSecret(ask: () => void): Promise<string> {
     const stdin = this.#open();

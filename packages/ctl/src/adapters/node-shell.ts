@@ -1,5 +1,5 @@
 /**
- * The shell of a program that runs in a process of its own. What few commands need is loaded when they ask for it: `etcdctl put a b`
+ * The shell of a program that runs in a process of its own. What few commands need is loaded when they use it: `etcdctl put a b`
  * should be quick.
  */
 import { readFileSync } from "node:fs";

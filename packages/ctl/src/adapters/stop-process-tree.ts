@@ -41,7 +41,7 @@ function withDescendants(pids: readonly number[]): number[] {
   return [...found];
 }
 
-/** Returns the parent of every process that is not a zombie; undefined where the system does not tell. */
+/** Returns the parent of every process that is not a zombie; undefined where the system does not report them. */
 function readParents(): Map<number, number> | undefined {
   try {
     const rows = process.platform === "linux" ? rowsOfProc() : rowsOfPs();

@@ -38,7 +38,7 @@ export interface Command<Context> {
   readonly commands?: readonly Command<Context>[];
   /** Only these words are arguments, and exactly one of them. */
   readonly choices?: readonly string[];
-  /** So many arguments must there be; undefined lets the command judge them itself. */
+  /** The required number of arguments; if undefined, the command validates them itself. */
   readonly argumentCount?: number;
   readonly isHidden?: boolean;
   /** Its name cannot be shortened, so that what others are shortened to goes on meaning them. */

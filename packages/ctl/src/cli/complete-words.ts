@@ -1,5 +1,5 @@
 /**
- * Finds the words that a shell may offer for the last one of a command line. The answer has the form that the scripts of cobra read, so those that
+ * Finds the words that a shell may offer for the last one of a command line. The output has the form that the scripts of cobra read, so those that
  * another etcdctl installed go on working: a line for each word, with its meaning behind a tab, and a number that says what else.
  */
 import { type Command, flagsOf, helpFlag, lastOf, nameOf } from "./command.ts";

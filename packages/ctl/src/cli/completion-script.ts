@@ -1,5 +1,5 @@
 /**
- * The scripts that tell a shell how to complete a program's command line: each asks the program itself, by its hidden command
+ * The scripts that tell a shell how to complete a program's command line: each queries the program itself, by its hidden command
  * `__complete`, so that they never grow old.
  */
 

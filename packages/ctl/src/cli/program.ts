@@ -1,6 +1,6 @@
 /**
- * Runs one command line from its words to an exit code: finds the command, reads its flags, shows help where it is asked for.
- * Everything that can be wrong with the words is told here, as the library cobra tells it.
+ * Runs one command line from its words to an exit code: finds the command, reads its flags, shows help on request.
+ * All usage errors are reported here, in the words of the cobra library.
  */
 import { goQuote } from "../text/index.ts";
 import { type Command, type CommandPath, flagsOf, helpFlag, lastOf, nameOf, spellPath } from "./command.ts";

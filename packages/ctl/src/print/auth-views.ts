@@ -1,5 +1,5 @@
 /**
- * Answers about users, roles and permissions.
+ * Responses about users, roles and permissions.
  */
 import {
   type AuthRoleGetResponse,
@@ -19,7 +19,7 @@ import {
 import { goQuote, prefixEnd, textOf } from "../text/index.ts";
 import { headerFields, messageForms, type View } from "./view.ts";
 
-/** Shows that something was done, in the words given; the answer itself is nothing but a header. */
+/** Shows that something was done, in the words given; the response itself is nothing but a header. */
 export function doneView<T extends { readonly header: ResponseHeader | undefined }>(
   type: MessageType<T>,
   response: T,
@@ -89,7 +89,7 @@ export function userView(user: string, response: AuthUserGetResponse): View {
   return { ...messageForms(UserGetType, response), simple: () => [`User: ${user}\nRoles:${roles}\n`] };
 }
 
-/** Shows whether users are asked for their names. */
+/** Shows whether authentication is enabled. */
 export function authStatusView(response: AuthStatusResponse): View {
   const { enabled, authRevision } = response;
   return {

@@ -1,5 +1,5 @@
 /**
- * Answers about members and their endpoints.
+ * Responses about members and their endpoints.
  */
 import {
   type AlarmResponse,
@@ -30,7 +30,7 @@ import { headerFields, messageForms, type Style, type View } from "./view.ts";
 const idText = (id: bigint, { isHex }: Style): string => id.toString(isHex ? 16 : 10);
 const wideId = (id: bigint | undefined): string => (id ?? 0n).toString(16).padStart(16);
 
-/** A change of the cluster's members: all answers have the header and the members that there are now. */
+/** A change of the cluster's members: all responses have the header and the members that there are now. */
 interface Change {
   readonly header: ResponseHeader | undefined;
   readonly members: Member[];
@@ -104,7 +104,7 @@ export interface EndpointHealth {
   readonly error: string;
 }
 
-/** Shows which endpoints work; in the simple form those that do not are told on stderr, by the command. */
+/** Shows which endpoints work; in the simple form those that do not are reported on stderr, by the command. */
 export function healthView(list: readonly EndpointHealth[]): View {
   return {
     simple: () =>
@@ -134,7 +134,7 @@ function listJson(items: readonly string[]): string {
   return items.length === 0 ? "null" : `[${items.join(",")}]`;
 }
 
-/** The answer of one endpoint. */
+/** The response of one endpoint. */
 export interface OfEndpoint<T> {
   readonly endpoint: string;
   readonly response: T;

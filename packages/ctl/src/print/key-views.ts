@@ -1,5 +1,5 @@
 /**
- * Answers about keys and values: reads, writes, transactions and watches.
+ * Responses about keys and values: reads, writes, transactions and watches.
  */
 import {
   type DeleteRangeResponse,
@@ -68,7 +68,7 @@ export function deleteView(response: DeleteRangeResponse): View {
   };
 }
 
-/** Shows which way a transaction went, and the answers to its requests. */
+/** Shows which way a transaction went, and the responses to its requests. */
 export function txnView(response: TxnResponse): View {
   const parts = response.responses.map((one): View | undefined => {
     if (one.responseRange !== undefined) return rangeView(one.responseRange);
@@ -92,7 +92,7 @@ export function txnView(response: TxnResponse): View {
   };
 }
 
-/** Answers within a transaction stand in an object `Response`, as they did before 3.7. */
+/** Responses within a transaction stand in an object `Response`, as they did before 3.7. */
 function txnJson({ header, succeeded, responses }: TxnResponse): string {
   const members: string[] = [];
   if (header !== undefined) members.push(`"header":${messageJson(ResponseHeader, header)}`);

@@ -1,5 +1,5 @@
 /**
- * Answers about leases. Their JSON has the members of the header beside the lease's own, and names of its own in each answer.
+ * Responses about leases. Their JSON has the members of the header beside the lease's own, and names of its own in each response.
  */
 import {
   type LeaseGrantResponse,

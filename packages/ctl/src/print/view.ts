@@ -1,5 +1,5 @@
 /**
- * An answer with the ways in which it can be shown. A command makes the view; which form is printed, the user has decided.
+ * A response with the ways in which it can be shown. A command makes the view; which form is printed, the user has decided.
  */
 import type { MessageType, ResponseHeader } from "@etcd-ts/proto";
 import type { Piece } from "../ports/index.ts";
@@ -17,7 +17,7 @@ export interface Style {
   readonly valuesOnly: boolean;
 }
 
-/** One answer. A form that is missing is none that etcdctl offers for it. */
+/** One response. A form that is missing is none that etcdctl offers for it. */
 export interface View {
   simple(style: Style): Iterable<Piece>;
   fields?(style: Style): Iterable<Piece>;
@@ -63,7 +63,7 @@ export function messageForms<T>(type: MessageType<T>, message: T): MessageForms 
   return { json: () => messageJson(type, message), protobuf: () => type.encode(message) };
 }
 
-/** Returns the lines that begin an answer in the form of fields. */
+/** Returns the lines that begin a response in the form of fields. */
 export function headerFields(header: ResponseHeader | undefined, { isHex }: Style): string {
   const { clusterId = 0n, memberId = 0n, revision = 0, raftTerm = 0 } = header ?? {};
   const id = (value: bigint): string => value.toString(isHex ? 16 : 10);

@@ -38,7 +38,7 @@ export class UtlSession {
     return format;
   }
 
-  /** Prints what was found, in the form that was asked for. */
+  /** Prints the result in the requested format. */
   show(view: View): void {
     const shown = showView(view, { isHex: false, valuesOnly: false, format: this.checkFormat() });
     if (!shown.ok) throw new ExitError(exitCodes.badFeature, shown.error);

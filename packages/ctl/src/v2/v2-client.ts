@@ -1,16 +1,16 @@
 /**
- * Asks a cluster over the HTTP API of etcd 2: goes on to the next member where one does not answer, and learns from the first one that
+ * A client for the HTTP API of etcd 2. It tries the next member when one does not respond, and learns from the first one that
  * does where the others are.
  */
 import type { PageAnswer, PageTls, Shell } from "../ports/index.ts";
 import { bytesOf } from "../text/index.ts";
 
-/** Where the cluster is, and who asks. */
+/** The cluster's endpoints and the credentials. */
 export interface V2Cluster {
   readonly endpoints: readonly string[];
   readonly tls: PageTls;
   readonly user: { readonly name: string; readonly password: string } | undefined;
-  /** How long a member may take to begin its answer. */
+  /** How long a member may take to begin its response. */
   readonly timeoutMs: number;
   /** Prints every request as a command of curl. */
   readonly isDebug: boolean;
@@ -24,13 +24,13 @@ export interface V2Request {
   /** A form, or a value to send as JSON. */
   readonly form?: Readonly<Record<string, string>>;
   readonly json?: unknown;
-  /** Asks one member only: another one might do it twice. */
+  /** Tries one member only, because a retry might apply the request twice. */
   readonly isOnce?: boolean;
   /** Waits as long as it takes. */
   readonly isLongPoll?: boolean;
 }
 
-/** No member answered; `reasons` tells why, one by one. */
+/** No member responded; `reasons` has the error of each. */
 export class ClusterError extends Error {
   override readonly name = "ClusterError";
   readonly reasons: readonly string[];
@@ -71,7 +71,7 @@ export class V2Client {
     return published.length > 0;
   }
 
-  /** Asks one member after the other until one answers; throws a ClusterError when none does. */
+  /** Tries each member until one responds; throws a ClusterError if none does. */
   async ask(request: V2Request): Promise<PageAnswer> {
     const reasons: string[] = [];
     let isUnreachable = true;
@@ -138,7 +138,7 @@ function formOf(fields: Readonly<Record<string, string>>): string {
   return pairs.join("&");
 }
 
-/** Reads an answer; throws in etcdctl's words when it is no JSON. */
+/** Reads a response; throws in etcdctl's words when it is no JSON. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -34,7 +34,7 @@ const listCommand: V2Command = {
   },
 };
 
-/** Checks a peer URL as etcdctl does before it asks anybody. */
+/** Checks a peer URL as etcdctl does before it sends a request. */
 function checkPeerUrl(session: V2Session, url: string): void {
   if (!/^(https?|unixs?):\/\//.test(url)) session.refuse(`URL scheme must be http, https, unix, or unixs: ${url}`);
   if (/^https?:\/\/(\[[^\]]*\]|[^:/]*)(\/|$)/.test(url)) {
@@ -107,7 +107,7 @@ const updateCommand: V2Command = {
 
 const healthPauseMs = 10_000;
 
-/** Asks a member at each of its addresses until one answers; tells whether it is well. */
+/** Tries each address of a member until one responds; reports whether it is healthy. */
 async function checkMember({ shell }: V2Session, { id, clientURLs }: V2Member): Promise<boolean> {
   if (clientURLs.length === 0) {
     shell.out(`member ${id} is unreachable: no available published client urls\n`);

@@ -5,7 +5,7 @@ import { parseJson, percentEncode, type V2Client, type V2Request } from "./v2-cl
 import { type V2Command, v2Number, v2Switch, v2Text } from "./v2-command.ts";
 import { V2KeysError, type V2Refusal, type V2Session, v2ExitCodes } from "./v2-session.ts";
 
-/** A key or a directory as the member tells it. */
+/** A key or a directory as the member reports it. */
 export interface V2Node {
   readonly key?: string;
   readonly dir?: boolean;
@@ -17,12 +17,12 @@ export interface V2Node {
   readonly ttl?: number;
 }
 
-/** Tells what was done to a key, or found there. */
+/** The result of an operation on a key. */
 export interface V2Response {
   readonly action: string;
   readonly node: V2Node;
   readonly prevNode?: V2Node;
-  /** Index of the cluster when the answer was made. */
+  /** Index of the cluster when the response was made. */
   readonly index: number;
 }
 
@@ -37,7 +37,7 @@ export function keyPath(key: string): string {
   return `/keys/${parts.join("/")}${isFolder && parts.length > 0 ? "/" : ""}`;
 }
 
-/** Asks for keys; throws a V2KeysError when the member refuses. */
+/** Sends a keys request; throws a V2KeysError when the member refuses. */
 export async function sendKeysRequest(client: V2Client, request: V2Request): Promise<V2Response> {
   const { status, headers, text } = await client.ask(request);
   const parsed = parseJson(text);
@@ -45,7 +45,7 @@ export async function sendKeysRequest(client: V2Client, request: V2Request): Pro
   return { ...(parsed as V2Response), index: Number(headers["x-etcd-index"] ?? 0) };
 }
 
-/** Prints an answer about one key in the form that `--output` names. */
+/** Prints a response about one key in the form that `--output` names. */
 export function printResponse({ shell, format }: V2Session, { action, node, prevNode, index }: V2Response): void {
   const isDeleted = action === "delete";
   if (format === "simple") {
@@ -62,7 +62,7 @@ export function printResponse({ shell, format }: V2Session, { action, node, prev
   shell.out(`TTL: ${ttl}\nIndex: ${index}\n${isDeleted ? "" : `\n${value}\n`}`);
 }
 
-/** The members and their order are etcdctl's, not those of the answer. */
+/** The members and their order are etcdctl's, not those of the response. */
 function nodeForm(node: V2Node): object {
   const { key = "", dir, value = "", nodes, createdIndex = 0, modifiedIndex = 0, expiration, ttl } = node;
   return {

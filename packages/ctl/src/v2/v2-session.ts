@@ -8,7 +8,7 @@ import { ClusterError, parseJson, V2Client, type V2Request } from "./v2-client.t
 /** Exit codes of API 2, which differ from those of API 3. */
 export const v2ExitCodes = { badArgs: 1, badConnection: 2, badAuth: 3, serverError: 4, notHealthy: 5 } as const;
 
-/** The answer of a member that refuses a request for keys. */
+/** The response of a member that refuses a request for keys. */
 export interface V2Refusal {
   readonly errorCode: number;
   readonly message: string;
@@ -16,7 +16,7 @@ export interface V2Refusal {
   readonly index?: number;
 }
 
-/** An answer of the member that says what was wrong with a request for keys. */
+/** A response of the member that says what was wrong with a request for keys. */
 export class V2KeysError extends Error {
   override readonly name = "V2KeysError";
 
@@ -41,7 +41,7 @@ export class V2Session {
     this.dashAt = line.dashAt;
   }
 
-  /** The form in which answers are printed: simple, extended or json. */
+  /** The form in which responses are printed: simple, extended or json. */
   get format(): string {
     return this.globals.text("output");
   }
@@ -61,7 +61,7 @@ export class V2Session {
     throw new ExitError(1);
   }
 
-  /** Makes a client that knows every member, unless `--no-sync` says to ask those given only. */
+  /** Makes a client that knows every member, unless `--no-sync` says to use those given only. */
   async client({ isSynced = true }: { readonly isSynced?: boolean } = {}): Promise<V2Client> {
     const { globals } = this;
     const client = new V2Client(this.shell, {
@@ -89,7 +89,7 @@ export class V2Session {
     return this.fail(v2ExitCodes.serverError, new Error("client: no endpoints available"));
   }
 
-  /** Asks for something below `/v2`, and ends the program with a plain line when the status is none of `wanted`. */
+  /** Requests a path below `/v2`, and ends the program with a plain line when the status is none of `wanted`. */
   async ask(client: V2Client, request: V2Request, wanted: readonly number[] = [200, 201]): Promise<unknown> {
     try {
       const { status, text } = await client.ask(request);

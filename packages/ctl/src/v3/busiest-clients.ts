@@ -15,7 +15,7 @@ export interface ClientReports {
   readonly missing: readonly string[];
 }
 
-/** Asks every member of the cluster, whether or not it is among the endpoints. Never rejects. */
+/** Queries every member of the cluster, whether or not it is among the endpoints. Never rejects. */
 export async function readClientReports(session: Session): Promise<ClientReports> {
   const client = await session.client();
   const { endpoints } = await session.cluster();

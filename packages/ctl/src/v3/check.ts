@@ -1,4 +1,4 @@
-/** `etcdctl check`: loads a cluster for a while and judges how it bore that. */
+/** `etcdctl check`: loads a cluster for a while and rates its performance. */
 import { type EtcdClient, services } from "@etcd-ts/client";
 import type { Command, Flag } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";

@@ -1,5 +1,5 @@
 /**
- * Makes a client of the flags that say where a cluster is, how to know it and who asks.
+ * Creates a client from the endpoint, TLS and authentication flags.
  */
 import { EtcdClient, type TlsOptions } from "@etcd-ts/client";
 import type { FlagValues } from "../cli/index.ts";
@@ -58,7 +58,7 @@ export async function clusterOf(flags: FlagValues, shell: Shell): Promise<Cluste
   };
 }
 
-/** Reads `name:password`, and asks for the password where there is none. */
+/** Reads `name:password`, and prompts for the password where there is none. */
 export async function fetchIdentity(
   { user, password, prompt }: { readonly user: string; readonly password: string; readonly prompt: string },
   shell: Shell,

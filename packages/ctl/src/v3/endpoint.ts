@@ -11,10 +11,10 @@ import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-/** The flag that asks all members instead of the endpoints given. */
+/** The flag that selects all members instead of the endpoints given. */
 export const clusterFlag: Flag = switchFlag("cluster", "use all endpoints from the cluster member list");
 
-/** Returns the endpoints to ask: those given, or with `--cluster` those that the members advertise. */
+/** Returns the endpoints to query: those given, or with `--cluster` those that the members advertise. */
 export async function endpointsOf(session: Session): Promise<readonly string[]> {
   const { endpoints } = await session.cluster();
   if (!session.flags.isOn("cluster")) return endpoints;
@@ -34,7 +34,7 @@ export async function endpointsOf(session: Session): Promise<readonly string[]> 
 
 const alarmNames = ["UNKNOWN", "NOSPACE", "CORRUPT"];
 
-/** Reads any key, which only a member with a working cluster can, and asks for alarms. */
+/** Reads any key, which only a member with a working cluster can, and lists alarms. */
 async function checkHealth(session: Session, endpoint: string): Promise<EndpointHealth> {
   const client = await session.client();
   const begin = session.shell.elapsedMs();
@@ -43,7 +43,7 @@ async function checkHealth(session: Session, endpoint: string): Promise<Endpoint
   try {
     await client.call(services.KV.Range, { key: bytesOf("health") }, options);
   } catch (error) {
-    // Whoever may not read the key had an answer all the same.
+    // A permission error is still a response from a working cluster.
     const isAnswered = error instanceof EtcdError && error.code === "permissionDenied";
     if (!isAnswered) return { endpoint, health: false, took: took(), error: session.reasonOf(error) };
   }
@@ -73,7 +73,7 @@ const healthCommand: Command<Session> = {
   },
 };
 
-/** Asks every endpoint the same and tells on stderr which gave no answer. */
+/** Sends the same request to every endpoint, and reports on stderr those that did not respond. */
 async function callEach<Request, Response>(
   session: Session,
   {

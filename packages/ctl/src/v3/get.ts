@@ -18,7 +18,7 @@ const sortTargets: Readonly<Record<string, SortTarget>> = {
 };
 const sortOrders: Readonly<Record<string, SortOrder>> = { ASCEND: SortOrder.ASCEND, DESCEND: SortOrder.DESCEND };
 
-/** The flag that chooses between an answer that is sure and one that is quick. */
+/** The flag that chooses between linearizable and serializable reads. */
 export const consistencyFlag: Flag = textFlag("consistency", "Linearizable(l) or Serializable(s)", {
   preset: "l",
   choices: ["l", "s"],
@@ -43,7 +43,7 @@ export const getFlags: readonly Flag[] = [
   switchFlag("stream", "Use the RangeStream RPC"),
 ];
 
-/** Returns whether a quick answer is enough. */
+/** Returns whether a serializable read was requested. */
 export function isSerializable(flags: FlagValues): boolean {
   const consistency = flags.text("consistency");
   if (consistency === "s" || consistency === "l") return consistency === "s";
@@ -99,7 +99,7 @@ function sortingOf(flags: FlagValues): { sortOrder: SortOrder; sortTarget: SortT
   if (sortOrder === undefined) throw new ExitError(exitCodes.badFeature, `bad sort order ${order}`);
   const sortTarget = target === "" ? SortTarget.KEY : sortTargets[target.toUpperCase()];
   if (sortTarget === undefined) throw new ExitError(exitCodes.badFeature, `bad sort target ${target}`);
-  // Keys come in their order anyway; a member that is told to sort would look at all of them first.
+  // Keys come in their order anyway; a member that is requested to sort would look at all of them first.
   const isUsual = sortTarget === SortTarget.KEY && sortOrder === SortOrder.ASCEND;
   return { sortTarget, sortOrder: isUsual ? SortOrder.NONE : sortOrder };
 }
@@ -149,7 +149,7 @@ export const getCommand: Command<Session> = {
   },
 };
 
-/** Puts the pieces of a streamed answer together: the keys of all, the header and the count of the last. */
+/** Puts the pieces of a streamed response together: the keys of all, the header and the count of the last. */
 async function readStream(
   session: Session,
   request: Partial<RangeRequest>,

@@ -57,13 +57,13 @@ const putOf = (kv: KeyValue): mvccpb.Event => mvccpb.Event.create({ kv });
 interface Stretch {
   readonly key: Uint8Array;
   readonly from: number;
-  /** The cluster's revision when the history was asked for. */
+  /** The cluster's revision when the history was requested. */
   readonly revision: number;
   /** The last change, if the key exists; otherwise the server has to say that there is no more. */
   readonly until: number | undefined;
 }
 
-/** How often the server is asked whether that was all: it answers once the watch has caught up. */
+/** Interval of progress requests: the server responds once the watch has caught up. */
 const retryMs = 50;
 
 /** Returns the changes from a revision on, or the revision of the compaction that took some of them. */

@@ -5,7 +5,7 @@ export class LoadStatistics {
   readonly #tookMs: number[] = [];
   readonly errors = new Map<string, number>();
 
-  /** Notes a request that was answered. */
+  /** Records a request that got a response. */
   add(tookMs: number): void {
     this.#tookMs.push(tookMs);
   }
@@ -15,7 +15,7 @@ export class LoadStatistics {
     this.errors.set(reason, (this.errors.get(reason) ?? 0) + 1);
   }
 
-  /** Number of requests that were answered. */
+  /** Number of requests that got a response. */
   get count(): number {
     return this.#tookMs.length;
   }

@@ -1,5 +1,5 @@
 /**
- * One line on the terminal that tells how far a long work is. Where nobody watches, nothing is printed: scripts see the same as ever.
+ * A progress line for long operations. Nothing is printed without a terminal, so scripts are not affected.
  */
 import type { Shell } from "../ports/index.ts";
 import { formatBytes } from "../print/index.ts";

@@ -23,7 +23,7 @@ const authRefusals = [
   wireErrors.permissionDenied,
 ];
 
-/** A watch to follow, and who is told when it has to begin again. */
+/** A watch to follow, and the callback for when it restarts. */
 export interface WatchOptions {
   readonly request: Partial<WatchCreateRequest>;
   readonly shell: Pick<Shell, "sleep">;
@@ -44,12 +44,12 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
     this.#nextRevision = options.request.startRevision ?? 0;
   }
 
-  /** Asks the server how far it has told everything; the answer comes among the others. */
+  /** Requests a progress notification, which arrives among the other responses. */
   requestProgress(): void {
     void this.#stream?.send({ progressRequest: WatchProgressRequest.create() });
   }
 
-  /** Tells every answer but the first, which only says that the watch exists; the last one may be a refusal. */
+  /** Delivers every response but the first, which only says that the watch exists; the last one may be a refusal. */
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse, void, void> {
     const { signal, shell, onCut } = this.#options;
     const isOver = (): boolean => signal?.aborted === true;
@@ -86,7 +86,7 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
     return this.#stream;
   }
 
-  /** A revision is told whole, so the next one is where to go on. */
+  /** A revision is delivered whole, so the next one is where to go on. */
   #note({ header, events, created }: WatchResponse): void {
     const last = events.at(-1)?.kv?.modRevision;
     const isCaughtUp = events.length === 0 && (!created || this.#nextRevision === 0);

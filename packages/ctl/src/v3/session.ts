@@ -1,5 +1,5 @@
 /**
- * Everything that a command of API 3 works with: its flags and arguments, a client made of the global flags, and a way to show answers in the
+ * Everything that a command of API 3 works with: its flags and arguments, a client made of the global flags, and a way to show responses in the
  * form that the user chose.
  */
 import { type CallOptions, type EtcdClient, EtcdError } from "@etcd-ts/client";
@@ -58,13 +58,13 @@ export class Session {
     return this.#client;
   }
 
-  /** Returns the cluster that the global flags describe. The user is asked for a password the first time. */
+  /** Returns the cluster that the global flags describe. The user is prompted for a password the first time. */
   cluster(): Promise<Cluster> {
     this.#cluster ??= this.#readCluster();
     return this.#cluster;
   }
 
-  /** Makes another client, with the patience that the global flags ask for. */
+  /** Creates another client, with the timeouts of the global flags. */
   async connect(cluster: Cluster): Promise<EtcdClient> {
     // A negative duration means no limit, like 0.
     const limitMs = (name: string): number => Math.max(0, this.flags.durationMs(name));
@@ -83,7 +83,7 @@ export class Session {
     for (const client of this.#clients) client.close();
   }
 
-  /** The form of answers; ends the program when there is none of that name. */
+  /** The output format; ends the program when there is none of that name. */
   get format(): Format {
     this.#readEnvironment();
     const name = this.flags.text("write-out") as Format;
@@ -127,7 +127,7 @@ export class Session {
     return new ExitError(exitCode, complaint === undefined ? reason : `${complaint} (${reason})`);
   }
 
-  /** Returns an error's text, and warns of what kept the members out of reach where only the time that ran out would be told. */
+  /** Returns an error's text, and warns of the connection error behind a timeout. */
   reasonOf(error: unknown): string {
     if (error instanceof EtcdError && error.code === "deadlineExceeded" && error.cause instanceof EtcdError) {
       const { endpoint = "a member", message } = error.cause;
@@ -136,7 +136,7 @@ export class Session {
     return errorText(error);
   }
 
-  /** Prints an answer; ends the program when it does not have the form that was asked for. */
+  /** Prints a response; ends the program when it does not have the form that was requested. */
   show(view: View): void {
     const style = { isHex: this.flags.isOn("hex"), valuesOnly: this.valuesOnly, format: this.format };
     const shown = showView(view, style);
@@ -144,7 +144,7 @@ export class Session {
     for (const piece of shown.pieces) this.shell.out(piece);
   }
 
-  /** Whether the time ran out before the user was let in. */
+  /** Whether the timeout expired before the user was authenticated. */
   #isLoginLate(error: EtcdError): boolean {
     return error.code === "deadlineExceeded" && !this.#isAnswered && this.flags.text("user") !== "";
   }

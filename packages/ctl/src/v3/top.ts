@@ -19,7 +19,7 @@ import { countWatchers, readWatchedKeys } from "./watched-keys.ts";
 const prefixesMax = 1_000;
 const slash = 0x2f;
 
-/** How to show the parts; `watched` is absent where the members do not tell it. */
+/** How to show the parts; `watched` is absent where the members do not report it. */
 interface PartsView {
   readonly intervalMs: number;
   readonly rowsMax: number;

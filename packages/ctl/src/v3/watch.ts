@@ -48,7 +48,7 @@ interface Words {
   readonly dashAt: number | undefined;
 }
 
-/** Tells the range from the program behind `--`; without arguments, the environment may name the range. */
+/** Separates the range from the program behind `--`; without arguments, the environment may name the range. */
 function splitArguments(
   { shell: { env } }: Session,
   { args, dashAt }: Words,

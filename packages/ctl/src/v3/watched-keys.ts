@@ -1,4 +1,4 @@
-/** Which keys are watched, and by how many, as members of this server tell it; etcd's own do not. */
+/** Reads the watched keys and their watcher counts. Only etcd-ts members report them. */
 import { services } from "@etcd-ts/client";
 import type { inspectpb } from "@etcd-ts/proto";
 import type { Session } from "./session.ts";
@@ -9,7 +9,7 @@ export interface KeyRange {
   readonly end: Uint8Array;
 }
 
-/** Returns all watches of the endpoints, or undefined when one of them tells nothing. */
+/** Returns all watches of the endpoints, or undefined when one of them does not report them. */
 export async function readWatchedKeys(session: Session): Promise<readonly inspectpb.WatchedKeys[] | undefined> {
   const { endpoints } = await session.cluster();
   const client = await session.client();

@@ -1,6 +1,6 @@
-/** The clock of the browser, and work that is repeated while somebody can see the page. */
+/** The clock of the browser, and work that is repeated while the page is visible. */
 
-/** Returns the present moment in milliseconds since 1970, on the clock of whoever looks. */
+/** Returns the present moment in milliseconds since 1970, on the browser's clock. */
 export function nowMs(): number {
   return Date.now();
 }

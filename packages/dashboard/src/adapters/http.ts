@@ -10,19 +10,19 @@ export interface HttpRequest {
   readonly timeoutMs?: number;
 }
 
-/** The whole answer to a request. */
+/** The whole response to a request. */
 export interface HttpReply {
   readonly status: number;
   readonly text: string;
 }
 
-/** Sends a request and returns its answer; throws when there is none, or when it was ended. */
+/** Sends a request and returns its response; throws when there is none, or when it was ended. */
 export async function sendRequest(request: HttpRequest): Promise<HttpReply> {
   const response = await start(request);
   return { status: response.status, text: await response.text() };
 }
 
-/** Sends a request and yields the lines of its answer as they come. An answer other than 200 is returned whole. */
+/** Sends a request and yields the lines of its response as they come. A response other than 200 is returned whole. */
 export async function* readLines(request: HttpRequest): AsyncGenerator<string, HttpReply | undefined, undefined> {
   const response = await start(request);
   if (response.status !== 200 || response.body === null)

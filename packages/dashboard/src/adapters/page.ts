@@ -31,7 +31,7 @@ export function onMove(run: () => void): () => void {
   return () => removeEventListener("hashchange", run);
 }
 
-/** The colours that somebody chose: those of the system, or always the same. */
+/** The colours that the user chose: those of the system, or always the same. */
 export type Theme = "system" | "light" | "dark";
 
 /** Draws the page in these colours. */

@@ -152,7 +152,7 @@ function timesOf(moments: readonly number[]): string[] {
   return moments.map((at) => formatTime(at * 1000).slice(0, hasSeconds ? 8 : 5));
 }
 
-/** Tells the colour that a variable of the style sheet holds now. */
+/** Returns the colour that a variable of the style sheet holds now. */
 type ColorReader = (variable: string) => string;
 
 /** Colours of the style sheet depend on the scheme; only an element that wears one knows it. */

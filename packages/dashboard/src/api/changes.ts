@@ -9,7 +9,7 @@ export type Change = Omit<ChangeAnswer, "key" | "value"> & {
   readonly value: ByteString | undefined;
 };
 
-/** Changes that came together, in the order in which they were made; none in the first answer, which says that the stream has begun. */
+/** Changes that came together, in the order in which they were made; none in the first response, which says that the stream has begun. */
 export interface Changes {
   /** Revision behind which to go on after a break. */
   readonly revision: number;

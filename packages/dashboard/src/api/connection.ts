@@ -1,4 +1,4 @@
-/** Requests in the name of whoever is logged in, with the header that no other website can send. */
+/** Requests on behalf of the logged-in user, with the header that no other website can send. */
 import type { HttpReply, HttpRequest } from "../adapters/index.ts";
 import { errorOfReply, RequestError } from "./request-error.ts";
 
@@ -21,7 +21,7 @@ export interface Call {
 
 const timeoutMsDefault = 10_000;
 
-/** Asks the member that served the page; `authorization` is sent with every request while there is one. */
+/** Sends requests to the member that served the page; `authorization` is sent with every request while there is one. */
 export class Connection {
   authorization: string | undefined;
   readonly #http: Http;
@@ -30,14 +30,14 @@ export class Connection {
     this.#http = http;
   }
 
-  /** Returns the answer to a request, read from JSON; throws a `RequestError` for any other than success. */
+  /** Returns the response to a request, read from JSON; throws a `RequestError` for any other than success. */
   async ask<T>(path: string, call: Call = {}): Promise<T> {
     const reply = await this.reply(path, call);
     if (reply.status < 200 || reply.status > 299) throw errorOfReply(reply);
     return (reply.text === "" ? {} : JSON.parse(reply.text)) as T;
   }
 
-  /** Returns the answer to a request whatever it is; throws a `RequestError` only when there is none. */
+  /** Returns the response to a request whatever it is; throws a `RequestError` only when there is none. */
   async reply(path: string, call: Call = {}): Promise<HttpReply> {
     try {
       return await this.#http.sendRequest({ timeoutMs: timeoutMsDefault, ...this.#requestOf(path, call) });

@@ -41,7 +41,7 @@ export interface RangeResult {
   readonly revision: number;
 }
 
-/** A change that is made only when the key is still at the revision that somebody saw; 0: when there is none. */
+/** A change that is made only when the key is still at the revision that the user saw; 0: when there is none. */
 export interface GuardedPut {
   readonly key: ByteString;
   readonly value: ByteString;
@@ -50,7 +50,7 @@ export interface GuardedPut {
   readonly lease: string | undefined;
 }
 
-/** Keys from `key` to before `rangeEnd`, as somebody saw them at a revision. */
+/** Keys from `key` to before `rangeEnd`, as the user saw them at a revision. */
 export interface GuardedRange {
   readonly key: ByteString;
   readonly rangeEnd: ByteString;
@@ -69,12 +69,12 @@ interface RawTxn {
   readonly responses?: readonly { readonly response_range?: RawRange }[];
 }
 
-/** Whether a guarded change was made; else the key as somebody else left it, undefined when it is gone. */
+/** Whether a guarded change was made; else the key as another client left it, undefined when it is gone. */
 export type GuardedResult =
   | { readonly isDone: true; readonly revision: number }
   | { readonly isDone: false; readonly present: KeyValue | undefined };
 
-/** Reads and changes keys; reads are answered by this member alone, so they work without a leader too. */
+/** Reads and changes keys; reads are served by this member alone, so they work without a leader too. */
 export class KeyValues {
   readonly #connection: Connection;
 
@@ -101,13 +101,13 @@ export class KeyValues {
     return { found: kvs.map(keyValueOf), count: Number(count), revision: Number(header?.revision ?? 0) };
   }
 
-  /** Writes a key unless somebody else has changed it meanwhile. */
+  /** Writes a key unless another client has changed it meanwhile. */
   put({ key, value, seenRevision, lease }: GuardedPut): Promise<GuardedResult> {
     const held = lease === "keep" ? { ignore_lease: true } : lease === undefined ? {} : { lease: decimalId(lease) };
     return this.#change({ key, seenRevision }, { request_put: { key: btoa(key), value: btoa(value), ...held } });
   }
 
-  /** Deletes a key unless somebody else has changed it meanwhile. */
+  /** Deletes a key unless another client has changed it meanwhile. */
   delete(guard: Pick<GuardedPut, "key" | "seenRevision">): Promise<GuardedResult> {
     return this.#change(guard, { request_delete_range: { key: btoa(guard.key) } });
   }

@@ -1,8 +1,8 @@
-/** Answers that the member has for this page alone: the cluster, figures of the last hour, and locks. */
+/** Reports that the member provides for this page alone: the cluster, figures of the last hour, and locks. */
 import type { ClusterAnswer, HistoryAnswer, LockAnswer } from "@etcd-ts/server";
 import type { Connection } from "./connection.ts";
 
-/** Asks the member for what it knows; see `packages/server/src/api/dashboard/answers.ts`. */
+/** Fetches the member's reports; see `packages/server/src/api/dashboard/reports.ts`. */
 export class MemberPages {
   readonly #connection: Connection;
 

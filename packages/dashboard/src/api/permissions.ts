@@ -1,4 +1,4 @@
-/** The rights of users, as far as the page has to know before it offers something. The member judges anew whatever is asked. */
+/** The rights of users, as far as the page has to know before it offers something. The member still authorizes every request. */
 import type { ByteString } from "../lib/byte-string.ts";
 import type { Permission, Users } from "./users.ts";
 
@@ -36,7 +36,7 @@ export const allPermissions = new Permissions({ roles: [rootRole], granted: [] }
 /** The permissions of a user as long as nobody has said which they are. */
 export const noPermissions = new Permissions({ roles: [], granted: [] });
 
-/** Asks for what a user may do; every user may ask that of themselves. */
+/** Fetches a user's permissions; every user may read their own. */
 export async function permissionsOf(
   users: Pick<Users, "rolesOf" | "permissionsOf">,
   name: string,

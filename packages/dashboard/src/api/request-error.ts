@@ -33,7 +33,7 @@ const failureByCode: Readonly<Record<number, Failure>> = {
   16: "login",
 };
 
-/** Returns the error for an answer that is none of success. */
+/** Returns the error for a response that is none of success. */
 export function errorOfReply({ status, text }: { readonly status: number; readonly text: string }): RequestError {
   const { code, message, cause } = readError(text);
   const words = [message, cause].filter(Boolean).join(": ") || text.trim().slice(0, 300) || `status ${status}`;

@@ -23,7 +23,7 @@ interface RawPermission {
   readonly range_end?: string;
 }
 
-/** Asks for and changes who may do what. */
+/** Reads and changes users, roles and permissions. */
 export class Users {
   readonly #connection: Connection;
 
@@ -42,7 +42,7 @@ export class Users {
     return (await this.#ask<{ enabled?: boolean }>("status")).enabled ?? false;
   }
 
-  /** Asks every caller for a login from now on; needs a user `root` with the role `root`. */
+  /** Enables authentication; needs a user `root` with the role `root`. */
   async enable(): Promise<void> {
     await this.#ask("enable");
   }

@@ -18,7 +18,7 @@ const fullShare = 0.8;
 /** Entries that a healthy member may be behind for a moment. */
 const lagMax = 5_000;
 
-/** Judges the cluster as one member sees it. */
+/** Assesses the cluster as one member sees it. */
 export function assessCluster(cluster: ClusterAnswer): Assessment {
   for (const rule of rules) for (const assessment of rule(cluster)) return assessment;
   const leader = cluster.members.find(({ id }) => id === cluster.leader);

@@ -1,5 +1,5 @@
 /**
- * The figures of one member over the last minutes or the last hour, put together from many answers: each brings the steps since the one before. Answers may
+ * The figures of one member over the last minutes or the last hour, put together from many responses: each brings the steps since the one before. Responses may
  * overlap, and a member that started lately has coarse steps only for its first seconds.
  */
 import type { FigureName, HistoryAnswer } from "@etcd-ts/server";
@@ -41,7 +41,7 @@ export class FigureWindow {
     return this.#timesMs;
   }
 
-  /** Returns from when on to ask next, given the present moment of the member. */
+  /** Returns the start time of the next request, given the present moment of the member. */
   nextMs(now: number): number | undefined {
     const { stepMs, steps } = this.#span;
     const endMs = (this.#timesMs.at(-1) ?? now - stepMs * steps) + stepMs;
@@ -50,7 +50,7 @@ export class FigureWindow {
     return this.#timesMs.length === 0 ? undefined : Math.min(endMs, now - fineMs - 2 * stepMs);
   }
 
-  /** Takes the steps of an answer in; where both know a step, the newer answer counts. */
+  /** Takes the steps of a response in; where both know a step, the newer response counts. */
   add({ startMs, stepMs, series }: HistoryAnswer): void {
     const { stepMs: ownMs, steps } = this.#span;
     const length = Object.values(series)[0]?.length ?? 0;

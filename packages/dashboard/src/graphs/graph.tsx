@@ -69,7 +69,7 @@ function Canvas({ data, lines, format, isBinary, heightPx, setPoint }: CanvasOpt
   useEffect(() => onThemeChange(() => setTheme((before) => before + 1)), []);
   useEffect(() => {
     const canvas = element.current;
-    // Whoever goes on to another view at once has left this one before it was drawn.
+    // The user may have switched to another view before this one was drawn.
     if (canvas === null) return;
     let end = () => {};
     let isOver = false;

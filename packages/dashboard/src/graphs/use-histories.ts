@@ -1,4 +1,4 @@
-/** Figures of members that grow while somebody looks. */
+/** Figures of members that grow while the page is visible. */
 import { useMemo, useRef } from "preact/hooks";
 import { MemberPages } from "../api/index.ts";
 import { useApp, useRequest } from "../ui/index.ts";
@@ -7,13 +7,13 @@ import { FigureWindow, type SpanName, spans } from "./figure-window.ts";
 /** Which members, how far back, and the present moment on the member's clock. */
 export interface HistoriesOptions {
   readonly members: readonly string[];
-  /** Those that do not answer anyway. */
+  /** Members that are known to be unreachable. */
   readonly away?: readonly string[];
   readonly span: SpanName;
   readonly now: number;
 }
 
-/** Returns a window of figures for each member; one that does not answer keeps what it has. */
+/** Returns a window of figures for each member; one that does not respond keeps what it has. */
 export function useHistories({ members, away = [], span, now }: HistoriesOptions): readonly FigureWindow[] {
   const { connection } = useApp();
   const request = [span, ...members].join(" ");

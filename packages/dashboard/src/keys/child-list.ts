@@ -1,5 +1,5 @@
 /**
- * The names below one prefix, of which only those are loaded that somebody has looked at. What is not loaded yet is a gap, and a gap knows how many
+ * The names below one prefix, of which only those are loaded that have been shown. What is not loaded yet is a gap, and a gap knows how many
  * keys it hides; how many rows that makes is exact where each key is a row, and else a guess that every loaded slice corrects.
  *
  * Invariants: slices are in the order of names, and no name is in two; no two gaps stand side by side.
@@ -26,7 +26,7 @@ export interface Gap {
   readonly rows: number;
 }
 
-/** Names to ask for so that a row can be shown: behind a name, or from so many keys on. */
+/** Names to request so that a row can be shown: behind a name, or from so many keys on. */
 export interface WantedPage {
   readonly gap: Gap;
   /** Undefined for the first names of all. */
@@ -37,7 +37,7 @@ export interface WantedPage {
   readonly rowsBefore: number;
 }
 
-/** Names to ask for so that some that are there already become what they are now. */
+/** Names to request so that some that are there already become what they are now. */
 export interface Renewal {
   /** Undefined in a list without names. */
   readonly slice: Slice | undefined;
@@ -45,7 +45,7 @@ export interface Renewal {
   readonly limit: number;
 }
 
-/** Names that are asked for at once. */
+/** Names that are requested at once. */
 export const sliceLength = 200;
 /** Rows to load above the one that is wanted, so that a little scrolling finds them. */
 const leadRows = 60;
@@ -69,7 +69,7 @@ export class ChildList {
     return this.#parts.reduce((sum, part) => sum + rowsIn(part), 0);
   }
 
-  /** Returns what to ask for so that the row of a gap gets its name. */
+  /** Returns what to request so that the row of a gap gets its name. */
   wantedPageFor(gap: Gap, row: number): WantedPage {
     const at = this.#parts.indexOf(gap);
     const after = nameAtEnd(this.#parts[at - 1]);
@@ -82,7 +82,7 @@ export class ChildList {
     return { gap, after, offset, rowsBefore };
   }
 
-  /** Puts the answer to a wish where it belongs; `isLast` tells that nothing follows it. */
+  /** Puts the response for a page where it belongs; `isLast` means that nothing follows it. */
   add(
     { gap, after, offset, rowsBefore }: WantedPage,
     { children, isLast }: Slice & { readonly isLast: boolean },
@@ -119,7 +119,7 @@ export class ChildList {
     );
   }
 
-  /** Returns what to ask for so that the names of a slice, and those that came between them, are as they are now. */
+  /** Returns what to request so that the names of a slice, and those that came between them, are as they are now. */
   renewalOf(slice: Slice | undefined): Renewal {
     const at = slice === undefined ? 0 : this.#parts.indexOf(slice);
     // Behind a gap the first name stays as it is: nobody knows the name before it.
@@ -127,7 +127,7 @@ export class ChildList {
     return { slice, after, limit: (slice?.children.length ?? 0) + sliceLength };
   }
 
-  /** Puts the answer to a renewal in the place of what was there; returns the names that are gone. */
+  /** Puts the response to a renewal in the place of what was there; returns the names that are gone. */
   renew({ slice, after }: Renewal, { children, isLast }: Slice & { readonly isLast: boolean }): readonly ByteString[] {
     const at = slice === undefined ? 0 : this.#parts.indexOf(slice);
     if (at < 0 || (slice === undefined && this.#parts.length > 0)) return [];

@@ -29,7 +29,7 @@ export interface FinderOptions {
 
 const separators = ["/", ".", ":", ""] as const;
 
-/** Lets somebody find a key by its name. */
+/** Lets the user find a key by its name. */
 export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ...others }: FinderOptions) {
   const { isReadOnly } = useApp();
   const [typed, setTyped] = useState("");
@@ -108,7 +108,7 @@ function Tools({ space, onSeparator, onAdd }: Pick<FinderOptions, "space" | "onS
   );
 }
 
-/** Keeps the text as somebody types it, until the prefix becomes another by other means. */
+/** Keeps the text as the user types it, until the prefix becomes another by other means. */
 function PrefixField({
   prefix,
   onType,

@@ -1,4 +1,4 @@
-/** The revisions of a key, the newest first, each with what it changed. They are asked for one by one: etcd finds the one before a revision, and no more. */
+/** The revisions of a key, the newest first, each with what it changed. They are fetched one by one: etcd finds the one before a revision, and no more. */
 import { useEffect, useState } from "preact/hooks";
 import { explain, RequestError } from "../api/index.ts";
 import { formatBytes, formatCount } from "../lib/format.ts";

@@ -12,10 +12,10 @@ import { KubernetesSummary, SecretGuard } from "./kubernetes-view.tsx";
 import { ValueEditor } from "./value-editor.tsx";
 import { ValueView } from "./value-view.tsx";
 
-/** How often to look whether somebody changed the key. */
+/** How often to poll the key for changes. */
 const lookMs = 2_000;
 
-/** The key to show; `onCount` is told when it comes or goes by this page. */
+/** The key to show; `onCount` is called when it comes or goes by this page. */
 export interface KeyPaneOptions {
   readonly space: KeySpace;
   readonly name: ByteString;
@@ -23,7 +23,7 @@ export interface KeyPaneOptions {
   readonly onCount: (key: ByteString, change: 1 | -1) => void;
 }
 
-/** Shows one key and lets somebody change it. */
+/** Shows one key and lets the user change it. */
 export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
   const [part, setPart] = useState<"value" | "history" | "edit">("value");
   const asked = useRequest(async () => ({ entry: await space.read(name) }));

@@ -12,7 +12,7 @@ export interface Entry {
   readonly version: number | undefined;
   /** A lease of v3, in hexadecimal. */
   readonly lease: string | undefined;
-  /** When it ends, on the clock of whoever looks; undefined: it stays. */
+  /** When it ends, on the browser's clock; undefined: it stays. */
   readonly expiresMs: number | undefined;
 }
 
@@ -28,7 +28,7 @@ export interface Writing {
   readonly lifetime: Lifetime;
 }
 
-/** `done`, or the key as somebody else left it meanwhile: undefined when it is gone. */
+/** `done`, or the key as another client left it meanwhile: undefined when it is gone. */
 export type Outcome = "done" | { readonly present: Entry | undefined };
 
 /** Measure of all keys below a prefix at one moment. */
@@ -47,7 +47,7 @@ export interface KeySpace {
   /** Ends the names of folders; empty: there are none. */
   readonly separator: string;
   readonly load: LoadChildren;
-  /** Returns how much there is below a prefix; cheap enough to ask every second. */
+  /** Returns how much there is below a prefix; cheap enough to call every second. */
   measure(prefix: ByteString, signal?: AbortSignal): Promise<Extent>;
   /** Returns a key as it is now; undefined when there is none. */
   read(key: ByteString): Promise<Entry | undefined>;

@@ -1,6 +1,6 @@
 /**
  * Keys as a tree of folders, drawn row by row: what a row shows is found without walking through the rows before it, so a folder of a million keys
- * costs as much as one of ten. Folders ask for their names when rows of theirs come into sight.
+ * costs as much as one of ten. Folders load their names when rows of theirs become visible.
  */
 import type { ByteString } from "../lib/byte-string.ts";
 import { type Child, ChildList, type Gap, type Slice, sliceLength } from "./child-list.ts";
@@ -20,7 +20,7 @@ export interface ChildrenQuery {
   readonly limit: number;
 }
 
-/** Returns names below a prefix in their order; `isLast` tells that none follow. */
+/** Returns names below a prefix in their order; `isLast` means that none follow. */
 export type LoadChildren = (query: ChildrenQuery) => Promise<Slice & { readonly isLast: boolean }>;
 
 /** One row of the tree: a name, or the place of one that is not loaded yet. */
@@ -66,7 +66,7 @@ interface Walk {
   readonly visit: (folder: Folder, found: { child?: Child; gap?: Gap; gapRow: number; row: number }) => void;
 }
 
-/** Where the tree begins, how many keys it has if somebody knows, and how names of folders end. */
+/** Where the tree begins, how many keys it has if that is known, and how names of folders end. */
 export interface TreeOptions {
   readonly prefix: ByteString;
   readonly keys: number | undefined;
@@ -75,7 +75,7 @@ export interface TreeOptions {
   readonly open?: readonly ByteString[];
 }
 
-/** The way to the names, and to whoever draws them. */
+/** The loader of the names, and the callback that draws them. */
 export interface TreeParts {
   readonly load: LoadChildren;
   /** Called when rows have changed. */
@@ -111,7 +111,7 @@ export class KeyTree {
     return [...prefixesOf(this.#root), ...this.#wanted];
   }
 
-  /** Returns the rows of a stretch, and asks for the names that are missing there. */
+  /** Returns the rows of a stretch, and requests the names that are missing there. */
   look(from: number, to: number): TreeRow[] {
     if (to > from + 1) this.#visible = { from, to };
     return this.#rowsBetween({ from, to }, { onGap: (folder, place) => void this.#fill(folder, place) });
@@ -122,7 +122,7 @@ export class KeyTree {
     return this.#root.error;
   }
 
-  /** Asks anew for the names in sight, so that what others did to the keys is seen; rejects when they cannot be loaded. */
+  /** Reloads the visible names, to show changes by other clients; rejects when they cannot be loaded. */
   async refresh(): Promise<void> {
     const places = new Map<Slice | undefined, Folder>();
     this.#rowsBetween(this.#visible, {
@@ -133,7 +133,7 @@ export class KeyTree {
     this.#onChange();
   }
 
-  /** Returns the row of the folder that a row is in; undefined at the top. Looks at the rows just before it, as far as somebody would scroll. */
+  /** Returns the row of the folder that a row is in; undefined at the top. Looks at the rows just before it, as far as the user would scroll. */
   parentRow({ row, depth }: TreeRow): number | undefined {
     for (let end = row; depth > 0 && end > 0; end -= parentStep) {
       const parent = this.#rowsBetween({ from: Math.max(0, end - parentStep), to: end }).findLast(

@@ -1,4 +1,4 @@
-/** Keys: at the left a tree to find one, at the right the one that was found. Both are in the address, so they can be sent to somebody. */
+/** Keys: at the left a tree to find one, at the right the one that was found. Both are in the address, so they can be shared as a link. */
 import { useMemo, useRef, useState } from "preact/hooks";
 import { moveTo, oncePerFrame } from "../adapters/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
@@ -85,7 +85,7 @@ export function KeysView({ place }: { readonly place: Place }) {
   );
 }
 
-/** How often to look whether somebody changed keys. */
+/** How often to poll for changed keys. */
 const lookMs = 2_000;
 
 /** A tree, the keys that it was made for, and their extent when it was last brought up to date. */

@@ -1,7 +1,7 @@
 /** How long a key is to live, as a choice with a number of seconds. */
 import type { Lifetime } from "./key-space.ts";
 
-/** The choice that was made; `hasOne` tells that the key has a time to live, which can be kept. */
+/** The choice that was made; `hasOne` means that the key has a time to live, which can be kept. */
 export interface LifetimeFieldOptions {
   readonly hasOne: boolean;
   readonly lifetime: Lifetime;
@@ -10,7 +10,7 @@ export interface LifetimeFieldOptions {
 
 const secondsAtFirst = 60;
 
-/** Lets somebody choose how long a key lives. */
+/** Lets the user choose how long a key lives. */
 export function LifetimeField({ hasOne, lifetime, onChange }: LifetimeFieldOptions) {
   const kind = typeof lifetime === "number" ? "seconds" : lifetime === "keep" && !hasOne ? "always" : lifetime;
   return (

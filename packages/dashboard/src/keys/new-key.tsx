@@ -1,4 +1,4 @@
-/** Asks for a new key. One that exists already is left alone. */
+/** Prompts for a new key. One that exists already is left alone. */
 import { useState } from "preact/hooks";
 import { type ByteString, utf8Bytes } from "../lib/byte-string.ts";
 import { bytesOfShown, shownText } from "../lib/shown-text.ts";
@@ -6,7 +6,7 @@ import { Dialog } from "../ui/index.ts";
 import type { KeySpace, Lifetime } from "./key-space.ts";
 import { LifetimeField } from "./lifetime-field.tsx";
 
-/** Where the key is to be, and who is told of it. */
+/** Where the key is to be, and the callback for its creation. */
 export interface NewKeyOptions {
   readonly space: KeySpace;
   /** Stands in the field at first. */
@@ -15,7 +15,7 @@ export interface NewKeyOptions {
   readonly onClose: () => void;
 }
 
-/** Lets somebody name a key and give it a value. */
+/** Lets the user name a key and give it a value. */
 export function NewKey({ space, prefix, onCreated, onClose }: NewKeyOptions) {
   const [name, setName] = useState(shownText(prefix));
   const [value, setValue] = useState("");

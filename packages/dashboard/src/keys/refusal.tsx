@@ -1,4 +1,4 @@
-/** Says why keys are not listed, and leads to those that are open to whoever looks. */
+/** Says why keys are not listed, and leads to those that the user may read. */
 import { explain, type Permission, RequestError } from "../api/index.ts";
 import { endOfPrefix } from "../lib/byte-string.ts";
 import { KeyText, Notice, useApp } from "../ui/index.ts";
@@ -13,7 +13,7 @@ export interface RefusalOptions {
   readonly onGo: GoToKeys;
 }
 
-/** Says why keys cannot be listed, and which can; v2 asks for a user of its own. */
+/** Says why keys cannot be listed, and which can; v2 needs a user of its own. */
 export function Refusal({ space, error, onV2Login, onGo }: RefusalOptions) {
   const { permissions } = useApp();
   const failure = error instanceof RequestError ? error.failure : undefined;
@@ -22,7 +22,7 @@ export function Refusal({ space, error, onV2Login, onGo }: RefusalOptions) {
   return ranges.length > 0 ? <Readable ranges={ranges} onGo={onGo} /> : <Notice state="warn">{explain(error)}</Notice>;
 }
 
-/** Lists what somebody may read who may not read everything. */
+/** Lists the ranges that a user with limited permissions may read. */
 function Readable({ ranges, onGo }: { readonly ranges: readonly Permission[]; readonly onGo: GoToKeys }) {
   return (
     <div>

@@ -1,10 +1,10 @@
-/** Asks before all keys that begin alike are deleted. */
+/** Confirms the deletion of all keys with a prefix. */
 import type { ByteString } from "../lib/byte-string.ts";
 import { counted } from "../lib/format.ts";
 import { Dialog, KeyText } from "../ui/index.ts";
 import type { Extent, KeySpace } from "./key-space.ts";
 
-/** Which keys are meant, as they were when somebody looked at them. */
+/** Which keys are meant, as they were when the user looked at them. */
 export interface RemoveAllOptions {
   readonly space: KeySpace;
   readonly prefix: ByteString;
@@ -13,7 +13,7 @@ export interface RemoveAllOptions {
   readonly onClose: () => void;
 }
 
-/** Lets somebody delete a whole folder, or all keys that a search has found. */
+/** Lets the user delete a whole folder, or all keys that a search has found. */
 export function RemoveAll({ space, prefix, extent, onRemoved, onClose }: RemoveAllOptions) {
   const number = extent.keys === undefined ? "all keys" : counted(extent.keys, "key");
   return (

@@ -11,7 +11,7 @@ import type { KeyTree, TreeRow } from "./key-tree.ts";
 const rowPx = 26;
 const pageRows = 15;
 
-/** A tree, the key that is open beside it, and what happens to the one that somebody chooses. */
+/** A tree, the key that is open beside it, and what happens to the one that the user chooses. */
 export interface TreeViewOptions {
   readonly tree: KeyTree;
   readonly chosen: ByteString | undefined;
@@ -84,7 +84,7 @@ interface RowOptions {
   readonly isChosen: boolean;
 }
 
-/** While somebody scrolls, most rows stay what they are, and are not drawn anew. */
+/** While the user scrolls, most rows stay what they are, and are not drawn anew. */
 function Row({ row, isActive, isChosen }: RowOptions) {
   const { child, depth, isOpen, error } = row;
   return useMemo(

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { utf8Bytes } from "../lib/byte-string.ts";
 
-/** Asks for a user of v2 and gives back what to send for them. */
+/** Prompts for a v2 user and returns the credentials to send. */
 export function V2Login({ onLogin }: { readonly onLogin: (authorization: string) => void }) {
   const [name, setName] = useState("");
   const [password, setPassword] = useState("");

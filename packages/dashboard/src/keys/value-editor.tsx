@@ -1,4 +1,4 @@
-/** Changes a value. What somebody else did to the key meanwhile is never overwritten unseen: it is shown first. */
+/** Changes a value. A concurrent change of the key is never overwritten unseen: it is shown first. */
 import { useRef, useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
 import { editableText, valueOfText } from "../lib/editable-text.ts";
@@ -22,9 +22,9 @@ const hints = {
   hex: "This value is binary: edit it as hexadecimal bytes.",
 };
 
-/** Lets somebody edit a value and saves it with Ctrl+Enter too. */
+/** Lets the user edit a value and saves it with Ctrl+Enter too. */
 export function ValueEditor({ space, entry, onDone }: ValueEditorOptions) {
-  // The entry as it was when the edit began, or as somebody saw it since.
+  // The entry as it was when the edit began, or as the user saw it since.
   const seen = useRef<Entry | undefined>(entry);
   const [{ text, form }, setText] = useState(() => editableText(entry.value));
   const [lifetime, setLifetime] = useState<Lifetime>("keep");

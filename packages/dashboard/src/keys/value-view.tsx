@@ -1,4 +1,4 @@
-/** A value as text, as JSON with a line for each member, or as bytes; the beginning of a long one until somebody wants more. */
+/** A value as text, as JSON with a line for each member, or as bytes; the beginning of a long one until the user wants more. */
 import { useMemo, useState } from "preact/hooks";
 import { saveFile } from "../adapters/index.ts";
 import { type ByteString, toArray, utf8Text } from "../lib/byte-string.ts";

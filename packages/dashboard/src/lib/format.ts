@@ -54,7 +54,7 @@ export function formatShare(share: number): string {
   return `${threeDigits(share * 100)} %`;
 }
 
-/** Returns the time of day of a moment, by the clock of whoever looks: `14:05:09`. */
+/** Returns the time of day of a moment, by the browser's clock: `14:05:09`. */
 export function formatTime(atMs: number): string {
   const at = new Date(atMs);
   return padded([at.getHours(), at.getMinutes(), at.getSeconds()], ":");

@@ -1,7 +1,7 @@
-/** The last changes that a watch told of, the newest first. A flood of them keeps the newest, and counts the rest. */
+/** The last changes that a watch reported, the newest first. A flood of them keeps the newest, and counts the rest. */
 import type { Change, Changes } from "../api/index.ts";
 
-/** A change with its place among all that were told. */
+/** A change with its place among all that were reported. */
 export interface LoggedChange extends Change {
   readonly number: number;
   /** When the page heard of it. */

@@ -1,4 +1,4 @@
-/** Everything that goes on now: changes, locks, leases, slow requests, watchers. Only the part that is shown asks for anything. */
+/** Everything that goes on now: changes, locks, leases, slow requests, watchers. Only the part that is shown sends requests. */
 import type { ClusterAnswer } from "@etcd-ts/server";
 import { moveTo } from "../adapters/index.ts";
 import { Choice, type Place } from "../ui/index.ts";

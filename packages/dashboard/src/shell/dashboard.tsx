@@ -1,4 +1,4 @@
-/** The whole page: it asks for the cluster once a second while somebody can see it, and shows the view that the address names. */
+/** The whole page: it polls the cluster once a second while it is visible, and shows the view that the address names. */
 import type { ClusterAnswer } from "@etcd-ts/server";
 import { useEffect, useMemo } from "preact/hooks";
 import { setTitle } from "../adapters/index.ts";

@@ -1,4 +1,4 @@
-/** Asks for a name and a password where the cluster wants them. */
+/** Prompts for a name and a password when authentication is enabled. */
 import { useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
 import { Notice, useSubmit } from "../ui/index.ts";

@@ -1,4 +1,4 @@
-/** Tells a user who cannot log in that the cluster has no quorum. */
+/** Notifies a user who cannot log in that the cluster has no quorum. */
 import { Command, Notice, useApp, useRequest } from "../ui/index.ts";
 
 const everyMs = 1_000;

@@ -1,4 +1,4 @@
-/** The login of whoever looks, for as long as the tab is open, and what they may do. */
+/** The login of the user, for as long as the tab is open, and what they may do. */
 import { useCallback, useEffect, useState } from "preact/hooks";
 import { keepText, keptText } from "../adapters/index.ts";
 import {
@@ -41,7 +41,7 @@ export function useSession(connection: Connection): Session {
   useEffect(() => {
     setPermissions(userName === undefined ? allPermissions : noPermissions);
     if (userName === undefined) return;
-    // The member judges every request anyway: without an answer too much is offered, never done.
+    // The member authorizes every request anyway: without a response too much is offered, never done.
     permissionsOf(new Users(connection), userName).then(setPermissions, () => setPermissions(allPermissions));
   }, [connection, userName]);
   const logIn = useCallback(

@@ -1,4 +1,4 @@
-/** Things that all views share: the way to the member, and what whoever looks may do. */
+/** Things that all views share: the way to the member, and what the user may do. */
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { Connection, Permissions } from "../api/index.ts";
@@ -9,7 +9,7 @@ export interface App {
   /** Whether the member refuses changes that come from this page. */
   readonly isReadOnly: boolean;
   readonly permissions: Permissions;
-  /** Name of whoever is logged in. */
+  /** Name of the logged-in user. */
   readonly userName: string | undefined;
 }
 

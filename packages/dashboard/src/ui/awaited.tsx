@@ -4,7 +4,7 @@ import { explain } from "../api/index.ts";
 import { Notice } from "./state-mark.tsx";
 import type { RequestState } from "./use-request.ts";
 
-/** An answer that is awaited, the words for an empty one, and how to show it. */
+/** A response that is awaited, the words for an empty one, and how to show it. */
 export interface AwaitedOptions<T> {
   readonly asked: RequestState<readonly T[]>;
   readonly empty: ComponentChildren;

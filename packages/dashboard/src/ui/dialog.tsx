@@ -16,7 +16,7 @@ export interface DialogOptions {
   readonly onClose: () => void;
 }
 
-/** Asks until somebody submits or closes it. */
+/** Shows a dialog until the user submits or closes it. */
 export function Dialog({ title, action, isDangerous = false, children, onSubmit, onClose }: DialogOptions) {
   const dialog = useRef<HTMLDialogElement>(null);
   const { error, isBusy, submit } = useSubmit(onSubmit, onClose);

@@ -1,22 +1,22 @@
-/** Answers of the member in a view: asked once, or again and again while somebody looks. */
+/** Requests of a view to the member: sent once, or repeated while the page is visible. */
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { nowMs, repeatWhileVisible } from "../adapters/index.ts";
 
-/** The last answer, and what went wrong since. */
+/** The last response, and what went wrong since. */
 export interface RequestState<T> {
-  /** Undefined until the first answer. */
+  /** Undefined until the first response. */
   readonly value: T | undefined;
-  /** Why the last question was not answered; undefined when it was. */
+  /** The error of the last request; undefined if it succeeded. */
   readonly error: unknown;
-  /** When `value` came, on the clock of whoever looks. */
+  /** When `value` came, on the browser's clock. */
   readonly answeredMs: number;
-  /** Returns when the question was sent that waits for its answer now. */
+  /** Returns when the pending request was sent. */
   readonly sentMs: () => number | undefined;
-  /** Asks anew at once, without waiting for the pause. */
+  /** Repeats the request at once, without waiting for the pause. */
   readonly again: () => void;
 }
 
-/** The question; other `about` values make it another question, whose answer is awaited anew. */
+/** The request; a change of `about` starts a new one. */
 export interface RequestOptions {
   /** Pause between two questions; without it there is one. */
   readonly everyMs?: number;
@@ -25,7 +25,7 @@ export interface RequestOptions {
 
 type Held<T> = Omit<RequestState<T>, "again" | "sentMs">;
 
-/** Asks while the page is visible and returns the last answer. */
+/** Polls while the page is visible and returns the last response. */
 export function useRequest<T>(
   ask: (signal: AbortSignal) => Promise<T>,
   { everyMs, about = [] }: RequestOptions = {},

@@ -12,7 +12,7 @@ export interface RoleRow {
   readonly permissions: readonly Permission[];
 }
 
-/** All roles, and who is told of changes. */
+/** All roles, and the callback for changes. */
 export interface RolesTableOptions {
   readonly users: Users;
   readonly rows: readonly RoleRow[];
@@ -26,7 +26,7 @@ type Prompt = {
   readonly permission?: Permission;
 };
 
-/** Shows roles, and lets somebody add, change and delete them. */
+/** Shows roles, and lets the user add, change and delete them. */
 export function RolesTable({ users, rows, isReadOnly, onChange }: RolesTableOptions) {
   const [asking, setPrompt] = useState<Prompt>();
   const revoke = (role: string) => (permission: Permission) => (

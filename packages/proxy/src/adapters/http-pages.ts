@@ -34,7 +34,7 @@ async function serveHealth(client: EtcdClient, response: ServerResponse): Promis
   try {
     await client.get("a", { timeoutMs: healthTimeoutMs });
   } catch (error) {
-    // A cluster that asks who we are is alive.
+    // A cluster that requires authentication is alive.
     const isRefused =
       error instanceof EtcdError && ["permissionDenied", "userEmpty", "invalidAuthToken"].includes(error.code);
     if (!isRefused) reason = `GET ERROR:${error instanceof Error ? error.message : String(error)}`;

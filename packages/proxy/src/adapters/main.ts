@@ -173,7 +173,7 @@ function serverTls(flags: ProxyFlags): ProxyTls {
   };
 }
 
-/** Asks for the cluster's members again and again, and uses them. */
+/** Periodically fetches the cluster's members, and uses them as endpoints. */
 function syncEndpoints(
   client: EtcdClient,
   { clock, log, intervalMs }: { clock: NodeClock; log: Logger; intervalMs: number },
@@ -182,7 +182,7 @@ function syncEndpoints(
   let timer: { cancel(): void } | undefined;
   const sync = async (): Promise<void> => {
     const before = client.endpoints.sort().join();
-    // Without an answer the endpoints stay as they are.
+    // Without a response the endpoints stay as they are.
     await client.syncEndpoints({ timeoutMs: Math.max(intervalMs, 1_000) }).catch(() => {});
     const { endpoints } = client;
     if (endpoints.sort().join() !== before)

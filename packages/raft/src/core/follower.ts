@@ -34,11 +34,11 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
       handleReadIndexResponse(raft, message);
       break;
     case MessageType.timeoutNow:
-      // A transfer needs no pre-vote: the leader itself asked for it.
+      // A transfer needs no pre-vote: the leader itself requested it.
       hup(raft, "transfer");
       break;
     case MessageType.forgetLeader:
-      // A lease must not be cut short, or its holder might answer reads after another was elected.
+      // A lease must not be cut short, or its holder might serve reads after another was elected.
       if (raft.config.readOnlyOption !== ReadOnlyOption.leaseBased) raft.leader = noNode;
       break;
     default:

@@ -1,5 +1,5 @@
 // What Raft reads back of the durable log. The application owns the writing: whatever a Ready requires it to store must show
-// here before the Ready is advanced (or its storage message answered).
+// here before the Ready is advanced (or its storage message acknowledged).
 
 import type { ConfState, Entry, HardState, Snapshot } from "../types.ts";
 

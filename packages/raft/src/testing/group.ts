@@ -20,7 +20,7 @@ export class Group {
   readonly storages: MemoryStorage[] = [];
   /** Everything that was applied by each node. */
   readonly applied: Entry[][] = [];
-  /** The reads that were answered on each node. */
+  /** The reads that were served on each node. */
   readonly readStates: ReadState[][] = [];
   /** Everything that was sent, in order. */
   readonly sent: Message[] = [];

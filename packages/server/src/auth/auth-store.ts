@@ -1,5 +1,5 @@
 /**
- * Users, roles, and whether requests are judged by them: replicated, changed by committed entries only, free of time and
+ * Users, roles, and whether requests are authorized against them: replicated, changed by committed entries only, free of time and
  * randomness. Kept as etcd keeps them: buckets `authUsers` and `authRoles` hold `authpb` messages by name, bucket `auth`
  * holds `authEnabled` (one byte) and `authRevision` (eight bytes, big endian).
  *
@@ -28,7 +28,7 @@ export class AuthStore {
   readonly #backend: Backend;
   readonly #users: NamedRecords<authpb.User>;
   readonly #roles: NamedRecords<authpb.Role>;
-  /** Permissions of users, worked out when they are first asked for after a change. */
+  /** Permissions of users, worked out on first use after a change. */
   readonly #permissions = new Map<string, UserPermissions>();
   readonly #onEnabled: (() => void)[] = [];
   #isEnabled = false;
@@ -61,7 +61,7 @@ export class AuthStore {
     this.#onEnabled.push(run);
   }
 
-  /** Whether requests are judged at all. */
+  /** Whether requests are authenticated and authorized. */
   get isEnabled(): boolean {
     return this.#isEnabled;
   }

@@ -1,11 +1,11 @@
-/** Everything that users are judged by, tied together. */
+/** Combines the components that authenticate and authorize users. */
 import type { Backend, Clock, Logger, Passwords } from "../ports/index.ts";
 import { AuthStore } from "./auth-store.ts";
 import { Authorizer, type LeasedKeys } from "./authoriser.ts";
 import { ClearPasswords } from "./clear-passwords.ts";
 import { SimpleTokens } from "./simple-tokens.ts";
 
-/** The parts that users are judged by. */
+/** The components that authenticate and authorize users. */
 export interface Auth {
   /** Users and roles: replicated and stored. */
   readonly store: AuthStore;

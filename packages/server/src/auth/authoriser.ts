@@ -1,6 +1,6 @@
 /**
- * Decides who may do what, in one place: for entries of the log when they are applied, and for reads before they are answered. It
- * walks the whole request: both branches of a transaction and its compares, nested ones too, the previous value that is asked
+ * Decides who may do what, in one place: for entries of the log when they are applied, and for reads before they are served. It
+ * walks the whole request: both branches of a transaction and its compares, nested ones too, the previous value that is requested
  * for, the keys on a lease. What it does not allow is refused.
  *
  * Members apply the same refusals to the same entries, so the rules are etcd's to the letter. Every method returns the code of

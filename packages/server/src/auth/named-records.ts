@@ -1,9 +1,9 @@
 /**
- * The records of one bucket, by the name that each of them carries. All are in memory, because every request is judged by
+ * The records of one bucket, by the name that each of them carries. All are in memory, because every request is authorized against
  * them; what changes is staged in the store.
  *
  * A record stands under its name, as in etcd. The live store has no room for the longest names that etcd's takes: such a
- * record stands under the beginning of its name and a number, so that whoever reads the bucket goes by the record's own name.
+ * record stands under the beginning of its name and a number, so that a reader of the bucket goes by the record's own name.
  */
 import type { MessageType } from "@etcd-ts/proto";
 import { compareBytes } from "../lib/bytes.ts";

@@ -1,5 +1,5 @@
 /**
- * The tokens of kind "simple": texts that say nothing by themselves, known to every member because the log told them. Each
+ * The tokens of kind "simple": texts that say nothing by themselves, known to every member because they come from the log. Each
  * member forgets a token by its own clock, some time after its last use there. None survives a restart, as in etcd: clients
  * log in again.
  *

@@ -7,7 +7,7 @@ import { IntervalSet, intervalOf } from "../mvcc/index.ts";
 
 const { READ, WRITE, READWRITE } = authpb.PermissionType;
 
-/** Tells apart what is done to keys. */
+/** The kinds of access to keys. */
 export type Access = "read" | "write";
 
 /** See the top of this file. */

@@ -1,4 +1,4 @@
-/** Makes a stream of etcd's database file, for whoever sends it as it is. */
+/** Makes a stream of etcd's database file, for sending it unchanged. */
 import type { FileLayout } from "@etcd-ts/bbolt";
 import { joined } from "../lib/bytes.ts";
 import { type DatabaseContent, writeDatabase } from "./write-database.ts";

@@ -124,7 +124,7 @@ function readMember(settings: Settings, { warn }: BuildOptions) {
   };
 }
 
-/** The first advertised peer address that is one of a network, when the feature gate asks to speak from there. */
+/** The first advertised peer address that is one of a network, when the feature gate selects it as the source address. */
 function localPeerAddress(settings: Settings): string | undefined {
   if (settings.gates("feature-gates").get("SetMemberLocalAddr") !== true) return undefined;
   const hosts = settings.urls("initial-advertise-peer-urls").map(({ host }) => host);

@@ -51,7 +51,7 @@ export function namesOf(argv: readonly string[]): string[] {
   return argv.filter(isFlag).map((word) => split(word).name);
 }
 
-/** Go's answer to a flag it does not know. */
+/** Go's error for a flag it does not know. */
 export function notDefined(name: string): string {
   return `flag provided but not defined: -${redactDatabaseUrl(name)}`;
 }

@@ -1,4 +1,4 @@
-/** The releases whose flags, defaults and answers the server can take on. */
+/** The releases whose flags, defaults and responses the server can emulate. */
 export const compats = ["0.2", "0.3", "0.4", "2.3", "3.4", "3.7"] as const;
 /** A release that `--compat` may name. */
 export type Compat = (typeof compats)[number];
@@ -11,7 +11,7 @@ export function isLegacy(compat: Compat): compat is LegacyCompat {
   return compat.startsWith("0.");
 }
 
-/** The versions told to clients: of those releases whose answers were recorded. */
+/** The versions reported to clients: of those releases whose responses were recorded. */
 export const reportedVersions: Readonly<Record<Compat, string>> = {
   "0.2": "0.2.0-rc1",
   "0.3": "0.3.0",

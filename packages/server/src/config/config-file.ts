@@ -3,7 +3,7 @@
  * `client-transport-security` and `peer-transport-security`, discovery in `discovery-config`, as in etcd.
  * Durations are whole nanoseconds, as etcd wants them, or text in Go's syntax. Names that began with `experimental-` count still.
  * etcd drops keys that it does not know in silence. Here one that looks mistyped or misplaced is refused, because security may hang on
- * it; others are somebody else's, whose program reads the same file, and get a warning.
+ * it; others belong to another program, which reads the same file, and get a warning.
  */
 
 import { formatGoDuration } from "../lib/go-duration.ts";

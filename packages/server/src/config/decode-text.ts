@@ -2,7 +2,7 @@
 import type { Parsed } from "../membership/index.ts";
 
 /**
- * Reads UTF-8, and UTF-16 with its mark or without (the first character of YAML is of ASCII, so a zero byte tells; YAML 1.2.2,
+ * Reads UTF-8, and UTF-16 with its mark or without (the first character of YAML is of ASCII, so a zero byte identifies it; YAML 1.2.2,
  * section 5.2). Lines end with `\n` afterwards. Other bytes are refused with their line: they would be settings that nobody wrote.
  */
 export function decodeText(bytes: Uint8Array): Parsed<string> {

@@ -12,7 +12,7 @@ export type DiscoveryConfig =
       readonly url: string;
       readonly proxy: string;
       readonly fallsBack: boolean;
-      /** Machines that one of before 2.0 asks when the service is away. */
+      /** Machines that one of before 2.0 contacts when the service is unavailable. */
       readonly peers: readonly string[];
     }
   /** A running cluster is joined through members of it. */
@@ -94,7 +94,7 @@ function readWays(settings: Settings) {
   };
 }
 
-/** Older releases know no v3 discovery, 3.7 no v2 discovery; who asks for it under 3.7 is told of it nevertheless. */
+/** Older releases know no v3 discovery, 3.7 no v2 discovery; requesting it under 3.7 is still reported. */
 function waysOf({ compat }: Settings, url: string): string {
   if (compat !== "3.7") return '"initial-cluster", "discovery" or "discovery-srv"';
   if (url === "") return '"initial-cluster", "discovery-endpoints" or "discovery-srv"';

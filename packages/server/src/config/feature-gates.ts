@@ -4,7 +4,7 @@ import type { Settings } from "./settings.ts";
 interface Gate {
   /** Whether it is on by default: as in etcd, except for lease checkpoints. */
   readonly on: boolean;
-  /** Tells what one misses who sets it otherwise; absent: nothing. */
+  /** Describes what is missing with the other setting; absent: nothing. */
   readonly missed?: string;
 }
 
@@ -57,7 +57,7 @@ export function checkGates(settings: Settings): string | undefined {
   return undefined;
 }
 
-/** Tells which features somebody asked for that are not there. */
+/** Describes the requested features that are not implemented. */
 export function noteGates(settings: Settings, warn: (line: string) => void): void {
   for (const [name, on] of settings.gates("feature-gates")) {
     const { on: usual, missed } = gates[name]!;

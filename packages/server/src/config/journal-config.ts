@@ -10,7 +10,7 @@ export interface JournalConfig {
   readonly checkpointIntervalMs: number;
 }
 
-/** Flags that ask for something that a journal server cannot do. */
+/** Flags that request something that a journal server cannot do. */
 const conflicting = ["force-new-cluster", "discovery", "discovery-srv", "discovery-token", "discovery-endpoints"];
 /** Flags that only configure Raft. Manifests often set them, so they are accepted. */
 const raftOnly = ["listen-peer-urls", "initial-advertise-peer-urls", "initial-cluster", "wal-dir"];

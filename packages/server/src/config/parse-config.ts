@@ -1,6 +1,6 @@
 /**
  * From the command line, the environment and the config file to a `ServerConfig`. Pure: files are read through the
- * function passed in, nothing is printed, nothing stops the process; the caller does what the answer says.
+ * function passed in, nothing is printed, nothing stops the process; the caller does what the result says.
  */
 import { redactQuotedDatabaseUrls } from "../lib/redact-url.ts";
 import { quote } from "../membership/index.ts";
@@ -33,7 +33,7 @@ export interface ConfigInput {
 /** A configuration, a refusal, or a text to print before ending with 0. */
 export type ConfigResult =
   | { readonly ok: true; readonly config: ServerConfig; readonly warnings: readonly string[] }
-  /** One line for the operator; `exitCode` 2 asks for the usage text after it, as Go's flag package does. */
+  /** One line for the operator; `exitCode` 2 requests the usage text after it, as Go's flag package does. */
   | { readonly ok: false; readonly error: string; readonly exitCode: 1 | 2; readonly usage?: string }
   | { readonly help: string }
   | { readonly version: string };
@@ -42,7 +42,7 @@ const commandLine: SettingSource = (row) => `flag -${row.name}`;
 const environment: SettingSource = (row) => environmentName(row.name);
 const file: SettingSource = (row) => `${row.file ?? row.name} in the config file`;
 
-/** Reads everything the operator said and answers with the configuration or the first thing that is wrong. */
+/** Parses all settings, and returns the configuration or the first error. */
 export function parseConfig(input: ConfigInput): ConfigResult {
   const legacy = legacyCompat(input);
   const words = parseCommandLine(input.argv, legacy && legacyRow);

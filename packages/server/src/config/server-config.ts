@@ -15,7 +15,7 @@ import type { MemoryLimit } from "./memory-limit.ts";
 import type { ReplicaConfig } from "./replica-config.ts";
 import type { TracingConfig } from "./tracing-config.ts";
 
-/** The release whose answers a client listener gives. */
+/** The release whose responses a client listener gives. */
 export type Dialect = Compat;
 
 /** A client address and the dialect spoken there. */
@@ -49,7 +49,7 @@ export interface LegacyClusterConfig {
 /** See the flags of the same names for what each one means. */
 export interface ServerConfig {
   readonly compat: Compat;
-  /** The version told to clients. */
+  /** The version reported to clients. */
   readonly reportedVersion: string;
   readonly name: string;
   readonly dataDir: string;
@@ -103,7 +103,7 @@ export interface ServerConfig {
   readonly autoCompaction: AutoCompaction;
   /** Whether to compare this member's data with the others' before it serves. */
   readonly initialCorruptCheck: boolean;
-  /** Pause between two looks at a downgrade under way. */
+  /** Interval between checks of a downgrade in progress. */
   readonly downgradeCheckMs: number;
   /** Pause between two comparisons of all data; 0: none. */
   readonly corruptCheckMs: number;

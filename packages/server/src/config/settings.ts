@@ -94,7 +94,7 @@ export function resolveSettings(
     const own = row.kind === "urls" && flag.text === "" ? defaultOf(row, compat) : parsed.value;
     const before = settings.get(row.name)?.value;
     const value = own instanceof Map && before instanceof Map ? new Map([...before, ...own]) : own;
-    // Somebody who knows the name of today means it: an older one may be left in the environment.
+    // The current name takes precedence: an older one may be left in the environment.
     if (row.twinOf === undefined || !names.has(row.twinOf))
       settings.set(row.twinOf ?? row.name, { value, isSet: true });
   }

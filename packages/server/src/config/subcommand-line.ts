@@ -17,7 +17,7 @@ export interface SubcommandFlags<Name extends string> {
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
 
-/** Passes each flag to `flags.set` and returns what the arguments ask for. Stops at the first error or help flag. */
+/** Passes each flag to `flags.set` and returns what the arguments request. Stops at the first error or help flag. */
 export function parseSubcommandLine<Name extends string>(
   words: readonly string[],
   flags: SubcommandFlags<Name>,

@@ -9,13 +9,13 @@ export interface TracingConfig {
   /** Where the collector listens, `host:port`. */
   readonly address: string;
   readonly serviceName: string;
-  /** Tells members apart; empty where nobody needs it. */
+  /** Distinguishes members; empty where nobody needs it. */
   readonly instanceId: string;
   /** Counts among calls that bring no trace along. */
   readonly samplesPerMillion: number;
 }
 
-/** Returns the tracing that is asked for, `undefined` when it is off; the other flags are checked only when it is on, as in etcd. */
+/** Returns the tracing that is requested, `undefined` when it is off; the other flags are checked only when it is on, as in etcd. */
 export function readTracing(settings: Settings): Parsed<TracingConfig | undefined> {
   if (!settings.switch("enable-distributed-tracing")) return { ok: true, value: undefined };
   const samplesPerMillion = settings.number("distributed-tracing-sampling-rate");

@@ -1,5 +1,5 @@
 /**
- * The endpoints behind a gateway, and whose turn it is: among those that answer, the best priority counts (the lowest number); within it
+ * The endpoints behind a gateway, and whose turn it is: among those that respond, the best priority counts (the lowest number); within it
  * weights decide, and endpoints without one take turns (RFC 2782, as etcd's gateway has it).
  */
 import type { Random } from "../ports/index.ts";
@@ -8,7 +8,7 @@ import type { Random } from "../ports/index.ts";
 export interface ClientEndpoint {
   readonly host: string;
   readonly port: number;
-  /** 0 to 65535; lower ones are asked first. */
+  /** 0 to 65535; lower ones are tried first. */
   readonly priority: number;
   /** Share of the connections among equal priorities; 0: only now and then when others have a weight. */
   readonly weight: number;
@@ -17,7 +17,7 @@ export interface ClientEndpoint {
 /** One in so many connections goes to endpoints of weight 0 while others have a weight. */
 const unweightedShare = 100;
 
-/** Chooses endpoints and remembers which ones did not answer. */
+/** Chooses endpoints and remembers which ones did not respond. */
 export class EndpointPool {
   readonly #endpoints: readonly ClientEndpoint[];
   readonly #random: Pick<Random, "below">;
@@ -29,12 +29,12 @@ export class EndpointPool {
     this.#random = random;
   }
 
-  /** Endpoints that did not answer when they were last tried. */
+  /** Endpoints that did not respond when they were last tried. */
   get silent(): readonly ClientEndpoint[] {
     return [...this.#silent];
   }
 
-  /** Chooses the endpoint for the next connection; undefined when none answers. */
+  /** Chooses the endpoint for the next connection; undefined when none responds. */
   next(): ClientEndpoint | undefined {
     const active = this.#endpoints.filter((one) => !this.#silent.has(one));
     const best = Math.min(...active.map(({ priority }) => priority));

@@ -166,7 +166,7 @@ function decode(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
-/** The message in an answer, or why it is none: thrown out of a callback it would end the process. */
+/** The message in a response, or why it is none: thrown out of a callback it would end the process. */
 function decoded<T>(codec: { decode(bytes: Uint8Array): T }, bytes: Uint8Array): T | Error {
   try {
     return codec.decode(bytes);

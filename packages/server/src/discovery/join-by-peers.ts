@@ -57,7 +57,7 @@ export async function joinByPeers(ports: JoinPorts, peers: readonly string[], se
 
 const takenIn = "added to the cluster, but the peer does not list this member yet";
 
-/** Asks one peer; throws what no other peer would answer differently. */
+/** Tries one peer; throws an error that every other peer would return too. */
 async function joinThrough(
   ports: JoinPorts,
   peer: string,

@@ -1,4 +1,4 @@
-/** Asking a machine at its peer address for text, as releases before 2.0 did: a follower may send on to the leader. */
+/** Requests text from a machine's peer address, as releases before 2.0 did: a follower may redirect to the leader. */
 import type { PeerClient } from "../ports/index.ts";
 
 /** One HTTP request to another member. */
@@ -8,7 +8,7 @@ export interface PeerQuery {
   readonly body?: string;
 }
 
-/** The answer; status 0 when there was none, with the reason as text. */
+/** The response; status 0 when there was none, with the reason as text. */
 export interface PeerReply {
   readonly status: number;
   readonly text: string;
@@ -16,7 +16,7 @@ export interface PeerReply {
 
 const redirectsMax = 10;
 
-/** Asks, and follows redirects; never rejects. */
+/** Sends the request, and follows redirects; never rejects. */
 export async function requestPeer(client: PeerClient, url: string, request: PeerQuery): Promise<PeerReply> {
   let [at, path] = [url, request.path];
   const body = new TextEncoder().encode(request.body ?? "");

@@ -6,7 +6,7 @@
 import { compareText, joinHostPort, type MemberUrl, parseUrls } from "../membership/index.ts";
 import type { DnsResolver, Logger } from "../ports/index.ts";
 
-/** Names to look up, and the member that asks. */
+/** Names to look up, and the member that is bootstrapping. */
 export interface SrvQuestion {
   readonly domain: string;
   /** Suffix from `--discovery-srv-name`; empty: no suffix. */

@@ -29,11 +29,11 @@ export interface StandByParts {
   /** This machine's own peer address. */
   readonly peerUrl: string;
   readonly info: StandbyInfo;
-  /** Where to ask besides the machines known. */
+  /** Addresses to poll besides the machines known. */
   readonly peerUrls: readonly string[];
   /** Called with each update; awaited before the next. */
   keep(info: StandbyInfo): Promise<void>;
-  /** There is a place in the cluster of these peer addresses; called once, and nothing is asked afterwards. */
+  /** There is a place in the cluster of these peer addresses; called once, and nothing is polled afterwards. */
   onPlace(peerUrls: readonly string[]): void;
 }
 
@@ -107,7 +107,7 @@ export class StandBy {
   }
 }
 
-/** The list in an answer, or on disk; undefined when it is none. */
+/** The list in a response, or on disk; undefined when it is none. */
 export function machinesIn(value: unknown): readonly ListedMachine[] | undefined {
   if (!Array.isArray(value) || value.length === 0 || value.length > machinesMax) return undefined;
   const machines = value.filter(isMachine);

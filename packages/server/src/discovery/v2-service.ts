@@ -81,7 +81,7 @@ export class V2Service {
     if ("errorCode" in response) throw new Error(response.reason);
   }
 
-  /** Resolves when something has changed after an index, or when the service thinks that it is time to ask again. */
+  /** Resolves when something has changed after an index, or when the service thinks that it is time to poll again. */
   async waitForChange(index: number): Promise<void> {
     const url = `${this.#base}?wait=true&recursive=true&waitIndex=${index + 1}`;
     const response = await this.#web.ask({ method: "GET", url }).catch(unavailable);

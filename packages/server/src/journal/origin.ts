@@ -1,4 +1,4 @@
-/** Tells a database that has lost entries from one that never had them, because they were committed to a copy of it. */
+/** Distinguishes a database that has lost entries from one that never had them, because they were committed to a copy of it. */
 import type { JournalOrigin } from "./database.ts";
 
 /**

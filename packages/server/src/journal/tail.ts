@@ -1,6 +1,6 @@
 /**
  * Follows the journal: reads the batches after this server's position, verifies their hash chain, and delivers them in order,
- * each once. At most one read is in flight, and it serves everybody who asked before it was sent.
+ * each once. At most one read is in flight, and it serves all requests made before it was sent.
  *
  * Invariant: a batch is delivered only if its hash continues the chain of everything delivered before. If the journal does not
  * contain that history, this server stops. If the history came from this very journal, the tail also sets the stop reason, so that

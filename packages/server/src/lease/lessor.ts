@@ -6,7 +6,7 @@
  * runs out. Expiry never revokes by itself; it names leases, and their revocation goes through the log.
  *
  * Invariants: a TTL is a lower bound, under renewal, restart and change of leader; an expired lease is never renewed
- * (etcd-io/etcd#14758, #20615), so no client holds a renewal for a lease whose revocation is under way.
+ * (etcd-io/etcd#14758, #20615), so no client holds a renewal for a lease whose revocation is in progress.
  */
 import { assert } from "../lib/assert.ts";
 import { keyBytes, keyString } from "../lib/key-string.ts";
@@ -27,7 +27,7 @@ export type GrantOutcome =
   | { readonly outcome: "leaseExists" | "leaseTtlTooLarge" | "leaseNotFound" };
 
 /**
- * The outcome of a renewal. With `withdrawCheckpoint`, other members still hold a shorter remaining time: answer the
+ * The outcome of a renewal. With `withdrawCheckpoint`, other members still hold a shorter remaining time: respond to the
  * client only when a checkpoint of 0 was applied, or the lease may end early if the leader changes.
  */
 export type KeepAliveOutcome =
@@ -39,7 +39,7 @@ export interface LeaseTimeToLive {
   /** Time that is left, rounded down. */
   readonly ttl: number;
   readonly grantedTtl: number;
-  /** Attached keys, sorted; empty unless asked for. */
+  /** Attached keys, sorted; empty unless requested. */
   readonly keys: Uint8Array[];
 }
 

@@ -3,7 +3,7 @@
  * searches and an insertion moves at most one chunk. Ascending insertion, the common case of revisions, only appends.
  *
  * Invariants: chunks are never empty (but for an empty map), each is sorted, and each sorts before the next.
- * Keys are kept as given: the caller does not change them afterwards. Copies share their chunks; whoever changes one that is not its own
+ * Keys are kept as given: the caller does not change them afterwards. Copies share their chunks; a map that changes one that is not its own
  * makes itself one first.
  */
 import { compareBytes } from "./bytes.ts";

@@ -43,7 +43,7 @@ export class SparseBytes {
     this.#sizeBytes = Math.max(this.#sizeBytes, position + bytes.byteLength);
   }
 
-  /** Fills `into` from `position` on, as far as there are bytes, and tells how many there were. */
+  /** Fills `into` from `position` on, as far as there are bytes, and returns their number. */
   read(into: Uint8Array, position: number): number {
     const count = Math.max(0, Math.min(into.byteLength, this.#sizeBytes - position));
     for (let done = 0; done < count; ) {

@@ -105,7 +105,7 @@ export class FairScheduler {
     this.#parts.clock.endOfTurn(() => void this.#timed(slice));
   }
 
-  /** Runs each step of a generator as one slice, when its consumer asks for more. Steps that yield undefined produce nothing. */
+  /** Runs each step of a generator as one slice, when its consumer requests more. Steps that yield undefined produce nothing. */
   async *sliced<T>(connection: string, steps: Generator<T | undefined, void, undefined>): AsyncGenerator<T, void> {
     const next = () =>
       new Promise<IteratorResult<T | undefined, void>>((resolve, reject) => {

@@ -16,7 +16,7 @@ export function computeMemberId(
   return sha1Prefix64(new TextEncoder().encode(text));
 }
 
-/** The id of a cluster founded by these members. */
+/** The id of a cluster bootstrapped by these members. */
 export function computeClusterId(memberIds: readonly bigint[]): bigint {
   const sorted = [...memberIds].sort(compareIds);
   const bytes = new DataView(new ArrayBuffer(8 * sorted.length));

@@ -19,7 +19,7 @@ export interface ConfigChangeContext {
   readonly member: ReadonlyMember;
   /** Adding a voter that is already there as a learner. */
   readonly isPromote: boolean;
-  /** A founder of a cluster as releases before 2.0 founded it; Go members ignore the field. */
+  /** The member that bootstrapped a cluster as releases before 2.0 did; Go members ignore the field. */
   readonly legacy: boolean;
 }
 
@@ -33,7 +33,7 @@ export function encodeConfigChangeContext({ member, isPromote }: Omit<ConfigChan
   return new TextEncoder().encode(`{${memberFields(member)},"isPromote":${isPromote}}`);
 }
 
-/** The context of the founder of a cluster; `legacy` as in `ConfigChangeContext`. */
+/** The context of the member that bootstraps a cluster; `legacy` as in `ConfigChangeContext`. */
 export function encodeBootstrapMember(
   member: ReadonlyMember,
   { legacy }: Pick<ConfigChangeContext, "legacy">,

@@ -1,6 +1,6 @@
 /**
  * `--strict-reconfig-check`: whether a change would leave the cluster with too few started members to go on. A member
- * counts as started when it has told its name. Asked by the leader before it proposes, not when the change is applied.
+ * counts as started when it has published its name. Checked by the leader before it proposes, not when the change is applied.
  */
 import type { ReadonlyMember } from "./member-json.ts";
 

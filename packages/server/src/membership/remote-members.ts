@@ -1,5 +1,5 @@
 /**
- * The list of members as members tell it to each other (`/members` on the peer port), and how a member that joins finds
+ * The list of members as members send it to each other (`/members` on the peer port), and how a member that joins finds
  * itself in it: by its peer addresses, since only the cluster knows the ids.
  */
 import { formatId, parseId } from "./ids.ts";
@@ -39,7 +39,7 @@ export interface OwnView {
 
 /**
  * The member of a running cluster that has the peer addresses which `--initial-cluster` gives this one. Both lists must
- * name the same members, or somebody's idea of the cluster is wrong.
+ * name the same members, or one side's view of the cluster is wrong.
  */
 export function findSelf(members: readonly ReadonlyMember[], view: OwnView): Parsed<ReadonlyMember> {
   const problem = (text: string) => ({ ok: false, error: `error validating peerURLs: ${text}` }) as const;
@@ -54,7 +54,7 @@ export function findSelf(members: readonly ReadonlyMember[], view: OwnView): Par
   for (const member of members) {
     const meaning = meaningOf(member.peerUrls, resolved);
     const match = byUrls.get(meaning);
-    // Whoever is matched is taken: two members with one address are no match for two others.
+    // Each member is matched once: two members with one address are no match for two others.
     byUrls.delete(meaning);
     if (match === undefined) {
       const failure = resolved?.failure === undefined ? "" : `, last resolver error (${resolved.failure})`;
@@ -66,7 +66,7 @@ export function findSelf(members: readonly ReadonlyMember[], view: OwnView): Par
   return { ok: true, value: self! };
 }
 
-/** Reads an id of another member's answer header. */
+/** Reads an id of another member's response header. */
 export function clusterIdOf(headers: Readonly<Record<string, string | undefined>>): bigint | undefined {
   return parseId(headers["x-etcd-cluster-id"] ?? "");
 }

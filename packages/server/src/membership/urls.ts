@@ -28,7 +28,7 @@ export type Parsed<T> = { readonly ok: true; readonly value: T } | { readonly ok
 const refuse = (error: string) => ({ ok: false, error }) as const;
 const shape = /^([a-zA-Z][a-zA-Z0-9+.-]*):(?:\/\/([^/?#]*))?([^?#]*)(?:\?([^#]*))?(?:#.*)?$/;
 
-/** Reads addresses as etcd's flags and member requests do; the answer is sorted by text. */
+/** Reads addresses as etcd's flags and member requests do; the result is sorted by text. */
 export function parseUrls(texts: readonly string[]): Parsed<MemberUrl[]> {
   if (texts.length === 0) return refuse("no valid URLs given");
   const urls: MemberUrl[] = [];

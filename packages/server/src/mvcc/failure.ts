@@ -1,7 +1,7 @@
-/** Outcomes that are not what was asked for, as values: applying and reading never throw for these. */
+/** Failed outcomes, as values: applying and reading never throw for these. */
 import type { EtcdErrorCode } from "@etcd-ts/proto";
 
-/** The outcome of a request that is answered with an error of the table. */
+/** The outcome of a request that fails with an error of the table. */
 export interface Failure {
   readonly error: EtcdErrorCode;
 }

@@ -16,7 +16,7 @@ export interface StoreMetrics {
   readonly hashRevSeconds: Histogram;
   readonly hashSeconds: Histogram;
   readonly rangeSeconds: Histogram;
-  /** Of ranges that cannot be answered, because their revision is compacted or to come. */
+  /** Of ranges that cannot be served, because their revision is compacted or to come. */
   readonly failedRangeSeconds: Histogram;
 }
 

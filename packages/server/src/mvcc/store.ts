@@ -68,7 +68,7 @@ export interface StoreOptions {
 
 /** The key-values of a range, encoded as they are stored. */
 export interface RangeResult {
-  /** The store's revision, also when an older one was read: the header of the answer carries it. */
+  /** The store's revision, also when an older one was read: the header of the response carries it. */
   readonly revision: number;
   readonly kvs: Uint8Array[];
   readonly more: boolean;

@@ -1,6 +1,6 @@
 /**
- * The figures that a leader keeps of one follower: appends that were answered, those that could not be sent, and how long answers took. An
- * append counts as answered when the follower says that it holds its last
+ * The figures that a leader keeps of one follower: appends that were acknowledged, those that could not be sent, and how long responses took. An
+ * append counts as acknowledged when the follower says that it holds its last
  * entry.
  *
  * Bound: the times of at most `timedMax` appends on their way are kept; further ones are counted without a
@@ -10,7 +10,7 @@ import type { Message } from "@etcd-ts/raft";
 import type { FollowerStats } from "../ports/index.ts";
 
 const timedMax = 1_024;
-/** The least latency that etcd shows before there was an answer. */
+/** The least latency that etcd shows before there was a response. */
 const noMinimum = 2 ** 63;
 
 interface Timed {

@@ -1,5 +1,5 @@
 /**
- * The network of a member by etcd's peer protocol: a set of peers, and the endpoint that answers theirs.
+ * The network of a member by etcd's peer protocol: a set of peers, and the endpoint that serves their requests.
  * Everything sent in one event-loop turn leaves in one write per peer and stream.
  */
 import type { Message } from "@etcd-ts/raft";
@@ -42,7 +42,7 @@ export interface PeerTransportParts {
 }
 
 export class PeerTransport implements PeerNetwork {
-  /** Answers the other members; to be connected to the peer listeners. */
+  /** Serves the other members; to be connected to the peer listeners. */
   readonly endpoint: PeerEndpoint;
   /** Counts of the messages that passed, as `/v2/stats` shows them. */
   readonly stats: PeerStats;

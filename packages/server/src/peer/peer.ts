@@ -55,7 +55,7 @@ export interface PeerParts {
   readonly entries: EntriesEncoder;
   readonly receiver: PeerReceiver;
   readonly stats: PeerStats;
-  /** Asks to be flushed at the end of the turn. */
+  /** Schedules a flush at the end of the turn. */
   onPending(writer: StreamWriter): void;
 }
 
@@ -185,7 +185,7 @@ export class Peer {
     });
   }
 
-  /** Asks the peer whether it takes a snapshot in this server's own form. Rejects when it does not answer. */
+  /** Checks whether the peer accepts a snapshot in this server's own form. Rejects when it does not respond. */
   takesPairs(): Promise<boolean> {
     return takesPairs({ connector: this.#parts.connector, urls: this.urls });
   }
@@ -220,7 +220,7 @@ export class Peer {
         onOpen: () => this.status.streamOpened(),
         onClosed: (reason) => {
           this.status.streamClosed(reason);
-          // Messages on their way may be lost: the consensus core must not wait for an answer.
+          // Messages on their way may be lost: the consensus core must not wait for a response.
           this.#reportUnreachable();
         },
         onSent: (bytes) => this.metrics.sentBytes.inc(bytes),

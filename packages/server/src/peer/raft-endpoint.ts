@@ -1,6 +1,6 @@
 /**
- * The side of the peer protocol that is asked: streams, posted messages, snapshots, probes, and everything else that is
- * the member's own to answer. Every refusal has etcd's status and text; each is logged once per member and reason.
+ * The server side of the peer protocol: streams, posted messages, snapshots, probes, and everything else that is
+ * the member's own to serve. Every refusal has etcd's status and text; each is logged once per member and reason.
  */
 import { DecodeError } from "@etcd-ts/proto";
 import type { Message } from "@etcd-ts/raft";
@@ -67,7 +67,7 @@ export class RaftEndpoint implements PeerEndpoint {
     if (receiver === undefined) return textResponse(self, 503, "the member is starting");
     if (request.path === "/raft") return this.#posted(request, { body, receiver });
     if (request.method !== "GET" && request.method !== "POST") return textResponse(self, 405, "Method Not Allowed");
-    // Data of two clusters differ by right; no other answer depends on who asks.
+    // Data of two clusters differ by right; no other response depends on the sender.
     const clusterId = request.headers["x-etcd-cluster-id"] ?? "";
     if (request.path === "/members/hashkv" && clusterId !== "" && clusterId !== formatId(self.clusterId))
       return this.#refuse(request, { status: 412, text: refusals.clusterId });
@@ -179,7 +179,7 @@ export class RaftEndpoint implements PeerEndpoint {
   }
 
   /**
-   * Adds a sender that is not known yet: it joined while this member was down and may lead by now, and could never be answered without its
+   * Adds a sender that is not known yet: it joined while this member was down and may lead by now, and could never get a response without its
    * addresses.
    */
   #addSender({ headers }: ArrivedRequest, receiver: PeerReceiver): void {

@@ -1,6 +1,6 @@
 /**
  * Whether a member's certificate belongs to the machine that shows it: one of its alternative names has to be the remote
- * address or a name of it. A stolen certificate is of no use elsewhere then. Names are asked both ways, since many
+ * address or a name of it. A stolen certificate is of no use elsewhere then. Names are resolved both ways, since many
  * machines have no reverse entry: the names of the address, then the addresses of the certificate's names. `*.domain`
  * fits names of any depth below it. A certificate without alternative names belongs anywhere, as in etcd.
  */

@@ -15,7 +15,7 @@ import type { UrlPicker } from "./url-picker.ts";
 export const snapshotFormatHeader = "X-Etcd-Snapshot-Format";
 /** Pairs of the live store, see `member/snapshot/store-content.ts`. */
 export const snapshotFormat = "store-pairs-1";
-/** Headers of the answer to a probe, besides the usual. */
+/** Headers of the response to a probe, besides the usual. */
 export const probeHeaders = { "Content-Type": "application/json", [snapshotFormatHeader]: snapshotFormat } as const;
 const probeTimeoutMs = 4_000;
 /** How long the receiver may take after the last byte to bring the content into safety. */
@@ -55,7 +55,7 @@ export async function sendSnapshot(
   return true;
 }
 
-/** Asks a peer whether it knows this project's own form. Rejects when it does not answer. */
+/** Checks whether a peer supports this project's own form. Rejects when it does not respond. */
 export async function takesPairs({
   connector,
   urls,

@@ -74,13 +74,13 @@ export class StreamReader {
     this.#stream?.close();
   }
 
-  /** Breaks the stream off and asks again: the addresses changed. */
+  /** Closes the stream and reconnects: the addresses changed. */
   restart(): void {
     this.#pauseMs = pauseMsMin;
     this.#stream?.close();
   }
 
-  /** Asks now, if it is in a pause after a failure. */
+  /** Reconnects now, if it is in a pause after a failure. */
   hurry(): void {
     if (this.#retry === undefined || this.#stopped) return;
     this.#retry.cancel();

@@ -1,5 +1,5 @@
 /**
- * Writes one kind of stream to a peer, once the peer has asked for it. Messages of one event-loop turn leave together in
+ * Writes one kind of stream to a peer, once the peer has requested it. Messages of one event-loop turn leave together in
  * one write. A newer stream takes the place of an older one: the peer reconnects when it considers the old one broken.
  *
  * Bound: at most `queuedBytesMax` wait; a message beyond is rejected and reported to the sender, which makes the consensus core slow down.
@@ -33,7 +33,7 @@ export class StreamWriter {
     this.#createEncoder = createEncoder;
   }
 
-  /** Whether the peer has asked for this stream. */
+  /** Whether the peer has requested this stream. */
   get isOpen(): boolean {
     return this.#sink !== undefined;
   }

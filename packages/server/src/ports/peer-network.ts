@@ -103,7 +103,7 @@ export interface PeerNetwork extends PeerClient {
   /** Sends the queued messages now, without waiting for the end of the turn. */
   flush(): void;
   /**
-   * Asks whether a member accepts a snapshot as key-value pairs. etcd-ts members do; upstream etcd would replace its
+   * Checks whether a member accepts a snapshot as key-value pairs. etcd-ts members do; upstream etcd would replace its
    * database with them and never start again. Rejects if the member does not respond.
    */
   takesPairs(id: bigint): Promise<boolean>;

@@ -65,7 +65,7 @@ export class PrimaryWatch {
     return this.#heartbeats.newest?.intervalMs ?? 1_000;
   }
 
-  /** Makes the next poll compare the timelines and ask for a full listing. */
+  /** Makes the next poll compare the timelines and request a full listing. */
   refresh(): void {
     this.#needsListing = true;
     this.#comparison = { dueMs: 0, pauseMs: this.intervalMs / 2 };
@@ -94,7 +94,7 @@ export class PrimaryWatch {
     return isActive || this.#heartbeats.newest === undefined ? "segments" : "none";
   }
 
-  /** Records that the listing that `poll` asked for has reached the end of the timeline. */
+  /** Records that the listing that `poll` requested has reached the end of the timeline. */
   listed(): void {
     if (this.#needsListing) this.#listedMs = this.#clock.nowMs();
     this.#needsListing = false;

@@ -17,14 +17,14 @@ interface PendingTimer {
 }
 
 const startOf2020Ms = 1_577_836_800_000;
-/** Work that keeps asking for another turn is a loop, not a batch. */
+/** Work that keeps scheduling another turn is a loop, not a batch. */
 const turnsMax = 10_000;
 /** More timers than this in one `advance` is a timer that re-arms itself with no delay. */
 const timersMax = 10_000_000;
 
 /** A `Clock` whose time stands still until the test moves it. */
 export class FakeClock implements Clock {
-  /** The answer of `isBusy`: nothing takes time here, so the test says it. */
+  /** The result of `isBusy`: nothing takes time here, so the test says it. */
   seemsBusy = false;
   #nowMs = 0;
   #wallOffsetMs: number;

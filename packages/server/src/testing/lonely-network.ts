@@ -4,7 +4,7 @@
  */
 import type { PeerAnswer, PeerNetwork } from "../ports/index.ts";
 
-/** Loses everything; asking anybody fails. */
+/** Loses everything; every request fails. */
 export class LonelyNetwork implements PeerNetwork {
   start(): void {}
   send(): void {}

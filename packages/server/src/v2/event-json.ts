@@ -1,5 +1,5 @@
 /**
- * Events and nodes as JSON, in the order of fields and with the escapes that Go's encoder gives: the answers clients
+ * Events and nodes as JSON, in the order of fields and with the escapes that Go's encoder gives: the responses clients
  * get, and the form in which histories are stored. Written out by hand, because it is on the path of every request.
  */
 import { quoteKnown } from "../lib/go-json.ts";

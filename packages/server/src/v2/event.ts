@@ -1,5 +1,5 @@
 /**
- * Outcomes of operations on the tree: an event, which is answer, history and notice to watchers at once, or a
+ * Outcomes of operations on the tree: an event, which is response, history and notice to watchers at once, or a
  * failure. Both are values without a dialect; the adapters in `api/v2` and `api/legacy` put them into words.
  */
 import type { V2ErrorCode } from "@etcd-ts/proto";
@@ -59,7 +59,7 @@ export type V2Result =
   | { readonly failure: V2Failure; readonly event?: undefined }
   | { readonly event?: undefined; readonly failure?: undefined };
 
-/** Returns whether the node was not there before: clients are answered with status 201 then. */
+/** Returns whether the node was not there before: clients get status 201 then. */
 export function isCreated(event: V2Event): boolean {
   return event.action === v2Actions.create || (event.action === v2Actions.set && event.prevNode === undefined);
 }

@@ -20,7 +20,7 @@ export interface TreeNode extends HeapItem, Linked<TreeNode> {
   expiration: bigint;
   /** The value of a file, set by `setValue`. */
   value: string;
-  /** Whether path and value are ASCII and stand in JSON as they are: asked once, because they are written many times. */
+  /** Whether path and value are ASCII and stand in JSON as they are: computed once, because they are written many times. */
   isPlain: boolean;
   readonly children: Map<string, TreeNode> | undefined;
   /** Whether the observer has the node on its list. */

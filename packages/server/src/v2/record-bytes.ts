@@ -1,5 +1,5 @@
 /**
- * Records of text as bytes, cut from slabs: an allocation for every record costs more than filling it, and the store asks for
+ * Records of text as bytes, cut from slabs: an allocation for every record costs more than filling it, and the store requests
  * the address of every buffer each time. A slab lives as long as any record in it, so records larger than a part of one stand alone.
  */
 

@@ -10,7 +10,7 @@ import { compareKeys, nameOf } from "./paths.ts";
 import type { V2Stats } from "./stats.ts";
 import type { NodeTexts } from "./v2-records.ts";
 
-/** A node as it is written; what it holds is asked for when it is its turn. */
+/** A node as it is written; what it holds is read when it is its turn. */
 export interface SnapshotNode extends NodeTexts {
   /** The nodes in a directory, undefined for a file. */
   readonly children: Iterator<SnapshotNode> | undefined;

@@ -1,7 +1,7 @@
 /**
  * The v2 tree: nodes, one index that every change moves by one, and the operations that change it. Deterministic: an
  * operation depends on the tree and its arguments alone, time included. It neither notifies nor stores; it returns what
- * changed, and `V2Store` does the rest. Source: etcd's v2 API document, and the recorded answers in `conformance/`.
+ * changed, and `V2Store` does the rest. Source: etcd's v2 API document, and the recorded responses in `conformance/`.
  *
  * Invariants: a change that fails changes nothing; every change has exactly one event, whose index is the tree's after
  * it; a node is in `#expiring` exactly when it has an expiration; a new node's id follows the greatest in the tree, which a member
@@ -69,7 +69,7 @@ interface Making {
   readonly action: V2Action;
   /** The file or directory whose place it takes. */
   readonly previous: TreeNode | undefined;
-  /** The path as it was asked for. */
+  /** The path as it was requested. */
   readonly key: string;
   readonly path: string;
   readonly value: string;
@@ -148,7 +148,7 @@ export class V2Tree {
     if (isV2Failure(present) && (present.code !== 100 || write.refresh)) return { failure: present };
     const previous = isV2Failure(present) ? undefined : present;
     const value = write.refresh ? previous!.value : write.value;
-    // The old state has the key as it was asked for, so that a slash at its end shows: etcd never cleaned that one.
+    // The old state has the key as it was requested, so that a slash at its end shows: etcd never cleaned that one.
     return this.#make(write, { action: v2Actions.set, previous, key: write.path, path, value });
   }
 

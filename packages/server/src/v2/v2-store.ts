@@ -109,7 +109,7 @@ export class V2Store {
     return this.#recursiveReads;
   }
 
-  /** Watches asked for, whether or not there was something to wait for. */
+  /** Watches requested, whether or not there was something to wait for. */
   get watchRequests(): number {
     return this.#watchRequests;
   }

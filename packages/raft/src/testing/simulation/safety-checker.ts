@@ -3,7 +3,7 @@
 //   log matching          entries of the same index and term are the same, and so are the entries before them
 //   leader completeness   a leader's log holds every entry that was committed in an earlier term
 //   state machine safety  no two nodes apply different entries at the same index
-//   linearizable reads    a read index is not below what was applied anywhere before the read was asked for
+//   linearizable reads    a read index is not below what was applied anywhere before the read was requested
 
 import type { MemoryStorage } from "../../log/index.ts";
 import type { Entry } from "../../types.ts";
@@ -70,12 +70,12 @@ export class SafetyChecker {
     }
   }
 
-  /** Somebody asks for a read. */
+  /** Records that a read was requested. */
   asksRead(name: string): void {
     this.#reads.set(name, this.highestApplied);
   }
 
-  /** Checks a read that is answered. */
+  /** Checks a read that is served. */
   answersRead(name: string, index: number): void {
     const atLeast = this.#reads.get(name) ?? 0;
     this.readsAnswered++;

@@ -7,7 +7,7 @@ import { type ConfState, type Entry, type HardState, noBytes, type Snapshot } fr
 /** Ways in which a disk, or its user, can be wrong. */
 export type Mutation = "none" | "forget-vote" | "forget-term" | "forget-entries";
 
-/** One batch of writes under way. */
+/** One batch of writes in flight. */
 export interface Write {
   hardState: HardState | undefined;
   entries: readonly Entry[];
@@ -26,7 +26,7 @@ export interface AppliedState {
   confState: ConfState;
 }
 
-/** A log whose snapshot is the state machine as it is when it is asked for, as far as the log goes. */
+/** A log whose snapshot is the state machine as it is when it is requested, as far as the log goes. */
 class LiveStorage extends MemoryStorage {
   state: (() => AppliedState) | undefined;
 

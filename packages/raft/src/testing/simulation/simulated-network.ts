@@ -6,7 +6,7 @@ import type { SeededRandom } from "./seeded-random.ts";
 /** More than this many messages are not kept: the oldest are lost. */
 const maxQueued = 150;
 
-/** The messages under way in one simulated group. */
+/** The messages in flight in one simulated group. */
 export class SimulatedNetwork {
   readonly #random: SeededRandom;
   readonly #onLost: (message: Message) => void;
@@ -48,7 +48,7 @@ export class SimulatedNetwork {
     return message;
   }
 
-  /** Loses one message under way. */
+  /** Loses one message in flight. */
   lose(): void {
     for (const message of this.#queue.splice(this.#random.below(this.#queue.length), 1)) this.#onLost(message);
   }

@@ -1,4 +1,4 @@
-// One node of a simulation: a RawNode, a disk and a state machine, driven as the README of this package asks for, with
+// One node of a simulation: a RawNode, a disk and a state machine, driven as the README of this package describes, with
 // the right to crash at any point in between.
 
 import { decodeConfChange, decodeConfChangeV2 } from "../../conf-change/index.ts";

@@ -41,7 +41,7 @@ export async function createS3Client(
   });
 }
 
-/** Returns the content of an upload, with its checksum and the server-side encryption that the location asks for. */
+/** Returns the content of an upload, with its checksum and the server-side encryption that the location requests. */
 export function putRequest({ sse, kmsKeyId }: S3Location, bytes: Uint8Array): Partial<PutObjectCommandInput> {
   // Buckets with Object Lock require a checksum, and this is the one that every server knows.
   const ContentMD5 = createHash("md5").update(bytes).digest("base64");

@@ -12,7 +12,7 @@ import {
 import { JournalError } from "../../journal/index.ts";
 import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts";
 
-/** Returns the password for a server that asks for one. Throws a `JournalError` if there is none. */
+/** Returns the password for a server that requires one. Throws a `JournalError` if there is none. */
 export function passwordFor({ host, port }: PostgresHost, settings: ConnectionSettings): string {
   const { given, home, user, database } = settings;
   if (given.password !== undefined) return given.password;

@@ -1,5 +1,5 @@
 /**
- * Writes audit lines in batches, and tells each request when its line is written, so that no response precedes its line. A batch
+ * Writes audit lines in batches, and notifies each request when its line is written, so that no response precedes its line. A batch
  * is whatever is added before the current task ends, such as the results of one batch of log entries.
  *
  * If the destination fails, lines stay queued and are retried; beyond `queuedBytesMax` they are dropped and counted.

@@ -1,6 +1,6 @@
 /**
  * Changes as they happen, for people who read along: gathered for a moment, with the beginnings of their values. So a busy store costs its member
- * little, however many look. Of a flood the newest are told.
+ * little, however many look. Of a flood only the newest are sent.
  */
 import { WatchResponse } from "@etcd-ts/proto";
 import type { Clock, HttpRequest } from "../../ports/index.ts";
@@ -9,13 +9,13 @@ import type { DashboardMember } from "./dashboard-member.ts";
 import type { ChangeAnswer, ChangesAnswer } from "./reports.ts";
 import type { KeyRange } from "./request-guard.ts";
 
-/** Pause behind an answer, by the number of changes in it. Nobody reads faster, and a browser takes up to a millisecond to draw one. */
+/** Pause after a response, by the number of changes in it. Nobody reads faster, and a browser takes up to a millisecond to draw one. */
 const pauseMs = { least: 200, perChange: 5, most: 1_000 };
-/** Changes that are told at once; those of one revision stay together. */
+/** Changes that are sent at once; those of one revision stay together. */
 const reportedMax = 100;
-/** Changes that are held until they are told: one revision can have a million. */
+/** Changes that are held until they are sent: one revision can have a million. */
 const heldMax = 2_000;
-/** Changes that may wait; of more the newest are told. */
+/** Changes that may wait; of more the newest are sent. */
 const waitingMax = 500;
 /** As much of a value as a line shows. */
 const valueBytesMax = 120;
@@ -23,7 +23,7 @@ const deletion = 1;
 
 type Hub = Pick<DashboardMember["watchHub"], "openStream" | "revision">;
 
-/** Keys whose changes to tell, and until when. */
+/** Keys whose changes to send, and until when. */
 export interface FollowRequest extends KeyRange {
   /** First revision wanted; 0: from now on. */
   readonly fromRevision: number;
@@ -42,7 +42,7 @@ export class ChangeStreams {
     this.#clock = clock;
   }
 
-  /** Yields an empty answer at once, then what happened since the last time, as soon as there is anything; ends when the signal is aborted. */
+  /** Yields an empty response at once, then what happened since the last time, as soon as there is anything; ends when the signal is aborted. */
   async *follow({ signal, ...wanted }: FollowRequest): AsyncGenerator<ChangesAnswer, void, undefined> {
     if (this.#isOver || signal.aborted) return;
     const follower = new Follower(this.#hub, wanted);
@@ -76,7 +76,7 @@ export class ChangeStreams {
   }
 }
 
-/** A watch whose events wait here until somebody takes them. */
+/** A watch whose events wait here until they are read. */
 class Follower {
   readonly #hub: Hub;
   readonly #keys: KeyRange;

@@ -18,7 +18,7 @@ export interface ClusterReportParts {
   readonly auditFailure?: string | undefined;
 }
 
-/** Puts together the answer of `api/cluster`. */
+/** Puts together the response of `api/cluster`. */
 export function clusterReport(parts: ClusterReportParts): ClusterAnswer {
   const { member, reports, watch, now, isReadOnly } = parts;
   const { memberId, leaderId, membership, quota } = member;

@@ -1,6 +1,6 @@
 /**
  * Notices what changes in the cluster and says it in short sentences: who leads, who went down or came back, members, alarms. It looks
- * once a second at what this member knows anyway, so that whoever opens the page later can read what happened.
+ * once a second at what this member knows anyway, so that a user who opens the page later can read what happened.
  */
 import { AlarmType } from "@etcd-ts/proto";
 import { alarmName } from "../../alarm/index.ts";
@@ -13,7 +13,7 @@ const eventsMax = 200;
 /** Members that start together need this long to find each other. */
 const startupGraceMs = 5_000;
 
-/** Whether another member answers, and since when that is so. */
+/** Whether another member responds, and since when that is so. */
 export interface Contact {
   readonly isReachable: boolean;
   readonly sinceMs: number;
@@ -24,7 +24,7 @@ interface Known extends Contact {
   readonly state: "awaited" | "reached" | "lost";
 }
 
-/** The member that is looked at, and whoever knows that another one says nothing. */
+/** The member that is looked at, and the source of other members' reachability. */
 export interface ClusterWatchParts {
   readonly member: DashboardMember;
   readonly clock: Pick<Clock, "wallMs">;
@@ -57,7 +57,7 @@ export class ClusterWatch {
     return this.#events.toReversed();
   }
 
-  /** Returns whether a member answers as of the last look; this one does. */
+  /** Returns whether a member responds as of the last look; this one does. */
   contactWith(id: bigint): Contact {
     return this.#known.get(id) ?? { isReachable: id === this.#parts.member.memberId, sinceMs: this.#startedMs };
   }

@@ -1,4 +1,4 @@
-/** The answers below `api/` that the page asks for, but for those of v3 and v2. With `member=ID`, some are forwarded to another member. */
+/** The routes below `api/` that the page requests, but for those of v3 and v2. With `member=ID`, some are forwarded to another member. */
 import { grpcCodes, KeyValue } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
 import { keysBelow } from "../../lib/prefix.ts";
@@ -39,7 +39,7 @@ const lockValueBytesMax = 256;
 const slash = Uint8Array.of(0x2f);
 const noBytes = new Uint8Array(0);
 
-/** Answers by name; each takes the request and its parameters. */
+/** Handlers by name; each takes the request and its parameters. */
 export class DashboardApi {
   readonly #parts: DashboardApiParts;
   readonly #answers = new Map<string, (request: HttpRequest, query: URLSearchParams) => Promise<HttpResponse>>([
@@ -60,7 +60,7 @@ export class DashboardApi {
     this.#parts = parts;
   }
 
-  /** Answers the request for what has this name; undefined when nothing has. */
+  /** Serves the route with this name; undefined when there is none. */
   answer(name: string, request: HttpRequest): Promise<HttpResponse> | undefined {
     // The login page needs this without a token. It reveals no more than `/health`.
     if (name === "quorum") return Promise.resolve(jsonAnswer({ hasLeader: this.#parts.member.leaderId !== 0n }));
@@ -129,7 +129,7 @@ export class DashboardApi {
         const message = `${other.name} runs another etcd implementation or version, which does not report this`;
         return errorResponse(501, message, grpcCodes.unimplemented);
       } catch {
-        // It may answer at its next address.
+        // It may respond at its next address.
       }
     }
     return errorResponse(503, `${other.name || wanted} is unreachable`, grpcCodes.unavailable);

@@ -1,8 +1,8 @@
 /**
- * Everything below the dashboard's address: the files of the page, and behind `api/` what it asks for. All of it is relative, so that the page
+ * Everything below the dashboard's address: the files of the page, and behind `api/` what it requests. All of it is relative, so that the page
  * works below any path, behind any proxy.
  *
- * Invariant: nothing here changes anything without the page's own header. No form and no other website can send it: browsers ask first, and
+ * Invariant: nothing here changes anything without the page's own header. No form and no other website can send it: browsers send a CORS preflight, and
  * this handler does not agree.
  */
 import { grpcCodes } from "@etcd-ts/proto";
@@ -15,7 +15,7 @@ import { serveFile } from "./page-responses.ts";
 /** The header that every request of the page has. */
 export const pageHeader = "x-etcd-dashboard";
 
-/** The files of the page, and whoever answers below `api/`. */
+/** The files of the page, and the handler of the routes below `api/`. */
 export interface DashboardPagesParts {
   readonly files: PageFiles;
   readonly api: Pick<DashboardApi, "answer">;
@@ -23,7 +23,7 @@ export interface DashboardPagesParts {
   readonly others: Readonly<Record<string, HttpRoute | undefined>>;
 }
 
-/** Answers the request for a path below the dashboard's, given without a slash in front; undefined when there is nothing. */
+/** Serves the request for a path below the dashboard's, given without a slash in front; undefined when there is nothing. */
 export type DashboardPages = (request: HttpRequest, path: string) => ReturnType<HttpRoute>;
 
 /** Returns the handler of the dashboard, wherever it is mounted. */
@@ -41,7 +41,7 @@ export function createDashboardPages({ files, api, others }: DashboardPagesParts
   };
 }
 
-/** Returns the same request at another path; what is costly to tell is asked of the first when somebody wants it. */
+/** Returns the same request at another path; costly properties are read from the original on demand. */
 function moved(request: HttpRequest, path: string): HttpRequest {
   const { method, query, headers, body } = request;
   return {

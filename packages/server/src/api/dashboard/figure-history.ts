@@ -1,5 +1,5 @@
 /**
- * The figures of this member for the last hour, in steps of five seconds, and for the last two minutes by the second: somebody who looks
+ * The figures of this member for the last hour, in steps of five seconds, and for the last two minutes by the second: a user who looks
  * only after an incident sees it. Kept in memory, some 150 KiB; a restart forgets it.
  */
 import type { Clock, Timer } from "../../ports/index.ts";

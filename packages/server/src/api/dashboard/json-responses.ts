@@ -1,4 +1,4 @@
-/** Answers in JSON that no cache keeps, and errors in the gateway's form. */
+/** Responses in JSON that no cache keeps, and errors in the gateway's form. */
 import type { HttpResponse } from "../../ports/index.ts";
 
 const encoder = new TextEncoder();
@@ -9,12 +9,12 @@ const headers = {
   "Cross-Origin-Resource-Policy": "same-origin",
 } as const;
 
-/** Returns an answer that holds a value, or JSON that was written before. */
+/** Returns a response that holds a value, or JSON that was written before. */
 export function jsonAnswer(value: object): HttpResponse {
   return { status: 200, headers, body: value instanceof Uint8Array ? value : JSON.stringify(value) };
 }
 
-/** Returns an answer that goes on: a line `{"result": …}` for each value, as the gateway writes streams. */
+/** Returns a response that goes on: a line `{"result": …}` for each value, as the gateway writes streams. */
 export function jsonLines(values: AsyncIterable<object>): HttpResponse {
   const lines = async function* () {
     for await (const result of values) yield encoder.encode(`${JSON.stringify({ result })}\n`);
@@ -22,7 +22,7 @@ export function jsonLines(values: AsyncIterable<object>): HttpResponse {
   return { status: 200, headers, body: lines() };
 }
 
-/** Returns an error with its gRPC code, which tells programs what a text tells people. */
+/** Returns an error with its gRPC code, for programs, and its text, for people. */
 export function errorResponse(status: number, message: string, code: number): HttpResponse {
   return { status, headers, body: JSON.stringify({ error: message, message, code }) };
 }

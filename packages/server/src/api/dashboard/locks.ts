@@ -1,5 +1,5 @@
 /**
- * Locks and elections, found by the form of their keys: whoever holds one, or waits for it, has a key of the lock's name, a slash and the
+ * Locks and elections, found by the form of their keys: a client that holds one or waits for it has a key of the lock's name, a slash and the
  * own lease in hexadecimal. The key that was made first has the lock. That is how all clients of etcd do it.
  */
 import { keyBytes } from "../../lib/key-string.ts";
@@ -18,7 +18,7 @@ export interface QueuedKey {
   readonly createRevision: number;
 }
 
-/** A lock by its name, with its queue: whoever holds it stands in front. */
+/** A lock by its name, with its queue: the holder is first. */
 export interface Lock {
   readonly name: Uint8Array;
   readonly queue: readonly QueuedKey[];

@@ -1,4 +1,4 @@
-/** The files of the page as answers: in the form that the browser reads, or not at all when it has them. */
+/** The files of the page as responses: in the form that the browser reads, or not at all when it has them. */
 import type { HttpRequest, HttpResponse, PageFiles } from "../../ports/index.ts";
 import { refuseMethod } from "../http/index.ts";
 
@@ -24,7 +24,7 @@ const encodings = ["br", "gzip"];
 /** Their names hold a hash of what is in them. */
 const hashedFolder = "assets/";
 
-/** Answers the request for a file of the page; undefined when there is none at this path. */
+/** Serves the request for a file of the page; undefined when there is none at this path. */
 export function serveFile(files: PageFiles, request: HttpRequest, path: string): HttpResponse | undefined {
   const file = files.find(path);
   if (file === undefined) return undefined;

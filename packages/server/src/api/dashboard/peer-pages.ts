@@ -1,4 +1,4 @@
-/** The pages that members have for each other's dashboards, on the peer port. Whoever reaches that port is trusted as a member is. */
+/** The pages that members have for each other's dashboards, on the peer port. Any client that reaches that port is trusted as a member is. */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import type { FigureHistory } from "./figure-history.ts";
 import { jsonAnswer } from "./json-responses.ts";
@@ -18,7 +18,7 @@ export function activityPath(topic: string): string {
   return `/dashboard/activity/${topic}`;
 }
 
-/** Answers another member; undefined for paths that are not the dashboard's. */
+/** Serves another member; undefined for paths that are not the dashboard's. */
 export function answerPeer(
   { history, ...sources }: ActivitySources & { readonly history: FigureHistory },
   { path, method }: Pick<HttpRequest, "path" | "method">,

@@ -1,6 +1,6 @@
 /**
- * Asks the other members how they are, as long as somebody looks at the dashboard: each at most twice a second and never a second time
- * before it has answered. One that stands still keeps its connections for seconds; here it shows by its silence.
+ * Polls the other members' reports while the dashboard is open: each at most twice a second and never a second time
+ * before it has responded. One that stands still keeps its connections for seconds; here it shows by its silence.
  */
 import type { ReadonlyMember } from "../../membership/index.ts";
 import type { Clock, PeerClient } from "../../ports/index.ts";
@@ -9,13 +9,13 @@ import { type MemberReport, parseReport } from "./member-report.ts";
 /** Path of the reports on the peer port. */
 export const reportPath = "/dashboard/member";
 const pauseMs = 450;
-/** Members of other makes answer that there is no such page, and are asked seldom. */
+/** Members of other implementations respond with 404, and are polled rarely. */
 const foreignPauseMs = 30_000;
-/** Members answer within some milliseconds; one that takes longer does not serve either. */
+/** Members respond within some milliseconds; one that takes longer does not serve either. */
 const silenceMs = 700;
 /** Reports are shown for so long after the last one. */
 const freshMs = 5_000;
-/** How long the first who looks waits for the members to answer. */
+/** How long the first dashboard request waits for the members' reports. */
 const firstWaitMs = 250;
 
 /** Sends requests to the dashboards of other members. */
@@ -25,13 +25,13 @@ export interface DashboardPeers extends PeerClient {
 }
 
 interface PollState {
-  /** Which of its addresses is asked. */
+  /** Which of its addresses is polled. */
   urlAt: number;
   askedMs: number;
   isWaiting: boolean;
-  /** Whether the last question was left without an answer. */
+  /** Whether the last request got no response. */
   hasFailed: boolean;
-  /** When it last answered, by a report or otherwise; undefined: never. */
+  /** When it last responded, by a report or otherwise; undefined: never. */
   answeredMs: number | undefined;
   report: MemberReport | undefined;
 }
@@ -56,7 +56,7 @@ export class ReportCollector {
     this.#clock = clock;
   }
 
-  /** Asks these members anew, if it is time. Resolves at once but for those who were never asked: these get a moment to answer. */
+  /** Polls these members if that is due. Resolves at once, but waits briefly for members that were never polled. */
   async refresh(members: readonly ReadonlyMember[]): Promise<void> {
     const wanted = new Set(members.map(({ id }) => id));
     for (const id of this.#asked.keys()) if (!wanted.has(id)) this.#asked.delete(id);
@@ -72,7 +72,7 @@ export class ReportCollector {
     });
   }
 
-  /** Whether a member says nothing that has answered before. */
+  /** Whether a member that has responded before no longer does. */
   isSilent(id: bigint): boolean {
     const asked = this.#asked.get(id);
     if (asked?.answeredMs === undefined) return false;

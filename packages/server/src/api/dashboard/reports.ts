@@ -1,13 +1,13 @@
 /**
- * The answers of a member to the page of the dashboard, as JSON holds them. Ids are hexadecimal, as `etcdctl` prints them; keys are base64;
- * moments are milliseconds since 1970 on the member's calendar. `null` stands where nothing is known: of a member that does not answer, or
+ * The responses of a member to the page of the dashboard, as JSON holds them. Ids are hexadecimal, as `etcdctl` prints them; keys are base64;
+ * moments are milliseconds since 1970 on the member's calendar. `null` stands where nothing is known: of a member that does not respond, or
  * of one that runs another make of etcd.
  */
 
-/** The answer of `api/cluster`: the cluster as the asked member sees it now. */
+/** The response of `api/cluster`: the cluster as the responding member sees it now. */
 export interface ClusterAnswer {
   readonly now: number;
-  /** Id of the member that answers. */
+  /** Id of the member that responds. */
   readonly self: string;
   readonly clusterId: string;
   /** `null` until the members have agreed on one. */
@@ -57,7 +57,7 @@ export interface MemberAnswer {
   readonly clientUrls: readonly string[];
   readonly role: "leader" | "follower" | "learner";
   readonly isReachable: boolean;
-  /** Moment at which `isReachable` last changed; at the earliest the start of the member that answers. */
+  /** Moment at which `isReachable` last changed; at the earliest the start of the member that responds. */
   readonly since: number;
   /** Index of the last entry that this member knows to be committed. */
   readonly raftIndex: number | null;
@@ -67,7 +67,7 @@ export interface MemberAnswer {
   readonly dbBytes: number | null;
   readonly dbInUseBytes: number | null;
   readonly revision: number | null;
-  /** Way to this member and back, from the one that answers; 0 for itself. */
+  /** Round-trip time from the responding member to this one; 0 for itself. */
   readonly latencyMs: number | null;
   /** The same from this member to each other, by id. */
   readonly latenciesMs: Readonly<Record<string, number>>;
@@ -107,13 +107,13 @@ export interface ClusterEvent {
   readonly at: number;
   /** Said in a short sentence. */
   readonly text: string;
-  /** Whether somebody should look after it. */
+  /** Whether it needs an operator's attention. */
   readonly isBad: boolean;
 }
 
 /** Names of the series in `api/history`, in this order. */
 export const figureNames = [
-  // A second, by kind. Changes count where they were asked for, watch events where they are sent.
+  // A second, by kind. Changes count where they were requested, watch events where they are sent.
   ...["put", "range", "txn", "delete", "watchEvents", "lease", "v2Get", "v2Set", "refused"],
   // Milliseconds that half of the requests, and 99 of 100, stayed below: of all reads and all writes, then by kind.
   ...["readP50", "readP99", "writeP50", "writeP99", "putP50", "putP99", "rangeP50", "rangeP99", "txnP50", "txnP99"],
@@ -135,7 +135,7 @@ export const figureNames = [
 /** The name of one series. */
 export type FigureName = (typeof figureNames)[number];
 
-/** The answer of `api/history`: figures of one member, a value a step. */
+/** The response of `api/history`: figures of one member, a value a step. */
 export interface HistoryAnswer {
   /** Beginning of the first step. */
   readonly startMs: number;
@@ -182,7 +182,7 @@ export interface WatchedAnswer {
   readonly count: number;
 }
 
-/** Somebody who holds a lock or an election, or waits for it. */
+/** A client that holds a lock or an election, or waits for it. */
 export interface LockKey {
   readonly key: string;
   readonly lease: string;
@@ -211,9 +211,9 @@ export interface ChangeAnswer {
   readonly value: string | null;
 }
 
-/** Changes since the answer before, in the stream `api/changes`; the first answer has none, and says that the stream has begun. */
+/** Changes since the previous response, in the stream `api/changes`; the first response has none, and says that the stream has begun. */
 export interface ChangesAnswer {
-  /** Everything up to this revision was told, or left out: whoever comes back goes on behind it. */
+  /** Everything up to this revision was sent, or left out: a client that reconnects resumes after it. */
   readonly revision: number;
   readonly changes: readonly ChangeAnswer[];
   /** Whether others are left out: too many at once, or compacted meanwhile. */

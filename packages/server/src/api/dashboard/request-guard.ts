@@ -44,7 +44,7 @@ export class RequestGuard {
     return response.status === 400 ? { ...response, status: 401 } : response;
   }
 
-  /** Returns whether a row about these keys may be shown. The caller has not asked for them, so this is neither audited nor rate-limited. */
+  /** Returns whether a row about these keys may be shown. The caller has not requested them, so this is neither audited nor rate-limited. */
   mayRead(request: HttpRequest, keys: KeyRange): boolean {
     return this.#parts.mayRead(request, keys);
   }
@@ -57,7 +57,7 @@ export class RequestGuard {
     return caller !== "" && (caller === user || store.permissionsOf(caller)?.isRoot === true);
   }
 
-  /** Returns the refusal for a caller who asks for these keys, and may not read them or has exceeded a rate limit. */
+  /** Returns the refusal for a caller who requests these keys, and may not read them or has exceeded a rate limit. */
   async refusalToRead(request: HttpRequest, { key, rangeEnd }: KeyRange): Promise<HttpResponse | undefined> {
     const [from, to] = [key, rangeEnd].map(bytesToBase64);
     const range = { key: from, range_end: to, count_only: true, serializable: true };

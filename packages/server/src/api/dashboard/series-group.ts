@@ -9,7 +9,7 @@ export class SeriesGroup {
   readonly #name: string;
   readonly #isWanted: (labels: Labels) => boolean;
   readonly #wanted: ReadableSeries[] = [];
-  /** How many series of the name were judged so far. */
+  /** How many series of the name were checked so far. */
   #judged = 0;
 
   constructor(metrics: MetricsReader, name: string, isWanted: (labels: Labels) => boolean = () => true) {

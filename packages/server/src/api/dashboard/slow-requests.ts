@@ -1,5 +1,5 @@
 /**
- * The slowest requests of the last quarter of an hour. Whoever counts requests hands over those above `floorMs`, which rises until ten a
+ * The slowest requests of the last quarter of an hour. The request metrics report those above `floorMs`, which rises until ten a
  * minute are left: for all others this costs one comparison.
  */
 import {

@@ -1,6 +1,6 @@
 /**
  * The JSON gateway: each method of the v3 API as a POST of its request in JSON. Calls run through the handlers of this process
- * (`LocalCalls`), with the token of the `Authorization` header. Streams answer a line for each message, `{"result": …}`.
+ * (`LocalCalls`), with the token of the `Authorization` header. Streams send a line for each message, `{"result": …}`.
  * Errors have the form of etcd 3.4 (`error`, `message`, `code`), which holds what later releases send too.
  */
 import { allMethods, EtcdError, grpcCodes, type MethodInfo, methodRulesOf } from "@etcd-ts/proto";
@@ -45,7 +45,7 @@ export interface GatewayParts {
   readonly dialect?: GatewayDialect;
 }
 
-/** Answers the paths of all methods, and those of `/v3beta`; others are left to other routes. */
+/** Serves the paths of all methods, and those of `/v3beta`; others are left to other routes. */
 export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: GatewayParts): HttpRoute {
   const methods = new Map(allMethods.flatMap((method) => method.gatewayPaths.map((path) => [path, method] as const)));
   for (const path of dialect.missingPaths) methods.delete(path);

@@ -1,7 +1,7 @@
 /**
  * Messages from JSON as the gateway of etcd 3.4 read them, which is stricter with base64 and more lenient elsewhere than later ones. What does
  * not fit is refused in the words of Go's libraries (`encoding/json`, `jsonpb`): they name Go's types, not the field. Fields are looked
- * at in the order of the message, those of a oneof last, so that of several mistakes the same one is told.
+ * at in the order of the message, those of a oneof last, so that of several mistakes the same one is reported.
  */
 import { etcdError, type FieldInfo, type MessageType } from "@etcd-ts/proto";
 import { fieldInteger, fromBase64, JsonFieldError, jsonNameOf } from "./json-reader.ts";

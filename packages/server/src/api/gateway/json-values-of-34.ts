@@ -57,7 +57,7 @@ class Scanner {
     this.#endText = endText;
   }
 
-  /** Goes past space, and tells whether nothing is left. */
+  /** Skips whitespace, and returns whether the input has ended. */
   isAtEnd(): boolean {
     this.#skip(space);
     return this.#at === this.#text.length;

@@ -1,6 +1,6 @@
 /**
  * Messages as JSON, the way Go's gateway writes them: fields by their names in the .proto files, 64-bit integers as texts,
- * enumerations by name, bytes in padded base64, defaults left out. Written as bytes and handed out in pieces, so that a long answer
+ * enumerations by name, bytes in padded base64, defaults left out. Written as bytes and handed out in pieces, so that a long response
  * never stands in memory as a whole text.
  */
 import type { FieldInfo, MessageType } from "@etcd-ts/proto";

@@ -1,4 +1,4 @@
-/** Tells requests to the gateway that only look from those that may change something. */
+/** Distinguishes read-only gateway requests from those that may change something. */
 import { AlarmAction, AlarmRequest, methodRulesOf, services, TxnRequest } from "@etcd-ts/proto";
 import { isReadOnly } from "../../mvcc/index.ts";
 import type { HttpRequest } from "../../ports/index.ts";

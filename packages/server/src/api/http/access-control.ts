@@ -7,7 +7,7 @@ import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.t
 import { isForeign } from "./foreign-sites.ts";
 import { plainError } from "./responses.ts";
 
-/** The flag `--host-whitelist`, and whom to tell of refusals. */
+/** The flag `--host-whitelist`, and the logger for refusals. */
 export interface HostWhitelistOptions {
   /** Empty or with `*`: every host. */
   readonly hostWhitelist: readonly string[];
@@ -29,7 +29,7 @@ export function withHostWhitelist(handler: HttpHandler, options: HostWhitelistOp
   return (request) => refuseHost(request, { hosts, ...options }) ?? handler(request);
 }
 
-/** Returns the handler behind all checks; its answers get the headers of the origin. */
+/** Returns the handler behind all checks; its responses get the headers of the origin. */
 export function withAccessControl(handler: HttpHandler, options: AccessControlOptions): HttpHandler {
   const hosts = allowAll(options.hostWhitelist) ? undefined : new Set(options.hostWhitelist);
   const everywhere = allowAll(options.cors) ? corsHeaders("*") : undefined;
@@ -95,7 +95,7 @@ function corsHeaders(origin: string): Headers {
   };
 }
 
-/** On the path of every request: to put them among the others costs as much as all the rest of an answer's head. */
+/** On the path of every request: to put them among the others costs as much as all the rest of a response's head. */
 function addHeaders(response: HttpResponse, commonHeaders: Headers | undefined): HttpResponse {
   const { status, headers, body, isAscii = false } = response;
   return { status, headers, commonHeaders, body, isAscii };

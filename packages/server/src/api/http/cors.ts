@@ -1,6 +1,6 @@
 /**
  * Cross-origin headers as releases before 3.0 send them: only where origins are configured, and each release a few more
- * than the one before. OPTIONS is answered for every path, whoever asks.
+ * than the one before. OPTIONS is served for every path, for any origin.
  */
 import type { HttpHandler } from "../../ports/index.ts";
 
@@ -8,7 +8,7 @@ import type { HttpHandler } from "../../ports/index.ts";
 export interface CorsForm {
   /** Sent with the allowed origin. */
   readonly others: Readonly<Record<string, string>>;
-  /** Whether OPTIONS is answered at all: 0.2 did not know it. */
+  /** Whether OPTIONS is served at all: 0.2 did not know it. */
   readonly servesOptions: boolean;
   /** 0.2 left the header out where no handler was found. */
   readonly skipsNotFound: boolean;
@@ -29,7 +29,7 @@ export const corsForms: Readonly<Record<"0.2" | "0.3" | "0.4" | "2.3", CorsForm>
   },
 };
 
-/** Returns the handler with these headers on its answers. `origins` may hold `*`; empty, nothing is added. */
+/** Returns the handler with these headers on its responses. `origins` may hold `*`; empty, nothing is added. */
 export function withCors(
   handler: HttpHandler,
   { origins, form }: { origins: readonly string[]; form: CorsForm },

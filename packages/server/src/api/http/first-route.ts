@@ -2,7 +2,7 @@
 import type { HttpHandler, HttpRoute } from "../../ports/index.ts";
 import { pageNotFound } from "./responses.ts";
 
-/** Returns a handler that asks the routes in turn: the first that knows the path answers, and without any Go's 404 does. */
+/** Returns a handler that tries the routes in turn: the first that knows the path responds, and without any Go's 404 does. */
 export function firstRoute(routes: readonly HttpRoute[]): HttpHandler {
   return (request) => {
     for (const route of routes) {

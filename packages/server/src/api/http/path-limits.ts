@@ -1,5 +1,5 @@
 /**
- * Bounds of paths on every API before v3. The tree keeps a node for each name of a path, and a snapshot tells each node with its
+ * Bounds of paths on every API before v3. The tree keeps a node for each name of a path, and a snapshot stores each node with its
  * whole path, so one long and deep path would cost far more than the request that names it.
  */
 

@@ -1,4 +1,4 @@
-/** Answers in the forms that Go's HTTP library and the APIs before v3 give: plain errors, JSON, and the numbered errors. */
+/** Responses in the forms that Go's HTTP library and the APIs before v3 give: plain errors, JSON, and the numbered errors. */
 import { v2Errors } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 import type { HttpResponse } from "../../ports/index.ts";
@@ -24,12 +24,12 @@ export function refuseMethod(method: string, allowed: readonly string[]): HttpRe
   return plainError(405, "Method Not Allowed", { Allow: allowed.join(",") });
 }
 
-/** Returns an answer whose body is JSON already. */
+/** Returns a response whose body is JSON already. */
 export function jsonAnswer(status: number, body: string, headers: Readonly<Record<string, string>> = {}): HttpResponse {
   return { status, headers: { ...headers, "Content-Type": "application/json" }, body };
 }
 
-/** Returns an answer with a message in JSON, as members and auth give it. */
+/** Returns a response with a message in JSON, as members and auth give it. */
 export function messageAnswer(
   status: number,
   message: string,
@@ -47,7 +47,7 @@ export function failureBody(
   return `{"errorCode":${code},"message":${quote(message)}${causeField},"index":${index}}\n`;
 }
 
-/** Returns a numbered error as releases from 2.0 on answer it. */
+/** Returns a numbered error as releases from 2.0 on send it. */
 export function failureResponse(failure: V2Failure, headers: Readonly<Record<string, string>>): HttpResponse {
   const { message, http } = v2Errors[failure.code];
   return jsonAnswer(http, failureBody(failure, message), { ...headers, "X-Etcd-Index": String(failure.index) });

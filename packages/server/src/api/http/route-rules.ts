@@ -23,7 +23,7 @@ export interface RouteRule {
   /** The rule for all other methods. */
   readonly write: AccessRule;
   /**
-   * Set where the method does not tell the effect. `reads`: no method changes anything. `replicated`: every method may propose a
+   * Set where the method does not determine the effect. `reads`: no method changes anything. `replicated`: every method may propose a
    * change. `local`: changes affect only this process, and work without a quorum.
    */
   readonly effect?: "reads" | "replicated" | "local";

@@ -1,4 +1,4 @@
-/** A watch as the body of an answer: events as they come, until the first, the last, or the client goes. */
+/** A watch as the body of a response: events as they come, until the first, the last, or the client goes. */
 import type { ClientSignal } from "../../ports/index.ts";
 import type { V2Event, V2Watcher } from "../../v2/index.ts";
 
@@ -23,7 +23,7 @@ export function encodesOnce(format: (event: V2Event) => string): (event: V2Event
   };
 }
 
-/** Returns the body of an answer; the watcher is closed when it ends, however it ends, and when the client goes before it begins. */
+/** Returns the body of a response; the watcher is closed when it ends, however it ends, and when the client goes before it begins. */
 export function eventStream(watcher: V2Watcher, options: EventStreamOptions): AsyncIterable<Uint8Array> {
   return new EventStream(watcher, options);
 }

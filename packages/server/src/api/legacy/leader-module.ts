@@ -27,7 +27,7 @@ export function createLeaderModule(
   };
 }
 
-/** Status and body of the lock's answer; its headers were left behind, and the type guessed anew. */
+/** Status and body of the lock's response; its headers were left behind, and the type guessed anew. */
 async function passedOn(response: HttpResponse | Promise<HttpResponse>): Promise<HttpResponse> {
   const { status, body } = await response;
   return { status, headers: body === "" ? {} : { "Content-Type": guessedType }, body };

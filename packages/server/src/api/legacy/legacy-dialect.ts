@@ -10,9 +10,9 @@ export type LegacyDialect = "0.2" | "0.3" | "0.4";
 export interface LegacyTraits {
   /** The text of the page `/version`. */
   readonly version: string;
-  /** HEAD is answered like GET, but without body and mostly without headers. */
+  /** HEAD is served like GET, but without body and mostly without headers. */
   readonly servesHead: boolean;
-  /** Answers name the type of events, and of errors, as JSON; before, nobody set it and Go guessed. */
+  /** Responses name the type of events, and of errors, as JSON; before, nobody set it and Go guessed. */
   readonly eventType: string | undefined;
   readonly errorType: string;
   /** Texts and statuses of the time before 0.2 was final. */
@@ -27,7 +27,7 @@ export interface LegacyTraits {
   readonly knowsQuorum: boolean;
   /** Headers of a watch are sent before there is an event. */
   readonly watchSendsHeaders: boolean;
-  /** Failed comparisons tell both halves, whether compared or not. */
+  /** Failed comparisons report both halves, whether compared or not. */
   readonly reportsWholeComparison: boolean;
   /** Files without a value show an empty one. */
   readonly showsEmptyValues: boolean;
@@ -90,7 +90,7 @@ export const legacyTraits: Readonly<Record<LegacyDialect, LegacyTraits>> = {
   "0.4": fourth,
 };
 
-/** The member, its guard, and the release to answer as. */
+/** The member, its guard, and the release to emulate. */
 export interface LegacyParts {
   readonly member: V2Member;
   /** These releases knew no users; but what is forbidden on one listener is forbidden on all. */

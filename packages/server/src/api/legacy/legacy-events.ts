@@ -1,6 +1,6 @@
 /**
  * Events as releases before 2.0 write them: 0.2 flat, later ones with a node inside, v1 flat in yet another way. Where a
- * release told something else than what happened, the event is changed here before it is written.
+ * release reported something else than what happened, the event is changed here before it is written.
  */
 import { quote } from "../../lib/go-json.ts";
 import {
@@ -15,7 +15,7 @@ import {
 } from "../../v2/index.ts";
 import type { LegacyParts, LegacyTraits } from "./legacy-dialect.ts";
 
-/** Returns an event as the body of an answer or of a watch. */
+/** Returns an event as the body of a response or of a watch. */
 export function legacyEvent(event: V2Event, { traits }: Pick<LegacyParts, "traits">): string {
   if (traits.flatEvents) return flatEvent(event);
   const form: NodeForm = { keyStart: namespaces.keys.length, rootKey: "/", emptyValues: traits.showsEmptyValues };
@@ -31,7 +31,7 @@ function asShown(event: V2Event, traits: LegacyTraits): V2Event {
   return {
     ...event,
     node: hidesDirectory ? { ...node, dir: false } : node,
-    // The old state was shown with the expiration that the node had when the answer was written: the new one.
+    // The old state was shown with the expiration that the node had when the response was written: the new one.
     prevNode:
       isRewrite && prevNode !== undefined && prevNode.expiration !== 0n ? { ...prevNode, expiration } : prevNode,
   };

@@ -150,7 +150,7 @@ export function inTheirWay(init: Partial<Request>, { dialect }: Pick<LegacyParts
   return Request.create(isParticular ? { ...init, dialect } : init);
 }
 
-/** Puts a request into the log of the leader; resolves with the answer. */
+/** Puts a request into the log of the leader; resolves with the response. */
 async function dispatch(request: Request, call: KeysCall & { makesNode: boolean }): Promise<HttpResponse> {
   const redirect = redirectToLeader(call.request, call);
   if (redirect !== undefined) return redirect;

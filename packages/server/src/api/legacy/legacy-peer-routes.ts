@@ -14,7 +14,7 @@ import { accessError, bareRedirect, textResponse, whenAllowed } from "./legacy-r
 import type { LegacyOptions } from "./legacy-routes.ts";
 import { dismiss, machineName, takeIn } from "./machine-changes.ts";
 
-/** The store version these releases told each other; they took part with no other. */
+/** The store version these releases sent each other; they took part with no other. */
 const storeVersion = "2";
 
 /** The member with its guard, and the release to show. */
@@ -67,7 +67,7 @@ function showPeerPage(path: string, { member }: LegacyParts): HttpResponse | und
   }
 }
 
-/** A machine asks to belong to the cluster. */
+/** A machine's request to join the cluster. */
 function join(
   request: HttpRequest,
   call: LegacyParts & { readonly activeSize: number },
@@ -152,7 +152,7 @@ function machineNamed(name: string, call: LegacyParts): ClusterMember | undefine
   return machinesOf(call).find((one) => one.name === name);
 }
 
-/** Sorted by name; one that has not started yet is there with what it told when it joined. */
+/** Sorted by name; one that has not started yet is there with what it sent when it joined. */
 function machinesOf({ member }: LegacyParts): ClusterMember[] {
   const machines = member.members().map((one) => ({ ...one, name: machineName(member, one) }));
   return machines.sort((left, right) => (left.name < right.name ? -1 : 1));

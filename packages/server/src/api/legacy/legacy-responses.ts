@@ -1,4 +1,4 @@
-/** The shapes of answers before 2.0: events with their headers, numbered errors, redirects to the leader. */
+/** The shapes of responses before 2.0: events with their headers, numbered errors, redirects to the leader. */
 import { type V2Error, type V2ErrorCode, v2Errors } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { namespaces, parentPath, type V2Failure } from "../../v2/index.ts";
@@ -10,7 +10,7 @@ export function textResponse(body: string, headers: Readonly<Record<string, stri
   return { status: 200, headers: body === "" ? headers : { "Content-Type": guessedType, ...headers }, body };
 }
 
-/** Returns the headers of an answer on keys. */
+/** Returns the headers of a response on keys. */
 export function keysHeaders({ member, traits }: LegacyParts, index: number): Record<string, string> {
   return {
     "Content-Type": traits.eventType ?? guessedType,
@@ -44,7 +44,7 @@ export function accessError(parts: LegacyParts): HttpResponse {
   return numberedError({ code: 110, cause: "Insufficient credentials", index: 0 }, parts);
 }
 
-/** Serves a request once the guard has let it in: at once when nobody has to be asked. */
+/** Serves a request once the guard has authorized it: at once when no password must be checked. */
 export function whenAllowed(
   allowed: boolean | Promise<boolean>,
   { serve, refuse }: { serve: () => Answer; refuse: () => HttpResponse },
@@ -58,7 +58,7 @@ type Answer = HttpResponse | Promise<HttpResponse>;
 /** Functions that serve calls, by HTTP method. */
 export type Handlers<Call> = ReadonlyMap<string, (call: Call) => Answer>;
 
-/** Returns the function that serves a request; HEAD is served like GET by the release that answers it. */
+/** Returns the function that serves a request; HEAD is served like GET by the release that supports it. */
 export function handlerFor<Call extends LegacyParts & { readonly request: HttpRequest }>(
   { request: { method }, traits }: Call,
   handlers: Handlers<Call>,

@@ -1,6 +1,6 @@
 /**
  * Everything a release before 2.0 serves on its client port, put together: the router of that time, which knew paths
- * and methods, and answered 404 for whatever it did not know.
+ * and methods, and responded with 404 for whatever it did not know.
  */
 import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import {
@@ -27,15 +27,15 @@ export interface LegacyOptions {
   readonly member: V2Member;
   readonly dialect: LegacyDialect;
   readonly guard: V2AuthGuard;
-  /** Origins allowed to ask from browsers; empty for none. */
+  /** Origins allowed by CORS; empty for none. */
   readonly cors: readonly string[];
-  /** Further pages, asked after the API's own. */
+  /** Further pages, tried after the API's own. */
   readonly others?: readonly LegacyRoute[];
   /** Puts authentication before all routes; it sees clean paths only, and its responses get the CORS headers. */
   readonly protect?: (routes: HttpHandler) => HttpHandler;
 }
 
-/** Answers paths of its own, decoded; returns undefined for others. */
+/** Serves paths of its own, decoded; returns undefined for others. */
 export type LegacyRoute = (request: HttpRequest, path: string) => HttpResponse | Promise<HttpResponse> | undefined;
 
 /** Returns the handler of a client port. */

@@ -6,7 +6,7 @@ import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";
 import { legacyEvent } from "./legacy-events.ts";
 import { keysHeaders, parameterError, treeError } from "./legacy-responses.ts";
 
-/** Resolves with the answer to a watch on a key, which goes on where the client asks for a stream. */
+/** Resolves with the response to a watch on a key, which goes on where the client requests a stream. */
 export async function watchKeys(call: KeysCall): Promise<HttpResponse> {
   const { values, traits, member, path, request } = call;
   const waitIndex = values.get("waitIndex") ?? "";
@@ -61,7 +61,7 @@ async function* continued(
   }
 }
 
-/** Returns the rules of a watch. 0.2 takes a path for the beginning of a text: with users, that would show keys the guard was not asked about. */
+/** Returns the rules of a watch. 0.2 takes a path for the beginning of a text: with users, that would show keys the guard has not authorized. */
 export function watchRulesOf({ guard, traits }: Pick<LegacyParts, "guard" | "traits">): WatchRules {
   return guard.isEnabled && traits.watchRules === "0.2" ? "0.4" : traits.watchRules;
 }

@@ -1,5 +1,5 @@
 /**
- * `/mod/v2/lock`: a lock is a directory of in-order keys, each somebody who wants it; the first holds it. Whoever waits
+ * `/mod/v2/lock`: a lock is a directory of in-order keys, each for a client that wants it; the first holds it. A waiting client
  * keeps his key alive, and leaves with it when he gives up or goes. The keys are ordinary ones below `_etcd/mod/lock`, so
  * a lock outlives the member it was taken from. Source: chapters Lock and Leader Module of the API document.
  */
@@ -36,7 +36,7 @@ export interface AcquireFields {
   readonly signal: ClientSignal;
 }
 
-/** The place of somebody in line for a lock. */
+/** The place of a client in the queue for a lock. */
 interface Place {
   readonly path: string;
   readonly value: string;
@@ -78,7 +78,7 @@ export class LockModule {
     }
   }
 
-  /** Takes everybody who waits out of the line and answers them with 401: they would go on writing without a login. */
+  /** Removes all waiters from the queue and responds with 401: they would go on writing without a login. */
   dismissWaiters(): void {
     for (const waiter of this.#waiters) waiter.abort();
   }
@@ -118,7 +118,7 @@ export class LockModule {
     return textResponse(String(indexOf({ key: path })));
   }
 
-  /** Extends the time of somebody in line. */
+  /** Extends the TTL of a client in the queue. */
   async renew(key: string, fields: { index: string; value: string; ttl: string }): Promise<HttpResponse> {
     const ttl = parseInteger(fields.ttl);
     if (ttl === undefined) return moduleError(202, "Renew");
@@ -143,7 +143,7 @@ export class LockModule {
     return failure === undefined ? textResponse("") : failureText(failure);
   }
 
-  /** Returns the place of somebody who is found by index or value. */
+  /** Returns the queue position with an index or a value. */
   #place(
     directory: string,
     { index, value, cause }: { index: string; value: string; cause: string },
@@ -201,7 +201,7 @@ export class LockModule {
     return { time: nanosOf(nowMs), expiration: ttl <= 0n ? 0n : expirationAfter(ttl, nowMs) };
   }
 
-  /** Waits until nobody is before `place`; resolves with an answer when that will not be. */
+  /** Waits until nobody is before `place`; resolves with a response when that will not be. */
   async #wait(
     directory: string,
     { place, timeout, signal }: { place: Place; timeout: bigint | undefined; signal: ClientSignal },

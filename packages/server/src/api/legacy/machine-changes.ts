@@ -1,4 +1,4 @@
-/** Machines that come and go, as releases before 2.0 told each other at their peer ports. */
+/** Machines that come and go, as releases before 2.0 reported to each other at their peer ports. */
 import { EtcdError } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { machinesPath, recordMachine, recordMachineGone } from "../../v2/index.ts";
@@ -16,7 +16,7 @@ interface JoinRequest {
   readonly replaces: string | undefined;
 }
 
-/** Takes a machine in that asks at the leader; one that belongs already is welcome. Told is the raft index. */
+/** Handles a join request at the leader, also that of an existing member. Responds with the Raft index. */
 export async function takeIn(
   request: HttpRequest,
   { activeSize, ...parts }: LegacyParts & { readonly activeSize: number },
@@ -59,7 +59,7 @@ export function dismiss(member: V2Member, machine: ClusterMember): Promise<HttpR
   return response.then((one) => (isThere ? one : undefined));
 }
 
-/** The name of a machine: one that was taken in and has not started yet has only told it. */
+/** The name of a machine: one that has joined but not started has only sent it in its request. */
 export function machineName(member: V2Member, { name, peerUrls }: Pick<ClusterMember, "name" | "peerUrls">): string {
   if (name !== "") return name;
   // 0.2 wrote the fields as they are, later releases encoded them.

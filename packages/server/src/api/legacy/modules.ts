@@ -1,6 +1,6 @@
 /**
  * The modules of 0.2 and 0.3 put together: dashboard, lock and leader below `/mod`. Served by those releases, and by every
- * listener when modules are asked for.
+ * listener when modules are enabled.
  */
 import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { goRedirect, pageNotFound, pathProblem, plainError } from "../http/index.ts";
@@ -18,7 +18,7 @@ export interface ModulesOptions {
   readonly guard: V2AuthGuard;
   /** 0.2 had the dashboard alone, without the redirect to it but with two pages by name. */
   readonly generation: "0.2" | "0.3";
-  /** Registers what to do when clients that were let in without a login need one. */
+  /** Registers what to do when clients that were admitted without a login need one. */
   readonly onLoginRequired?: (run: () => void) => void;
 }
 

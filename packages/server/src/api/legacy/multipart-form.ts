@@ -1,6 +1,6 @@
 /**
  * Parameters as Go's `Request.FormValue` finds them when nobody parsed the form before: those of a multipart body too.
- * Only few handlers before 2.0 asked that way.
+ * Only few handlers before 2.0 read that form.
  */
 import type { HttpRequest } from "../../ports/index.ts";
 import { parseForm, parseMediaType } from "../http/index.ts";

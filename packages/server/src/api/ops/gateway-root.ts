@@ -7,7 +7,7 @@ import type { HttpRoute } from "../../ports/index.ts";
 const html = { "Content-Type": "text/html; charset=utf-8", Location: "/v3/" };
 const text = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
 
-/** Answers `/v3` and whatever below it is left over by the gateway's methods. */
+/** Serves `/v3` and whatever below it is left over by the gateway's methods. */
 export function createGatewayRoot(): HttpRoute {
   return ({ path }) => {
     if (path === "/v3") return { status: 301, headers: html, body: '<a href="/v3/">Moved Permanently</a>.\n\n' };

@@ -18,7 +18,7 @@ export interface HealthCheckOptions {
   readonly log: Logger;
 }
 
-/** Answers `/livez`, `/readyz` and the paths of their checks. */
+/** Serves `/livez`, `/readyz` and the paths of their checks. */
 export function createHealthChecks({ member, metrics, log }: HealthCheckOptions): HttpRoute {
   const groups: ReadonlyMap<string, Checks> = new Map([
     ["livez", new Map([["serializable_read", () => member.read({ serializable: true })]])],

@@ -7,7 +7,7 @@ import { plainError, refuseMethod } from "../http/index.ts";
 import type { HealthCheckOptions } from "./health-checks.ts";
 import type { OpsMember } from "./ops-member.ts";
 
-/** Returns the route of `/health`, which counts its answers. */
+/** Returns the route of `/health`, which counts its responses. */
 export function createHealth({
   member,
   metrics,
@@ -47,7 +47,7 @@ async function whyUnhealthy(
   const alarm = member.alarms().find((name) => !excluded.includes(name));
   if (alarm !== undefined) return `ALARM ${alarm}`;
   if (!serializable && !member.hasLeader()) return "RAFT NO LEADER";
-  // Liveness probes ask for a serializable check, and a restart does not repair the audit log.
+  // Liveness probes request a serializable check, and a restart does not repair the audit log.
   const auditFailure = serializable ? undefined : member.auditFailure?.();
   if (auditFailure !== undefined) return `AUDIT LOG ERROR:${auditFailure}`;
   const reason = await member.read({ serializable });

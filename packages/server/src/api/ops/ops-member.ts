@@ -1,7 +1,7 @@
 /** The member as the pages for operators see it: nothing here changes anything but the log level. */
 import type { LogLevel } from "../../ports/index.ts";
 
-/** A member that can be asked how it is. */
+/** A member as the health and status endpoints see it. */
 export interface OpsMember {
   /** Names of active alarms: NOSPACE, CORRUPT. */
   alarms(): readonly string[];

@@ -9,7 +9,7 @@ export interface MetricsText {
   text(): Promise<string>;
 }
 
-/** Answers `/version`. What is stored has the form of the cluster's version; 3.4 did not tell. */
+/** Serves `/version`. What is stored has the form of the cluster's version; 3.4 did not report it. */
 export function createVersion(options: { member: OpsMember; serverVersion: string; compat: "3.4" | "3.7" }): HttpRoute {
   const { member, serverVersion, compat } = options;
   return (request) => {
@@ -24,7 +24,7 @@ export function createVersion(options: { member: OpsMember; serverVersion: strin
   };
 }
 
-/** Answers `/metrics`, to any method, as Prometheus' Go handler does, and counts the answers under its names. */
+/** Serves `/metrics`, to any method, as Prometheus' Go handler does, and counts the responses under its names. */
 export function createMetricsPage({ metrics, text }: { metrics: Metrics; text: MetricsText }): HttpRoute {
   const inFlight = metrics.gauge({
     name: "promhttp_metric_handler_requests_in_flight",
@@ -53,7 +53,7 @@ export function createMetricsPage({ metrics, text }: { metrics: Metrics; text: M
   return (request) => (request.path === "/metrics" ? scrape() : undefined);
 }
 
-/** Answers `/debug/vars` in the form of Go's expvar: one variable a line, sorted by name. */
+/** Serves `/debug/vars` in the form of Go's expvar: one variable a line, sorted by name. */
 export function createDebugVars(member: OpsMember): HttpRoute {
   return (request) => {
     if (request.path !== "/debug/vars") return undefined;
@@ -66,7 +66,7 @@ export function createDebugVars(member: OpsMember): HttpRoute {
   };
 }
 
-/** Answers 3.4's `/config/local/log`: `PUT {"Level":"DEBUG"}` changes the log level until the next start. */
+/** Serves 3.4's `/config/local/log`: `PUT {"Level":"DEBUG"}` changes the log level until the next start. */
 export function createLogLevel(member: OpsMember): HttpRoute {
   return (request) => {
     if (request.path !== "/config/local/log") return undefined;

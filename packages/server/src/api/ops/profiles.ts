@@ -1,6 +1,6 @@
 /**
  * `/debug/pprof/`: profiles of the running server at the addresses where Go's programs have theirs, in V8's formats. What only Go has
- * (goroutines, its locks, its trace) is refused in words, because tools ask for it by themselves.
+ * (goroutines, its locks, its trace) is refused in words, because tools fetch it unprompted.
  */
 import type { HttpRequest, HttpResponse, HttpRoute, ProfileKind, Profiler } from "../../ports/index.ts";
 import { plainError, refuseMethod } from "../http/index.ts";
@@ -45,7 +45,7 @@ The profiles are in V8's format: save one as .cpuprofile or .heapprofile and ope
 "go tool pprof" does not read them.
 `;
 
-/** Answers the paths of profiles. */
+/** Serves the paths of profiles. */
 export function createProfiles(profiler: Profiler): HttpRoute {
   return (request) => {
     const { path, method } = request;

@@ -1,5 +1,5 @@
 /**
- * Access over the HTTP APIs before v3: one guard for every listener and every dialect, so that none lets in whom
+ * Access over the HTTP APIs before v3: one guard for every listener and every dialect, so that none admits a client that
  * another keeps out. Without credentials one is a guest; with wrong ones, nobody.
  */
 import type { HttpRequest, Passwords } from "../../ports/index.ts";
@@ -9,7 +9,7 @@ import type { V2AuthStore } from "./auth-store.ts";
 
 /** The keys that a request reads or writes. */
 export interface KeyAccess {
-  /** The key as it was asked for, decoded, without namespace. */
+  /** The key as it was requested, decoded, without namespace. */
   readonly path: string;
   readonly recursive: boolean;
   /** Whether it changes them; absent: the HTTP method decides. */
@@ -91,7 +91,7 @@ export class V2AuthGuard {
   }
 
   async #isRight(password: string, hash: string): Promise<boolean> {
-    // A changed password has another hash, so what is remembered of the old one is never asked for again.
+    // A changed password has another hash, so what is remembered of the old one is never looked up again.
     const key = `${hash}\n${password}`;
     if (this.#remembered.has(key)) return true;
     if (!(await this.#passwords.matches(password, hash))) return false;

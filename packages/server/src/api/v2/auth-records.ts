@@ -1,5 +1,5 @@
 /**
- * Users and roles as they are kept in the tree and told to clients: JSON in Go's order of fields, where a list that was
+ * Users and roles as they are kept in the tree and sent to clients: JSON in Go's order of fields, where a list that was
  * never set is `null` and differs from an empty one.
  */
 import { quote } from "../../lib/go-json.ts";
@@ -40,7 +40,7 @@ export const rootRole: V2Role = {
   revoke: noPermissions,
 };
 
-/** The role of whoever does not say who he is, as it is made when auth is turned on. */
+/** The role of unauthenticated clients, as it is made when auth is turned on. */
 export const guestRole: V2Role = { ...rootRole, role: "guest" };
 
 /** Returns whether permissions allow nothing at all. */
@@ -48,7 +48,7 @@ export function allowsNothing({ read, write }: Permissions): boolean {
   return (read ?? []).length === 0 && (write ?? []).length === 0;
 }
 
-/** Returns a role as JSON, without the changes that a request asks for. */
+/** Returns a role as JSON, without the changes that a request makes. */
 export function formatRole({ role, permissions }: V2Role): string {
   const { read, write } = permissions;
   return `{"role":${quote(role)},"permissions":{"kv":{"read":${formatTexts(read)},"write":${formatTexts(write)}}}}`;

@@ -15,7 +15,7 @@ import {
 import type { AuthOutcome, V2AuthStore } from "./auth-store.ts";
 import type { V2Member } from "./v2-member.ts";
 
-/** The member, its users, and the guard that judges who may change them. */
+/** The member, its users, and the guard that decides who may change them. */
 export interface V2AuthParts {
   readonly member: V2Member;
   readonly store: V2AuthStore;

@@ -1,8 +1,8 @@
-/** The answer to whoever comes when no more passwords are taken to be checked. */
+/** The response when the queue of password checks is full. */
 import { type HttpHandler, PasswordsBusyError } from "../../ports/index.ts";
 import { plainError } from "../http/index.ts";
 
-/** Answers 503 where the line of password checks was full. */
+/** Responds with 503 if the queue of password checks was full. */
 export function withBusyResponse(handler: HttpHandler): HttpHandler {
   return (request) => {
     const response = handler(request);

@@ -1,5 +1,5 @@
 /**
- * `/v2/keys` as releases from 2.0 on serve it. A read answers from this member's tree, or with `quorum=true` through the
+ * `/v2/keys` as releases from 2.0 on serve it. A read is served from this member's tree, or with `quorum=true` through the
  * log; a watch sends its headers at once and its events as they come.
  */
 import type { Request } from "@etcd-ts/proto";
@@ -39,15 +39,15 @@ export interface KeysParts {
   readonly member: V2Member;
   readonly dialect: KeysDialect;
   readonly guard: V2AuthGuard;
-  /** Counts the requests, where somebody wants to know. */
+  /** Counts the requests, if metrics are enabled. */
   readonly meter?: RequestMeter | undefined;
 }
 
 const methods = ["HEAD", "GET", "PUT", "POST", "DELETE"];
-/** Keys of clients are told without the namespace they are kept in. */
+/** Keys of clients are reported without the namespace they are kept in. */
 export const clientForm: NodeForm = { keyStart: namespaces.keys.length, rootKey: "", emptyValues: true };
 
-/** Serves the keys; `path` is what follows `/v2/keys`, decoded. What needs neither log nor password is answered at once. */
+/** Serves the keys; `path` is what follows `/v2/keys`, decoded. What needs neither log nor password is served at once. */
 export function createKeys(
   parts: KeysParts,
 ): (request: HttpRequest, path: string) => HttpResponse | Promise<HttpResponse> {
@@ -77,7 +77,7 @@ interface KeysCall extends KeysParts {
 function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpResponse> {
   const { member, parsed } = call;
   const { request } = parsed;
-  // A read through the log does not wait for an event, whatever else is asked.
+  // A read through the log does not wait for an event, whatever its other options.
   if (request.wait && !request.quorum) return watch(request, { ...call, signal: http.signal });
   const asked = { call, http, ended: call.meter?.begin(request) };
   const isRead = request.method === "GET" || request.method === "HEAD";
@@ -93,7 +93,7 @@ function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpRe
       (error: unknown) => respondWithResult(asFailure(error), asked),
     );
   }
-  // `asFailure` makes an answer of a rejection here and not in `propose`: on the path of every write, a promise less.
+  // `asFailure` makes a response of a rejection here and not in `propose`: on the path of every write, a promise less.
   return member.propose(isRead ? { ...request, method: v2Methods.quorumGet } : request).then(
     (one) => respondWithResult(one, asked),
     (error: unknown) => respondWithResult(asFailure(error), asked),

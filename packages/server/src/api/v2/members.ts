@@ -85,7 +85,7 @@ async function remove(call: Call): Promise<HttpResponse> {
   return settle(await call.member.removeMember(id), { ...call, id });
 }
 
-/** Returns the answer to a change of membership that needs no content, or the refusal. */
+/** Returns the response to a change of membership that needs no content, or the refusal. */
 function settle(outcome: MembershipOutcome, { id, dialect, headers }: Call & { id: bigint }): HttpResponse {
   switch (outcome) {
     case "idExists":

@@ -1,7 +1,7 @@
 /** The pages for operators as 2.3 wrote them: their content is that of 3.4. */
 import type { HttpHandler } from "../../ports/index.ts";
 
-/** Returns the handler of 3.4's pages with its answers in the words of 2.3. */
+/** Returns the handler of 3.4's pages with its responses in the words of 2.3. */
 export function asPagesOf23(handler: HttpHandler): HttpHandler {
   return async (request) => {
     const response = await handler(request);

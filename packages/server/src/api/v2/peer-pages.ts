@@ -5,7 +5,7 @@ import type { HttpRoute } from "../../ports/index.ts";
 import { jsonAnswer, refuseMethod } from "../http/index.ts";
 import type { ClusterMember, V2Member } from "./v2-member.ts";
 
-/** Returns the route of `/members` on a peer port, which joining members ask for. */
+/** Returns the route of `/members` on a peer port, which joining members request. */
 export function createPeerMembers(member: V2Member): HttpRoute {
   return (request) => {
     if (request.path !== "/members") return undefined;

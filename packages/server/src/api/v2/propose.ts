@@ -1,4 +1,4 @@
-/** Proposals of handlers, whose errors become answers. */
+/** Proposals of handlers, whose errors become responses. */
 import { EtcdError, type Request } from "@etcd-ts/proto";
 import type { V2Result } from "../../v2/index.ts";
 import type { V2Member } from "./v2-member.ts";

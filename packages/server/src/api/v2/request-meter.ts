@@ -1,4 +1,4 @@
-/** Requests on keys by method, as etcd 2 and 3 count and time them: once they were read and let in, and watches not at all. */
+/** Requests on keys by method, as etcd 2 and 3 count and time them: once they were read and authorized, and watches not at all. */
 import type { Request } from "@etcd-ts/proto";
 import type { Clock, Counter, Histogram, Metrics } from "../../ports/index.ts";
 
@@ -16,7 +16,7 @@ interface MethodSeries {
   readonly failed: Map<number, Counter>;
 }
 
-/** Counts the end of a request; takes the status of its answer. */
+/** Counts the end of a request; takes the status of its response. */
 export type EndRequest = (status: number) => void;
 
 const bucketCount = 13;

@@ -1,10 +1,10 @@
-/** Users and roles of the APIs before v3, and the guard that asks them: one of each for all listeners and releases. */
+/** Users and roles of the APIs before v3, and the guard that checks them: one of each for all listeners and releases. */
 import type { Passwords } from "../../ports/index.ts";
 import { V2AuthGuard } from "./auth-guard.ts";
 import { V2AuthStore } from "./auth-store.ts";
 import type { V2Member } from "./v2-member.ts";
 
-/** Users and roles, and the guard that asks them. */
+/** Users and roles, and the guard that checks them. */
 export interface V2Auth {
   readonly store: V2AuthStore;
   readonly guard: V2AuthGuard;

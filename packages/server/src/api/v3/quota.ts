@@ -82,7 +82,7 @@ function propose(
   checkQuotaChange(change);
   const isDeletion = change.deleteQuota !== undefined || change.deleteRateLimit !== undefined;
   const kind = entryKindOf(change);
-  // Deleting is how an operator lets in a member that cannot apply these entries, so such a member must not prevent it.
+  // Deleting is how an operator adds a member that cannot apply these entries, so such a member must not prevent it.
   const refusal = isDeletion && !member.quotas.isEmpty ? undefined : member.refusalOfExtension(kind);
   if (refusal !== undefined) throw refusal;
   const raw = encodeExtension(kind, quotapb.QuotaChange.encode(change));

@@ -1,4 +1,4 @@
-/** The error for an archive that cannot give what was asked of it. */
+/** The error for an archive that cannot satisfy a request. */
 import { ObjectStoreError } from "../../ports/index.ts";
 import type { ArchivePoint } from "./object-names.ts";
 

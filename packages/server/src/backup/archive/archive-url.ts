@@ -22,7 +22,7 @@ export interface S3Location {
   readonly forcePathStyle: boolean | undefined;
   /** The URL of an HTTP proxy, or `env` for that of the environment variables. Default: no proxy. */
   readonly proxy: string | undefined;
-  /** The server-side encryption that uploads ask for. Default: that of the bucket. */
+  /** The server-side encryption that uploads request. Default: that of the bucket. */
   readonly sse: (typeof sseAlgorithms)[number] | undefined;
   readonly kmsKeyId: string | undefined;
 }

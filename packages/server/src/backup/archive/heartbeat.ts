@@ -46,7 +46,7 @@ export interface Heartbeat {
   readonly header: TimelineHeader;
   /** Counts the heartbeats of the timeline's own cluster; a notice does not advance it. */
   readonly beat: number;
-  /** Set on a copy of the previous heartbeat that somebody else wrote, to make readers compare the timelines. It names a timeline that has just begun, or else this one. */
+  /** Set on a copy of the previous heartbeat by another writer, to make readers compare the timelines. It names a timeline that has just begun, or else this one. */
   readonly notice?: string | undefined;
   /** Changes whenever a member starts to upload. */
   readonly incarnation: string;

@@ -31,7 +31,7 @@ export interface LeadershipParts {
 export class Leadership {
   /** Ranks a voter as this leader's successor; higher is better. Rank 0 is chosen only if there is no other candidate. */
   rankOf: (id: bigint) => number = () => 1;
-  /** The last transfer that an operator asked this member for, with its `Clock.nowMs` time. */
+  /** The last transfer that an operator requested from this member, with its `Clock.nowMs` time. */
   lastRequested: { readonly target: bigint; readonly atMs: number } | undefined;
   readonly #parts: LeadershipParts;
   #transferring: Promise<void> | undefined;
@@ -51,7 +51,7 @@ export class Leadership {
     const member = membership.member(target);
     if (member === undefined || member.isLearner) return etcdError("badLeaderTransferee");
     if (isAutomatic) return this.#move(target, 2 * electionMs);
-    // Recorded first: the new leader asks for it as soon as it is elected.
+    // Recorded first: the new leader requests it as soon as it is elected.
     this.lastRequested = { target, atMs: clock.nowMs() };
     return this.#move(target, timeoutMs);
   }

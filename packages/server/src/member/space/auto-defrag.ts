@@ -1,7 +1,7 @@
 /**
  * Defragments the store when enough of its file is free pages (`--auto-defrag`).
  *
- * One member at a time, without a coordinator: a member first marks itself as defragmenting, then asks its peers, and backs off if
+ * One member at a time, without a coordinator: a member first marks itself as defragmenting, then queries its peers, and backs off if
  * any of them is marked too. Of two members that start together, at least one therefore sees the other. No state outlives a
  * process, and the leader may be a Go member. A peer that does not respond postpones the run, for `degradedWaitMs` at most.
  */

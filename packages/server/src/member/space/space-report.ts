@@ -7,7 +7,7 @@ export const spaceReportPath = "/raft/space";
 
 /** The defragmentation and quota state of one member's store. */
 export interface SpaceReport {
-  /** Whether the member is defragmenting, or is asking its peers whether it may. */
+  /** Whether the member is defragmenting, or is checking with its peers whether it may. */
   readonly isDefragmenting: boolean;
   /** Whether the store is far enough below the member's quota to accept writes again. */
   readonly hasRoom: boolean;

@@ -87,7 +87,7 @@ export class KeyIndex {
   #changeCount = 0;
   readonly #leafKeysMax: number;
 
-  /** Tests ask for smaller leaves, to get a deep tree from few keys. */
+  /** Tests use smaller leaves, to get a deep tree from few keys. */
   constructor(keysPerLeaf = leafKeysMax) {
     this.#leafKeysMax = keysPerLeaf;
   }

@@ -17,13 +17,13 @@ export class KeyScan {
   #count: number | undefined;
   #from: Uint8Array | undefined;
   #seen = 0;
-  /** Versions that are still asked for, of those not seen yet. */
+  /** Versions that are still requested, of those not seen yet. */
   #wanted = 0;
 
   constructor(index: KeyIndex, plan: RangePlan) {
     this.#index = index;
     this.#plan = plan;
-    // At the current revision the index counts without looking; it must be asked now, before the store moves on.
+    // At the current revision the index counts without looking; it must be read now, before the store moves on.
     if (plan.isIndexed) this.#count = index.count(plan.interval);
     const page = this.#startOfPage();
     this.skipsKeys = page !== undefined;
@@ -50,7 +50,7 @@ export class KeyScan {
     if (this.#plan.countOnly) this.stop();
   }
 
-  /** Asks for no further versions: what is left of the walk only counts, where that is needed. */
+  /** Reads no further versions: what is left of the walk only counts, where that is needed. */
   stop(): void {
     this.#wanted = 0;
     if (this.#count !== undefined) this.#from = undefined;

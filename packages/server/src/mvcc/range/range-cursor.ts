@@ -62,7 +62,7 @@ export class RangeCursor {
     this.more = this.#scan.skipsKeys;
   }
 
-  /** The store's revision when the range was opened, which the header of the answer carries. */
+  /** The store's revision when the range was opened, which the header of the response carries. */
   get headerRevision(): number {
     return this.#plan.current;
   }

@@ -1,5 +1,5 @@
 /**
- * The orders a range can be answered in besides that of its keys. A candidate keeps what it is ordered by, not its
+ * The orders a range can be returned in besides that of its keys. A candidate keeps what it is ordered by, not its
  * record: a number, or the head of its value; only values that begin alike are read again to be compared.
  */
 import { KeyValue, SortTarget } from "@etcd-ts/proto";

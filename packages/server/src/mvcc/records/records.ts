@@ -55,7 +55,7 @@ export class Records {
     this.#isRetired = true;
   }
 
-  /** Returns the record of a version the index knows, which is likely to be asked for again. */
+  /** Returns the record of a version the index knows, which is likely to be requested again. */
   at(revision: Revision): Uint8Array {
     const cached = this.#cache.get(revision.main, revision.sub);
     if (cached !== undefined) return cached;

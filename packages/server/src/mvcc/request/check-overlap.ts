@@ -3,7 +3,7 @@
  * two branches of one nested transaction may write the same key, since only one is taken. As in etcd, the puts of a nested
  * transaction are held against the deletes of its own level above and of the nested ones before it.
  *
- * Unlike in etcd, a delete without end (from a key on) counts in full, unless the options ask for its mistake: there, what it
+ * Unlike in etcd, a delete without end (from a key on) counts in full, unless the options request its mistake: there, what it
  * deletes may be put again, which can stop the server.
  */
 import type { RequestOp } from "@etcd-ts/proto";

@@ -8,7 +8,7 @@ import { compareBytes } from "../../lib/bytes.ts";
 import { intervalOf, isSingleKey } from "../key-interval.ts";
 import type { MvccStore } from "../store.ts";
 
-/** A version of a key; without value and lease where no compare asks for them. */
+/** A version of a key; without value and lease where no compare needs them. */
 type Compared = Pick<KeyValue, "createRevision" | "modRevision" | "version"> & Partial<KeyValue>;
 
 const missing = KeyValue.create();

@@ -1,5 +1,5 @@
 /**
- * The store as a list: every change ever made, and every question answered by replaying them. Slow, obvious, and the
+ * The store as a list: every change ever made, and every read served by replaying them. Slow, obvious, and the
  * measure of the real one in the tests. It knows nothing of slices, indexes or caches, and never forgets.
  */
 import {

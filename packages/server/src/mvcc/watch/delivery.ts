@@ -2,7 +2,7 @@
  * Turns the events that wait for a watcher into responses.
  *
  * Events of several revisions share a response up to a size, so that who is behind catches up in few of them. A revision is
- * never cut, except into fragments for a watcher that asked for them. The header carries the revision of the last event in
+ * never cut, except into fragments for a watcher that requested them. The header carries the revision of the last event in
  * the response: a client that resumes behind a header misses nothing.
  */
 import type { HeaderCache } from "./header-cache.ts";

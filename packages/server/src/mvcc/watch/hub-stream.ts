@@ -318,7 +318,7 @@ export class HubStream implements WatchStream, WatcherStream {
     return this.#parts.headers.at(this.#parts.revision());
   }
 
-  /** Sends progress now and then to watchers that asked for it and got no events meanwhile. */
+  /** Sends progress now and then to watchers that requested it and got no events meanwhile. */
   #startProgressTimer(): void {
     const { clock, progressIntervalMs, revision, metrics } = this.#parts;
     this.#progressTimer ??= clock.setTimer(progressIntervalMs, () => {

@@ -53,7 +53,7 @@ function gathering(sink: WatchSink): PieceSink {
   };
 }
 
-/** So many bytes go to the sink at once: it may ask for a pause behind each of them, and what waits then leaves in fewer responses. */
+/** So many bytes go to the sink at once: it may request a pause behind each of them, and what waits then leaves in fewer responses. */
 const handoverBytes = 8 * 1024;
 
 /** Sends the responses of one stream in order. */
@@ -65,7 +65,7 @@ export class Outbox {
   #held: Uint8Array[] | undefined;
   /** Whether the sink asked for a pause. */
   paused = false;
-  /** Bytes written since somebody last set it to 0. */
+  /** Bytes written since the caller last set it to 0. */
   sentBytes = 0;
 
   constructor(sink: WatchSink, writer: ResponseWriter) {

@@ -32,7 +32,7 @@ export const watchRefusals = {
 export interface WatchStream {
   /** Starts a watch, or sends why it is refused. */
   create(request: WatchRequest): void;
-  /** Sends why a watch is refused that its caller does not let in, for instance for want of permission. No id is used up. */
+  /** Sends why a watch is refused that its caller rejects, for instance for want of permission. No id is used up. */
   refuse(cancelReason: string): void;
   /** Ends a watch, says so and drops the events that wait for it; ignores an unknown id. */
   cancel(watchId: number): void;

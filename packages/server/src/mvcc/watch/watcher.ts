@@ -41,7 +41,7 @@ export interface WatcherStream {
   drain(): void;
   /** Returns how many bytes of events were written since the last call. */
   takeSentBytes(): number;
-  /** Sends a progress response that is owed, if nothing is under way before it. */
+  /** Sends a progress response that is owed, if nothing is pending before it. */
   sendRequestedProgress(): void;
   /** The watcher to which a large revision is being sent; nothing else is sent meanwhile. */
   readonly sendingTo: Watcher | undefined;
@@ -53,7 +53,7 @@ export interface WatcherStream {
   endCompacted(watcher: Watcher): void;
 }
 
-/** Settings of a watcher, as it was asked for. */
+/** Settings of a watcher, as it was requested. */
 export interface WatcherOptions {
   readonly stream: WatcherStream;
   readonly id: number;
@@ -127,7 +127,7 @@ export interface RevisionShare {
   readonly firstSub: number;
   lastSub: number;
   eventCount: number;
-  /** Bytes of the events of each response. There are several only for a watcher that asked for fragments. */
+  /** Bytes of the events of each response. There are several only for a watcher that requested fragments. */
   readonly responseBytes: number[];
 }
 

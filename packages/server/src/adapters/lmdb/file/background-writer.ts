@@ -28,7 +28,7 @@ export class BackgroundWriter {
   async write(chunks: readonly Uint8Array[], onWritten: (chunk: Uint8Array) => void): Promise<void> {
     await this.#written;
     this.#written = this.#writeAll(chunks, onWritten);
-    // Whoever waits for it next hears of its failure.
+    // The next caller that awaits it gets its failure.
     this.#written.catch(() => {});
   }
 

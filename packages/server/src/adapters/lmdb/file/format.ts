@@ -129,7 +129,7 @@ export function encodeMetaPages(names: DatabaseRecord, { pageBytes, pageCount }:
   return bytes;
 }
 
-/** The sizes that a file's first pages tell. */
+/** The sizes that a file's first pages declare. */
 export interface Sizes {
   readonly pageBytes: number;
   readonly pageCount: number;

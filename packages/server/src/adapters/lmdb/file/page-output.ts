@@ -8,7 +8,7 @@ const [head, reference] = [new DataView(headBytes.buffer), new DataView(referenc
 
 export class PageOutput {
   readonly pageBytes: number;
-  /** Chunks that are full, in order; whoever writes one gives it back by `reuse`. */
+  /** Chunks that are full, in order; after writing one, return it with `reuse`. */
   readonly full: Uint8Array[] = [];
   readonly #free: Uint8Array[] = [];
   #chunk: Uint8Array = new Uint8Array(chunkBytes);

@@ -1,4 +1,4 @@
-/** Asks a dialect's handler as a client would, without a socket. */
+/** Calls a dialect's handler as a client would, without a socket. */
 import type { HttpHandler, HttpResponse } from "../../../ports/index.ts";
 import { FakeClock } from "../../../testing/index.ts";
 import { dialectHandlers } from "./dialect-handlers.ts";
@@ -18,7 +18,7 @@ export interface ServedDialect {
   readonly clock: FakeClock;
   readonly client: HttpHandler;
   readonly peer: HttpHandler;
-  /** Sends a request to the client port; resolves with the answer. */
+  /** Sends a request to the client port; resolves with the response. */
   ask(line: string, asked?: Asked): Promise<HttpResponse>;
 }
 
@@ -30,7 +30,7 @@ export function serveDialect(dialect: Dialect): ServedDialect {
   return { member, clock, ...handlers, ask: (line, asked) => askHandler(handlers.client, line, asked) };
 }
 
-/** Sends a request to a handler; resolves with its answer. */
+/** Sends a request to a handler; resolves with its response. */
 export async function askHandler(handler: HttpHandler, line: string, asked: Asked = {}): Promise<HttpResponse> {
   const [method = "GET", target = "/"] = line.split(" ");
   const at = target.indexOf("?");

@@ -1,6 +1,6 @@
 /**
  * A history for tests: every change in one list, everything found by search. It writes events itself, compacts, and can
- * stand in for the store behind a hub. `sliceEvents` below the asked limit shows that callers take short lists.
+ * stand in for the store behind a hub. `sliceEvents` below the requested limit shows that callers take short lists.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import {
