@@ -11,9 +11,10 @@ export {
   decodeConfChangeV2,
   encodeConfChange,
   encodeConfChangeV2,
+  isWitnessChange,
 } from "./conf-change/index.ts";
 export { type RaftConfig, type RaftLogger, type Random, ReadOnlyOption } from "./config.ts";
-export type { ProposeResult } from "./core/index.ts";
+export type { ProposeResult, WitnessRole } from "./core/index.ts";
 export { RaftInvariantError } from "./invariant.ts";
 export { type InitialState, MemoryStorage, type Storage, type StorageError } from "./log/index.ts";
 export {
@@ -45,3 +46,4 @@ export {
   type SnapshotMetadata,
   type SoftState,
 } from "./types.ts";
+export { decodeWitnessRecord, stepWitness, type WitnessRecord, type WitnessRequest } from "./witness-record.ts";

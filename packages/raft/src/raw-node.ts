@@ -22,11 +22,14 @@ import {
   proposeOnLeader,
   type Raft,
   type StepOutcome,
+  setWitness,
   step,
   takeSnapshotStatus,
   takeUnreachable,
+  takeWitnessResponse,
   tick,
   timeoutCampaign,
+  type WitnessRole,
 } from "./core/index.ts";
 import { fail } from "./invariant.ts";
 import { isLocalType, isResponseType, isStorageThread, type Message, MessageType, newMessage } from "./message.ts";
@@ -42,6 +45,7 @@ import {
 } from "./ready.ts";
 import { type BasicStatus, basicStatusOf, type Status, statusOf } from "./status.ts";
 import { type ConfState, type Entry, EntryType, type HardState, isEmptyHardState, noNode, Role } from "./types.ts";
+import { decodeWitnessRecord, type WitnessRequest } from "./witness-record.ts";
 
 /** The outcome of a message: handled, a proposal that was dropped, or a message that this node must not be sent. */
 export type StepResult = StepOutcome | "local-message" | "unknown-peer";
@@ -148,6 +152,7 @@ export class RawNode {
       unstable.hasNextEntries ||
       raft.log.hasNextCommitted(this.#appliesUnstable) ||
       raft.readStates.length > 0 ||
+      raft.witness?.unsent !== undefined ||
       unstable.nextSnapshot() !== undefined ||
       raft.leader !== this.#leader ||
       raft.role !== this.#role ||
@@ -205,6 +210,25 @@ export class RawNode {
   reportSnapshot(id: bigint, ok: boolean): void {
     const progress = this.#raft.tracker.progress(id);
     if (this.#raft.role === Role.leader && progress !== undefined) takeSnapshotStatus(progress, ok);
+  }
+
+  /**
+   * Makes a witness count in quorums, or none with epoch 0. The epoch is the index of the last applied witness change that set a witness,
+   * or 0 if the voters have changed since. Call it at the start, after `applyConfChange`, and when a snapshot is installed, each time
+   * before the work is reported as done. With an odd number of voters it has no effect.
+   */
+  setWitness(epoch: number): void {
+    setWitness(this.#raft, epoch);
+  }
+
+  /** Takes the stored payload after the step of a Ready's `witnessRequest` (the same object), or undefined after a failure or timeout. */
+  reportWitness(request: WitnessRequest, payload: Uint8Array | undefined): void {
+    takeWitnessResponse(this.#raft, request, payload && decodeWitnessRecord(payload));
+  }
+
+  /** How this node uses the witness; `none` unless it leads. */
+  get witnessRole(): WitnessRole {
+    return this.#raft.witness?.role ?? "none";
   }
 
   /** Everything about the node; allocates. */
@@ -268,6 +292,7 @@ export class RawNode {
       committedEntries: raft.log.nextCommitted(this.#appliesUnstable),
       messages: raft.messages,
       mustSync: needsSync({ entries }, hardState, this.#hardState),
+      witnessRequest: raft.witness?.unsent,
     };
   }
 
@@ -298,6 +323,7 @@ export class RawNode {
     raft.messages = [];
     raft.messagesAfterAppend = [];
     raft.readStates = [];
+    if (raft.witness !== undefined) raft.witness.unsent = undefined;
     raft.log.unstable.acceptInProgress();
     if (ready.committedEntries.length > 0) raft.log.acceptApplying(ready.committedEntries, this.#appliesUnstable);
   }

@@ -5,6 +5,7 @@
 import type { Raft } from "./core/index.ts";
 import { appendThread, applyThread, type Message, MessageType, newMessage } from "./message.ts";
 import type { Entry, HardState, ReadState, Snapshot, SoftState } from "./types.ts";
+import type { WitnessRequest } from "./witness-record.ts";
 
 /** One batch of work. Everything in it is immutable and stays valid after `advance`. */
 export interface Ready {
@@ -24,6 +25,8 @@ export interface Ready {
   messages: Message[];
   /** Whether the writes must be durable before anything else happens. */
   mustSync: boolean;
+  /** To be applied to the witness's record with `stepWitness`, at once. `RawNode.reportWitness` is owed for it. */
+  witnessRequest?: WitnessRequest | undefined;
 }
 
 /** True when votes, term or entries must be durable; a moved commit index alone can be found out again. */

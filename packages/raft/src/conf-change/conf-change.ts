@@ -35,6 +35,11 @@ export function isConfChangeV2(change: ConfChange | ConfChangeV2): change is Con
   return "changes" in change;
 }
 
+/** Returns whether a change concerns the witness. It is an update of node 0, which changes no voter; its context is the application's. */
+export function isWitnessChange({ type, nodeId }: ConfChangeSingle): boolean {
+  return type === ConfChangeType.updateNode && nodeId === 0n;
+}
+
 /** Returns the same change in version 2. */
 export function asConfChangeV2(change: ConfChange | ConfChangeV2): ConfChangeV2 {
   if (isConfChangeV2(change)) return change;

@@ -18,5 +18,6 @@ export {
   type ConfChangeV2,
   confChangeKind,
   isConfChangeV2,
+  isWitnessChange,
 } from "./conf-change.ts";
 export { decodeConfChange, decodeConfChangeV2, encodeConfChange, encodeConfChangeV2 } from "./conf-change-codec.ts";

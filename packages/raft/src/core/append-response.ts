@@ -11,6 +11,7 @@ import { broadcastAppend, maybeCommit, sendAppend, sendNewEntries } from "./repl
 /** Takes the answer of a follower, or this leader's own once its entries are durable. */
 export function handleAppendResponse(raft: Raft, from: Progress, message: Message): void {
   from.recentActive = true;
+  from.silentTicks = 0;
   if (message.reject) takeRejection(raft, from, message);
   else takeAcknowledgement(raft, from, message.index);
 }

@@ -6,6 +6,7 @@ import { EntryType, Role } from "../types.ts";
 import { newEntry, releaseSize } from "./append-own-entries.ts";
 import { proposeOnLeader } from "./proposals.ts";
 import type { Raft } from "./raft.ts";
+import { takeAppliedChange } from "./witness.ts";
 
 /** Takes the storage's answer: entries and perhaps a snapshot are durable. */
 export function takeAppendDone(raft: Raft, answer: Message): void {
@@ -26,6 +27,7 @@ export function takeApplyDone(raft: Raft, { entries }: Message): void {
   if (last === undefined) return;
   appliedTo(raft, last.index, raft.log.cursor.limited ? entriesSize(entries) : 0);
   releaseSize(raft, payloadsSize(entries));
+  if (raft.witness !== undefined && entries.some(({ type }) => type !== EntryType.normal)) takeAppliedChange(raft);
 }
 
 function appliedTo(raft: Raft, index: number, sizeBytes: number): void {

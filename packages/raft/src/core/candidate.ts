@@ -9,6 +9,7 @@ import type { Raft } from "./raft.ts";
 import { broadcastAppend } from "./replication.ts";
 import { becomeFollower, becomeLeader } from "./roles.ts";
 import type { StepOutcome } from "./step-outcome.ts";
+import { seekCastingVote } from "./witness.ts";
 
 /** Handles a message of this node's term, or of none, or a vote for the term it asks for. */
 export function stepCandidate(raft: Raft, message: Message): StepOutcome {
@@ -45,5 +46,5 @@ function takeVote(raft: Raft, message: Message): void {
   } else if (result === VoteResult.won) {
     becomeLeader(raft);
     broadcastAppend(raft);
-  }
+  } else seekCastingVote(raft);
 }

@@ -1,7 +1,9 @@
 // Elections: standing for one, and voting in one (Raft paper, 5.2 and 5.4.1; pre-vote: thesis, 9.6; transfers: thesis, 3.10).
 
 import { type Message, MessageType, newMessage } from "../message.ts";
+import type { Progress } from "../tracker/index.ts";
 import { EntryType, noBytes, noNode, Role } from "../types.ts";
+import { findNextVoters } from "./half-quorum.ts";
 import { send } from "./outbox.ts";
 import type { Raft } from "./raft.ts";
 import { becomeCandidate, becomePreCandidate } from "./roles.ts";
@@ -14,7 +16,8 @@ const transferContext = new TextEncoder().encode("CampaignTransfer");
 
 /** Stands for election if this node may. */
 export function hup(raft: Raft, campaign: Campaign): void {
-  if (raft.role === Role.leader) return;
+  // The witness may take longer than an election timeout, and its owner bounds the wait.
+  if (raft.role === Role.leader || raft.witness?.awaited?.type === "vote") return;
   if (!raft.promotable) {
     raft.config.logger?.warn(`${raft.id} is unpromotable and can not campaign`);
     return;
@@ -39,7 +42,8 @@ export function startCampaign(raft: Raft, campaign: Campaign): void {
   const term = pre ? raft.term + 1 : raft.term;
   const index = raft.log.lastIndex();
   const logTerm = raft.log.lastTerm();
-  for (const { id } of raft.tracker.voters()) {
+  findNextVoters(raft);
+  for (const { id } of electorate(raft)) {
     if (id === raft.id) {
       const own = newMessage(pre ? MessageType.preVoteResp : MessageType.voteResp, id);
       own.term = term;
@@ -53,6 +57,14 @@ export function startCampaign(raft: Raft, campaign: Campaign): void {
     request.context = campaign === "transfer" ? transferContext : noBytes;
     send(raft, request);
   }
+}
+
+/** The voters, and a learner whose promotion is in the log: a half needs a majority of the next voters too. */
+function electorate({ tracker, witness }: Raft): Progress[] {
+  const next = witness?.nextVoters;
+  return typeof next === "object"
+    ? tracker.all.filter(({ id, isLearner }) => !isLearner || next.includes(id))
+    : tracker.voters();
 }
 
 /** A membership that is committed but not applied may not include this node, or may give others the majority. */

@@ -11,3 +11,5 @@ export { becomeFollower } from "./roles.ts";
 export { step } from "./step.ts";
 export type { StepOutcome } from "./step-outcome.ts";
 export { tick } from "./tick.ts";
+export { setWitness, takeWitnessResponse } from "./witness.ts";
+export type { WitnessRole } from "./witness-state.ts";

@@ -12,6 +12,7 @@ import { sendAppend } from "./replication.ts";
 import { becomeFollower } from "./roles.ts";
 import type { StepOutcome } from "./step-outcome.ts";
 import { takeTransfer } from "./transfer.ts";
+import { leadsWithHalf } from "./witness-policy.ts";
 
 /** Handles a message of this node's term, or of none. */
 export function stepLeader(raft: Raft, message: Message): StepOutcome {
@@ -48,6 +49,7 @@ function stepFromMember(raft: Raft, from: Progress, message: Message): void {
 /** A node that answers is there: whatever was held back for it may go on. */
 function handleHeartbeatResponse(raft: Raft, from: Progress, message: Message): void {
   from.recentActive = true;
+  from.silentTicks = 0;
   from.appendsPaused = false;
   // Even with nothing to send: a follower being probed must answer an append to leave that state.
   if (from.match < raft.log.lastIndex() || from.state === ProgressState.probe) sendAppend(raft, from);
@@ -58,7 +60,7 @@ function handleHeartbeatResponse(raft: Raft, from: Progress, message: Message): 
 
 /** Steps down unless a quorum was active since the last check. */
 export function checkQuorum(raft: Raft): void {
-  if (!raft.tracker.isQuorumActive()) {
+  if (!raft.tracker.isQuorumActive() && !leadsWithHalf(raft)) {
     raft.config.logger?.warn(`${raft.id} stepped down at term ${raft.term}: the quorum is not active`);
     becomeFollower(raft, raft.term, noNode);
   }

@@ -6,6 +6,7 @@ import {
   type ConfChange,
   type ConfChangeV2,
   changeMembership,
+  isJoint,
   restoreMembership,
 } from "../conf-change/index.ts";
 import { fail } from "../invariant.ts";
@@ -26,12 +27,15 @@ export function applyConfChange(raft: Raft, change: ConfChange | ConfChangeV2): 
 
 /** Replaces the membership by a stored one. */
 export function installConfState(raft: Raft, confState: ConfState): ConfState {
+  raft.witness = undefined;
   return install(raft, restoreMembership(confState));
 }
 
 function install(raft: Raft, result: ChangeResult): ConfState {
   if (!result.ok) fail(`membership of ${raft.id}: ${result.reason}`);
   const { confState, fresh } = result;
+  // A half of the new voters need not intersect a majority of the old ones, so the witness needs a new epoch.
+  if (raft.witness !== undefined && !hasSameVoters(raft.tracker.confState, confState)) raft.witness = undefined;
   raft.tracker.install({ confState, fresh, lastIndex: raft.log.lastIndex() });
   const self = raft.tracker.progress(raft.id);
   raft.isLearner = self?.isLearner ?? false;
@@ -42,6 +46,10 @@ function install(raft: Raft, result: ChangeResult): ConfState {
   }
   if (confState.voters.length > 0) continueLeading(raft);
   return confState;
+}
+
+function hasSameVoters({ voters }: ConfState, next: ConfState): boolean {
+  return !isJoint(next) && voters.length === next.voters.length && voters.every((id, i) => id === next.voters[i]);
 }
 
 /** A smaller quorum may have committed more, and new members should not have to wait for a heartbeat. */

@@ -11,19 +11,24 @@ import {
 } from "../conf-change/index.ts";
 import { type Entry, EntryType, noBytes, noNode } from "../types.ts";
 import { appendOwnEntries } from "./append-own-entries.ts";
+import { findNextVoters } from "./half-quorum.ts";
 import type { Raft } from "./raft.ts";
 import { broadcastAppend } from "./replication.ts";
+import { wouldBlockHalf } from "./witness-policy.ts";
 
 /** Whether a proposal was taken (by this node or by the leader it was passed to), or dropped for the proposer to try again. */
 export type ProposeResult = "accepted" | "dropped";
 
-/** Takes entries on the leader; the entries become the log's. All of them are taken, or none. */
-export function proposeOnLeader(raft: Raft, entries: Entry[]): ProposeResult {
-  if (entries.length === 0) return "dropped";
+/** Takes entries on the leader; the entries become the log's. All of them are taken, or none, apart from `wouldBlockHalf`. */
+export function proposeOnLeader(raft: Raft, proposed: Entry[]): ProposeResult {
   // A removed leader knows no quorum for new entries, and one that transfers leadership must not grow its log any more.
   if (raft.tracker.progress(raft.id) === undefined || raft.transferee !== noNode) return "dropped";
+  const entries = raft.witness === undefined ? proposed : proposed.filter((entry) => !wouldBlockHalf(raft, entry));
+  if (entries.length === 0) return "dropped";
+  const { pendingConfIndex } = raft;
   screenConfChanges(raft, entries);
   if (!appendOwnEntries(raft, entries)) return "dropped";
+  if (raft.pendingConfIndex !== pendingConfIndex) findNextVoters(raft);
   broadcastAppend(raft);
   return "accepted";
 }

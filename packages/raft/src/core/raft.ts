@@ -8,6 +8,7 @@ import type { Message } from "../message.ts";
 import { ReadOnlyQueue } from "../read-only.ts";
 import { ProgressTracker } from "../tracker/index.ts";
 import { type HardState, noNode, type ReadState, Role } from "../types.ts";
+import type { WitnessState } from "./witness-state.ts";
 
 /** One node's state. Fields are public to the modules of this folder only; the package hides the class. */
 export class Raft {
@@ -38,6 +39,8 @@ export class Raft {
   readonly readOnly = new ReadOnlyQueue();
   /** Reads that wait until this leader has committed an entry of its own term. */
   pendingReads: Message[] = [];
+  /** Set while a witness counts for the membership in force. */
+  witness: WitnessState | undefined;
 
   /** Ticks since the last election timeout, or since this follower last received a message from its leader. */
   electionElapsed = 0;
@@ -85,5 +88,6 @@ export class Raft {
     this.uncommittedSize = 0;
     this.readOnly.reset();
     this.pendingReads = [];
+    this.witness?.reset();
   }
 }

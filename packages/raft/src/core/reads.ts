@@ -5,6 +5,7 @@ import { ReadOnlyOption } from "../config.ts";
 import { type Message, MessageType, newMessage } from "../message.ts";
 import { maxUnconfirmedReads } from "../read-only.ts";
 import { noNode } from "../types.ts";
+import { halfAgreedOn, quorumAgreedOn } from "./half-quorum.ts";
 import { send } from "./outbox.ts";
 import type { Raft } from "./raft.ts";
 import { broadcastHeartbeat } from "./replication.ts";
@@ -29,7 +30,7 @@ export function releasePendingReads(raft: Raft): void {
 
 /** Answers the reads that a quorum has confirmed by now. */
 export function respondToConfirmedReads(raft: Raft): void {
-  const confirmed = raft.readOnly.confirm(raft.tracker.agreedOn(raft.readOnly.acks));
+  const confirmed = raft.readOnly.confirm(quorumAgreedOn(raft, raft.readOnly.acks));
   for (const { request, index } of confirmed) respondToRead(raft, request, index);
 }
 
@@ -43,6 +44,7 @@ function confirmLeadership(raft: Raft, request: Message): void {
   if (
     raft.config.readOnlyOption === ReadOnlyOption.leaseBased ||
     isOnlyVoter(raft) ||
+    isHalfAlone(raft) ||
     isProvenByRequest(raft, request)
   ) {
     respondToRead(raft, request, raft.log.committed);
@@ -71,12 +73,17 @@ function respondToRead(raft: Raft, request: Message, index: number): void {
  */
 function isProvenByRequest(raft: Raft, { from, logTerm }: Message): boolean {
   if (logTerm !== raft.term) return false;
-  return raft.tracker.agreedOn(new Map<bigint, number>().set(raft.id, 1).set(from, 1)) === 1;
+  return quorumAgreedOn(raft, new Map<bigint, number>().set(raft.id, 1).set(from, 1)) === 1;
 }
 
 /** A leader that was removed may be alone with one voter and still not be that voter. */
 function isOnlyVoter({ tracker, id }: Raft): boolean {
   return tracker.isSingleton && tracker.isVoter(id);
+}
+
+/** While one of two voters holds the witness, the other cannot be elected without its vote. */
+function isHalfAlone(raft: Raft): boolean {
+  return raft.witness?.role === "holding" && halfAgreedOn(raft, ({ id }) => Number(id === raft.id)) === 1;
 }
 
 function hasCommittedInTerm(raft: Raft): boolean {

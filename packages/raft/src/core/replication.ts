@@ -6,6 +6,7 @@ import { fail } from "../invariant.ts";
 import { MessageType, newMessage } from "../message.ts";
 import { type Progress, ProgressState } from "../tracker/index.ts";
 import { type Entry, Role } from "../types.ts";
+import { halfAgreedOn } from "./half-quorum.ts";
 import { send } from "./outbox.ts";
 import type { Raft } from "./raft.ts";
 
@@ -98,5 +99,10 @@ export function limitCommit(raft: Raft, limit: number | undefined): void {
 
 /** Commits what a quorum holds; true when the commit index moved, and should be broadcast. */
 export function maybeCommit(raft: Raft): boolean {
-  return raft.log.maybeCommit(raft.tracker.committedIndex(), raft.term);
+  const half = raft.witness?.role === "holding" ? halfAgreedOn(raft, matchOf) : 0;
+  return raft.log.maybeCommit(Math.max(raft.tracker.committedIndex(), half), raft.term);
+}
+
+function matchOf({ match }: Progress): number {
+  return match;
 }

@@ -6,6 +6,9 @@ import { noNode, Role } from "../types.ts";
 import { appendOwnEntries, newEntry } from "./append-own-entries.ts";
 import type { Raft } from "./raft.ts";
 
+/** Ticks for which a candidate waits for a majority before it asks the witness. A pre-candidate waits for half an election timeout. */
+const majorityWaitTicks = 2;
+
 /** Becomes a follower in a term, whose leader may still be unknown. */
 export function becomeFollower(raft: Raft, term: number, leader: bigint): void {
   raft.reset(term);
@@ -20,6 +23,7 @@ export function becomeCandidate(raft: Raft): void {
   raft.reset(raft.term + 1);
   raft.role = Role.candidate;
   raft.vote = raft.id;
+  if (raft.witness !== undefined) raft.witness.waitTicks = majorityWaitTicks;
   raft.config.logger?.info(`${raft.id} became candidate at term ${raft.term}`);
 }
 
@@ -27,6 +31,11 @@ export function becomeCandidate(raft: Raft): void {
 export function becomePreCandidate(raft: Raft): void {
   if (raft.role === Role.leader) fail(`leader ${raft.id} cannot become pre-candidate at term ${raft.term}`);
   raft.tracker.resetVotes();
+  // A repeated pre-election continues the wait, and keeps its request to the witness.
+  if (raft.witness !== undefined && raft.role !== Role.preCandidate) {
+    raft.witness.reset();
+    raft.witness.waitTicks = Math.ceil(raft.config.electionTick / 2);
+  }
   raft.role = Role.preCandidate;
   raft.leader = noNode;
   raft.config.logger?.info(`${raft.id} became pre-candidate at term ${raft.term}`);
@@ -39,6 +48,7 @@ export function becomeLeader(raft: Raft): void {
   raft.reset(raft.term);
   raft.role = Role.leader;
   raft.leader = raft.id;
+  if (raft.witness !== undefined) raft.witness.role = "recovering";
   self.becomeReplicate();
   self.recentActive = true;
   // There may be an unapplied membership change in the log; assuming one is safe, and cheaper than looking for it.

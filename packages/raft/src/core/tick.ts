@@ -7,9 +7,11 @@ import { checkQuorum } from "./leader.ts";
 import type { Raft } from "./raft.ts";
 import { broadcastHeartbeat } from "./replication.ts";
 import { step } from "./step.ts";
+import { tickWitness } from "./witness.ts";
 
 /** Lets one tick of time pass. */
 export function tick(raft: Raft): void {
+  if (raft.witness !== undefined) tickWitness(raft, raft.witness);
   if (raft.role === Role.leader) tickLeader(raft);
   else tickElection(raft);
 }

@@ -105,6 +105,11 @@ export class ProgressTracker {
     if (!this.#votes.has(id)) this.#votes.set(id, granted);
   }
 
+  /** Returns whether a node has voted for this one in the current election. */
+  hasGranted(id: bigint): boolean {
+    return this.#votes.get(id) === true;
+  }
+
   /** The outcome of the current election. */
   electionResult(): VoteResult {
     return this.#jointResult((progress) => this.#votes.get(progress.id));

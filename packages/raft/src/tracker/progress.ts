@@ -34,6 +34,8 @@ export class Progress {
   pendingSnapshot = 0;
   /** Whether the follower was active since the last quorum check. */
   recentActive: boolean;
+  /** Ticks since the follower last responded; counted only with a witness. */
+  silentTicks = 0;
   /** Whether appends wait for a heartbeat response. */
   appendsPaused = false;
   readonly inflights: Inflights;
@@ -58,6 +60,7 @@ export class Progress {
     this.next = lastIndex + 1;
     this.sentCommit = 0;
     this.recentActive = false;
+    this.silentTicks = 0;
     this.#enter(ProgressState.probe);
   }
 

@@ -1,0 +1,61 @@
+// When a leader needs the witness, judged by its followers' responses. These rules use ticks and affect liveness only.
+
+import { committedIndex } from "../quorum/index.ts";
+import { type Entry, EntryType } from "../types.ts";
+import { type Acknowledged, halfAgreedOn, votersAfter } from "./half-quorum.ts";
+import type { Raft } from "./raft.ts";
+import type { WitnessState } from "./witness-state.ts";
+
+/** Election timeouts for which a leader without a majority waits for the witness before it steps down. */
+const holdTimeouts = 2;
+
+/** Advances the leader's counters by one tick. */
+export function observeFollowers(raft: Raft, witness: WitnessState): void {
+  const { tracker, config } = raft;
+  for (const progress of tracker.all) if (progress.id !== raft.id) progress.silentTicks++;
+  if (tracker.committedIndex() < witness.lagIndex) witness.lagTicks++;
+  else {
+    witness.lagIndex = tracker.progress(raft.id)?.match ?? 0;
+    witness.lagTicks = 0;
+  }
+  witness.healthyTicks = isMajorityHealthy(raft, witness) ? witness.healthyTicks + 1 : 0;
+  // A follower whose disk hangs still responds to heartbeats, so a lagging majority counts like a silent one.
+  const isStalled = witness.lagTicks >= config.electionTick || !isMajority(raft, heardWithin(config.electionTick));
+  witness.stalledTicks = isStalled && witness.role !== "holding" ? witness.stalledTicks + 1 : 0;
+}
+
+/** Returns whether a half could commit now. Otherwise holding the witness would only keep the other half from using it. */
+export function isHalfHealthy(raft: Raft, { lagIndex }: WitnessState): boolean {
+  const isHeard = heardRecently(raft);
+  return halfAgreedOn(raft, (progress) => (progress.match >= lagIndex ? isHeard(progress) : 0)) === 1;
+}
+
+/** Returns whether a leader without an active majority stays: a half is active, and it holds the witness or may still get it. */
+export function leadsWithHalf(raft: Raft): boolean {
+  const { witness, config } = raft;
+  if (witness === undefined || witness.stalledTicks > holdTimeouts * config.electionTick) return false;
+  return halfAgreedOn(raft, ({ recentActive }) => Number(recentActive)) === 1;
+}
+
+/** Returns whether an entry is a membership change that the responding nodes cannot commit, and that would block the log. */
+export function wouldBlockHalf(raft: Raft, entry: Entry): boolean {
+  if (entry.type === EntryType.normal || raft.witness === undefined || isMajorityHealthy(raft, raft.witness))
+    return false;
+  return halfAgreedOn(raft, heardRecently(raft), votersAfter(raft, entry)) === 0;
+}
+
+function isMajorityHealthy(raft: Raft, witness: WitnessState): boolean {
+  return witness.lagTicks <= raft.config.electionTick / 2 && isMajority(raft, heardRecently(raft));
+}
+
+function isMajority({ tracker }: Raft, says: Acknowledged): boolean {
+  return committedIndex(tracker.voters().map(says)) === 1;
+}
+
+function heardRecently({ config }: Raft): Acknowledged {
+  return heardWithin(Math.ceil(config.electionTick / 2));
+}
+
+function heardWithin(ticks: number): Acknowledged {
+  return ({ silentTicks }) => Number(silentTicks <= ticks);
+}

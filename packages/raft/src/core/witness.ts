@@ -1,0 +1,125 @@
+// Requests to the witness and their responses (ADR 0030). A candidate with exactly half of the votes asks for the casting vote. A leader
+// that has lost its majority holds the witness, commits with a half, and releases the witness when a majority has caught up.
+//
+// Invariants: a node writes the record only when its term and log are durable. A leader counts a half only between the grant of a vote or
+// hold and its decision to release, and it releases only when a majority has every committed entry.
+
+import { fail } from "../invariant.ts";
+import { noNode, Role } from "../types.ts";
+import { isGranted, type WitnessRecord, type WitnessRequest } from "../witness-record.ts";
+import { startCampaign } from "./election.ts";
+import { findNextVoters, halfAgreedOn, hasHalves } from "./half-quorum.ts";
+import type { Raft } from "./raft.ts";
+import { releasePendingReads, respondToConfirmedReads } from "./reads.ts";
+import { broadcastAppend, maybeCommit } from "./replication.ts";
+import { becomeFollower, becomeLeader } from "./roles.ts";
+import { isHalfHealthy, observeFollowers } from "./witness-policy.ts";
+import { WitnessState } from "./witness-state.ts";
+
+/** Healthy ticks before a release. Their heartbeats carry the commit index, which a follower needs to know that the epoch has begun. */
+const releaseTicks = 2;
+
+/** Implements `RawNode.setWitness`, which documents the epoch. */
+export function setWitness(raft: Raft, epoch: number): void {
+  if (epoch === 0 || !hasHalves(raft)) raft.witness = undefined;
+  else if (raft.witness?.epoch !== epoch) {
+    raft.witness = new WitnessState(epoch);
+    if (raft.role === Role.leader) raft.witness.role = "recovering";
+    if (raft.role !== Role.follower) findNextVoters(raft);
+  }
+}
+
+/** Lets one tick pass, and sends the request that is due. */
+export function tickWitness(raft: Raft, witness: WitnessState): void {
+  if (witness.waitTicks > 0) witness.waitTicks--;
+  if (raft.role === Role.leader) tickLeader(raft, witness);
+  else if (raft.role !== Role.follower) seekCastingVote(raft);
+}
+
+/** Continues an undecided election with the witness, once half of the voters have voted for this node. */
+export function seekCastingVote(raft: Raft): void {
+  const { witness, tracker } = raft;
+  // The node's own vote is counted once it is durable.
+  if (witness === undefined || halfAgreedOn(raft, ({ id }) => Number(tracker.hasGranted(id))) === 0) return;
+  if (witness.isPreVoteGranted) {
+    startCampaign(raft, "election");
+    // The other half did not respond to the pre-vote, so there is no point in waiting for its votes.
+    witness.waitTicks = 0;
+  } else if (witness.awaited === undefined && witness.waitTicks === 0) {
+    request(raft, witness, raft.role === Role.preCandidate ? "preVote" : "vote");
+  }
+}
+
+/** Takes the record as it was stored after a request's step, or undefined if the outcome is unknown. */
+export function takeWitnessResponse(raft: Raft, sent: WitnessRequest, record: WitnessRecord | undefined): void {
+  const { witness } = raft;
+  if (witness === undefined || witness.awaited !== sent) return;
+  witness.awaited = undefined;
+  if (record !== undefined && isGranted(record, sent)) takeGrant(raft, witness, sent);
+  else if (record !== undefined && sent.type === "hold") {
+    raft.config.logger?.warn(`${raft.id} stepped down at term ${raft.term}: the witness is at term ${record.term}`);
+    becomeFollower(raft, raft.term, noNode);
+  } else witness.waitTicks = Math.ceil(raft.config.electionTick / 2);
+}
+
+/** Lifts what an unapplied membership change required of a half. Call it when that change is applied. */
+export function takeAppliedChange(raft: Raft): void {
+  if (raft.role !== Role.leader) return;
+  findNextVoters(raft);
+  useHalf(raft);
+}
+
+/** Commits the entries and confirms the reads that waited for a larger quorum. */
+function useHalf(raft: Raft): void {
+  if (maybeCommit(raft)) broadcastAppend(raft);
+  releasePendingReads(raft);
+  respondToConfirmedReads(raft);
+}
+
+function takeGrant(raft: Raft, witness: WitnessState, { type }: WitnessRequest): void {
+  switch (type) {
+    case "preVote":
+      witness.isPreVoteGranted = true;
+      seekCastingVote(raft);
+      break;
+    case "vote":
+      if (raft.role !== Role.candidate) fail(`${raft.role} ${raft.id} awaited the witness's vote`);
+      becomeLeader(raft);
+      witness.role = "holding";
+      broadcastAppend(raft);
+      break;
+    case "hold":
+      witness.role = "holding";
+      witness.stalledTicks = 0;
+      useHalf(raft);
+      break;
+    case "release":
+      witness.role = "released";
+      break;
+  }
+}
+
+function tickLeader(raft: Raft, witness: WitnessState): void {
+  const { log, tracker, config } = raft;
+  observeFollowers(raft, witness);
+  if (witness.role === "holding" && witness.healthyTicks >= config.electionTick) witness.role = "recovering";
+  // Others' votes can elect a node whose own term and log are not durable yet.
+  if (witness.waitTicks > 0 || !log.matchesTerm(tracker.progress(raft.id)?.match ?? 0, raft.term)) return;
+  if (witness.stalledTicks > 0) {
+    if (witness.awaited?.type === "hold" || !isHalfHealthy(raft, witness)) return;
+    witness.role = "recovering";
+    request(raft, witness, "hold");
+  } else if (witness.role === "recovering" && witness.awaited === undefined && witness.healthyTicks >= releaseTicks) {
+    // Until it has committed in its own term, a leader may not know of all that a half committed before.
+    const isOnMajority = log.matchesTerm(log.committed, raft.term) && tracker.committedIndex() >= log.committed;
+    if (isOnMajority) request(raft, witness, "release");
+  }
+}
+
+function request(raft: Raft, witness: WitnessState, type: WitnessRequest["type"]): void {
+  const { id: from, tracker } = raft;
+  const term = type === "preVote" ? raft.term + 1 : raft.term;
+  const supporters = tracker.confState.voters.filter((id) => tracker.hasGranted(id));
+  witness.awaited = { type, from, epoch: witness.epoch, term, sequence: ++witness.sequence, supporters };
+  witness.unsent = witness.awaited;
+}

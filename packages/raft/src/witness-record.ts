@@ -1,0 +1,79 @@
+// The witness's whole state, and the rules by which it changes (ADR 0030). The witness runs no code: a node that needs it applies
+// `stepWitness` to the stored bytes and stores the result by compare-and-swap.
+//
+// The record is a lock on a casting vote. While it is held, its writer has every committed entry; while it is free, a majority has.
+// Invariant: (epoch, term, sequence) only grows, so a delayed write never undoes a later one.
+//
+// Layout, big-endian: | version 1 | isHeld | epoch: 8 bytes | term: 8 | sequence: 8 | writer: 8 |. A new record has no bytes.
+
+import { noNode } from "./types.ts";
+
+/** The decoded state of the witness. */
+export interface WitnessRecord {
+  /** The index of the log entry since which the witness counts for the writer's voters. */
+  readonly epoch: number;
+  readonly term: number;
+  /** Orders the writes of one term. */
+  readonly sequence: number;
+  readonly writer: bigint;
+  /** Whether the writer may have committed entries that only half of the voters have. */
+  readonly isHeld: boolean;
+}
+
+/** A request to the witness. `preVote` only reads; a candidate sends `vote`, and a leader `hold` and `release`. */
+export interface WitnessRequest {
+  readonly type: "preVote" | "vote" | "hold" | "release";
+  readonly from: bigint;
+  readonly epoch: number;
+  readonly term: number;
+  readonly sequence: number;
+  /** The voters that voted for the candidate, itself included; empty for a leader. */
+  readonly supporters: readonly bigint[];
+}
+
+const version = 1;
+const recordBytes = 34;
+
+/** Returns the record in a payload, or undefined if the payload is corrupt or has an unknown version. */
+export function decodeWitnessRecord(payload: Uint8Array): WitnessRecord | undefined {
+  if (payload.length === 0) return { epoch: 0, term: 0, sequence: 0, writer: noNode, isHeld: false };
+  if (payload.length !== recordBytes || payload[0] !== version || payload[1]! > 1) return undefined;
+  const view = new DataView(payload.buffer, payload.byteOffset, recordBytes);
+  const numberAt = (offset: number) => Number(view.getBigUint64(offset));
+  const counters = { epoch: numberAt(2), term: numberAt(10), sequence: numberAt(18) };
+  if (!Object.values(counters).every(Number.isSafeInteger)) return undefined;
+  return { ...counters, writer: view.getBigUint64(26), isHeld: payload[1] === 1 };
+}
+
+/** Returns the payload to store for a request, or undefined if nothing is to be written. Throws if the payload is corrupt. */
+export function stepWitness(payload: Uint8Array, request: WitnessRequest): Uint8Array | undefined {
+  const record = decodeWitnessRecord(payload);
+  if (record === undefined) throw new Error("the witness record is corrupt, or a later release wrote it");
+  if (request.type === "preVote" || !permits(record, request)) return undefined;
+  const next = new Uint8Array(recordBytes);
+  const view = new DataView(next.buffer);
+  next[0] = version;
+  next[1] = request.type === "release" ? 0 : 1;
+  view.setBigUint64(2, BigInt(request.epoch));
+  view.setBigUint64(10, BigInt(request.term));
+  view.setBigUint64(18, BigInt(request.sequence));
+  view.setBigUint64(26, request.from);
+  return next;
+}
+
+/** Returns whether a request was granted, given the stored record after its step. */
+export function isGranted(record: WitnessRecord, request: WitnessRequest): boolean {
+  if (request.type === "preVote") return permits(record, request);
+  const { epoch, term, sequence, from } = request;
+  return record.epoch === epoch && record.term === term && record.sequence === sequence && record.writer === from;
+}
+
+function permits(record: WitnessRecord, request: WitnessRequest): boolean {
+  // An epoch begins with an entry that a majority has, so it begins free.
+  if (request.epoch !== record.epoch) return request.epoch > record.epoch;
+  if (request.term === record.term) return request.from === record.writer && request.sequence > record.sequence;
+  if (request.term < record.term) return false;
+  // A leader has every committed entry already. A candidate has them if the holder voted for it.
+  const isLeader = request.type === "hold" || request.type === "release";
+  return isLeader || !record.isHeld || request.supporters.includes(record.writer);
+}
