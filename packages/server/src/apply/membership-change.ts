@@ -11,19 +11,27 @@ import {
   decodeConfChangeV2,
   type Entry,
   EntryType,
+  isWitnessChange,
 } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
-import { decodeConfigChangeContext, type MembershipChange } from "../membership/index.ts";
+import {
+  decodeConfigChangeContext,
+  decodeWitnessChange,
+  type MembershipChange,
+  type WitnessChange,
+} from "../membership/index.ts";
 
 /**
  * A decoded change, for the Raft core and for the membership. `change` is undefined for a ConfChangeV2, which only ends a joint
- * configuration.
+ * configuration, and for a change of the witness.
  */
 export interface CommittedChange {
   readonly raft: ConfChangeV2;
   /** The proposer's request ID; 0n if the entry has none. */
   readonly id: bigint;
   readonly change: MembershipChange | undefined;
+  /** A change of the witness, and the index of its entry. */
+  readonly witness?: { readonly change: WitnessChange; readonly index: number };
   /** Whether this is a bootstrap entry of a cluster that stores no members in the v2 tree, as before etcd 2.0. */
   readonly legacy: boolean;
 }
@@ -37,7 +45,10 @@ export function decodeCommittedChange(entry: Entry): CommittedChange {
   }
   const change = decodeConfChange(entry.data);
   assert(change !== undefined, () => `entry ${entry.index} is no membership change`);
-  return { raft: asConfChangeV2(change), id: change.id, ...meaningOf(change) };
+  const common = { raft: asConfChangeV2(change), id: change.id };
+  const witness = isWitnessChange(change) ? decodeWitnessChange(change.context) : undefined;
+  if (witness === undefined) return { ...common, ...meaningOf(change) };
+  return { ...common, change: undefined, witness: { change: witness, index: entry.index }, legacy: false };
 }
 
 function meaningOf({ type, nodeId, context }: ConfChange): { change: MembershipChange; legacy: boolean } {

@@ -41,3 +41,9 @@ export {
   parseUrls,
   quote,
 } from "./urls.ts";
+export {
+  decodeWitnessChange,
+  type WitnessChange,
+  type WitnessSetting,
+  witnessConfChange,
+} from "./witness-setting.ts";

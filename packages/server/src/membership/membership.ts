@@ -1,13 +1,20 @@
 /**
  * The members of the cluster: a replicated, deterministic state machine, changed only by committed entries and kept in the buckets `members` (id
  * in hexadecimal → JSON), `members_removed` (id → "removed") and `cluster` (version, downgrade), as etcd keeps them. A removed id never comes
- * back. Before a change is applied, `validate` says whether it still holds: everybody then skips it alike.
+ * back. The witness is part of the membership (`witness-setting.ts`). Before a change is applied, `validate` says whether it still holds: everybody then skips it alike.
  */
 import type { EtcdErrorCode } from "@etcd-ts/proto";
 import { assert } from "../lib/assert.ts";
 import { type Backend, type Bucket, buckets } from "../ports/index.ts";
 import { compareIds, formatId, parseId } from "./ids.ts";
 import { decodeMember, encodeMember, type ReadonlyMember } from "./member-json.ts";
+import {
+  decodeStoredWitness,
+  encodeStoredWitness,
+  type StoredWitness,
+  type WitnessChange,
+  witnessKey,
+} from "./witness-setting.ts";
 
 /** A change as the log carries it. */
 export type MembershipChange =
@@ -63,6 +70,8 @@ export class MembershipCorruptionError extends Error {
 /** Members read at once when loading. */
 const pageEntries = 1000;
 const removedMark = encodeText("removed");
+/** The value for the ID of a removed witness, among those of removed members. */
+const removedWitnessMark = "removed witness";
 const clusterVersionKey = encodeText("clusterVersion");
 const downgradeKey = encodeText("downgrade");
 
@@ -76,6 +85,8 @@ export class Membership {
   readonly #removed = new Set<bigint>();
   #clusterVersion: string | undefined;
   #downgrade: DowngradeInfo = { targetVersion: "", enabled: false };
+  #witness: StoredWitness | undefined;
+  #hadWitness = false;
 
   /** Loads what the backend holds; throws `MembershipCorruptionError` when it cannot be read. */
   constructor({ backend, maxLearners }: { backend: MembershipBackend; maxLearners: number }) {
@@ -87,7 +98,11 @@ export class Membership {
   /** Reads everything anew: after a snapshot has replaced the backend's content. */
   reload(): void {
     this.#removed.clear();
-    for (const { id } of this.#entries(buckets.membersRemoved)) this.#removed.add(id);
+    const removed = this.#entries(buckets.membersRemoved);
+    for (const { id } of removed) this.#removed.add(id);
+    this.#witness = this.#readWitness();
+    this.#hadWitness =
+      this.#witness !== undefined || removed.some(({ value }) => decodeText(value) === removedWitnessMark);
     const members = this.#entries(buckets.members).map(({ id, key, value }) => {
       const member = decodeMember(value, id);
       if (!member.ok) throw new MembershipCorruptionError({ bucket: buckets.members, key, reason: member.error });
@@ -129,6 +144,16 @@ export class Membership {
     return this.#downgrade;
   }
 
+  /** The witness, if one is set. */
+  get witness(): StoredWitness | undefined {
+    return this.#witness;
+  }
+
+  /** Whether a witness is set, or ever was. */
+  get hadWitness(): boolean {
+    return this.#hadWitness;
+  }
+
   /** Why the change must be skipped; `undefined` when it holds. Every member asks before applying. */
   validate(change: MembershipChange): MembershipRefusal | undefined {
     const id = change.type === "add" ? change.member.id : change.id;
@@ -157,6 +182,7 @@ export class Membership {
   /** Applies a change that `validate` has let pass, at the same place of the log. */
   apply(change: MembershipChange): void {
     assert(this.validate(change) === undefined, () => `membership change ${change.type} does not hold`);
+    if (this.#witness !== undefined && this.#changesVoters(change)) this.#saveWitness({ ...this.#witness, epoch: 0 });
     if (change.type === "add") return this.#save(change.member);
     const { id } = change;
     const member = this.member(id)!;
@@ -166,6 +192,19 @@ export class Membership {
     this.#removed.add(id);
     this.#backend.delete(buckets.members, encodeText(formatId(id)));
     this.#backend.put(buckets.membersRemoved, encodeText(formatId(id)), removedMark.slice());
+  }
+
+  /** Applies the change of the witness at a log index. A change that is repeated or no longer holds does nothing. */
+  applyWitness(change: WitnessChange, index: number): void {
+    const current = this.#witness;
+    const epoch = this.voters.length % 2 === 0 ? index : 0;
+    if (change.type === "remove") this.#removeWitness();
+    else if (change.type !== "set") {
+      if (current?.epoch === 0) this.#saveWitness({ ...current, epoch });
+    } else if (change.id !== current?.id && !this.#removed.has(change.id) && !(change.onlyFirst && this.#hadWitness)) {
+      this.#removeWitness();
+      this.#saveWitness({ id: change.id, url: change.url, epoch });
+    }
   }
 
   /** A member's own announcement; one about a removed member is late and is dropped. */
@@ -186,6 +225,34 @@ export class Membership {
     this.#downgrade = downgrade;
     const value = JSON.stringify({ "target-version": downgrade.targetVersion, enabled: downgrade.enabled });
     this.#backend.put(buckets.cluster, downgradeKey.slice(), encodeText(value));
+  }
+
+  #changesVoters(change: MembershipChange): boolean {
+    if (change.type === "add") return !change.member.isLearner;
+    return change.type === "promote" || (change.type === "remove" && !this.member(change.id)!.isLearner);
+  }
+
+  #saveWitness(witness: StoredWitness): void {
+    this.#witness = witness;
+    this.#hadWitness = true;
+    this.#backend.put(buckets.membersRemoved, encodeText(witnessKey), encodeStoredWitness(witness));
+  }
+
+  #removeWitness(): void {
+    if (this.#witness === undefined) return;
+    const { id } = this.#witness;
+    this.#witness = undefined;
+    this.#removed.add(id);
+    this.#backend.delete(buckets.membersRemoved, encodeText(witnessKey));
+    this.#backend.put(buckets.membersRemoved, encodeText(formatId(id)), encodeText(removedWitnessMark));
+  }
+
+  #readWitness(): StoredWitness | undefined {
+    const bucket = buckets.membersRemoved;
+    const value = this.#backend.get(bucket, encodeText(witnessKey));
+    const witness = value && decodeStoredWitness(value);
+    if (value === undefined || witness !== undefined) return witness;
+    throw new MembershipCorruptionError({ bucket, key: witnessKey, reason: "not a witness setting" });
   }
 
   #isTaken(peerUrls: readonly string[], byOtherThan: bigint): boolean {
@@ -217,6 +284,7 @@ export class Membership {
       const page = this.#backend.slice(bucket, { start, limit: pageEntries });
       for (const { key: bytes, value } of page) {
         const key = decodeText(bytes);
+        if (key === witnessKey) continue;
         const id = parseId(key);
         if (id === undefined) throw new MembershipCorruptionError({ bucket, key, reason: "not a member id" });
         found.push({ id, key, value });

@@ -8,6 +8,8 @@ import type {
   Message,
   ProposeResult,
   Status,
+  WitnessRequest,
+  WitnessRole,
 } from "@etcd-ts/raft";
 
 /** The Raft-specific complement of `ReplicatedLog`. Once the log has stopped, proposals, elections and peer traffic are ignored. */
@@ -32,6 +34,14 @@ export interface RaftControl {
   reportUnreachable(id: bigint): void;
   /** Reports the outcome of a snapshot transfer. The peer receives no entries until this is called. */
   reportSnapshot(id: bigint, ok: boolean): void;
+  /** Makes the witness count in quorums since an epoch, or not at all with 0: see `RawNode.setWitness`. */
+  setWitness(epoch: number): void;
+  /** Sets the receiver of requests to the witness, which owes `reportWitness` for each. */
+  onWitnessRequest(listener: (request: WitnessRequest) => void): void;
+  /** Reports the witness's stored payload after a request, or undefined after a failure. */
+  reportWitness(request: WitnessRequest, payload: Uint8Array | undefined): void;
+  /** How this member uses the witness; `none` unless it leads. */
+  readonly witnessRole: WitnessRole;
   /** Returns the full Raft status, with the membership and each follower's progress. */
   status(): Status;
   /** Returns the part of the Raft status that is cheap to compute. */

@@ -21,6 +21,7 @@ import {
   MessageType,
   type RawNode,
   type Snapshot,
+  type WitnessRequest,
 } from "@etcd-ts/raft";
 import type { Clock, PeerNetwork } from "../../ports/index.ts";
 import type { LogWriter, WalBatch } from "../../wal/index.ts";
@@ -50,6 +51,8 @@ export interface RaftDriverParts {
   consumer(): LogConsumer;
   /** Sends a snapshot to a follower that is behind the compacted log. */
   sendSnapshot(message: Message): void;
+  /** Runs a request against the witness. The outcome must not be reported to the Raft core during the call. */
+  askWitness?(request: WitnessRequest): void;
   /** Called when a WAL write or snapshot install fails. The member must not acknowledge anything after that. */
   onFatal(error: Error): void;
 }
@@ -200,6 +203,7 @@ export class RaftDriver {
       leader.update(ready.softState);
     }
     if (ready.readStates.length > 0) this.#parts.consumer().confirmReads(ready.readStates);
+    if (ready.witnessRequest !== undefined) this.#parts.askWitness?.(ready.witnessRequest);
     const { messages, entries, committedEntries } = ready;
     this.#changes.appended(entries);
     // An fsync may block the event loop, so send the responses for committed entries first and let their clients continue. If

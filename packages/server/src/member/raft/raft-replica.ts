@@ -10,6 +10,8 @@ import {
   type RaftConfig,
   RawNode,
   type Status,
+  type WitnessRequest,
+  type WitnessRole,
 } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import type { LeaderView, LogConsumer, ReplicatedLog } from "../replicated-log.ts";
@@ -17,7 +19,7 @@ import type { RaftControl } from "./raft-control.ts";
 import { RaftDriver, type RaftDriverParts } from "./raft-driver.ts";
 
 /** Dependencies of `RaftReplica`: those of the driver, except for the Raft core and the consumer. */
-export interface RaftReplicaParts extends Omit<RaftDriverParts, "node" | "consumer"> {
+export interface RaftReplicaParts extends Omit<RaftDriverParts, "node" | "consumer" | "askWitness"> {
   readonly leader: RaftDriverParts["leader"] & LeaderView;
 }
 
@@ -28,6 +30,7 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
   readonly #driver: RaftDriver;
   readonly #raftLog: RaftReplicaParts["raftLog"];
   #consumer: LogConsumer | undefined;
+  #askWitness: ((request: WitnessRequest) => void) | undefined;
 
   constructor(parts: RaftReplicaParts, config: RaftConfig) {
     this.leader = parts.leader;
@@ -36,6 +39,7 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
     this.#driver = new RaftDriver({
       ...parts,
       node: this.#node,
+      askWitness: (request) => this.#askWitness?.(request),
       consumer: () => {
         assert(this.#consumer !== undefined, "a consumer is attached before the log is used");
         return this.#consumer;
@@ -124,6 +128,23 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
 
   reportSnapshot(id: bigint, ok: boolean): void {
     this.#driver.run((node) => node.reportSnapshot(id, ok));
+  }
+
+  setWitness(epoch: number): void {
+    // This produces no output: the core acts on a new epoch at its next tick.
+    this.#node.setWitness(epoch);
+  }
+
+  onWitnessRequest(listener: (request: WitnessRequest) => void): void {
+    this.#askWitness = listener;
+  }
+
+  reportWitness(request: WitnessRequest, payload: Uint8Array | undefined): void {
+    this.#driver.run((node) => node.reportWitness(request, payload));
+  }
+
+  get witnessRole(): WitnessRole {
+    return this.#node.witnessRole;
   }
 
   status(): Status {

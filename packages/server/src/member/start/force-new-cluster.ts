@@ -1,7 +1,7 @@
 /**
  * Implements `--force-new-cluster`, the disaster recovery from permanent quorum loss. It appends membership changes that remove
  * all other members and marks them committed; the Raft core, the store and the membership then apply them as usual. The data,
- * member ID and cluster ID are preserved. A log that does not contain this member is a backup to which `etcdctl` gave a new
+ * member ID and cluster ID are preserved; a witness is removed. A log that does not contain this member is a backup to which `etcdctl` gave a new
  * identity. The member is then added first, without peer URLs, because another member may still have those URLs.
  *
  * As in etcd, entries not known to be committed are discarded. Entries in the store or covered by a snapshot are known to be
@@ -14,6 +14,7 @@
 import {
   type ConfChange,
   ConfChangeType,
+  type ConfChangeV2,
   type Entry,
   EntryType,
   encodeConfChange,
@@ -28,6 +29,7 @@ import {
   encodeMember,
   formatId,
   type ReadonlyMember,
+  witnessConfChange,
 } from "../../membership/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import type { MemberStorage } from "./open-storage.ts";
@@ -37,6 +39,8 @@ export interface ForcedStart {
   readonly storage: Pick<MemberStorage, "identity" | "raftLog" | "wal">;
   /** The members recorded in the store. */
   readonly members: readonly ReadonlyMember[];
+  /** Whether the store records a witness. */
+  readonly hasWitness?: boolean;
   readonly appliedIndex: number;
   /** This member's peer URLs; used only if the log does not contain the member. */
   readonly peerUrls: readonly string[];
@@ -56,7 +60,7 @@ export async function forceNewCluster(start: ForcedStart): Promise<void> {
     });
   }
   const { term, vote } = raftLog.initialState().hardState;
-  const entries = changesTo(start, known).map((change, i): Entry => {
+  const entries = [...witnessRemoval(known), ...changesTo(start, known)].map((change, i): Entry => {
     return { term, index: known.commit + 1 + i, type: EntryType.confChange, data: encodeConfChange(change) };
   });
   const hardState: HardState = { term, vote, commit: known.commit + entries.length };
@@ -76,9 +80,11 @@ type Standing = "voter" | "learner" | "removed";
 interface CommittedGroup {
   readonly commit: number;
   readonly standings: ReadonlyMap<bigint, Standing>;
+  /** Whether a witness may be set at that index. */
+  readonly hasWitness: boolean;
 }
 
-function committedGroup({ storage, appliedIndex }: ForcedStart): CommittedGroup {
+function committedGroup({ storage, appliedIndex, hasWitness = false }: ForcedStart): CommittedGroup {
   const { raftLog, identity } = storage;
   const { hardState, confState } = raftLog.initialState();
   if (confState.votersOutgoing.length > 0) {
@@ -90,19 +96,23 @@ function committedGroup({ storage, appliedIndex }: ForcedStart): CommittedGroup 
   const firstIndex = raftLog.firstIndex();
   const known = Math.max(hardState.commit, appliedIndex, firstIndex - 1);
   let commit = firstIndex - 1;
-  if (raftLog.lastIndex() < firstIndex) return { commit, standings };
+  if (raftLog.lastIndex() < firstIndex) return { commit, standings, hasWitness };
   const entries = raftLog.entries(firstIndex, raftLog.lastIndex() + 1, Number.POSITIVE_INFINITY);
   if (typeof entries === "string") throw new Error(`--force-new-cluster: the log cannot be read: ${entries}`);
+  let witnessed = hasWitness;
   for (const entry of entries) {
     if (entry.index > known && !isAlone(standings, identity.memberId)) break;
-    if (entry.type !== EntryType.normal) follow(standings, entry);
     commit = entry.index;
+    if (entry.type === EntryType.normal) continue;
+    const { raft, witness } = decodeCommittedChange(entry);
+    follow(standings, raft);
+    if (witness !== undefined && entry.index > appliedIndex) witnessed = witness.change.type !== "remove";
   }
-  return { commit, standings };
+  return { commit, standings, hasWitness: witnessed };
 }
 
-function follow(standings: Map<bigint, Standing>, entry: Entry): void {
-  for (const { type, nodeId } of decodeCommittedChange(entry).raft.changes) {
+function follow(standings: Map<bigint, Standing>, { changes }: ConfChangeV2): void {
+  for (const { type, nodeId } of changes) {
     if (type === ConfChangeType.addNode) standings.set(nodeId, "voter");
     else if (type === ConfChangeType.addLearnerNode) standings.set(nodeId, "learner");
     else if (type === ConfChangeType.removeNode) standings.set(nodeId, "removed");
@@ -113,6 +123,11 @@ function follow(standings: Map<bigint, Standing>, entry: Entry): void {
 function isAlone(standings: ReadonlyMap<bigint, Standing>, self: bigint): boolean {
   const voters = [...standings].filter(([, standing]) => standing === "voter");
   return voters.length === 1 && voters[0]![0] === self;
+}
+
+/** The members that are left behind may still use the witness, so the new cluster must not. */
+function witnessRemoval({ hasWitness }: CommittedGroup): ConfChange[] {
+  return hasWitness ? [{ id: 0n, ...witnessConfChange({ type: "remove" }) }] : [];
 }
 
 /** Returns the changes that leave only this member. It becomes a voter first, because a Raft group must always have one. */

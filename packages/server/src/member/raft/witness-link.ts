@@ -1,0 +1,156 @@
+/**
+ * Connects the Raft core to the witness (ADR 0030): gives it the replicated setting, runs its requests against the stored record, and
+ * proposes changes of the setting. The record's I/O is outside, behind `connect`.
+ */
+import { type ConfChange, stepWitness, type WitnessRequest, type WitnessRole } from "@etcd-ts/raft";
+import {
+  formatId,
+  type Membership,
+  type WitnessChange,
+  type WitnessSetting,
+  witnessConfChange,
+} from "../../membership/index.ts";
+import type { Clock, Logger, Timer } from "../../ports/index.ts";
+import type { RaftControl } from "./raft-control.ts";
+
+/** Election timeouts after which a request counts as failed. It may still take effect, which is safe. */
+const requestTimeouts = 3;
+
+/**
+ * Reads a witness's payload, runs `step` on it, and stores the result by compare-and-swap, repeating all that on a conflict. Resolves with
+ * the stored payload, or with the one read if `step` returned undefined. Rejects on any failure. Calls may overlap.
+ */
+export type UpdateWitness = (
+  setting: WitnessSetting,
+  step: (payload: Uint8Array) => Uint8Array | undefined,
+) => Promise<Uint8Array>;
+
+/** Dependencies of `WitnessLink`: the Raft core, the replicated setting, and a way to propose membership changes. */
+export interface WitnessLinkParts {
+  readonly raft: RaftControl;
+  readonly membership: Membership;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly electionMs: number;
+  isLeader(): boolean;
+  /** Proposes the change and waits until it is applied or fails. */
+  configure(change: Omit<ConfChange, "id">): Promise<unknown>;
+}
+
+/** A member's view of its cluster's witness. */
+export class WitnessLink {
+  readonly #parts: WitnessLinkParts;
+  readonly #timeouts = new Set<Timer>();
+  #update: UpdateWitness | undefined;
+  #isResuming = false;
+  #isFailing = false;
+  #loggedRole: WitnessRole = "none";
+
+  constructor(parts: WitnessLinkParts) {
+    this.#parts = parts;
+    parts.raft.onWitnessRequest((request) => this.#send(request));
+  }
+
+  /** The witness of the cluster, as far as this member has applied the log. */
+  get setting(): WitnessSetting | undefined {
+    return this.#parts.membership.witness;
+  }
+
+  /** Whether the cluster has, or has had, a witness. */
+  get wasEverSet(): boolean {
+    return this.#parts.membership.hadWitness;
+  }
+
+  /** The index since which the witness counts in quorums. It is 0 with an odd number of voters, and briefly after the voters change. */
+  get epoch(): number {
+    return this.#parts.membership.witness?.epoch ?? 0;
+  }
+
+  /** How this member uses the witness; `none` unless it leads. Only `released` means that the loss of any half is survived. */
+  get role(): WitnessRole {
+    return this.#parts.raft.witnessRole;
+  }
+
+  /** Provides the record's I/O. Until then every request to the witness fails. */
+  connect(update: UpdateWitness): void {
+    this.#update = update;
+  }
+
+  /**
+   * Sets or replaces the witness, whose record must exist. With `onlyFirst` it does nothing if `wasEverSet`. It needs a majority of the
+   * voters, and otherwise times out.
+   */
+  set({ id, url }: WitnessSetting, { onlyFirst = false } = {}): Promise<Error | undefined> {
+    return this.#propose({ type: "set", id, url, onlyFirst });
+  }
+
+  /** Removes the witness, if there is one. It needs a majority of the voters, and otherwise times out. */
+  remove(): Promise<Error | undefined> {
+    return this.#propose({ type: "remove" });
+  }
+
+  /** Gives the setting to the Raft core. Call it at the start, and after every membership change and installed snapshot. */
+  follow(): void {
+    this.#parts.raft.setWitness(this.epoch);
+  }
+
+  /** Logs changes of the role. On the leader, starts a new epoch when the number of voters has become even. */
+  tick(): void {
+    const { membership, isLeader } = this.#parts;
+    if (membership.witness === undefined) return;
+    this.#logRole();
+    if (this.epoch !== 0 || this.#isResuming || !isLeader() || membership.voters.length % 2 !== 0) return;
+    this.#isResuming = true;
+    void this.#propose({ type: "resume" }).then(() => {
+      this.#isResuming = false;
+    });
+  }
+
+  /** Cancels the timeouts of requests in flight. */
+  stop(): void {
+    for (const timeout of this.#timeouts) timeout.cancel();
+    this.#timeouts.clear();
+  }
+
+  async #propose(change: WitnessChange): Promise<Error | undefined> {
+    const outcome = await this.#parts.configure(witnessConfChange(change));
+    return outcome instanceof Error ? outcome : undefined;
+  }
+
+  #send(request: WitnessRequest): void {
+    const { raft, membership, clock, electionMs } = this.#parts;
+    const { witness } = membership;
+    // The core has dropped a request of another epoch, which may belong to another witness.
+    if (witness?.epoch !== request.epoch) return;
+    const finish = (outcome: Uint8Array | Error) => {
+      if (!this.#timeouts.delete(timeout)) return;
+      timeout.cancel();
+      this.#logOutcome(request, outcome);
+      raft.reportWitness(request, outcome instanceof Error ? undefined : outcome);
+    };
+    const timeout = clock.setTimer(requestTimeouts * electionMs, () => finish(new Error("the request timed out")));
+    this.#timeouts.add(timeout);
+    const update = this.#update ?? (() => Promise.reject(new Error("this member has no client for the witness")));
+    update(witness, (payload) => stepWitness(payload, request)).then(finish, (error) =>
+      finish(error instanceof Error ? error : new Error(String(error))),
+    );
+  }
+
+  /** Logs the first of consecutive failures. */
+  #logOutcome({ type }: WitnessRequest, outcome: Uint8Array | Error): void {
+    if (outcome instanceof Error && !this.#isFailing)
+      this.#parts.log.warn("request to the witness failed; retrying", { request: type, error: outcome.message });
+    this.#isFailing = outcome instanceof Error;
+  }
+
+  #logRole(): void {
+    const { role, setting } = this;
+    if (role === this.#loggedRole) return;
+    this.#loggedRole = role;
+    const fields = { "witness-id": formatId(setting?.id ?? 0n) };
+    if (role === "holding")
+      this.#parts.log.warn("degraded: committing with the witness and only half of the voters", fields);
+    else if (role === "released")
+      this.#parts.log.info("the witness is ready: either half of the voters may fail", fields);
+  }
+}

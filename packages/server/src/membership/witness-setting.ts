@@ -1,0 +1,75 @@
+/**
+ * The witness of a cluster as replicated state, and the log entries that change it (ADR 0030). Both are JSON. An entry is an update of
+ * member 0, which Go etcd and earlier releases reject without effect.
+ *
+ * The setting is stored in bucket `members_removed`, for two reasons. Every restore discards that bucket, so a restored cluster has no
+ * witness. And the key is no member ID, so a release that would ignore the witness refuses to open the store.
+ */
+import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
+import { formatId, parseId } from "./ids.ts";
+
+/** Identifies a witness. Each ID has its own record, and is never used again after its removal. */
+export interface WitnessSetting {
+  readonly id: bigint;
+  readonly url: string;
+}
+
+/** A setting and the index of the entry since which it counts in quorums; 0 while it does not. */
+export interface StoredWitness extends WitnessSetting {
+  readonly epoch: number;
+}
+
+/** A change of the witness. `resume` starts a new epoch after the voters have changed. */
+export type WitnessChange =
+  | ({ readonly type: "set"; readonly onlyFirst: boolean } & WitnessSetting)
+  | { readonly type: "resume" | "remove" };
+
+/** The key of the setting. Earlier releases print it when they refuse the store. */
+export const witnessKey = "witness: needs release 1.1.0 or later";
+
+/** Returns the membership change to propose, without its request ID. */
+export function witnessConfChange(change: WitnessChange): Omit<ConfChange, "id"> {
+  const witness = change.type === "set" ? { ...change, id: formatId(change.id) } : change;
+  return { type: ConfChangeType.updateNode, nodeId: 0n, context: encodeJson({ witness }) };
+}
+
+/** Decodes the context of an update of member 0. Returns undefined if it is a client's request to update that member. */
+export function decodeWitnessChange(context: Uint8Array): WitnessChange | undefined {
+  const fields = decodeJson(context)["witness"] as Record<string, unknown> | undefined;
+  if (fields === undefined) return undefined;
+  const { type } = fields;
+  if (type === "resume" || type === "remove") return { type };
+  const setting = settingOf(fields);
+  if (type !== "set" || setting === undefined) throw new Error(`unknown change of the witness: ${String(type)}`);
+  return { type, ...setting, onlyFirst: fields["onlyFirst"] === true };
+}
+
+/** Returns the value to store under `witnessKey`. */
+export function encodeStoredWitness({ id, url, epoch }: StoredWitness): Uint8Array {
+  return encodeJson({ id: formatId(id), url, epoch });
+}
+
+/** Decodes the value of `witnessKey`, or returns undefined if it is corrupt. */
+export function decodeStoredWitness(value: Uint8Array): StoredWitness | undefined {
+  const fields = decodeJson(value);
+  const setting = settingOf(fields);
+  const { epoch } = fields;
+  return setting !== undefined && typeof epoch === "number" ? { ...setting, epoch } : undefined;
+}
+
+function settingOf({ id, url }: Record<string, unknown>): WitnessSetting | undefined {
+  const parsed = parseId(String(id));
+  return parsed === undefined || typeof url !== "string" ? undefined : { id: parsed, url };
+}
+
+function encodeJson(value: object): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(value));
+}
+
+function decodeJson(bytes: Uint8Array): Record<string, unknown> {
+  try {
+    return { ...(JSON.parse(new TextDecoder().decode(bytes)) as object) };
+  } catch {
+    return {};
+  }
+}
