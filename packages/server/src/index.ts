@@ -35,7 +35,8 @@ export {
   startEmbedded,
 } from "./composition/index.ts";
 export { type FlagKind, parseFlagValue, parseSubcommandLine } from "./config/index.ts";
-export { Member, type MemberOptions, type MemberPorts, startMember } from "./member/index.ts";
+export { FullMember as Member, type FullMemberPorts as MemberPorts, startMember } from "./features/index.ts";
+export type { MemberOptions } from "./member/index.ts";
 export {
   type Backend,
   type Bucket,

@@ -39,6 +39,10 @@ const serverLevels: readonly (readonly string[])[] = [
   ["lease", "auth", "membership", "alarm", "v2", "quota"],
   ["apply", "discovery"],
   ["member"],
+  // Optional features, which the core of a member must not import.
+  ["backup", "journal", "limits"],
+  ["replica", "archive"],
+  ["features"],
   ["witness"],
   ["peer"],
   ["api"],
@@ -177,9 +181,6 @@ function judgeRelative(source: Source, place: Place, specifier: string): string 
 /** The folder that owns a file: `wal`, or two levels below `api` (`api/v3`). Deeper folders and `testing/` belong to it. */
 function moduleOf(place: Place): string {
   const [first = "", second] = place.folders.filter((folder) => folder !== "testing");
-  // These folders and `member/` still import each other, so they count as one.
-  if (place.workspace === "server" && ["archive", "backup", "replica", "journal", "limits"].includes(first))
-    return "member";
   return place.workspace === "server" && first === "api" && second !== undefined ? `api/${second}` : first;
 }
 

@@ -8,10 +8,19 @@ export {
   isSkippedByFirstRelease,
   unsupportedExtensionIn,
 } from "./entry-forms.ts";
-export { type ExtensionApplier, type ExtensionKind, encodeExtension, extensionKinds } from "./extension.ts";
+export {
+  type CoreState,
+  type Extension,
+  type ExtensionState,
+  Extensions,
+  encodeExtension,
+  kindsOf,
+  snapshotPrefixesOf,
+} from "./extension.ts";
 export { readLogRequest } from "./log-request.ts";
 export { type CommittedChange, decodeCommittedChange } from "./membership-change.ts";
+export { replicatedSetting, type Setting } from "./replicated-setting.ts";
 export type { AppliedRequest } from "./state-machine.ts";
-export { StateMachine, type StateMachineParts } from "./state-machine.ts";
+export { StateMachine } from "./state-machine.ts";
 export { UnknownRequestError } from "./unknown-request.ts";
 export { isV2Change } from "./v2-change.ts";

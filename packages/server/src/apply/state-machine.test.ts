@@ -4,14 +4,16 @@ import { EMPTY_BYTES, wrapInternalRequest } from "@etcd-ts/proto";
 import type { Auth } from "../auth/index.ts";
 import { Membership } from "../membership/index.ts";
 import { fromHex, MemoryBackend, recordedEntries } from "../testing/index.ts";
-import { StateMachine, type StateMachineParts } from "./state-machine.ts";
+import type { CoreState } from "./extension.ts";
+import { Extensions } from "./extension.ts";
+import { StateMachine } from "./state-machine.ts";
 import { UnknownRequestError } from "./unknown-request.ts";
 
 /** A machine with nothing but a membership: whatever else an entry touched would throw. */
 function fixture() {
   const membership = new Membership({ backend: new MemoryBackend(), maxLearners: 1 });
-  const parts = { membership, auth: {} as Auth };
-  return { membership, machine: new StateMachine(parts as StateMachineParts) };
+  const state = { membership, auth: {} as Auth } as CoreState;
+  return { membership, machine: new StateMachine(state, new Extensions([], state)) };
 }
 
 test("an entry of a release to come is refused by its number, and one of no form as what it is; none is skipped", () => {

@@ -22,21 +22,19 @@ import {
   LeaseRevokeRequest,
   membershippb,
   PutRequest,
-  quotapb,
   type Request,
   type RequestOp,
   type ResponseHeader,
   TxnRequest,
 } from "@etcd-ts/proto";
 import type { Entry } from "@etcd-ts/raft";
-import { type Alarms, alarmName } from "../alarm/index.ts";
-import type { Auth, AuthRefusal } from "../auth/index.ts";
-import type { Lessor } from "../lease/index.ts";
+import { alarmName } from "../alarm/index.ts";
+import type { AuthRefusal } from "../auth/index.ts";
 import { keyBytes } from "../lib/key-string.ts";
 import { keysBelow } from "../lib/prefix.ts";
 import { atOnce, type Slices } from "../lib/slices.ts";
-import { formatId, type Membership, refusalForClients } from "../membership/index.ts";
-import type { Applied, Failure, MvccStore } from "../mvcc/index.ts";
+import { formatId, refusalForClients } from "../membership/index.ts";
+import type { Applied, Failure } from "../mvcc/index.ts";
 import {
   applyDeleteRangeInSlices,
   applyPut,
@@ -45,35 +43,14 @@ import {
   isFailure,
   sortInSlices,
 } from "../mvcc/index.ts";
-import type { WatchHub } from "../mvcc/watch/index.ts";
-import type { Logger } from "../ports/index.ts";
-import type { QuotaStore } from "../quota/index.ts";
-import type { V2Store } from "../v2/index.ts";
 import type { AppliedResponses, Outcome, RequestField } from "./applied-request.ts";
 import { createAuthAppliers, type EntryOrigin } from "./auth-machine.ts";
-import type { ExtensionApplier, ExtensionKind } from "./extension.ts";
+import type { CoreState, Extensions } from "./extension.ts";
 import { type KnownRequests, type LogRequest, readLogRequest } from "./log-request.ts";
 import type { CommittedChange } from "./membership-change.ts";
-import { isAllowedWhenReadOnly } from "./read-only.ts";
 import { type Growth, refusalByAlarm, txnGrowth } from "./refusal-by-alarm.ts";
 import { UnknownRequestError } from "./unknown-request.ts";
 import { V2Machine } from "./v2-machine.ts";
-
-/** Dependencies of `StateMachine`: the state that entries modify, and the watch hub. */
-export interface StateMachineParts {
-  readonly store: MvccStore;
-  readonly lessor: Lessor;
-  readonly alarms: Alarms;
-  readonly membership: Membership;
-  readonly v2: V2Store;
-  readonly auth: Auth;
-  readonly quotas: QuotaStore;
-  readonly log: Logger;
-  /** Receives the events of every write, in order, before the next entry is applied. */
-  readonly watchHub: Pick<WatchHub, "notify">;
-  /** Returns the error for requests that change data, while the cluster is a read-only replica. */
-  readonly readOnlyRefusal?: () => EtcdError | undefined;
-}
 
 /** The apply function for each v3 request, by InternalRaftRequest field. */
 type Appliers = {
@@ -97,32 +74,43 @@ const withoutEffect: Readonly<Record<Exclude<InternalRequestField, RequestField>
   downgradeVersionTest: true,
 };
 
+/** The requests that a read-only cluster applies. They read, or change only its own alarms, members and tokens. */
+const allowedWhenReadOnly: ReadonlySet<InternalRequestField> = new Set<InternalRequestField>([
+  "alarm",
+  "clusterVersionSet",
+  "clusterMemberAttrSet",
+  "downgradeInfoSet",
+  "authenticate",
+  "authStatus",
+  "authUserGet",
+  "authUserList",
+  "authRoleGet",
+  "authRoleList",
+]);
+
 /** Applies committed entries to the replicated state, deterministically. */
 export class StateMachine {
-  readonly #parts: StateMachineParts;
+  readonly #state: CoreState;
   readonly #appliers: Appliers;
   readonly #v2: V2Machine;
-  readonly #extensions = new Map<string, ExtensionApplier>();
+  readonly #extensions: Extensions;
+  readonly #isForeign: boolean;
 
-  constructor(parts: StateMachineParts) {
-    this.#parts = parts;
-    this.#v2 = new V2Machine(parts);
+  /** Set `isForeign` to apply the entries of another cluster: a read-only state accepts them, except those about that cluster itself. */
+  constructor(state: CoreState, extensions: Extensions, { isForeign = false } = {}) {
+    this.#state = state;
+    this.#extensions = extensions;
+    this.#isForeign = isForeign;
+    this.#v2 = new V2Machine({ ...state, readOnlyRefusal: () => this.#readOnlyRefusal });
     this.#appliers = {
       ...this.#createKeyAppliers(),
       ...this.#createClusterAppliers(),
-      ...createAuthAppliers(parts.auth, { log: parts.log, header: () => this.#header() }),
+      ...createAuthAppliers(state.auth, { log: state.log, header: () => this.#header() }),
     };
-    const changeQuota: ExtensionApplier = (payload, by) => {
-      this.#mustBeAllowed("shrinks", parts.auth.authoriser.refusalUnlessRoot(by));
-      parts.quotas.apply(quotapb.QuotaChange.decode(payload));
-    };
-    this.extend("quota", changeQuota);
-    this.extend("write-bytes", changeQuota);
   }
 
-  /** Registers the applier of a kind of entry that only etcd-ts knows. Call it before any entry is applied. */
-  extend(kind: ExtensionKind, applier: ExtensionApplier): void {
-    this.#extensions.set(kind, applier);
+  get #readOnlyRefusal(): EtcdError | undefined {
+    return this.#isForeign ? undefined : this.#extensions.readOnlyRefusal;
   }
 
   /** Applies a normal entry without a pause. Throws as `begin` does. */
@@ -145,8 +133,8 @@ export class StateMachine {
     if (field === undefined) throw new UnknownRequestError(data);
     if (field in withoutEffect) return [id, { error: undefined, response: undefined }, field];
     try {
-      const readOnly = this.#parts.readOnlyRefusal?.();
-      if (readOnly !== undefined && !isAllowedWhenReadOnly(field, raw)) throw readOnly;
+      const readOnly = this.#readOnlyRefusal;
+      if (readOnly !== undefined && !this.#isAllowedWhenReadOnly(field, raw)) throw readOnly;
       const from = { username, authRevision, index };
       if (field === "deleteRange" || field === "txn" || field === "leaseRevoke") {
         const slices =
@@ -171,14 +159,14 @@ export class StateMachine {
   }
 
   *#deleteRange(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["deleteRange"]> {
-    const { store, lessor, auth } = this.#parts;
+    const { store, lessor, auth } = this.#state;
     const request = DeleteRangeRequest.decode(raw);
     this.#mustBeAllowed("shrinks", auth.authoriser.refusalOfDeleteRange(by, request));
     return this.#written(yield* applyDeleteRangeInSlices(store, request, { leases: lessor }));
   }
 
   *#txn(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["txn"]> {
-    const { store, lessor, auth, quotas } = this.#parts;
+    const { store, lessor, auth, quotas } = this.#state;
     const request = TxnRequest.decode(raw);
     this.#mustBeAllowed(txnGrowth(request), auth.authoriser.refusalOfTxn(by, request));
     const checkQuotas = (operations: readonly RequestOp[]) =>
@@ -191,11 +179,11 @@ export class StateMachine {
 
   /** Returns a test of whether a requester may read all keys of a prefix. */
   #mayRead(by: EntryOrigin): (prefix: Uint8Array) => boolean {
-    return (prefix) => this.#parts.auth.authoriser.refusalOfRead(by, keysBelow(prefix)) === undefined;
+    return (prefix) => this.#state.auth.authoriser.refusalOfRead(by, keysBelow(prefix)) === undefined;
   }
 
   *#revoke(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["leaseRevoke"]> {
-    const { store, lessor, auth } = this.#parts;
+    const { store, lessor, auth } = this.#state;
     const { id } = LeaseRevokeRequest.decode(raw);
     this.#mustBeAllowed("shrinks", auth.authoriser.refusalOfLeaseUse(by, id));
     const keys = lessor.end(id);
@@ -210,9 +198,23 @@ export class StateMachine {
 
   #applyExtension(raw: Uint8Array, from: EntryOrigin, data: Uint8Array): unknown {
     const { kind, payload } = ExtensionRequest.decode(raw);
-    const applier = this.#extensions.get(kind);
-    if (applier === undefined) throw new UnknownRequestError(data);
-    return applier(payload, from);
+    const extension = this.#extensions.ofKind(kind);
+    if (extension === undefined) throw new UnknownRequestError(data);
+    if (extension.scope === "data") this.#mustBeAllowed("shrinks");
+    else if (this.#isForeign) return undefined;
+    const denial =
+      extension.authorizesItself === true ? undefined : this.#state.auth.authoriser.refusalUnlessRoot(from);
+    if (denial !== undefined) throw etcdError(denial);
+    return this.#extensions.stateOf(extension).apply(payload, from);
+  }
+
+  /**
+   * Returns whether a read-only cluster applies a request of its own log. An unknown kind passes, and stops the member: a newer
+   * release may have applied it.
+   */
+  #isAllowedWhenReadOnly(field: InternalRequestField, raw: Uint8Array): boolean {
+    if (field !== "extension") return allowedWhenReadOnly.has(field);
+    return this.#extensions.ofKind(ExtensionRequest.decode(raw).kind)?.scope !== "data";
   }
 
   #applyV2(request: Request, index: number): Outcome {
@@ -225,13 +227,13 @@ export class StateMachine {
 
   /** Stages the changes to the v2 tree. Call it after every batch of entries, before the backend can commit their applied index. */
   stage(): void {
-    this.#parts.v2.stage();
+    this.#state.v2.stage();
   }
 
   /** Validates and applies a membership change. The outcome is the new member list, or the error for the proposer. */
   applyChange({ change, legacy }: CommittedChange): Outcome {
     if (change === undefined) return { error: undefined, response: undefined };
-    const { membership, log } = this.#parts;
+    const { membership, log } = this.#state;
     const refusal = membership.validate(change);
     if (refusal !== undefined) {
       log.warn("skipped a membership change that is no longer valid", { reason: refusal });
@@ -244,7 +246,7 @@ export class StateMachine {
 
   /** Creates the appliers of requests for keys and leases. */
   #createKeyAppliers(): Pick<Appliers, KeyField> {
-    const { store, lessor, auth, quotas } = this.#parts;
+    const { store, lessor, auth, quotas } = this.#state;
     const { authoriser } = auth;
     const leases = { leases: lessor };
     return {
@@ -278,7 +280,7 @@ export class StateMachine {
 
   /** Creates the appliers of cluster requests: alarms, the cluster version, member attributes and downgrades. */
   #createClusterAppliers(): Pick<Appliers, ClusterField> {
-    const { alarms, membership, log } = this.#parts;
+    const { alarms, membership, log } = this.#state;
     return {
       alarm: (raw) => {
         const { action, memberId, alarm } = AlarmRequest.decode(raw);
@@ -311,18 +313,18 @@ export class StateMachine {
   #written<Response>(outcome: Applied<Response> | Failure): Response {
     if (isFailure(outcome)) throw etcdError(outcome.error);
     const { changes } = outcome;
-    if (changes !== undefined) this.#parts.watchHub.notify(changes.revision, changes.events, changes.span);
+    if (changes !== undefined) this.#state.watchHub.notify(changes.revision, changes.events, changes.span);
     return outcome.response;
   }
 
   /** Throws if an active alarm forbids the request, or if `refusal` reports that authorization failed. */
   #mustBeAllowed(growth: Growth, refusal?: AuthRefusal): void {
-    reject(refusalByAlarm(this.#parts.alarms, growth));
+    reject(refusalByAlarm(this.#state.alarms, growth));
     if (refusal !== undefined) throw etcdError(refusal);
   }
 
   #header(): ResponseHeader {
-    return { clusterId: 0n, memberId: 0n, revision: this.#parts.store.currentRevision, raftTerm: 0 };
+    return { clusterId: 0n, memberId: 0n, revision: this.#state.store.currentRevision, raftTerm: 0 };
   }
 }
 

@@ -1,8 +1,7 @@
 /** The dependencies of a member's continuous backup. */
 
 import type { Request } from "@etcd-ts/proto";
-import type { LocalPorts } from "../member/member-options.ts";
-import type { MemberState } from "../member/start/member-state.ts";
+import type { LocalPorts, MemberState } from "../member/index.ts";
 import type { WantedEntries } from "../wal/index.ts";
 import type { TimelineParent } from "./archive/index.ts";
 import type { BackupOptions } from "./backup-options.ts";

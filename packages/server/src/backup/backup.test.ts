@@ -14,7 +14,7 @@ import {
   wrapInternalRequest,
 } from "@etcd-ts/proto";
 import { EntryType } from "@etcd-ts/raft";
-import type { MemberOptions } from "../member/member-options.ts";
+import type { MemberOptions } from "../member/index.ts";
 import { FakeHost, put, text } from "../member/testing/index.ts";
 import { type Backend, buckets, ObjectStoreError } from "../ports/index.ts";
 import { MemoryArchive, type ObjectOperation } from "../testing/index.ts";

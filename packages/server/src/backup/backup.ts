@@ -1,6 +1,8 @@
 /** Continuous backup of one member: buffers applied entries, and runs one round of `BackupMachine` per interval, off the request path. */
+
 import type { Entry } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
+import type { Service } from "../member/index.ts";
 import type { Timer } from "../ports/index.ts";
 import { BackupMachine } from "./backup-machine.ts";
 import type { BackupParts } from "./backup-parts.ts";
@@ -20,7 +22,7 @@ const recentLimits = { bytesMax: 16 * 1024 * 1024, stampsMax: 100_000 };
 const [startMsMax, stopMsMax] = [1_000, 3_000];
 
 /** Runs a member's continuous backup, which keeps the archive up to date. */
-export class Backup {
+export class Backup implements Service {
   readonly #parts: BackupParts;
   readonly #recent: RecentEntries;
   readonly #failures: FailureLog;
@@ -54,14 +56,14 @@ export class Backup {
   }
 
   /** Starts the backup once the member has caught up. Waits briefly for the first round, so that the first snapshot precedes client writes. */
-  async start(): Promise<void> {
+  async ready(): Promise<void> {
     if (this.#phase.name !== "catchingUp") return;
     this.#parts.ports.log.info("starting continuous backup", { url: this.#parts.options.store.url });
     await this.#within(startMsMax, this.#runRound(Promise.resolve()));
   }
 
   /** Uploads the remaining entries unless that takes too long, and closes the destination. Call it after the last entry. */
-  async stop(): Promise<void> {
+  async close(): Promise<void> {
     const phase = this.#phase;
     this.#phase = { name: "stopping" };
     if (phase.name === "waiting") phase.timer.cancel();

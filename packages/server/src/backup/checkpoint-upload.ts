@@ -3,8 +3,8 @@
  * destination would make it grow. The upload is aborted before that growth endangers the disk or the quota.
  */
 
-import type { Quota } from "../member/requests/quota.ts";
-import { encodeContent } from "../member/snapshot/store-content.ts";
+import type { Quota } from "../member/index.ts";
+import { encodeContent } from "../member/index.ts";
 import { encodeRevisionKey, readAppliedIndex, readCompactRevision } from "../mvcc/index.ts";
 import { type Backend, type BackendView, buckets, type Clock, type Timer } from "../ports/index.ts";
 import {

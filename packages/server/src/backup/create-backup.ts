@@ -1,14 +1,18 @@
 /** Connects continuous backup to the components of a member. */
-import type { Member } from "../member/member.ts";
-import type { InnerParts } from "../member/member-parts.ts";
-import { catchUp } from "../member/requests/catch-up.ts";
-import { Backup } from "./backup.ts";
-import type { BackupLog } from "./backup-parts.ts";
 
-/** Returns the backup of a member, or undefined if it has no destination. */
-export function createBackup(member: Member, inner: InnerParts): Backup | undefined {
-  const { ports, options, state, leader, quota, commitScheduler } = inner;
-  if (ports.backup === undefined) return undefined;
+import type { Member } from "../member/index.ts";
+import { catchUp } from "../member/index.ts";
+import { Backup } from "./backup.ts";
+import type { BackupOptions } from "./backup-options.ts";
+import type { BackupLog, BackupParts } from "./backup-parts.ts";
+
+/** Returns the backup service of a member. `isPromotedFrom` tells whether the cluster is a replica that was promoted at a point. */
+export function createBackup(
+  member: Member,
+  backup: BackupOptions,
+  isPromotedFrom: BackupParts["isPromotedFrom"],
+): Backup {
+  const { ports, options, state, leader, quota, commitScheduler } = member;
   const { heartbeatMs, electionMs, maxLearners } = options;
   const replicated: BackupLog = {
     leader,
@@ -20,11 +24,11 @@ export function createBackup(member: Member, inner: InnerParts): Backup | undefi
       new Promise((resolve, reject) =>
         member.proposeV2(request, (error) => (error === undefined ? resolve() : reject(error))),
       ),
-    readEarlier: async (wanted) => await inner.readEarlier?.(wanted),
+    readEarlier: member.readEarlier,
   };
-  return new Backup({
+  const service = new Backup({
     ports,
-    options: ports.backup,
+    options: backup,
     state,
     replicated,
     checkpoints: {
@@ -35,12 +39,11 @@ export function createBackup(member: Member, inner: InnerParts): Backup | undefi
       commit: () => commitScheduler.commit(),
       freeBytes: () => ports.disk.freeBytes(options.dataDir),
     },
-    clusterId: inner.identity.clusterId,
+    clusterId: member.clusterId,
     isForced: options.forceNewCluster === true,
-    isSuspended: () => member.replica.isReadOnly,
-    isPromotedFrom: ({ timeline, index }) => {
-      const { source, position } = state.replica.record ?? {};
-      return source?.timeline === timeline && position?.index === index;
-    },
+    isSuspended: () => member.isReadOnly,
+    isPromotedFrom,
   });
+  member.events.entriesApplied.subscribe((entries) => service.applied(entries));
+  return service;
 }

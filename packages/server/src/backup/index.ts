@@ -1,5 +1,8 @@
+export { Backup } from "./backup.ts";
 export type { BackupOptions } from "./backup-options.ts";
 export type { BackupStatus } from "./backup-status.ts";
+export { createBackup } from "./create-backup.ts";
 export type { Replay, ReplayProgress } from "./replay.ts";
 export { detachFromCluster, type RestoreParts, restorePoint } from "./restore-point.ts";
+export { readTimelineRecord, recordBranch } from "./timeline-record.ts";
 export { type Verified, verifyTimeline } from "./verify-timeline.ts";

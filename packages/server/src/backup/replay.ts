@@ -3,8 +3,7 @@ import { DecodeError } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import { decodeCommittedChange, readLogRequest, UnknownRequestError } from "../apply/index.ts";
 import { endOfTurn } from "../lib/wait.ts";
-import { decodeContent, StoreContentError } from "../member/snapshot/store-content.ts";
-import { type MemberState, openState, type StatePorts } from "../member/start/member-state.ts";
+import { decodeContent, type MemberState, openState, type StatePorts, StoreContentError } from "../member/index.ts";
 import { BoundedIndexBuilder, type HistoryDropper } from "../mvcc/index.ts";
 import { type Backend, buckets, type Clock, type PairSlice, SlicedPairs } from "../ports/index.ts";
 import {

@@ -1,6 +1,8 @@
 /** Restores one point of an archive into a store, and prepares that store for a new cluster. */
+
 import { Request } from "@etcd-ts/proto";
-import { forgetRefused } from "../member/requests/refused-changes.ts";
+import { prefixRange } from "../lib/prefix.ts";
+import { forgetRefused } from "../member/index.ts";
 import { buckets, ObjectStoreError } from "../ports/index.ts";
 import { indexMarkerPath, namespaces, v2Methods } from "../v2/index.ts";
 import {
@@ -108,15 +110,20 @@ async function loadIntact(
 }
 
 /**
- * Stages the removal of the archived cluster's members and log position from a restored state, and a record that makes the new
- * cluster start a timeline of its own.
+ * Stages the removal of the archived cluster's members, settings and log position from a restored state, and a record that makes
+ * the new cluster start a timeline of its own.
  */
-export function detachFromCluster({ state: { backend, v2 }, point }: Replay, timeline: string): void {
+export function detachFromCluster({ state: { backend, v2, extensions }, point }: Replay, timeline: string): void {
   for (const bucket of [buckets.members, buckets.membersRemoved]) {
     for (const { key } of backend.slice(bucket, { start: new Uint8Array(0), limit: Number.POSITIVE_INFINITY }))
       backend.delete(bucket, key);
   }
   forgetRefused(backend);
+  for (const { scope, survivesRestore, keyPrefix } of extensions.list) {
+    if (scope === "data" || survivesRestore === true) continue;
+    const range = { ...prefixRange(new TextEncoder().encode(keyPrefix)), limit: Number.POSITIVE_INFINITY };
+    for (const { key } of backend.slice(buckets.meta, range)) backend.delete(buckets.meta, key);
+  }
   // The directory of the members stays: its presence says that the tree records them.
   const members = v2.peek(`${namespaces.members}/members`)?.nodes?.map(({ key }) => key) ?? [];
   for (const path of [...members, `${namespaces.members}/removed_members`, indexMarkerPath]) {

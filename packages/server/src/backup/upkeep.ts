@@ -1,6 +1,6 @@
 /** The uploading member's slow tasks, full snapshots and retention. They run in the background, so segments never wait for them. */
 
-import { encodePairs } from "../member/snapshot/store-content.ts";
+import { encodePairs } from "../member/index.ts";
 import type { BackendPair } from "../ports/index.ts";
 import {
   type CheckpointInfo,

@@ -4,7 +4,7 @@
  */
 
 import { assert } from "../lib/assert.ts";
-import type { MemberState } from "../member/start/member-state.ts";
+import type { MemberState } from "../member/index.ts";
 import { isFailure } from "../mvcc/index.ts";
 import { type Backend, buckets } from "../ports/index.ts";
 import { updateCrc32c } from "../wal/index.ts";

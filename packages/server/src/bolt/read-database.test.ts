@@ -32,7 +32,7 @@ async function imported(bucket: string, pairs: readonly Pair[]): Promise<MemoryB
     writer.finish();
   });
   const backend = new MemoryBackend();
-  await backend.replace(readDatabase(file));
+  await backend.replace(readDatabase(file, []));
   return backend;
 }
 
@@ -55,7 +55,7 @@ for (const [bucket, encode] of [
     const stored = backend.slice(bucket, { start: new Uint8Array(0), limit: 100 });
     assert.equal(stored.filter(({ key }) => key.length <= backendKeyBytesMax).length, pairs.length);
 
-    const content = { view: backend.view(), storageVersion: undefined };
+    const content = { view: backend.view(), storageVersion: undefined, extensionPrefixes: [] };
     const file = await fileOf((write) => void [...writeDatabase(content, { write })]);
     const written: Pair[] = [];
     for await (const entries of (await file.bucket(bucket))!.slices()) {

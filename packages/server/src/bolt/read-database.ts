@@ -14,8 +14,8 @@ import {
   type PairSlice,
   SlicedPairs,
 } from "../ports/index.ts";
+import { extensionRecordsIn } from "./extension-records.ts";
 import { importedSizePair } from "./imported-size.ts";
-import { quotaRecordsIn } from "./quota-records.ts";
 
 const { alarm, auth, authRoles, authUsers, cluster, key, lease, members, membersRemoved, meta } = buckets;
 const wholeBuckets: readonly Bucket[] = [alarm, auth, authRoles, authUsers, cluster, key, lease];
@@ -34,14 +34,14 @@ export class UnsupportedDatabaseError extends Error {
 }
 
 /**
- * Reads the pairs bucket by bucket, each in key order. Throws `BoltCorruptionError` or `UnsupportedDatabaseError`. Set `dropsQuotas`
- * for a database that Go etcd has run on: it does not enforce quotas, so those in the file are no longer the cluster's.
+ * Reads the pairs bucket by bucket, each in key order. Throws `BoltCorruptionError` or `UnsupportedDatabaseError`. Of the
+ * records of extensions, it keeps those under `extensionPrefixes`.
  */
-export function readDatabase(file: BoltFile, { dropsQuotas = false } = {}): SlicedPairs {
-  return new SlicedPairs(slicesIn(file, dropsQuotas));
+export function readDatabase(file: BoltFile, extensionPrefixes: readonly string[]): SlicedPairs {
+  return new SlicedPairs(slicesIn(file, extensionPrefixes));
 }
 
-async function* slicesIn(file: BoltFile, dropsQuotas: boolean): AsyncGenerator<PairSlice> {
+async function* slicesIn(file: BoltFile, extensionPrefixes: readonly string[]): AsyncGenerator<PairSlice> {
   await checkBuckets(file);
   let usedBytes = 0;
   for (const name of wholeBuckets) {
@@ -55,7 +55,7 @@ async function* slicesIn(file: BoltFile, dropsQuotas: boolean): AsyncGenerator<P
     }
     if (named.length > 0) yield { bucket: name, entries: underStoreKeys(name, named) };
   }
-  if (!dropsQuotas) yield { bucket: meta, entries: await quotaRecordsIn(file) };
+  if (extensionPrefixes.length > 0) yield { bucket: meta, entries: await extensionRecordsIn(file, extensionPrefixes) };
   const notes = await file.bucket(meta);
   for (const name of compactions) {
     const noted = new TextEncoder().encode(name);

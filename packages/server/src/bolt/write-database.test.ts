@@ -28,7 +28,7 @@ function finish(work: Generator<undefined, FileLayout>): { layout: FileLayout; s
 
 /** The file of a view as it would be sent, byte after byte. */
 function fileOf(view: BackendView, storageVersion: string | undefined): Uint8Array {
-  const content = { view, storageVersion };
+  const content = { view, storageVersion, extensionPrefixes: [] };
   const { layout } = finish(writeDatabase(content));
   const file = new Uint8Array(layout.sizeBytes);
   let end = 0;
@@ -101,6 +101,6 @@ test("a large store is written in many slices of bounded work", async () => {
       return rest;
     },
   };
-  const { slices } = finish(writeDatabase({ view: counted, storageVersion: undefined }));
+  const { slices } = finish(writeDatabase({ view: counted, storageVersion: undefined, extensionPrefixes: [] }));
   assert.ok(slices > 10 && most <= 310_000, `${slices} slices, ${most} bytes at most`);
 });

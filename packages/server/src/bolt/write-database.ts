@@ -16,15 +16,15 @@ import {
   buckets,
   type VisitEntry,
 } from "../ports/index.ts";
-import { readQuotaRecords } from "./quota-records.ts";
+import { readExtensionRecords } from "./extension-records.ts";
 
 /** The content of a file, all of one moment. */
 export interface DatabaseContent {
   readonly view: Pick<BackendView, "scan" | "get">;
   /** `3.6.0` and later; undefined for an older cluster. */
   readonly storageVersion: string | undefined;
-  /** Leaves out quotas and rate limits, which a backup keeps. */
-  readonly dropsQuotas?: boolean;
+  /** The key prefixes of the records of extensions to include. */
+  readonly extensionPrefixes: readonly string[];
   /** Gives every lease its full TTL: by default, Go etcd would renew it only for the checkpointed time. */
   readonly dropsLeaseCheckpoints?: boolean;
 }
@@ -48,7 +48,7 @@ const encoder = new TextEncoder();
  * layout of that the bytes come in order.
  */
 export function* writeDatabase(
-  { view, storageVersion, dropsQuotas, dropsLeaseCheckpoints }: DatabaseContent,
+  { view, storageVersion, extensionPrefixes, dropsLeaseCheckpoints }: DatabaseContent,
   options: { readonly layout?: FileLayout; readonly write?: WriteBytes } = {},
 ): Generator<undefined, FileLayout> {
   const writer = new BulkWriter(options);
@@ -62,7 +62,7 @@ export function* writeDatabase(
     else yield* scan(view, { bucket, visit: put });
   }
   writer.bucket(encoder.encode(meta));
-  const notes = [...metaEntries(view, storageVersion), ...(dropsQuotas === true ? [] : readQuotaRecords(view))];
+  const notes = [...metaEntries(view, storageVersion), ...readExtensionRecords(view, extensionPrefixes)];
   for (const { key: name, value } of notes.sort((a, b) => compareBytes(a.key, b.key))) put(name, value);
   return writer.finish();
 }

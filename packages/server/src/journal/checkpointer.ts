@@ -7,10 +7,11 @@
  */
 
 import { assert } from "../lib/assert.ts";
-import type { MemberOptions } from "../member/member-options.ts";
-import { encodeContent } from "../member/snapshot/store-content.ts";
+import type { MemberOptions } from "../member/index.ts";
+import { encodeContent } from "../member/index.ts";
 import type { BackendView, Clock, Counter, Logger } from "../ports/index.ts";
-import { type JournalDatabase, type JournalHead, writeChunks } from "./index.ts";
+import { writeChunks } from "./checkpoints.ts";
+import type { JournalDatabase, JournalHead } from "./database.ts";
 import type { JournalLog } from "./journal-log.ts";
 import { readPosition } from "./position-record.ts";
 

@@ -1,6 +1,3 @@
-export { Appender } from "./appender.ts";
-export { decodeBatch, initialHash, type JournalRecord, recordKinds, sha256 } from "./batch.ts";
-export { readChunks, writeChunks } from "./checkpoints.ts";
 export type {
   AppendRequest,
   AppendResult,
@@ -18,5 +15,7 @@ export type {
   StoredBatch,
 } from "./database.ts";
 export { JournalError, JournalUnavailableError, journalFormat } from "./database.ts";
-export { checkHead, restoringReason } from "./head-check.ts";
-export { Tail, type VerifiedBatch } from "./tail.ts";
+export { JournalLog } from "./journal-log.ts";
+export { readPosition } from "./position-record.ts";
+export { checkRestorable, restoreJournal } from "./restore-journal.ts";
+export { type JournalStart, startJournalServer } from "./start-journal-member.ts";

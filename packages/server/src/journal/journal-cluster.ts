@@ -2,20 +2,22 @@
  * The operations of a journal server that involve other servers. Requests for the leader go through the `Mailbox`; versions and
  * progress come from the servers' database rows. Operations that exist only under Raft fail with an error that says what to do instead.
  */
+
 import { type EtcdError, etcdError, membershippb } from "@etcd-ts/proto";
 import type { TokenDigests } from "../auth/index.ts";
 import { ended } from "../lib/ended.ts";
 import { waitMs } from "../lib/wait.ts";
-import { LeaseCalls } from "../member/cluster/lease-calls.ts";
-import type { PeerConnection } from "../member/cluster/member-cluster.ts";
-import { answerPeer } from "../member/cluster/peer-requests.ts";
-import { LeaderHistory } from "../member/election/leader-history.ts";
-import { PeerHashes } from "../member/integrity/peer-hashes.ts";
-import { VersionMonitor } from "../member/leader/version-monitor.ts";
-import type { Member } from "../member/member.ts";
-import type { MemberPorts } from "../member/member-options.ts";
-import type { ClusterOperations, PeerRelay } from "../member/replication.ts";
-import { catchUp } from "../member/requests/catch-up.ts";
+import type { ClusterOperations, MemberPorts, PeerConnection, PeerRelay } from "../member/index.ts";
+import {
+  answerPeer,
+  catchUp,
+  LeaderHistory,
+  LeaseCalls,
+  type MemberCore,
+  PeerHashes,
+  type SpaceKeeper,
+  VersionMonitor,
+} from "../member/index.ts";
 import { type PeerAnswer, type PeerRelease, type PeerRequest, releaseHeader } from "../ports/index.ts";
 import type { JournalLog } from "./journal-log.ts";
 import type { LiveServers, ServerInfo } from "./live-servers.ts";
@@ -25,7 +27,8 @@ const transferPollMs = 10;
 
 /** Dependencies of `JournalCluster`: the member, its journal, and the other servers. */
 export interface JournalClusterParts {
-  readonly member: Member;
+  readonly member: MemberCore;
+  readonly space: SpaceKeeper;
   readonly ports: Pick<MemberPorts, "clock" | "log">;
   readonly journal: Pick<JournalLog, "claim">;
   readonly servers: Pick<LiveServers, "others">;
@@ -150,7 +153,7 @@ export class JournalCluster implements ClusterOperations {
     const { membership, store, v2, options } = member;
     const operations = { leases: this.#leaseCalls, changes: { promoteHere: noMembershipChange } };
     const linearizableRead = member.linearizableRead.bind(member);
-    const state = { membership, store, v2, version: options.version, spaceReport: () => member.space.report };
+    const state = { membership, store, v2, version: options.version, spaceReport: () => this.#parts.space.report };
     return this.#relayed?.(request) ?? answerPeer({ ...state, linearizableRead, ...operations }, request);
   }
 

@@ -2,34 +2,17 @@
  * The file `member/journal`, which marks a data directory as the cache of one journal and holds the server's ID. It is written
  * before the store is created, and keeps a directory from being used with another journal, or with Raft.
  */
-import { type MemberOptions, memberPaths } from "../member/member-options.ts";
-import type { Identity } from "../member/start/open-storage.ts";
+
+import type { Identity } from "../member/index.ts";
+import { journalMarkerPath, type MemberOptions, memberPaths } from "../member/index.ts";
 import { formatId, parseId } from "../membership/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../ports/index.ts";
 
 type Directory = Pick<MemberOptions, "dataDir" | "walDir">;
 
-function pathOf(options: Directory): string {
-  return `${memberPaths(options).member}/journal`;
-}
-
-/** Returns whether the directory belongs to a journal server. */
-export async function isJournalDirectory(disk: Disk, options: Directory): Promise<boolean> {
-  return (await disk.stat(pathOf(options))) !== undefined;
-}
-
-/** Throws if the directory is the cache of a journal, which cannot be used without that journal. */
-export async function refuseJournalDirectory(disk: Disk, options: Directory): Promise<void> {
-  if (!(await isJournalDirectory(disk, options))) return;
-  throw new Error(
-    `the data directory ${options.dataDir} is the cache of a journal: start with --journal-url. To move the data to Raft, ` +
-      'run "etcdctl snapshot save" on a journal server, or "etcdutl export" on this directory, and restore that snapshot to a new directory',
-  );
-}
-
 /** Returns the identity of the server that used the directory, or undefined if none has. Throws if it holds a Raft member's data. */
 export async function readIdentity(disk: Disk, options: Directory): Promise<Identity | undefined> {
-  const path = pathOf(options);
+  const path = journalMarkerPath(options);
   const text = await readTextFile(disk, path);
   if (text === undefined) return void (await refuseRaftDirectory(disk, options));
   const [, cluster = "", member = ""] = /^cluster (\w+)\nmember (\w+)\n$/.exec(text) ?? [];
@@ -51,7 +34,7 @@ async function refuseRaftDirectory(disk: Disk, options: Directory): Promise<void
 
 /** Writes the server's identity file atomically and durably. */
 export async function writeIdentity(disk: Disk, options: Directory & Identity): Promise<void> {
-  const path = pathOf(options);
+  const path = journalMarkerPath(options);
   const text = `cluster ${formatId(options.clusterId)}\nmember ${formatId(options.memberId)}\n`;
   await replaceTextFile(disk, { path, text });
 }

@@ -1,8 +1,8 @@
 /** Faults of single journal servers, inside whole members on fakes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EntryApplier } from "../member/requests/entry-applier.ts";
-import { FakeJournalCluster } from "../member/testing/fake-journal-cluster.ts";
+import { EntryApplier } from "../member/index.ts";
+import { FakeJournalCluster } from "../member/testing/index.ts";
 import { MemoryBackend } from "../testing/index.ts";
 import { JournalUnavailableError } from "./index.ts";
 import { readPosition } from "./position-record.ts";

@@ -5,10 +5,10 @@
  * the holder needs a new term, which fences off any leader-only entry of the old term that is still in flight.
  */
 
-import type { LeaderView } from "../member/replicated-log.ts";
+import type { LeaderView } from "../member/index.ts";
 import { formatId } from "../membership/index.ts";
 import type { Clock, Counter, Logger } from "../ports/index.ts";
-import type { JournalTerm } from "./index.ts";
+import type { JournalTerm } from "./database.ts";
 
 /** Dependencies of `JournalLeader`, and its change callbacks. */
 export interface JournalLeaderParts {

@@ -8,24 +8,22 @@
  */
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
-import type { LogConsumer, ReplicatedLog } from "../member/replicated-log.ts";
+import type { LogConsumer, ReplicatedLog } from "../member/index.ts";
 import type { Clock, Logger, OpenDigest } from "../ports/index.ts";
 import type { WantedEntries } from "../wal/index.ts";
-import {
-  Appender,
-  decodeBatch,
-  type JournalDatabase,
-  type JournalHead,
-  type JournalOrigin,
-  type JournalPosition,
-  type JournalUnavailableError,
-  recordKinds,
-  Tail,
-  type VerifiedBatch,
-} from "./index.ts";
+import { Appender } from "./appender.ts";
+import { decodeBatch, recordKinds } from "./batch.ts";
+import type {
+  JournalDatabase,
+  JournalHead,
+  JournalOrigin,
+  JournalPosition,
+  JournalUnavailableError,
+} from "./database.ts";
 import type { JournalLeader } from "./journal-leader.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
 import { PollSchedule } from "./poll-schedule.ts";
+import { Tail, type VerifiedBatch } from "./tail.ts";
 import { WriteMonitor } from "./write-monitor.ts";
 
 const warningPauseMs = 5_000;

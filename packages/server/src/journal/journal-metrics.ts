@@ -2,7 +2,7 @@
 
 import type { Metrics } from "../ports/index.ts";
 import { declareWalMetrics } from "../wal/index.ts";
-import type { JournalHead } from "./index.ts";
+import type { JournalHead } from "./database.ts";
 
 /** The counters and histograms that the journal's components update. */
 export type JournalMetrics = ReturnType<typeof declareJournalMetrics>;

@@ -1,18 +1,24 @@
 /** Creates and wires the components of a member whose log is a journal in a database. */
+
 import { type BasicStatus, emptyConfState, noNode, Role } from "@etcd-ts/raft";
-import { extensionKinds } from "../apply/index.ts";
+import { kindsOf } from "../apply/index.ts";
 import { assert } from "../lib/assert.ts";
 import { waitMs } from "../lib/wait.ts";
-import { type CreateReplication, requestTimeoutMs } from "../member/create-member.ts";
-import type { Member } from "../member/member.ts";
-import type { BasicParts, DiskParts, InnerParts } from "../member/member-parts.ts";
-import type { Replication } from "../member/replication.ts";
-import { catchUp } from "../member/requests/catch-up.ts";
-import { decodeContent, StoreContentError } from "../member/snapshot/store-content.ts";
-import { reloadState } from "../member/start/member-state.ts";
+import type { CreateReplication, Replication } from "../member/index.ts";
+import {
+  catchUp,
+  decodeContent,
+  type MemberCore,
+  reloadState,
+  requestTimeoutMs,
+  type SpaceKeeper,
+  StoreContentError,
+} from "../member/index.ts";
 import type { OpenDigest } from "../ports/index.ts";
+import { initialHash } from "./batch.ts";
 import { Checkpointer } from "./checkpointer.ts";
-import { initialHash, type JournalDatabase, JournalError, type JournalHead, readChunks } from "./index.ts";
+import { readChunks } from "./checkpoints.ts";
+import { type JournalDatabase, JournalError, type JournalHead } from "./database.ts";
 import { JournalCluster, releaseIn } from "./journal-cluster.ts";
 import { JournalLeader } from "./journal-leader.ts";
 import { JournalLog } from "./journal-log.ts";
@@ -49,13 +55,13 @@ interface Peers {
   onReady(): void;
 }
 
-type LogInputs = BasicParts & DiskParts & JournalResources & { readonly metrics: JournalMetrics };
-type JournalParts = InnerParts & LogInputs & { readonly journal: JournalLog };
+type LogInputs = JournalResources & { readonly member: MemberCore; readonly metrics: JournalMetrics };
+type JournalParts = LogInputs & { readonly journal: JournalLog };
 
-/** Returns the replication of a journal server, for `createMember`. */
+/** Returns the replication of a journal server. */
 export function journalReplication(resources: JournalResources): CreateReplication {
-  return (basic) => {
-    const inputs = { ...basic, ...resources, metrics: declareJournalMetrics(basic.ports.metrics) };
+  return (member) => {
+    const inputs = { ...resources, member, metrics: declareJournalMetrics(member.ports.metrics) };
     let peers: Peers;
     const journal = createLog(inputs, () => peers);
     return {
@@ -66,20 +72,20 @@ export function journalReplication(resources: JournalResources): CreateReplicati
       },
       onApplied: () => {},
       readEarlier: (wanted) => journal.readEarlier(wanted),
-      connect: (member, inner) => {
-        const parts = { ...inputs, ...inner, journal };
-        inner.applier.startAt(readPosition(basic.state.backend)?.index ?? 0, emptyConfState());
-        peers = createPeers(member, parts);
-        return connect(member, { ...parts, ...peers });
+      connect: (space) => {
+        const parts = { ...inputs, journal };
+        member.applier.startAt(readPosition(member.state.backend)?.index ?? 0, emptyConfState());
+        peers = createPeers(parts, space);
+        return connect({ ...parts, ...peers });
       },
     };
   };
 }
 
 function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
-  const { ports, options, identity, state, counters, events, database, openDigest, head, metrics } = inputs;
+  const { member, database, openDigest, head, metrics } = inputs;
+  const { ports, options, memberId, state, counters, events } = member;
   const { clock, log, random } = ports;
-  const { memberId } = identity;
   const callbacks = { onElected: events.leaderElected.emit, onChanged: events.leaderChanged.emit };
   const start = { index: 0, hash: initialHash(openDigest, head.clusterId) };
   return new JournalLog({
@@ -106,7 +112,7 @@ function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
     requestTimeoutMs: requestTimeoutMs(options),
     // Keep-alives of other servers need commits, so time without any must not count against a lease.
     onCommitDue: (committed) => void state.lessor.clock.during(committed),
-    isPaused: () => inputs.commitScheduler.overloaded,
+    isPaused: () => member.commitScheduler.overloaded,
     serverCount: () => peers().servers.others.size + 1,
     onMessage: (data) => peers().mailbox.receive(data),
     onReady: () => peers().onReady(),
@@ -114,10 +120,10 @@ function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
   });
 }
 
-function createPeers(member: Member, parts: JournalParts): Peers {
-  const { ports, options, events, database, journal, membership, proposer } = parts;
+function createPeers(parts: JournalParts, space: SpaceKeeper): Peers {
+  const { member, database, journal, membership } = parts;
+  const { ports, options, events, memberId, proposer } = member;
   const { clock, log, random } = ports;
-  const { memberId } = member;
   const mailbox: Mailbox = new Mailbox({
     memberId,
     clock,
@@ -139,7 +145,7 @@ function createPeers(member: Member, parts: JournalParts): Peers {
     describeSelf: () => ({
       name: options.name,
       version: options.version,
-      extensions: extensionKinds,
+      extensions: kindsOf(ports.extensions),
       knowsTokenDigests: true,
       appliedIndex: member.appliedIndex,
       revision: member.store.currentRevision,
@@ -151,12 +157,13 @@ function createPeers(member: Member, parts: JournalParts): Peers {
   });
   const timeoutMs = requestTimeoutMs(options);
   const tokenDigests = createTokenDigests(parts.openDigest, servers);
-  const cluster = new JournalCluster({ member, ports, journal, servers, mailbox, tokenDigests, timeoutMs });
+  const cluster = new JournalCluster({ member, space, ports, journal, servers, mailbox, tokenDigests, timeoutMs });
   return { mailbox, servers, cluster, onReady: () => proposer.schedule() };
 }
 
-function connect(member: Member, parts: JournalParts & Peers): Replication {
-  const { ports, options, state, events, database, journal, servers, mailbox, cluster } = parts;
+function connect(parts: JournalParts & Peers): Replication {
+  const { member, database, journal, servers, mailbox, cluster } = parts;
+  const { ports, options, state, events } = member;
   const checkpointer = new Checkpointer({
     ...ports,
     database,
@@ -164,7 +171,7 @@ function connect(member: Member, parts: JournalParts & Peers): Replication {
     options,
     written: parts.metrics.checkpointsWritten,
     intervalMs: parts.checkpointIntervalMs,
-    openView: () => parts.commitScheduler.commit().then(() => state.backend.view()),
+    openView: () => member.commitScheduler.commit().then(() => state.backend.view()),
     slowestIndex: () => Math.min(...[...servers.others.values()].map(({ appliedIndex }) => appliedIndex)),
   });
   declareJournalGauges(ports.metrics, {
@@ -187,7 +194,7 @@ function connect(member: Member, parts: JournalParts & Peers): Replication {
       // The first heartbeat follows the first read, so that it can claim a vacant term, and a diverged clone displaces nobody.
       void journal.verified.then(() => servers.beat());
     },
-    publish: (clientUrls) => publish(member, { ...parts, clientUrls }),
+    publish: (clientUrls) => publish({ ...parts, clientUrls }),
     tick: () => {
       if (member.failure === undefined) checkpointer.tick();
     },
@@ -204,15 +211,16 @@ function connect(member: Member, parts: JournalParts & Peers): Replication {
   };
 }
 
-function statusOf({ memberId, leaderId, term, isLeader, appliedIndex }: Member, journal: JournalLog): BasicStatus {
+function statusOf({ memberId, leaderId, term, isLeader, appliedIndex }: MemberCore, journal: JournalLog): BasicStatus {
   const role = isLeader ? Role.leader : Role.follower;
   const indexes = { commit: journal.committedIndex, applied: appliedIndex };
   return { id: memberId, leader: leaderId, term, role, ...indexes, vote: noNode, transferee: noNode };
 }
 
 /** Waits for a leader and the cluster version, lists this server as a member, and applies everything up to that point. */
-async function publish(member: Member, parts: JournalParts & Peers & { readonly clientUrls: readonly string[] }) {
-  const { ports, options, lifetime, journal, servers, clientUrls } = parts;
+async function publish(parts: JournalParts & Peers & { readonly clientUrls: readonly string[] }) {
+  const { member, journal, servers, clientUrls } = parts;
+  const { ports, options, lifetime } = member;
   while (!lifetime.isOver) {
     const isReady = member.leaderId !== 0n && member.membership.clusterVersion !== undefined;
     if (isReady && (await servers.publish(clientUrls))) {
@@ -226,10 +234,10 @@ async function publish(member: Member, parts: JournalParts & Peers & { readonly 
 
 /** Notifies the other servers that this one is shutting down. It waits for the database for at most two election timeouts. */
 async function leave(parts: JournalParts & Peers): Promise<void> {
-  const { ports, options, servers } = parts;
+  const { ports, options } = parts.member;
   await new Promise<void>((resolve) => {
     const timer = ports.clock.setTimer(options.electionMs, resolve);
-    void servers.leave().then(() => {
+    void parts.servers.leave().then(() => {
       timer.cancel();
       resolve();
     });
@@ -238,14 +246,16 @@ async function leave(parts: JournalParts & Peers): Promise<void> {
 }
 
 /** Resolves when this server's messages have been appended, or after an election timeout. */
-async function flushed({ ports: { clock }, options, journal }: JournalParts): Promise<void> {
-  const deadlineMs = clock.nowMs() + options.electionMs;
+async function flushed({ member, journal }: JournalParts): Promise<void> {
+  const { clock } = member.ports;
+  const deadlineMs = clock.nowMs() + member.options.electionMs;
   while (!journal.isFlushed && clock.nowMs() < deadlineMs) await waitMs(clock, startPollMs);
 }
 
 /** Replaces the state with the checkpoint that the journal's head names. If it rejects, the state is unchanged. */
 async function loadCheckpoint(parts: JournalParts): Promise<void> {
-  const { ports, state, counters, database, journal, applier, metrics } = parts;
+  const { member, database, journal, metrics } = parts;
+  const { ports, state, counters, applier } = member;
   const { checkpoint } = journal.head;
   assert(checkpoint !== undefined, "a trimmed journal has a checkpoint");
   const { index, sizeBytes } = checkpoint;
@@ -266,7 +276,7 @@ async function loadCheckpoint(parts: JournalParts): Promise<void> {
     counters.snapshotApplying.dec();
   }
   assert(readPosition(state.backend)?.index === index, "a checkpoint contains its own position");
-  parts.usage.reload();
+  member.quotaUsage.reload();
   metrics.checkpointsLoaded.inc();
-  parts.reads.release(index);
+  member.reads.release(index);
 }

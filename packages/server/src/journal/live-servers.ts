@@ -8,7 +8,7 @@
 
 import { formatId } from "../membership/index.ts";
 import type { Clock, Logger, Timer } from "../ports/index.ts";
-import { type JournalDatabase, JournalError, JournalUnavailableError } from "./index.ts";
+import { type JournalDatabase, JournalError, JournalUnavailableError } from "./database.ts";
 import type { JournalLog } from "./journal-log.ts";
 import type { LiveMembership } from "./live-membership.ts";
 

@@ -5,7 +5,7 @@
 
 import { equalBytes } from "../lib/bytes.ts";
 import { type Backend, type BackendPair, buckets } from "../ports/index.ts";
-import type { JournalOrigin, JournalPosition } from "./index.ts";
+import type { JournalOrigin, JournalPosition } from "./database.ts";
 
 const key = new TextEncoder().encode("journalPosition");
 const originKey = new TextEncoder().encode("journalOrigin");

@@ -3,18 +3,14 @@
  * no server can start on a partial restore or bootstrap an empty cluster in its place. An interrupted restore can be run again.
  */
 
-import { encodeContent } from "../member/snapshot/store-content.ts";
+import { encodeContent } from "../member/index.ts";
 import { formatId } from "../membership/index.ts";
 import { readAppliedIndex } from "../mvcc/index.ts";
 import { type Backend, buckets, type OpenDigest, type Random } from "../ports/index.ts";
-import {
-  initialHash,
-  type JournalDatabase,
-  JournalError,
-  type JournalHead,
-  restoringReason,
-  writeChunks,
-} from "./index.ts";
+import { initialHash } from "./batch.ts";
+import { writeChunks } from "./checkpoints.ts";
+import { type JournalDatabase, JournalError, type JournalHead } from "./database.ts";
+import { restoringReason } from "./head-check.ts";
 import { writePosition } from "./position-record.ts";
 import { randomId } from "./start-journal-member.ts";
 

@@ -4,23 +4,24 @@
  */
 
 import { waitMs } from "../lib/wait.ts";
-import { createMember, requestTimeoutMs } from "../member/create-member.ts";
-import type { Member } from "../member/member.ts";
-import { type LocalPorts, type MemberOptions, memberPaths } from "../member/member-options.ts";
-import { RequestIds } from "../member/requests/pending-requests.ts";
-import { openState, type StateSource } from "../member/start/member-state.ts";
-import { refuseIncomplete } from "../member/start/new-directory.ts";
-import { type Identity, whenFree } from "../member/start/open-storage.ts";
+import type { CreateMember, Member } from "../member/index.ts";
+import {
+  type Identity,
+  type LocalPorts,
+  type MemberOptions,
+  memberPaths,
+  openState,
+  RequestIds,
+  refuseIncomplete,
+  requestTimeoutMs,
+  type StateSource,
+  whenFree,
+} from "../member/index.ts";
 import { formatId } from "../membership/index.ts";
 import { type Backend, type OpenDigest, type Random, StoreCorruptionError } from "../ports/index.ts";
-import {
-  checkHead,
-  initialHash,
-  type JournalDatabase,
-  JournalError,
-  type JournalHead,
-  JournalUnavailableError,
-} from "./index.ts";
+import { initialHash } from "./batch.ts";
+import { type JournalDatabase, JournalError, type JournalHead, JournalUnavailableError } from "./database.ts";
+import { checkHead } from "./head-check.ts";
 import { readIdentity, writeIdentity } from "./journal-directory.ts";
 import { journalReplication } from "./journal-replication.ts";
 import { LiveMembership } from "./live-membership.ts";
@@ -45,11 +46,11 @@ export function randomId(random: Random): bigint {
 }
 
 /** Starts a journal server's member. Resolves once it is running, without waiting for it to catch up (see `Member.published`). */
-export async function startJournalMember(
+export async function startJournalServer<Created extends Member>(
   ports: LocalPorts,
   options: MemberOptions,
-  start: JournalStart,
-): Promise<Member> {
+  { create, ...start }: JournalStart & { readonly create: CreateMember<Created> },
+): Promise<Created> {
   const { disk, clock, random, log } = ports;
   const { database, onFatal } = start;
   const starting = { ...start, ports, options };
@@ -61,7 +62,7 @@ export async function startJournalMember(
     const head = await whenAvailable(starting, () => openJournal(starting, kept));
     const identity = kept ?? { clusterId: head.clusterId, memberId: randomId(random) };
     if (kept === undefined) await writeIdentity(disk, { ...options, ...identity });
-    let member: Member | undefined;
+    let member: Created | undefined;
     const headers = { identity, term: () => member?.term ?? 0, leaderId: () => member?.leaderId ?? 0n };
     const { state, membership } = await openCache(starting, headers);
     log.info("starting journal server", {
@@ -73,7 +74,7 @@ export async function startJournalMember(
     });
     // etcd's request IDs have only 16 bits of the member ID, too few for many servers. These start at 56 random bits.
     const ids = new RequestIds({ memberId: random.uint64(), wallMs: clock.wallMs() + random.below(2 ** 32) * 128 });
-    member = createMember(
+    member = create(
       { ports, options, identity, lock, state, ids, onFatal, onRemoved: () => {} },
       journalReplication({ ...start, head, membership }),
     );

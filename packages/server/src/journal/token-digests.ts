@@ -1,7 +1,7 @@
 /** Keeps simple tokens out of the journal's tables: a login's entry carries only the SHA-256 of the token's random part. */
 import { digestPrefix, type TokenDigests } from "../auth/index.ts";
 import type { OpenDigest } from "../ports/index.ts";
-import { sha256 } from "./index.ts";
+import { sha256 } from "./batch.ts";
 import type { LiveServers } from "./live-servers.ts";
 
 /** Every request with a token needs its digest, so the recent ones are cached. */

@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from "../ports/index.ts";
-import { type JournalDatabase, JournalUnavailableError } from "./index.ts";
+import { type JournalDatabase, JournalUnavailableError } from "./database.ts";
 
 /** The number of probes that an idle server sends per timeout. */
 const probesPerTimeout = 4;

@@ -1,6 +1,6 @@
 /** The names under which a client's requests are counted and limited. */
 
-import type { Client } from "../member/requests/admission.ts";
+import type { Client } from "../member/index.ts";
 import { namePrefixes } from "../quota/index.ts";
 
 /** Returns the names of a client, most specific first: `user:NAME` and `cn:NAME` if it has them, and `addr:ADDRESS`. */

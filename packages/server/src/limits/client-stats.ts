@@ -5,7 +5,7 @@
  * second. Bound: each second keeps at most `namesMax` names; beyond that, the less busy half is dropped.
  */
 import { grpcCodes, quotapb } from "@etcd-ts/proto";
-import type { Client, ClientRequest, RequestResult } from "../member/requests/admission.ts";
+import type { Client, ClientRequest, RequestResult } from "../member/index.ts";
 import type { Clock } from "../ports/index.ts";
 import { namesOf } from "./client-names.ts";
 import type { WatchHolder } from "./open-watches.ts";

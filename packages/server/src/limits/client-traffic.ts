@@ -1,10 +1,8 @@
 /** Connects a member's rate limiter and client statistics to its admission point. */
+
 import type { quotapb } from "@etcd-ts/proto";
-import { type Auth, rootName } from "../auth/index.ts";
-import type { Admission } from "../member/requests/admission.ts";
-import type { MvccStore } from "../mvcc/index.ts";
-import type { Clock, Metrics } from "../ports/index.ts";
-import type { QuotaStore } from "../quota/index.ts";
+import { rootName } from "../auth/index.ts";
+import type { Member } from "../member/index.ts";
 import { ClientStats } from "./client-stats.ts";
 import { RateLimiter } from "./rate-limiter.ts";
 import { rewrittenBytesOf } from "./rewritten-bytes.ts";
@@ -16,16 +14,9 @@ export interface ClientTraffic extends Pick<RateLimiter, "watches" | "refusalOfW
   report(): { windowMs: number; clients: quotapb.ClientActivity[] };
 }
 
-/** Adds the rate limiter and the client statistics to `admission`. */
-export function trackTraffic(
-  admission: Admission,
-  {
-    quotas,
-    auth,
-    store,
-  }: { readonly quotas: QuotaStore; readonly store: MvccStore; readonly auth: Pick<Auth, "store"> },
-  { clock, metrics, queue }: { readonly clock: Clock; readonly metrics: Metrics; readonly queue: WaitQueue },
-): ClientTraffic {
+/** Adds the rate limiter and the client statistics to the member's admission. Delayed requests wait in `queue`. */
+export function trackTraffic({ admission, quotas, auth, store, ports }: Member, queue: WaitQueue): ClientTraffic {
+  const { clock, metrics } = ports;
   // The v2 API has a root user of its own.
   const isRoot = (user: string) => user === rootName || auth.store.permissionsOf(user)?.isRoot === true;
   const limiter = new RateLimiter({

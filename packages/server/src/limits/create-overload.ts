@@ -1,6 +1,6 @@
 /** Creates the components that protect a member from overload, and declares the scheduler's metrics. */
-import type { MemberPorts } from "../member/member-options.ts";
-import { FairScheduler, type FairSchedulerParts } from "./fair-scheduler.ts";
+import type { Member } from "../member/index.ts";
+import { FairScheduler } from "./fair-scheduler.ts";
 import { MemoryGuard } from "./memory-guard.ts";
 
 /** A member's read scheduler and memory guard, shared by all APIs. */
@@ -9,14 +9,17 @@ export interface Overload {
   readonly memory: MemoryGuard;
 }
 
-/** Creates the read scheduler and the memory guard. */
-export function createOverload(
-  ports: Pick<MemberPorts, "clock" | "log" | "metrics" | "memory">,
-  writes: Pick<FairSchedulerParts, "writeCount" | "isWriteInFlight">,
-): Overload {
+/** Creates the read scheduler and the memory guard of a member. */
+export function createOverload(member: Member): Overload {
+  const { ports, store, v2, replicatedLog } = member;
   const { clock, metrics } = ports;
   const memory = new MemoryGuard(ports);
-  const scheduler = new FairScheduler({ clock, ...writes, onWorked: (ms) => memory.worked(ms) });
+  const scheduler = new FairScheduler({
+    clock,
+    writeCount: () => store.currentRevision + v2.index,
+    isWriteInFlight: () => member.pendingCount > 0 || replicatedLog.hasUnapplied === true,
+    onWorked: (ms) => memory.worked(ms),
+  });
   metrics.gaugeOf(
     { name: "etcd_server_reads_queued", help: "Reads that wait for their turn on the thread." },
     () => scheduler.queuedCount,

@@ -9,7 +9,7 @@ import {
   TxnResponse,
 } from "@etcd-ts/proto";
 import { keyString } from "../lib/key-string.ts";
-import type { ClientRequest, RequestResult } from "../member/requests/admission.ts";
+import type { ClientRequest, RequestResult } from "../member/index.ts";
 
 const { KV } = services;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, PutRequest, RequestOp, services, TxnRequest } from "@etcd-ts/proto";
-import { Admission, type ClientRequest, isDelay } from "../member/requests/admission.ts";
+import { Admission, type ClientRequest, isDelay } from "../member/index.ts";
 import { type HttpRequest, silentLogger } from "../ports/index.ts";
 import { FakeClock, RecordedMetrics } from "../testing/index.ts";
 import { MemoryGuard } from "./memory-guard.ts";

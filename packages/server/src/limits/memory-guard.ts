@@ -8,8 +8,10 @@
  * requests (`high`), and finally delays all requests that need more memory (`critical`). If the pressure persists, waiting is of no
  * use, and they are rejected. Requests that free memory or keep the cluster alive are never delayed or rejected.
  */
+
 import { etcdError } from "@etcd-ts/proto";
-import type { Delay } from "../member/requests/admission.ts";
+import type { Delay, MemoryBudgets } from "../member/index.ts";
+import { memoryBudgets } from "../member/index.ts";
 import type { Clock, Counter, Logger, MemoryUse, Metrics, ProcessMemory, Timer } from "../ports/index.ts";
 import { type Obstacle, WaitQueue } from "./wait-queue.ts";
 
@@ -37,39 +39,7 @@ const urgentCollectMsMin = 100;
 const persistentMs = 10_000;
 /** The interval at which a waiting request is tried again. */
 const retryMs = 5;
-const waitingBytesMax = 256 * mebibyte;
 const warningIntervalMs = 10_000;
-
-/** Buffer size limits derived from a memory limit, in bytes. */
-export interface MemoryBudgets {
-  /** Unsent responses and watch events, and incomplete requests, of all client connections. */
-  readonly connectionBytes: number;
-  /** Responses that must be built in memory before they are sent. */
-  readonly responseBytes: number;
-  /** Proposals that are not applied yet. Each is copied several times on its way. */
-  readonly proposalBytes: number;
-  /** Large requests that are being received, on all client connections. */
-  readonly uploadBytes: number;
-  /** Requests that wait for memory or for a rate limit. */
-  readonly waitingBytes: number;
-  /** Uncommitted backend writes. Exceeding this size triggers an immediate backend commit. */
-  readonly stagedBytes: number;
-  /** Applied entries in the in-memory Raft log. */
-  readonly logBytes: number;
-}
-
-/** Returns the budgets for a memory limit; without one, all but `waitingBytes` are infinite. */
-export function memoryBudgets(limitBytes = Number.POSITIVE_INFINITY): MemoryBudgets {
-  return {
-    connectionBytes: limitBytes / 8,
-    responseBytes: limitBytes / 8,
-    proposalBytes: limitBytes / 16,
-    uploadBytes: limitBytes / 32,
-    waitingBytes: Math.min(waitingBytesMax, limitBytes / 6),
-    stagedBytes: limitBytes / 64,
-    logBytes: limitBytes / 12,
-  };
-}
 
 /** How close the process is to its memory limit. */
 export const memoryPressures = { none: 0, high: 1, critical: 2 } as const;

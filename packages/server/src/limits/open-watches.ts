@@ -1,5 +1,5 @@
 /** Counts the watches that clients have open at this member. Its size is bounded by the open connections. */
-import type { Client } from "../member/requests/admission.ts";
+import type { Client } from "../member/index.ts";
 
 /** The open watches of one stream or long poll. */
 export interface WatchHolder {

@@ -5,8 +5,7 @@
  */
 import { services, TxnRequest } from "@etcd-ts/proto";
 import { keyString } from "../lib/key-string.ts";
-import { type Admission, type ClientRequest, type Delay, requestBytesOf } from "../member/requests/admission.ts";
-import { txnCostBytes } from "../member/requests/quota.ts";
+import { type Admission, type ClientRequest, type Delay, requestBytesOf, txnCostBytes } from "../member/index.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 
 /** Writes up to this size are counted at this size, which includes the overhead of their RPC. */

@@ -17,7 +17,7 @@ import {
   isDelay,
   type Refusal,
   type RequestKind,
-} from "../member/requests/admission.ts";
+} from "../member/index.ts";
 import { FakeClock, RecordedMetrics } from "../testing/index.ts";
 import { ClientStats } from "./client-stats.ts";
 import { RateLimiter } from "./rate-limiter.ts";

@@ -15,7 +15,7 @@ import {
   type Refusal,
   type RequestResult,
   requestBytesOf,
-} from "../member/requests/admission.ts";
+} from "../member/index.ts";
 import type { Clock, Counter, Metrics } from "../ports/index.ts";
 import { defaultLimitName, isBareName, type QuotaStore } from "../quota/index.ts";
 import { namesOf } from "./client-names.ts";

@@ -1,6 +1,6 @@
 /** Measures what a write stores beyond its own size: a put with `ignore_value` writes the key's current value again. */
 import { PutRequest, services, TxnRequest } from "@etcd-ts/proto";
-import type { ClientRequest } from "../member/requests/admission.ts";
+import type { ClientRequest } from "../member/index.ts";
 import type { MvccStore } from "../mvcc/index.ts";
 
 /** Returns the size of the values that a successful request has written again. Both branches of a transaction count. */

@@ -6,7 +6,7 @@
  * lane may hold only as many bytes as are still free, so a few flooding clients leave room for the others.
  */
 import { etcdError } from "@etcd-ts/proto";
-import type { Delay, Refusal } from "../member/requests/admission.ts";
+import type { Delay, Refusal } from "../member/index.ts";
 import type { Clock, Timer } from "../ports/index.ts";
 
 const waitMsMax = 15_000;

@@ -1,28 +1,21 @@
-export {
-  type BackupOptions,
-  type BackupStatus,
-  detachFromCluster,
-  type Replay,
-  type ReplayProgress,
-  restorePoint,
-  type Verified,
-  verifyTimeline,
-} from "../backup/index.ts";
-export { isJournalDirectory } from "../journal/journal-directory.ts";
-export { checkRestorable, restoreJournal } from "../journal/restore-journal.ts";
-export { startJournalMember } from "../journal/start-journal-member.ts";
 export type { LeaseTimeToLive } from "../lease/index.ts";
-export { type ClientTraffic, trackTraffic } from "../limits/client-traffic.ts";
-export { ConnectionQueue } from "../limits/connection-queue.ts";
-export type { Overload } from "../limits/create-overload.ts";
-export { FairScheduler } from "../limits/fair-scheduler.ts";
-export { MemoryGuard } from "../limits/memory-guard.ts";
-export { takesUploads } from "../limits/proposal-budget.ts";
-export { type Obstacle, WaitQueue } from "../limits/wait-queue.ts";
+export { LeaseCalls } from "./cluster/lease-calls.ts";
+export type { PeerConnection } from "./cluster/member-cluster.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
+export { answerPeer } from "./cluster/peer-requests.ts";
+export { LeaderHistory } from "./election/leader-history.ts";
+export { PeerHashes } from "./integrity/peer-hashes.ts";
+export { VersionMonitor } from "./leader/version-monitor.ts";
+export type { CreateMember, Service } from "./member.ts";
 export { Member } from "./member.ts";
+export type { MemberStart } from "./member-core.ts";
+export { MemberCore } from "./member-core.ts";
 export type { LocalPorts, MemberOptions, MemberPorts } from "./member-options.ts";
-export { memberPaths } from "./member-options.ts";
+export { memberPaths, requestTimeoutMs } from "./member-options.ts";
+export type { MemoryBudgets } from "./memory-budgets.ts";
+export { memoryBudgets } from "./memory-budgets.ts";
+export type { LeaderView, LogConsumer, ReplicatedLog } from "./replicated-log.ts";
+export type { ClusterOperations, CreateReplication, PeerRelay, Replication } from "./replication.ts";
 export {
   Admission,
   type AdmissionCheck,
@@ -40,13 +33,25 @@ export {
   type WatchCreation,
 } from "./requests/admission.ts";
 export { ApplyMonitor } from "./requests/apply-monitor.ts";
+export { catchUp } from "./requests/catch-up.ts";
+export { EntryApplier } from "./requests/entry-applier.ts";
+export { RequestIds } from "./requests/pending-requests.ts";
 export type { RequestDone } from "./requests/proposer.ts";
 export { leaseGrantCostBytes, putCostBytes, Quota, txnCostBytes } from "./requests/quota.ts";
+export { forgetRefused } from "./requests/refused-changes.ts";
 export { declareAnswerTimes, type RequestTimes } from "./requests/request-times.ts";
+export { decodeContent, encodeContent, encodePairs, StoreContentError } from "./snapshot/store-content.ts";
+export { SpaceKeeper } from "./space/space-keeper.ts";
 export { backUpV2 } from "./start/back-up-v2.ts";
 export { exportSnapshot } from "./start/export-snapshot.ts";
 export { type ExportedStore, type ExportOptions, exportStore } from "./start/export-store.ts";
+export type { MemberState, StatePorts, StateSource } from "./start/member-state.ts";
+export { openState, reloadState } from "./start/member-state.ts";
+export { isJournalDirectory, journalMarkerPath } from "./start/missing-log.ts";
 export { refuseIncomplete } from "./start/new-directory.ts";
+export type { Identity } from "./start/open-storage.ts";
+export { whenFree } from "./start/open-storage.ts";
 export { scheduleRebuild } from "./start/rebuild-store.ts";
 export { type RestoreOptions, type RestorePorts, restoreMember } from "./start/restore-member.ts";
-export { startMember } from "./start/start-member.ts";
+export type { MemberCallbacks } from "./start/start-member.ts";
+export { startRaftMember } from "./start/start-member.ts";

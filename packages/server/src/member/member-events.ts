@@ -1,4 +1,4 @@
-/** The events by which a component notifies components that are created after it. `create-member.ts` subscribes all listeners. */
+/** The events of a member. Components and services subscribe in their constructors. */
 import type { Entry, Message } from "@etcd-ts/raft";
 import type { ReadonlyMember } from "../membership/index.ts";
 
@@ -22,6 +22,8 @@ export class MemberEvents {
   readonly leaderElected = new MemberEvent();
   /** The leader or this member's role has changed. */
   readonly leaderChanged = new MemberEvent();
+  /** The cluster has become read-only or writable (`MemberCore.isReadOnly`). */
+  readonly readOnlyChanged = new MemberEvent();
   readonly termChanged = new MemberEvent();
   /** This member is the leader and has stalled, so it should transfer leadership. */
   readonly leaderStalled = new MemberEvent();

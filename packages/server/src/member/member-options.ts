@@ -3,7 +3,7 @@
  * in another process, or on fakes in a simulation.
  */
 
-import type { BackupOptions } from "../backup/backup-options.ts";
+import type { Extension } from "../apply/index.ts";
 import type {
   Backend,
   Clock,
@@ -19,7 +19,6 @@ import type {
   ProcessMemory,
   Random,
 } from "../ports/index.ts";
-import type { ReplicaSource } from "../replica/replica-source.ts";
 import type { WalTuning } from "../wal/index.ts";
 import type { AutoCompactionPolicy } from "./leader/auto-compactor.ts";
 
@@ -40,18 +39,16 @@ export interface MemberPorts {
   readonly discovery?: ClusterDiscovery | undefined;
   /** Hashes passwords when applying entries from members that propose them in plain text. */
   readonly passwords?: Pick<Passwords, "hash"> | undefined;
-  /** The archive that a replica cluster follows. */
-  readonly replicaSource?: ReplicaSource | undefined;
   /** Resolves host names when comparing peer URLs. If absent, URLs are compared literally. */
   readonly dns?: DnsResolver | undefined;
-  /** The destination of continuous backup, with its schedule. If absent, backup is off. */
-  readonly backup?: BackupOptions | undefined;
   /** The memory of the process and its limit. If absent, there is no limit. */
   readonly memory?: ProcessMemory | undefined;
 }
 
-/** The ports of a member that has no peers. */
-export type LocalPorts = Omit<MemberPorts, "openNetwork" | "peerClient" | "discovery" | "dns">;
+/** The ports that a member needs with either kind of log, and the extensions of its state. */
+export interface LocalPorts extends Omit<MemberPorts, "openNetwork" | "peerClient" | "discovery" | "dns"> {
+  readonly extensions: readonly Extension[];
+}
 
 /** The settings of a member. Names and defaults follow etcd's flags. */
 export interface MemberOptions {
@@ -119,6 +116,11 @@ export interface MemberOptions {
 /** Returns the election timeout in Raft ticks. One tick is one heartbeat interval. */
 export function electionTicks(options: Pick<MemberOptions, "electionMs" | "heartbeatMs">): number {
   return Math.floor(options.electionMs / options.heartbeatMs);
+}
+
+/** Returns the server-side request timeout: 5 seconds plus two election timeouts. */
+export function requestTimeoutMs({ electionMs }: Pick<MemberOptions, "electionMs">): number {
+  return 5_000 + 2 * electionMs;
 }
 
 /** Returns the paths in a data directory. The layout is etcd's, except that `store` replaces `snap/db`. */

@@ -3,7 +3,10 @@
  * `ReplicatedLog`, and receives committed entries, read indexes and snapshots as a `LogConsumer`. `raft/raft-replica.ts` is the
  * implementation; operations that exist only under Raft are in `raft/raft-control.ts`.
  */
-import type { Entry, HardState, ProposeResult, ReadState, Snapshot } from "@etcd-ts/raft";
+
+import type { ConfChangeV2, ConfState, Entry, HardState, ProposeResult, ReadState, Snapshot } from "@etcd-ts/raft";
+import type { PeerNetwork } from "../ports/index.ts";
+import type { WantedEntries } from "../wal/index.ts";
 
 /** The current leader and term. Changes are announced through `MemberEvents`. */
 export interface LeaderView {
@@ -68,4 +71,17 @@ export interface ReplicatedLog {
   tick(): void;
   /** Stops the log permanently. Later proposals are dropped, and nothing more is delivered. */
   stop(): void;
+}
+
+/** The log, and what the request path needs with it. */
+export interface OpenedLog {
+  readonly replicatedLog: ReplicatedLog;
+  /** The releases that the other members run and, if it is cheap enough for polling, a way to send them requests. */
+  readonly network: Pick<PeerNetwork, "releaseOf"> & Partial<Pick<PeerNetwork, "request">>;
+  /** Puts a committed membership change into effect, and returns the new configuration. */
+  applyConfChange(change: ConfChangeV2): ConfState;
+  /** Called after each batch of entries is applied, so that a snapshot can start if one is due. */
+  onApplied(index: number, confState: () => ConfState): void;
+  /** Passes entries that are already applied to `wanted.consume`, as far as the log still has them. Backup fills gaps with it. */
+  readonly readEarlier: (wanted: WantedEntries) => Promise<void>;
 }

@@ -1,14 +1,13 @@
 /**
- * The parts of a member that depend on where its log is kept. `create-member.ts` builds everything else, and takes these from a
+ * The parts of a member that depend on where its log is kept. `Member` builds everything else, and takes these from a
  * `CreateReplication`: `raft/raft-replication.ts` is the default.
  *
  * Creation has two steps, because the request path needs the log, and the cluster operations need the request path.
  */
 
-import type { BasicStatus, ConfChangeV2, ConfState } from "@etcd-ts/raft";
+import type { BasicStatus } from "@etcd-ts/raft";
 import type { TokenDigests } from "../auth/index.ts";
 import type { PeerAnswer, PeerNetwork, PeerRequest } from "../ports/index.ts";
-import type { WantedEntries } from "../wal/index.ts";
 import type { Downgrades } from "./cluster/downgrades.ts";
 import type { Isolation } from "./cluster/isolation.ts";
 import type { LeaseCalls } from "./cluster/lease-calls.ts";
@@ -17,20 +16,9 @@ import type { MembershipChanges } from "./cluster/membership-changes.ts";
 import type { LeaderHistory } from "./election/leader-history.ts";
 import type { Leadership } from "./election/leadership.ts";
 import type { PeerHashes } from "./integrity/peer-hashes.ts";
-import type { LogConsumer, ReplicatedLog } from "./replicated-log.ts";
-
-/** The log, and what the request path needs with it. */
-export interface LogParts {
-  readonly replicatedLog: ReplicatedLog;
-  /** The releases that the other members run and, if it is cheap enough for polling, a way to send them requests. */
-  readonly network: Pick<PeerNetwork, "releaseOf"> & Partial<Pick<PeerNetwork, "request">>;
-  /** Puts a committed membership change into effect, and returns the new configuration. */
-  applyConfChange(change: ConfChangeV2): ConfState;
-  /** Called after each batch of entries is applied, so that a snapshot can start if one is due. */
-  onApplied(index: number, confState: () => ConfState): void;
-  /** Passes entries that are already applied to `wanted.consume`, as far as the log still has them. Backup fills gaps with it. */
-  readEarlier?(wanted: WantedEntries): Promise<void>;
-}
+import type { MemberCore, MemberStart } from "./member-core.ts";
+import type { LogConsumer, OpenedLog } from "./replicated-log.ts";
+import type { SpaceKeeper } from "./space/space-keeper.ts";
 
 /** Carries requests between members that have no peer ports. */
 export interface PeerRelay extends Pick<PeerNetwork, "request"> {
@@ -78,3 +66,9 @@ export interface Replication {
   /** Closes the log's files, after the last backend commit. */
   close(): Promise<void>;
 }
+
+/** Opens a member's log. `connect` is called once the request path exists, and creates the rest of the replication. */
+export type CreateReplication = (
+  member: MemberCore,
+  start: MemberStart,
+) => OpenedLog & { connect(space: SpaceKeeper): Replication };

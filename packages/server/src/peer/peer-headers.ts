@@ -2,7 +2,7 @@
  * The headers by which members identify themselves to each other, and the checks that decide whether two may talk:
  * same cluster, versions that can live together. Texts and status codes are etcd's, because Go members act on them.
  */
-import { extensionKinds } from "../apply/index.ts";
+import { extensionKinds } from "../features/index.ts";
 import { compareMinor } from "../lib/compare-minor.ts";
 import { formatId } from "../membership/index.ts";
 import {

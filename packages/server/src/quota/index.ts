@@ -1,4 +1,11 @@
 export { canonicalLimitName, defaultLimitName, isBareName, namePrefixes, newLimitName } from "./limit-names.ts";
 export { declareQuotaMetrics } from "./quota-metrics.ts";
-export { checkQuotaChange, entryKindOf, type QuotaRules, QuotaStore, readQuotaRules } from "./quota-store.ts";
+export {
+  checkQuotaChange,
+  entryKindOf,
+  type QuotaRules,
+  QuotaStore,
+  quotaKeyPrefix,
+  readQuotaRules,
+} from "./quota-store.ts";
 export { type UsageQuery, type UsageReport, UsageScanner } from "./usage-scanner.ts";

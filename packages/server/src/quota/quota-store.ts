@@ -5,7 +5,6 @@
  *   quota/rate/NAME       quotapb.RateLimit
  */
 import { etcdError, quotapb } from "@etcd-ts/proto";
-import { quotaKeyPrefix } from "../bolt/index.ts";
 import { joined } from "../lib/bytes.ts";
 import { hasPrefix, prefixRange, quoteKey } from "../lib/prefix.ts";
 import { type Backend, type BackendEntry, buckets } from "../ports/index.ts";
@@ -15,9 +14,12 @@ import { type CountedStore, PrefixQuotas } from "./prefix-quotas.ts";
 const rulesMax = 10_000;
 const prefixBytesMax = 1024;
 
+/** The prefix of all records of quotas and rate limits. */
+export const quotaKeyPrefix = "quota/";
+
 const encoder = new TextEncoder();
-const quotaKeys = joined([quotaKeyPrefix, encoder.encode("prefix/")]);
-const rateKeys = joined([quotaKeyPrefix, encoder.encode("rate/")]);
+const quotaKeys = encoder.encode(`${quotaKeyPrefix}prefix/`);
+const rateKeys = encoder.encode(`${quotaKeyPrefix}rate/`);
 
 /** Quotas and rate limits, as they are stored. */
 export interface QuotaRules {
@@ -27,7 +29,7 @@ export interface QuotaRules {
 
 /** Reads the rules of a store. */
 export function readQuotaRules(backend: Pick<Backend, "slice">): QuotaRules {
-  const records = backend.slice(buckets.meta, { ...prefixRange(quotaKeyPrefix), limit: 2 * rulesMax });
+  const records = backend.slice(buckets.meta, { ...prefixRange(encoder.encode(quotaKeyPrefix)), limit: 2 * rulesMax });
   const below = (prefix: Uint8Array): BackendEntry[] => records.filter(({ key }) => hasPrefix(key, prefix));
   return {
     quotas: below(quotaKeys).map(({ value }) => quotapb.PrefixQuota.decode(value)),

@@ -15,13 +15,20 @@ import {
   listTimelines,
   Timeline,
 } from "../backup/archive/index.ts";
-import { decodeContent } from "../member/snapshot/store-content.ts";
+import { decodeContent } from "../member/index.ts";
 import type { Clock, Logger, ObjectStore } from "../ports/index.ts";
 import { PrimaryWatch } from "./primary-watch.ts";
 import type { ReplicaMachine } from "./replica-machine.ts";
-import type { ReplicaSource } from "./replica-source.ts";
 
 type Command = Partial<replicapb.ReplicaCommand>;
+
+/** The archive that a replica follows. */
+export interface ReplicaSource {
+  /** Opens the archive without contacting it. The caller closes it. */
+  open(): Promise<ObjectStore>;
+  /** The timeline to start from, if the archive holds several. */
+  readonly timeline: string | undefined;
+}
 
 /** Dependencies of `ArchiveFollower`: the archive, the `ReplicaRecord`, and a function to propose commands. */
 export interface ArchiveFollowerParts {

@@ -1,13 +1,15 @@
 /**
  * Replaces a replica's store with the checkpoint whose parts the log has delivered. The new store has the checkpoint's data, and this
- * cluster's own members, alarms and position in its log. The replacement is atomic, so after a crash the install is repeated.
+ * cluster's own members, alarms, settings and position in its log. The replacement is atomic, so after a crash the install is repeated.
  */
+
 import { etcdError, replicapb } from "@etcd-ts/proto";
+import type { Extension } from "../apply/index.ts";
+import { readExtensionRecords } from "../bolt/index.ts";
 import { assert } from "../lib/assert.ts";
 import { compareBytes, equalBytes } from "../lib/bytes.ts";
-import type { InnerParts } from "../member/member-parts.ts";
-import { decodeContent } from "../member/snapshot/store-content.ts";
-import { reloadState } from "../member/start/member-state.ts";
+import { keyString } from "../lib/key-string.ts";
+import { decodeContent, type Member, reloadState } from "../member/index.ts";
 import {
   type BackendEntry,
   type BackendView,
@@ -16,10 +18,8 @@ import {
   type PairSlice,
   SlicedPairs,
 } from "../ports/index.ts";
-import { clusterBuckets, partKey, primaryKey, replicaPrefix, stateKey } from "./replica-records.ts";
-
-/** The parts of the member that installing a checkpoint uses. */
-export type InstallParts = Pick<InnerParts, "state" | "commitScheduler" | "lifetime" | "usage" | "ports">;
+import { replicaExtension } from "./replica-machine.ts";
+import { clusterBuckets, partKey, primaryKey, stateKey } from "./replica-records.ts";
 
 /** The records in bucket "meta" that belong to a cluster's own log. */
 const ownMetaKeys = ["consistent_index", "term", "confState", "refusedChanges"].map((name) =>
@@ -29,9 +29,9 @@ const partsPerTurn = 32;
 const pageEntries = 1_000;
 
 /** Installs the checkpoint and reloads the state. No entry may be applied until it resolves. Rejects if the member stops first. */
-export async function installCheckpoint(parts: InstallParts): Promise<void> {
-  const { state, commitScheduler, lifetime, usage, ports } = parts;
-  const { record } = state.replica;
+export async function installCheckpoint(member: Member): Promise<void> {
+  const { state, commitScheduler, lifetime, quotaUsage, ports } = member;
+  const { record } = state.extensions.stateOf(replicaExtension);
   assert(record?.loading !== undefined, "an install follows a load");
   const { loading: source, partCount, checkCount } = record;
   await commitScheduler.commit();
@@ -44,11 +44,12 @@ export async function installCheckpoint(parts: InstallParts): Promise<void> {
     }
   }
   const installed = replicapb.ReplicaRecord.create({ source, position: source.position, checkCount });
+  const own = state.extensions.list.filter(({ scope }) => scope === "cluster");
   try {
-    await state.backend.replace(new SlicedPairs(merged(content(), { view, installed })), () => {
+    await state.backend.replace(new SlicedPairs(merged(content(), { view, installed, own })), () => {
       if (lifetime.isOver) return;
       reloadState(state);
-      usage.reload();
+      quotaUsage.reload();
     });
   } finally {
     view.close();
@@ -62,12 +63,18 @@ export async function installCheckpoint(parts: InstallParts): Promise<void> {
 
 async function* merged(
   checkpoint: AsyncIterable<Uint8Array>,
-  { view, installed }: { readonly view: BackendView; readonly installed: replicapb.ReplicaRecord },
+  {
+    view,
+    installed,
+    own,
+  }: { readonly view: BackendView; readonly installed: replicapb.ReplicaRecord; readonly own: readonly Extension[] },
 ): AsyncGenerator<PairSlice> {
   const meta: BackendEntry[] = [{ key: stateKey(), value: replicapb.ReplicaRecord.encode(installed) }];
+  const keptPrefixes = own.filter((one) => one !== replicaExtension).map(({ keyPrefix }) => keyPrefix);
+  meta.push(...readExtensionRecords(view, keptPrefixes));
   for await (const slice of decodeContent(checkpoint).slices) {
     const { bucket, entries } = slice;
-    if (bucket === buckets.meta) meta.push(...entries.filter(({ key }) => isSharedMeta(key)));
+    if (bucket === buckets.meta) meta.push(...entries.filter(({ key }) => isSharedMeta(key, own)));
     else if (clusterBuckets.includes(bucket))
       meta.push(...entries.map(({ key, value }) => ({ key: primaryKey(bucket, key), value })));
     else yield slice;
@@ -81,9 +88,9 @@ async function* merged(
 }
 
 /** Returns whether a record of the primary's bucket "meta" describes its data, as compactions and quotas do. */
-function isSharedMeta(key: Uint8Array): boolean {
-  const isReplicaKey = equalBytes(key.subarray(0, replicaPrefix.length), replicaPrefix);
-  return !isReplicaKey && !ownMetaKeys.some((own) => equalBytes(own, key));
+function isSharedMeta(key: Uint8Array, own: readonly Extension[]): boolean {
+  const name = keyString(key);
+  return !own.some(({ keyPrefix }) => name.startsWith(keyPrefix)) && !ownMetaKeys.some((one) => equalBytes(one, key));
 }
 
 function* slicesOf(view: BackendView, bucket: Bucket): Generator<PairSlice> {

@@ -7,16 +7,17 @@
  * Invariants: a command that does not continue from the recorded position changes nothing, so any command may be proposed twice. The state
  * is always one that the primary had, also while a checkpoint is being loaded. Promotion is final.
  */
+
 import { type EtcdError, etcdError, Request, replicapb } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import { Alarms } from "../alarm/index.ts";
-import { decodeCommittedChange, StateMachine, type StateMachineParts } from "../apply/index.ts";
+import type { CoreState, Extension, ExtensionState } from "../apply/index.ts";
+import { decodeCommittedChange, type Extensions, StateMachine } from "../apply/index.ts";
 import type { Requester } from "../auth/index.ts";
-import { recordBranch } from "../backup/timeline-record.ts";
+import { recordBranch } from "../backup/index.ts";
 import { Membership } from "../membership/index.ts";
 import { bumpedRevisionMax } from "../mvcc/index.ts";
-import type { WatchHub } from "../mvcc/watch/index.ts";
-import { type Backend, buckets, type Metrics } from "../ports/index.ts";
+import { buckets } from "../ports/index.ts";
 import {
   indexMarkerPath,
   namespaces,
@@ -27,29 +28,24 @@ import {
 } from "../v2/index.ts";
 import { deletePrimaryBuckets, partKey, primaryBuckets, stateKey } from "./replica-records.ts";
 
-/** The member's state, and the backend that holds it. */
-export interface ReplicaMachineParts {
-  readonly state: StateMachineParts & { readonly watchHub: Pick<WatchHub, "flush" | "restored"> };
-  readonly backend: Backend;
-  readonly metrics: Metrics;
-}
-
 type ReplicaRecord = Readonly<replicapb.ReplicaRecord>;
 
 /** Applies the log entries of kind `replica`. */
-export class ReplicaMachine {
+export class ReplicaMachine implements ExtensionState {
   /** Called after the `ReplicaRecord` has changed. */
   onChanged: () => void = () => {};
   /** Counts the commands that asked for a refresh since this process started. */
   refreshCount = 0;
-  readonly #parts: ReplicaMachineParts;
+  readonly #state: CoreState;
+  readonly #extensions: Extensions;
   #record: ReplicaRecord | undefined;
   #refusal: EtcdError | undefined;
   #primaryAlarms: Alarms | undefined;
   #primary: StateMachine | undefined;
 
-  constructor(parts: ReplicaMachineParts) {
-    this.#parts = parts;
+  constructor(state: CoreState, extensions: Extensions) {
+    this.#state = state;
+    this.#extensions = extensions;
     this.reload();
   }
 
@@ -59,19 +55,24 @@ export class ReplicaMachine {
   }
 
   /** The error for the cluster's own writes; undefined unless it is a replica that has not been promoted. */
-  get refusal(): EtcdError | undefined {
+  get readOnlyRefusal(): EtcdError | undefined {
     return this.#refusal;
+  }
+
+  /** Whether a loaded checkpoint must be installed before the next entry. */
+  get blocksEntries(): boolean {
+    return this.#record?.isInstallDue === true;
   }
 
   /** Whether the cluster has never held client data, so that it may become a replica. */
   get isEmpty(): boolean {
-    const { store, v2, auth } = this.#parts.state;
+    const { store, v2, auth } = this.#state;
     return store.currentRevision === 1 && !v2.hasKeys && auth.store.userNames().length === 0;
   }
 
   /** Reads the `ReplicaRecord` again, after the backend's content was replaced. */
   reload(): void {
-    const stored = this.#parts.backend.get(buckets.meta, stateKey());
+    const stored = this.#state.backend.get(buckets.meta, stateKey());
     this.#primary = undefined;
     this.#primaryAlarms?.reload();
     this.#set(stored && replicapb.ReplicaRecord.decode(stored));
@@ -98,12 +99,12 @@ export class ReplicaMachine {
   #addPart(record: ReplicaRecord, { number, content }: replicapb.ReplicaPart): void {
     // A load of which a part is missing is abandoned, so that it cannot be installed.
     if (record.loading === undefined || number !== record.partCount) return this.#store(this.#withoutParts(record));
-    this.#parts.backend.put(buckets.meta, partKey(number), Uint8Array.from(content));
+    this.#state.backend.put(buckets.meta, partKey(number), Uint8Array.from(content));
     this.#store({ ...record, partCount: number + 1 });
   }
 
   #withoutParts(record: ReplicaRecord): ReplicaRecord {
-    for (let number = 0; number < record.partCount; number++) this.#parts.backend.delete(buckets.meta, partKey(number));
+    for (let number = 0; number < record.partCount; number++) this.#state.backend.delete(buckets.meta, partKey(number));
     return { ...record, loading: undefined, partCount: 0 };
   }
 
@@ -122,23 +123,21 @@ export class ReplicaMachine {
       // An entry of a newer release stops the member. After its upgrade, the run continues from there.
       if (index < end.index) this.#store({ ...record, position: { ...position, index } });
     }
-    const revision = this.#parts.state.store.currentRevision;
+    const revision = this.#state.store.currentRevision;
     const isDiverged = end.revision !== 0 && end.revision !== revision;
     this.#store({ ...this.#withoutParts(record), position: { ...end, revision }, isDiverged });
   }
 
   #createPrimary({ maxLearners }: replicapb.ReplicaLoad): StateMachine {
-    const backend = primaryBuckets(this.#parts.backend);
-    this.#primaryAlarms ??= new Alarms({ backend, metrics: this.#parts.metrics });
+    const backend = primaryBuckets(this.#state.backend);
+    this.#primaryAlarms ??= new Alarms({ backend, metrics: this.#state.metrics });
     const membership = new Membership({ backend, maxLearners });
-    const machine = new StateMachine({ ...this.#parts.state, membership, alarms: this.#primaryAlarms });
-    // The primary may itself be a promoted replica, which has rejected these.
-    machine.extend("replica", () => {});
-    return machine;
+    const state = { ...this.#state, membership, alarms: this.#primaryAlarms };
+    return new StateMachine(state, this.#extensions, { isForeign: true });
   }
 
   #promote(record: ReplicaRecord, { by, bumpRevision }: { by: Requester; bumpRevision: number }): void {
-    const { state, backend } = this.#parts;
+    const state = this.#state;
     const denial = state.auth.authoriser.refusalUnlessRoot(by);
     if (denial !== undefined) throw etcdError(denial);
     if (record.source === undefined || record.position === undefined) throw etcdError("replicaLoading");
@@ -152,7 +151,7 @@ export class ReplicaMachine {
     }
     for (const request of [...this.#ownMemberRecords(), recordBranch({ timeline, index, revision })])
       state.v2.apply(request);
-    deletePrimaryBuckets(backend);
+    deletePrimaryBuckets(state.backend);
     this.#primary = undefined;
     this.#primaryAlarms?.reload();
     this.#store({ ...this.#withoutParts(record), isPromoted: true, problem: "" });
@@ -165,7 +164,7 @@ export class ReplicaMachine {
 
   /** Returns the requests that replace the primary's members in the v2 tree with this cluster's. */
   #ownMemberRecords(): Request[] {
-    const { v2, membership } = this.#parts.state;
+    const { v2, membership } = this.#state;
     const membersPath = `${namespaces.members}/members`;
     const { members, clusterVersion } = membership;
     const stale = [membersPath, `${namespaces.members}/removed_members`, indexMarkerPath];
@@ -181,7 +180,7 @@ export class ReplicaMachine {
   }
 
   #store(record: ReplicaRecord): void {
-    this.#parts.backend.put(buckets.meta, stateKey(), replicapb.ReplicaRecord.encode(record));
+    this.#state.backend.put(buckets.meta, stateKey(), replicapb.ReplicaRecord.encode(record));
     this.#set(record);
   }
 
@@ -192,6 +191,23 @@ export class ReplicaMachine {
     this.onChanged();
   }
 }
+
+/** The descriptor of a replica cluster's state. */
+export const replicaExtension: Extension<ReplicaMachine> = {
+  kinds: ["replica"],
+  keyPrefix: "replica/",
+  scope: "cluster",
+  // So that `--replica-of` is still ignored after a promoted cluster is restored.
+  survivesRestore: true,
+  authorizesItself: true,
+  fence: {
+    isInUse: (machine) => machine.readOnlyRefusal !== undefined,
+    lack: "be part of a replica cluster",
+    remedy: "promote the replica",
+    snapshotRefusal: "the cluster is a replica, and the member is not known to support that: upgrade that member",
+  },
+  open: (core, extensions) => new ReplicaMachine(core, extensions),
+};
 
 /** Applies an entry of the primary. A rejection is not an error: the primary has rejected it too. */
 function applyEntry(machine: StateMachine, entry: Entry): void {

@@ -11,9 +11,6 @@ import { type Backend, type BackendEntry, type Bucket, buckets } from "../ports/
 const encoder = new TextEncoder();
 const pageEntries = 1_000;
 
-/** The prefix of all replica keys in bucket "meta". */
-export const replicaPrefix: Uint8Array = encoder.encode("replica/");
-
 /** The buckets that describe one cluster. A replica has its own, and stores the primary's separately to apply the primary's entries. */
 export const clusterBuckets: readonly Bucket[] = [
   buckets.alarm,

@@ -13,10 +13,9 @@ import {
 } from "@etcd-ts/proto";
 import type { RequestField } from "../apply/index.ts";
 import { nobody } from "../auth/index.ts";
-import { readTimelineRecord } from "../backup/timeline-record.ts";
-import type { Member } from "../member/member.ts";
-import { FakeCluster } from "../member/testing/fake-cluster.ts";
-import { text } from "../member/testing/fake-host.ts";
+import { readTimelineRecord } from "../backup/index.ts";
+import type { FullMember } from "../features/index.ts";
+import { FakeCluster, text } from "../member/testing/index.ts";
 import { buckets, ObjectStoreError } from "../ports/index.ts";
 import { MemoryObjectStore, SeededRandom } from "../testing/index.ts";
 
@@ -27,7 +26,7 @@ class Sites {
   readonly replica = new FakeCluster({ snapshotCount: 40, snapshotCatchupEntries: 5 });
   isCutOff = false;
 
-  async startPrimary(): Promise<Member> {
+  async startPrimary(): Promise<FullMember> {
     const schedule = { intervalMs: 200, snapshotIntervalMs: 5_000, retentionMs: 1e9 };
     this.primary.morePorts = () => ({ backup: { ...schedule, store: new MemoryObjectStore(this.objects) } });
     await this.primary.found(1);
@@ -45,7 +44,7 @@ class Sites {
     await this.replica.found(3);
   }
 
-  get replicas(): Member[] {
+  get replicas(): FullMember[] {
     return this.replica.hosts.flatMap(({ member }) => member ?? []);
   }
 
@@ -70,13 +69,13 @@ class Sites {
   }
 
   /** Resolves to the error's message, or to "ok". */
-  propose(member: Member, [field, raw]: readonly [RequestField, Uint8Array]): Promise<string> {
+  propose(member: FullMember, [field, raw]: readonly [RequestField, Uint8Array]): Promise<string> {
     return this.finish(
       new Promise((resolve) => member.propose(field, raw, (error) => resolve(error?.message ?? "ok"))),
     );
   }
 
-  proposeV2(member: Member, request: Partial<Request>): Promise<string> {
+  proposeV2(member: FullMember, request: Partial<Request>): Promise<string> {
     return this.finish(
       new Promise((resolve) =>
         member.proposeV2(Request.create(request), (_, result) => resolve(result?.failure?.cause ?? "ok")),
@@ -85,11 +84,11 @@ class Sites {
   }
 
   /** Waits until every replica member has the primary's revision and v2 index, and compares their data. */
-  async agree(primary: Member): Promise<void> {
-    const positionOf = ({ store, v2, lessor }: Member) =>
+  async agree(primary: FullMember): Promise<void> {
+    const positionOf = ({ store, v2, lessor }: FullMember) =>
       [store.currentRevision, store.compactRevision, v2.index, lessor.size].join();
     await this.until(() => this.replicas.every((member) => positionOf(member) === positionOf(primary)));
-    const hashOf = async ({ store, v2 }: Member) => [await this.finish(store.hashKv(0)), v2.peek("/1/k")?.value];
+    const hashOf = async ({ store, v2 }: FullMember) => [await this.finish(store.hashKv(0)), v2.peek("/1/k")?.value];
     for (const member of this.replicas) assert.deepEqual(await hashOf(member), await hashOf(primary));
     assert.deepEqual(
       this.replica.hosts.flatMap(({ ends }) => ends),
@@ -142,7 +141,7 @@ test("leases do not expire before the promotion, which needs force without the a
   await sites.agree(primary);
   sites.isCutOff = true;
   await sites.pass(12_000);
-  const [member] = sites.replicas as [Member];
+  const [member] = sites.replicas as [FullMember];
   assert.deepEqual([primary.store.keyCount, member.store.keyCount], [0, 1]);
   assert.ok(member.replica.status().lagMs > 11_000);
   await assert.rejects(
@@ -175,7 +174,7 @@ test("a promotion bumps the revision once, on every member and across a restart"
   await sites.startReplica();
   await sites.propose(primary, put("archived"));
   await sites.agree(primary);
-  const [member] = sites.replicas as [Member];
+  const [member] = sites.replicas as [FullMember];
   const promote = (bumpRevision: number) => sites.finish(member.replica.promote(nobody, { force: true, bumpRevision }));
   for (const invalid of [-1, 2 ** 53 - 1]) await assert.rejects(promote(invalid), /negative or too large/);
   await promote(1_000);

@@ -1,32 +1,16 @@
 /** A member's role in a replica cluster: startup, following the archive as leader, status, promotion, and the refusal of client requests. */
+
 import { type EtcdError, etcdError, replicapb, wrapInternalRequest } from "@etcd-ts/proto";
 import { encodeExtension } from "../apply/index.ts";
 import type { Requester } from "../auth/index.ts";
+import type { TimelineParent } from "../backup/archive/index.ts";
 import { ended } from "../lib/ended.ts";
 import { waitMs } from "../lib/wait.ts";
-import type { Lifetime } from "../member/lifetime.ts";
-import type { MemberPorts } from "../member/member-options.ts";
-import type { LeaderView } from "../member/replicated-log.ts";
-import type { Admission, ClientRequest, Refusal } from "../member/requests/admission.ts";
-import type { RequestIds } from "../member/requests/pending-requests.ts";
-import type { Proposer } from "../member/requests/proposer.ts";
-import type { ReadRounds } from "../member/requests/read-rounds.ts";
-import type { MemberState } from "../member/start/member-state.ts";
+import type { ClientRequest, Member, Refusal, Service } from "../member/index.ts";
+import type { ReplicaSource } from "./archive-follower.ts";
 import { ArchiveFollower } from "./archive-follower.ts";
 import { clockSkewMsMax } from "./primary-watch.ts";
-
-/** The parts of the member that a replica uses. `onWritableChanged` is called when the cluster becomes read-only or is promoted. */
-export interface ReplicaParts {
-  readonly ports: Pick<MemberPorts, "clock" | "log" | "metrics" | "replicaSource">;
-  readonly state: Pick<MemberState, "replica">;
-  readonly leader: LeaderView;
-  readonly proposer: Pick<Proposer, "add">;
-  readonly reads: Pick<ReadRounds, "add">;
-  readonly ids: RequestIds;
-  readonly lifetime: Pick<Lifetime, "isOver">;
-  readonly admission: Pick<Admission, "addCheck">;
-  onWritableChanged(): void;
-}
+import { type ReplicaMachine, replicaExtension } from "./replica-machine.ts";
 
 type Command = Partial<replicapb.ReplicaCommand>;
 
@@ -36,23 +20,28 @@ const drainTimeoutMs = 30_000;
 const healthRoutes: ReadonlySet<string> = new Set(["GET /health", "GET /readyz"]);
 
 /** Manages replica mode. Exists on every member, and does nothing unless the cluster is a replica or the member has a source to follow. */
-export class Replica {
-  readonly #parts: ReplicaParts;
+export class Replica implements Service {
+  readonly #member: Member;
+  readonly #machine: ReplicaMachine;
+  readonly #source: ReplicaSource | undefined;
   #follower: { readonly task: ArchiveFollower; readonly term: number } | undefined;
   #wasReadOnly = false;
   #isActive = false;
 
-  constructor(parts: ReplicaParts) {
-    this.#parts = parts;
+  constructor(member: Member, source: ReplicaSource | undefined) {
+    this.#member = member;
+    this.#machine = member.state.extensions.stateOf(replicaExtension);
+    this.#source = source;
     this.#wasReadOnly = this.isReadOnly;
-    parts.state.replica.onChanged = () => this.#recordChanged();
+    this.#machine.onChanged = () => this.#recordChanged();
+    member.events.leaderChanged.subscribe(() => this.#follow());
     if (this.isReadOnly) this.#activate();
   }
 
   /** Whether the cluster is a replica, or this member was started to make it one. */
   get isReadOnly(): boolean {
-    const { record } = this.#parts.state.replica;
-    return record === undefined ? this.#parts.ports.replicaSource !== undefined : !record.isPromoted;
+    const { record } = this.#machine;
+    return record === undefined ? this.#source !== undefined : !record.isPromoted;
   }
 
   /**
@@ -60,10 +49,10 @@ export class Replica {
    * if the cluster has data of its own. Call it after the member has caught up.
    */
   async ready(): Promise<void> {
-    const { ports, state, lifetime } = this.#parts;
-    if (ports.replicaSource === undefined) return;
+    const { ports, lifetime } = this.#member;
+    if (this.#source === undefined) return;
     while (!lifetime.isOver) {
-      const { record, isEmpty } = state.replica;
+      const { record, isEmpty } = this.#machine;
       if (record?.isPromoted === true) return ports.log.info("--replica-of is ignored: the cluster has been promoted");
       if (record !== undefined && (record.source !== undefined || record.problem !== "")) return;
       if (record === undefined && !isEmpty)
@@ -75,10 +64,21 @@ export class Replica {
     }
   }
 
-  /** Starts or stops following the archive. Call it when the leader changes, and after the member has begun to stop. */
-  leaderChanged(): void {
-    const { ports, state, leader, lifetime } = this.#parts;
-    const follows = leader.isSelf && state.replica.refusal !== undefined && !lifetime.isOver;
+  /** Stops following the archive, because the member has begun to stop. */
+  stop(): void {
+    this.#follow();
+  }
+
+  /** Returns whether the cluster is a replica that was promoted at this point of its primary's archive. */
+  isPromotedFrom({ timeline, index }: TimelineParent): boolean {
+    const { source, position } = this.#machine.record ?? {};
+    return source?.timeline === timeline && position?.index === index;
+  }
+
+  /** Follows the archive if this member is the running leader of a replica, and stops otherwise. */
+  #follow(): void {
+    const { ports, leader, lifetime } = this.#member;
+    const follows = leader.isSelf && this.#machine.readOnlyRefusal !== undefined && !lifetime.isOver;
     if (follows && this.#follower?.term === leader.term) return;
     this.#follower?.task.stop();
     this.#follower = undefined;
@@ -90,8 +90,8 @@ export class Replica {
     };
     const task: ArchiveFollower = new ArchiveFollower({
       ...ports,
-      source: ports.replicaSource,
-      machine: state.replica,
+      source: this.#source,
+      machine: this.#machine,
       propose,
     });
     this.#follower = { task, term };
@@ -107,11 +107,11 @@ export class Replica {
       idleAtMs = 0,
       problem = "",
       primaryMayRun = false,
-    } = this.#parts.state.replica.record ?? {};
+    } = this.#machine.record ?? {};
     const { revision = 0, timeMs: lastChangeMs = 0 } = position ?? {};
     const replicaState = source === undefined ? "loading" : "following";
     const state = this.isReadOnly ? replicaState : isPromoted === true ? "promoted" : "none";
-    const nowMs = this.#parts.ports.clock.wallMs();
+    const nowMs = this.#member.ports.clock.wallMs();
     // A time from the future proves nothing.
     const sinceMs =
       nowMs - Math.max(0, ...[lastChangeMs, idleAtMs].filter((timeMs) => timeMs <= nowMs + clockSkewMsMax));
@@ -121,8 +121,8 @@ export class Replica {
 
   /** Makes the cluster writable; unless `force` is set, only after it has everything in the archive. Has no effect a second time. */
   async promote(by: Requester, { force, bumpRevision }: replicapb.ReplicaPromoteRequest): Promise<void> {
-    const { replica } = this.#parts.state;
-    await ended((done) => this.#parts.reads.add(done));
+    const replica = this.#machine;
+    await ended((done) => this.#member.reads.add(done));
     if (replica.record === undefined) throw etcdError("notReplica");
     if (!force) await this.#drained();
     // Members that cannot apply the command may have joined since the promotion.
@@ -134,13 +134,13 @@ export class Replica {
 
   /** Resolves once a poll of the archive that began after this call has reached the archive's end. */
   async #drained(): Promise<void> {
-    const { ports, state, lifetime } = this.#parts;
+    const { ports, lifetime } = this.#member;
     const deadlineMs = ports.clock.nowMs() + drainTimeoutMs;
-    if (!state.replica.record!.isPromoted) await this.#propose({ refresh: true });
+    if (!this.#machine.record!.isPromoted) await this.#propose({ refresh: true });
     // The next check may already be under way.
-    const wanted = state.replica.record!.checkCount + 2;
+    const wanted = this.#machine.record!.checkCount + 2;
     for (;;) {
-      const { isPromoted, checkCount, problem } = state.replica.record!;
+      const { isPromoted, checkCount, problem } = this.#machine.record!;
       if (isPromoted || checkCount >= wanted) return;
       if (lifetime.isOver) throw etcdError("stopped");
       if (problem !== "" || ports.clock.nowMs() > deadlineMs) {
@@ -159,7 +159,7 @@ export class Replica {
     command: Command,
     { by, isWanted }: { readonly by?: Requester; readonly isWanted?: () => boolean } = {},
   ): Promise<void> {
-    const { ids, proposer } = this.#parts;
+    const { ids, proposer } = this.#member;
     const raw = encodeExtension("replica", replicapb.ReplicaCommand.encode(replicapb.ReplicaCommand.create(command)));
     const id = ids.next();
     const data = wrapInternalRequest({ headerId: id, ...by, field: "extension", raw });
@@ -170,19 +170,19 @@ export class Replica {
 
   #recordChanged(): void {
     if (this.isReadOnly) this.#activate();
-    this.leaderChanged();
+    this.#follow();
     if (this.#wasReadOnly === this.isReadOnly) return;
     this.#wasReadOnly = this.isReadOnly;
-    this.#parts.onWritableChanged();
+    this.#member.events.readOnlyChanged.emit();
   }
 
   /** Adds the admission check and the metrics, which only replica clusters need. */
   #activate(): void {
     if (this.#isActive) return;
     this.#isActive = true;
-    this.#parts.admission.addCheck((request) => (this.isReadOnly ? this.#refusalOf(request) : undefined));
+    this.#member.admission.addCheck((request) => (this.isReadOnly ? this.#refusalOf(request) : undefined));
     const gauge = (name: string, help: string, read: (status: replicapb.ReplicaStatusResponse) => number) =>
-      this.#parts.ports.metrics.gaugeOf({ name: `etcd_replica_${name}`, help }, () => read(this.status()));
+      this.#member.ports.metrics.gaugeOf({ name: `etcd_replica_${name}`, help }, () => read(this.status()));
     gauge("read_only", "1 until the replica is promoted, then 0.", () => Number(this.isReadOnly));
     gauge(
       "lag_seconds",
@@ -203,7 +203,7 @@ export class Replica {
   #refusalOf({ kind, method }: ClientRequest): Refusal | undefined {
     const refuse = ({ grpc, text }: EtcdError): Refusal => ({ code: grpc, message: text });
     if (kind === "write" || kind === "keepAlive") return refuse(etcdError("readOnlyReplica"));
-    if (this.#parts.state.replica.record?.source !== undefined) return undefined;
+    if (this.#machine.record?.source !== undefined) return undefined;
     const isServed = kind === "status" || kind === "login" || (kind === "health" && !healthRoutes.has(method));
     return isServed ? undefined : refuse(etcdError("replicaLoading"));
   }

@@ -1,11 +1,10 @@
 export { openSha256, PostgresJournal } from "../adapters/index.ts";
 export { MemoryNetwork, type NetworkFaults } from "../adapters/memory/index.ts";
 export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";
-export { extensionKinds } from "../apply/index.ts";
 export { type FlagRow, flagRows } from "../config/index.ts";
+export { extensionKinds, startJournalMember } from "../features/index.ts";
 export { type JournalDatabase, type JournalOrigin, JournalUnavailableError } from "../journal/index.ts";
 export { type JournalLink, journalDatabaseContract, MemoryJournal } from "../journal/testing/index.ts";
-export { startJournalMember } from "../member/index.ts";
 export { objectStoreContract, witnessStoreContract } from "../ports/index.ts";
 export { baseOptions } from "./base-options.ts";
 export { DatagramReceiver } from "./datagram-receiver.ts";

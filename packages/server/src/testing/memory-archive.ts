@@ -1,4 +1,5 @@
 /** A backup archive in memory, with the offline operations of `etcdutl`, for tests and the simulation. */
+
 import {
   type ArchiveTarget,
   chooseTimeline,
@@ -6,7 +7,9 @@ import {
   locateTarget,
   type TimelineOverview,
 } from "../backup/archive/index.ts";
-import { type Replay, restorePoint, type Verified, verifyTimeline } from "../member/index.ts";
+import type { Verified } from "../backup/index.ts";
+import { type Replay, restorePoint, verifyTimeline } from "../backup/index.ts";
+import { extensions } from "../features/index.ts";
 import { type Backend, type Clock, silentLogger } from "../ports/index.ts";
 import { MemoryBackend } from "./memory-backend.ts";
 import { MemoryObjectStore } from "./memory-object-store.ts";
@@ -81,6 +84,7 @@ export class MemoryArchive {
       random: new SeededRandom(1),
       log: silentLogger,
       metrics: new RecordedMetrics(),
+      extensions,
     };
     return { ports, onProgress() {}, warn: (message: string) => void this.warnings.push(message) };
   }

@@ -5,7 +5,7 @@
  * modified once sent.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
-import { extensionKinds } from "../../apply/index.ts";
+import { extensionKinds } from "../../features/index.ts";
 import { assert } from "../../lib/assert.ts";
 import type {
   Clock,

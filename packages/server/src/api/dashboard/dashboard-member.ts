@@ -1,9 +1,9 @@
 /** The part of a member that the dashboard works with. `Member` fits as it is. */
-import type { Member } from "../../member/index.ts";
+import type { FullMember } from "../../features/index.ts";
 
 /** The member behind the page: it is only looked at. */
 export type DashboardMember = Pick<
-  Member,
+  FullMember,
   | "memberId"
   | "clusterId"
   | "membership"

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
-import type { Member } from "../../member/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import { FakeClock } from "../../testing/index.ts";
 import { createV2Member } from "./create-v2-member.ts";
 
@@ -9,7 +9,7 @@ test("a full store takes no more keys over v2, but lets them be removed", async 
   const member = {
     admits: (costBytes: number) => costBytes === 0,
     proposeV2: (_request: Request, done: (error: undefined, result: object) => void) => done(undefined, {}),
-  } as unknown as Member;
+  } as unknown as FullMember;
   const { propose } = createV2Member(member, { clock: new FakeClock(), stats: undefined });
   for (const method of ["PUT", "POST", "CAS"])
     await assert.rejects(propose(Request.create({ method, path: "/1/a", val: "x" })), /database space exceeded/);

@@ -1,6 +1,7 @@
 /** A member as the HTTP APIs before v3 see it. */
 import { EtcdError, type EtcdErrorCode, etcdError, type Request } from "@etcd-ts/proto";
-import type { ChangeOutcome, Member } from "../../member/index.ts";
+import type { FullMember } from "../../features/index.ts";
+import type { ChangeOutcome } from "../../member/index.ts";
 import type { PeerStats } from "../../peer/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import { type V2Result, v2Methods } from "../../v2/index.ts";
@@ -17,7 +18,7 @@ const nodeOverheadBytes = 256;
 const noAppends = { sendAppendRequestCount: 0, recvAppendRequestCount: 0 };
 
 /** Returns a view of the member that holds nothing of its own but the time it was made, which clients see as the member's start. */
-export function createV2Member(member: Member, { clock, stats }: V2MemberParts): V2Member {
+export function createV2Member(member: FullMember, { clock, stats }: V2MemberParts): V2Member {
   const startTimeMs = clock.wallMs();
   const { v2, membership } = member;
   const outcomeOf = (id: bigint, outcome: ChangeOutcome) =>
@@ -58,7 +59,7 @@ export function createV2Member(member: Member, { clock, stats }: V2MemberParts):
 export const v2MemberOf = createV2Member;
 
 /** Puts a request into the log, unless the store is full; removals are the way out of that, and always go through. */
-function propose(member: Member, request: Request): Promise<V2Result> {
+function propose(member: FullMember, request: Request): Promise<V2Result> {
   const { method, path, val } = request;
   const grows = method === v2Methods.put || method === v2Methods.post || method === v2Methods.compareAndSwap;
   const costBytes = grows ? nodeOverheadBytes + path.length + val.length : 0;
@@ -80,7 +81,10 @@ const refusals: Partial<Record<EtcdErrorCode, Exclude<MembershipOutcome, "done">
 };
 
 /** Returns the refusal that clients are told by name; throws any other error. */
-function refusalOf(error: Error, { member, id }: { member: Member; id: bigint }): Exclude<MembershipOutcome, "done"> {
+function refusalOf(
+  error: Error,
+  { member, id }: { member: FullMember; id: bigint },
+): Exclude<MembershipOutcome, "done"> {
   const known = error instanceof EtcdError ? refusals[error.code] : undefined;
   if (known === undefined) throw error instanceof EtcdError ? error : etcdError("stopped");
   return known === "notFound" && member.membership.isRemoved(id) ? "removed" : known;

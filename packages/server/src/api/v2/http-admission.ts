@@ -1,9 +1,9 @@
 /** Brings the requests of the v2 and 0.x APIs and of the operational endpoints to `Admission`. The JSON gateway's pass the v3 gate. */
 import { type GrpcCode, gatewayStatusOf, grpcCodes } from "@etcd-ts/proto";
+import type { ClientTraffic } from "../../limits/index.ts";
 import {
   type Admission,
   type ClientRequest,
-  type ClientTraffic,
   clientAddressOf,
   isDelay,
   type Refusal,

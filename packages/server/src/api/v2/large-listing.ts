@@ -4,7 +4,7 @@
  * client reads.
  */
 import { etcdError } from "@etcd-ts/proto";
-import type { Overload } from "../../member/index.ts";
+import type { Overload } from "../../limits/index.ts";
 import type { HttpRequest } from "../../ports/index.ts";
 import { listingPieces, type NodeForm, type V2Event, type V2Result } from "../../v2/index.ts";
 import { waitFor } from "./wait-for.ts";

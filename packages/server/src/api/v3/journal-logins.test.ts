@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { services } from "@etcd-ts/proto";
 import { Metadata } from "@etcd-ts/wire";
-import type { Member } from "../../member/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import { FakeJournalCluster } from "../../member/testing/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { createCallers, registerV3 } from "./register-v3.ts";
@@ -39,7 +39,7 @@ async function fixture() {
     start,
     pass,
     logIn: async () => (await cluster.finish(calls.call(Authenticate, root, caller))).token,
-    userOf: (member: Member, token: string) => createCallers(member, login).tokens.requesterOf(token)?.username,
+    userOf: (member: FullMember, token: string) => createCallers(member, login).tokens.requesterOf(token)?.username,
     tables: () => cluster.journal.tables.batches.map(({ data }) => String.fromCharCode(...data)).join(""),
   };
 }

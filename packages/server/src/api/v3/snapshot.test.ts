@@ -65,7 +65,7 @@ function fixture(clusterVersion: string, log: Logger = silentLogger) {
   const reads = new LongReads((run) => void turns.push(run));
   const handlers: ((call: StreamCall) => void)[] = [];
   const gate = { stream: (_: string, handler: (call: StreamCall) => void) => void handlers.push(handler) };
-  const member = { stateReader: { view }, membership: { clusterVersion } };
+  const member = { stateReader: { view }, membership: { clusterVersion }, snapshotPrefixes: [] };
   const router = { gate, log } as unknown as V3Router;
   snapshotHandler(router, { member: member as never, reads, openSha256 })(router, services.Maintenance.Snapshot);
   const begin = () => {

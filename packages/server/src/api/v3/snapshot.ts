@@ -20,7 +20,7 @@ import type { V3Member } from "./v3-member.ts";
 
 /** The dependencies of the Snapshot call. */
 export interface SnapshotParts {
-  readonly member: Pick<V3Member, "stateReader" | "membership">;
+  readonly member: Pick<V3Member, "stateReader" | "snapshotPrefixes" | "membership">;
   readonly reads: LongReads;
   readonly openSha256: OpenDigest;
 }
@@ -68,7 +68,8 @@ function* sentSnapshot({ member, reads, openSha256, call, log, progress }: SentS
     const view = yield* resolved(opening);
     const storageVersion = storageVersionOf(member.membership.clusterVersion);
     const version = storageVersion ?? "";
-    const layout = yield* writeDatabase({ view, storageVersion });
+    const content = { view, storageVersion, extensionPrefixes: member.snapshotPrefixes };
+    const layout = yield* writeDatabase(content);
     log.info("sending database snapshot to client", { "total-bytes": layout.sizeBytes, "storage-version": version });
     const digest = openSha256();
     const output = new Output(call);
@@ -79,7 +80,7 @@ function* sentSnapshot({ member, reads, openSha256, call, log, progress }: SentS
       progress.remainingBytes = remainingBytes;
       output.send({ header: undefined, remainingBytes, blob, version });
     };
-    const writing = writeDatabase({ view, storageVersion }, { layout, write });
+    const writing = writeDatabase(content, { layout, write });
     while (writing.next().done !== true) yield* output.room();
     output.send({ header: undefined, remainingBytes, blob: digest.finish(), version });
     yield* output.room();

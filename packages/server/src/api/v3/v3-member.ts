@@ -1,10 +1,11 @@
 /** The subset of `Member` that the v3 API may use. It is only a type, so it adds no indirection between a call and the member. */
+
+import type { FullMember } from "../../features/index.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
-import type { Member } from "../../member/index.ts";
 
 /** The member as the v3 API uses it: local state, proposals, linearizable reads and cluster operations. */
 export type V3Member = Pick<
-  Member,
+  FullMember,
   // Identity and cluster state.
   | "options"
   | "header"
@@ -18,6 +19,8 @@ export type V3Member = Pick<
   // Replicated state: handlers read it, and change it by proposals only.
   | "store"
   | "stateReader"
+  | "snapshotPrefixes"
+  | "extensions"
   | "lessor"
   | "alarms"
   | "auth"
@@ -30,6 +33,7 @@ export type V3Member = Pick<
   | "usage"
   | "refusalOfExtension"
   | "propose"
+  | "proposeSetting"
   | "admits"
   | "chooseLeaseId"
   | "linearizableRead"

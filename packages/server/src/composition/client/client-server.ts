@@ -23,7 +23,7 @@ import { createMetricsRoutes, type OpsOptions } from "../../api/ops/index.ts";
 import { createV2Routes, RequestMeter, type V2Auth, type V2Member } from "../../api/v2/index.ts";
 import { type AuditSearch, createCallers, type LoginParts, registerV3 } from "../../api/v3/index.ts";
 import type { Dialect, ServerConfig } from "../../config/index.ts";
-import type { Member } from "../../member/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import type { Clock, HttpHandler, HttpRoute, Logger, Metrics, MetricsReader, PeerClient } from "../../ports/index.ts";
 import { startTracing, type Tracing } from "../tracing/start-tracing.ts";
 import { type ClientTargets, openClientListeners } from "./client-listeners.ts";
@@ -40,7 +40,7 @@ export interface ClientServerParts {
   readonly ports: { readonly clock: Clock; readonly log: Logger; readonly metrics: Metrics & MetricsReader };
   /** Sends the dashboard's requests to other members. */
   readonly peers: PeerClient;
-  readonly member: Member;
+  readonly member: FullMember;
   readonly login: LoginParts;
   readonly searchAudit?: AuditSearch | undefined;
   readonly auditFailure?: OpsOptions["member"]["auditFailure"];

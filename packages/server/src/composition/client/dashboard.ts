@@ -18,12 +18,12 @@ import {
   type RequestGuardParts,
   SlowRequests,
 } from "../../api/dashboard/index.ts";
-import type { Member } from "../../member/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import type { Clock, HttpRequest, HttpResponse, HttpRoute, MetricsReader, PeerClient } from "../../ports/index.ts";
 
 /** The member, its metrics, and the other dependencies of a `Dashboard`. */
 export interface DashboardParts {
-  readonly member: Member;
+  readonly member: FullMember;
   readonly clock: Clock;
   readonly metrics: MetricsReader;
   readonly peers: PeerClient;

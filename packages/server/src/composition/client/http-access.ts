@@ -5,13 +5,13 @@ import { PasswordChecks } from "../../adapters/index.ts";
 import { AccessGate, AuthBarrier, type GatedRoutes, type V2Auth, withAdmission } from "../../api/v2/index.ts";
 import { type LoginParts, RootLogin, type RootLoginParts } from "../../api/v3/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
-import type { Member } from "../../member/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import type { Clock, HttpHandler, HttpRequest, Logger, Timer } from "../../ports/index.ts";
 
 /** The member, its v2 and v3 authentication state, and dependencies. */
 export interface HttpAccessParts {
   readonly config: Pick<ServerConfig, "unsafeAuthV3Only">;
-  readonly member: Member;
+  readonly member: FullMember;
   readonly v2Auth: V2Auth;
   readonly login: LoginParts;
   /** The token provider that the v3 API also uses. */

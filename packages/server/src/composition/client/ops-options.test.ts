@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PinoLogger, PromMetrics } from "../../adapters/index.ts";
-import type { Member } from "../../member/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import { RecordedMetrics } from "../../testing/index.ts";
 import { createOpsOptions } from "./ops-options.ts";
 
@@ -14,7 +14,7 @@ function fixture() {
   const member = { membership: { clusterVersion: undefined as string | undefined } };
   const of = createOpsOptions(
     { metrics: metrics as unknown as PromMetrics, log: {} as PinoLogger, enablePprof: false },
-    member as unknown as Member,
+    member as unknown as FullMember,
   );
   return { of, member, values };
 }

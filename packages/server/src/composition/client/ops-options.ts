@@ -5,7 +5,7 @@
 import { processVars, V8Profiler } from "../../adapters/index.ts";
 import { createClusterVersionGauge, createOpsMember, type OpsOptions } from "../../api/ops/index.ts";
 import { type Dialect, reportedVersions } from "../../config/index.ts";
-import type { Member } from "../../member/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import type { Logger, LogLevel, Metrics, MetricsReader } from "../../ports/index.ts";
 
 /** A logger whose level can be changed at run time. */
@@ -31,7 +31,7 @@ export interface OpsParts {
 /** Returns a function that gives the options of a release. */
 export function createOpsOptions(
   { metrics, log, enablePprof, auditFailure }: OpsParts,
-  member: Member,
+  member: FullMember,
 ): (dialect: Dialect) => OpsOptions {
   const { membership } = member;
   const view = createOpsMember(member, { vars: processVars, setLogLevel: (level) => log.setLevel(level) });

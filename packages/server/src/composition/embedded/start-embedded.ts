@@ -19,8 +19,8 @@ import {
   unreadMetrics,
 } from "../../adapters/index.ts";
 import { parseConfig, reportedVersions, type ServerConfig } from "../../config/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import { waitMs } from "../../lib/wait.ts";
-import type { Member } from "../../member/index.ts";
 import { type LogFields, type Logger, type PeerNetwork, silentLogger } from "../../ports/index.ts";
 import type { AdjustableLogger } from "../client/ops-options.ts";
 import type { PeerSide } from "../peer/peer-server.ts";
@@ -45,10 +45,10 @@ export class EmbeddedWorld {
    * Advances the clock by `byMs`. Resolves when the leases that expired on these members are revoked and their keys
    * deleted.
    */
-  async leap(byMs: number, members: readonly Member[]): Promise<void> {
+  async leap(byMs: number, members: readonly FullMember[]): Promise<void> {
     this.clock.leap(byMs);
-    const hasExpired = ({ lessor }: Member) => lessor.leases().some((id) => lessor.timeToLive(id) === undefined);
-    const isDone = (member: Member) => !member.serving || !member.isLeader || !hasExpired(member);
+    const hasExpired = ({ lessor }: FullMember) => lessor.leases().some((id) => lessor.timeToLive(id) === undefined);
+    const isDone = (member: FullMember) => !member.serving || !member.isLeader || !hasExpired(member);
     while (!members.every(isDone)) await waitMs(this.connectionClock, lookEveryMs);
   }
 }
@@ -78,7 +78,7 @@ export interface EmbeddedOptions {
 
 /** A running member inside this program. */
 export interface EmbeddedMember {
-  readonly member: Member;
+  readonly member: FullMember;
   /** URLs for clients outside this program. Empty if the member does not listen. */
   readonly urls: readonly string[];
   /** Returns an in-process client connection, which uses no socket. */

@@ -1,4 +1,5 @@
 /** Offline operations on a backup archive: list, verify, restore, and export as a snapshot file. */
+
 import {
   type ArchiveAccess,
   LmdbBackend,
@@ -25,17 +26,17 @@ import {
   type TimelineParent,
   type TimelineStanding,
 } from "../../backup/archive/index.ts";
-import { databasePieces, storageVersionOf, writeDatabase } from "../../bolt/index.ts";
 import {
   detachFromCluster,
   type Replay,
   type ReplayProgress,
-  type RestoreOptions,
-  restoreMember,
   restorePoint,
   type Verified,
   verifyTimeline,
-} from "../../member/index.ts";
+} from "../../backup/index.ts";
+import { databasePieces, storageVersionOf, writeDatabase } from "../../bolt/index.ts";
+import { extensions, snapshotPrefixes } from "../../features/index.ts";
+import { type RestoreOptions, restoreMember } from "../../member/index.ts";
 import { type Backend, type ObjectStore, silentLogger } from "../../ports/index.ts";
 import { unreadMetrics } from "./data-directory.ts";
 
@@ -166,7 +167,11 @@ export function exportArchive(
   return withArchivePoint(source, async ({ backend, membership }, point) => {
     const view = backend.view();
     try {
-      const content = { view, storageVersion: storageVersionOf(membership.clusterVersion) };
+      const content = {
+        view,
+        storageVersion: storageVersionOf(membership.clusterVersion),
+        extensionPrefixes: snapshotPrefixes,
+      };
       const measuring = writeDatabase(content);
       let measured = measuring.next();
       while (measured.done !== true) measured = measuring.next();
@@ -208,7 +213,7 @@ function withScratchStore<Result>(
 
 function partsOf({ onProgress = () => {}, warn = () => {} }: ArchiveSource) {
   return {
-    ports: { clock: new NodeClock(), random: new NodeRandom(), log: silentLogger, metrics: unreadMetrics },
+    ports: { clock: new NodeClock(), random: new NodeRandom(), log: silentLogger, metrics: unreadMetrics, extensions },
     onProgress,
     warn,
   };

@@ -1,7 +1,9 @@
 /** Offline operations on local data directories: snapshot restore, v2 backup and defragmentation. */
+
 import type { BoltFile } from "@etcd-ts/bbolt";
 import { LmdbBackend, NodeClock, NodeDisk, NodeRandom } from "../../adapters/index.ts";
 import { readDatabase } from "../../bolt/index.ts";
+import { snapshotPrefixes } from "../../features/index.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { backUpV2, memberPaths, type RestoreOptions, refuseIncomplete, restoreMember } from "../../member/index.ts";
 import { DiskError, diskErrorCodes, type Logger, type Metrics, silentLogger } from "../../ports/index.ts";
@@ -28,7 +30,7 @@ export function restoreDirectory(
 ): Promise<RestoredMember> {
   const ports = { clock: new NodeClock(), disk: new NodeDisk(), log, metrics: unreadMetrics };
   const openBackend = (path: string) => LmdbBackend.open(path);
-  return restoreMember({ ...ports, openBackend }, options, readDatabase(file));
+  return restoreMember({ ...ports, openBackend }, options, readDatabase(file, snapshotPrefixes));
 }
 
 /** A data directory, and the WAL directory if it is separate. */

@@ -1,5 +1,7 @@
 /** Exports a local data directory: for migration back to the Go etcd, or as a snapshot. */
+
 import { BcryptPasswords, LmdbBackend, NodeClock, NodeRandom, openSha256 } from "../../adapters/index.ts";
+import { extensions } from "../../features/index.ts";
 import {
   type ExportedStore,
   type ExportOptions,
@@ -9,6 +11,8 @@ import {
   memberPaths,
 } from "../../member/index.ts";
 import { silentLogger } from "../../ports/index.ts";
+import type { QuotaRules } from "../../quota/index.ts";
+import { readQuotaRules } from "../../quota/index.ts";
 import { unreadMetrics, whileStopped } from "./data-directory.ts";
 
 /** The default of `--bcrypt-cost`, for passwords that a member of etcd 3.4 wrote to the WAL in plain text. */
@@ -29,15 +33,16 @@ export interface DirectoryExport extends ExportOptions {
 export function exportDirectory(
   options: DirectoryExport,
   timeoutMs: number,
-): Promise<ExportedStore & { readonly walEntryCount?: number }> {
+): Promise<ExportedStore & { readonly dropped: QuotaRules; readonly walEntryCount?: number }> {
   return whileStopped(options.dataDir, timeoutMs, async (disk) => {
     const { store, snapshots } = memberPaths(options);
     const openBackend = (path: string) => LmdbBackend.open(path);
     const backend = openBackend(store);
     try {
-      const ports = { clock: new NodeClock(), disk, log: silentLogger, metrics: unreadMetrics };
+      const ports = { clock: new NodeClock(), disk, log: silentLogger, metrics: unreadMetrics, extensions };
       if (options.snapshotPath === undefined) {
-        if (!(await isJournalDirectory(disk, options))) return await exportStore(ports, { options, backend });
+        if (!(await isJournalDirectory(disk, options)))
+          return { ...(await exportStore(ports, { options, backend })), dropped: readQuotaRules(backend) };
         await disk.mkdir(snapshots);
       }
       const { snapshotPath: path = `${snapshots}/db`, skipsWal = false } = options;
@@ -46,7 +51,7 @@ export function exportDirectory(
         { ...ports, passwords, openBackend, random: new NodeRandom(), openDigest: openSha256 },
         { options: { ...options, path, skipsWal }, backend },
       );
-      return { path, clusterVersion: undefined, dropped: { quotas: [], rateLimits: [] }, walEntryCount };
+      return { path, clusterVersion: undefined, warnings: [], dropped: { quotas: [], rateLimits: [] }, walEntryCount };
     } finally {
       await backend.close();
     }

@@ -1,7 +1,10 @@
 /** The parts of a server that differ with `--journal-url`: its member runs on PostgreSQL, and it has no peer listeners. */
+
 import { openSha256, PostgresJournal } from "../../adapters/index.ts";
 import type { JournalConfig } from "../../config/index.ts";
-import { type LocalPorts, type Member, type MemberOptions, startJournalMember } from "../../member/index.ts";
+import type { FullMemberPorts } from "../../features/index.ts";
+import { type FullMember, startJournalMember } from "../../features/index.ts";
+import type { MemberOptions } from "../../member/index.ts";
 import type { PeerSide } from "../peer/peer-server.ts";
 
 /** The peer side of a server that opens no peer port. */
@@ -23,8 +26,8 @@ export async function startOnJournal(
     ports,
     options,
     onFatal,
-  }: { readonly ports: LocalPorts; readonly options: MemberOptions; onFatal(error: Error): void },
-): Promise<Member> {
+  }: { readonly ports: FullMemberPorts; readonly options: MemberOptions; onFatal(error: Error): void },
+): Promise<FullMember> {
   const database = new PostgresJournal(url, ports);
   return startJournalMember(ports, options, { database, openDigest: openSha256, checkpointIntervalMs, onFatal });
 }

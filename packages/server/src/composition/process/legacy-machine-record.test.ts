@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
-import type { Member } from "../../member/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock, MemoryBackend } from "../../testing/index.ts";
 import { type V2Result, V2Store } from "../../v2/index.ts";
@@ -23,7 +23,7 @@ test("a member starts though clients have put a value where machines are recorde
       proposed++;
       done(undefined, v2.apply(request));
     },
-  } as unknown as Member;
+  } as unknown as FullMember;
   const legacyCluster = { activeSize: 9, removeDelayMs: 1_800_000, syncIntervalMs: 5_000 };
   const config = { compat: "0.4", listenClientUrls: [], legacyCluster } as const;
   await recordLegacyMachine(member, { config, clock: new FakeClock(), log: silentLogger });

@@ -5,8 +5,8 @@
 import type { Request } from "@etcd-ts/proto";
 import { recordFirstClusterConfig } from "../../api/legacy/index.ts";
 import { isLegacy, type ServerConfig } from "../../config/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import { waitMs } from "../../lib/wait.ts";
-import type { Member } from "../../member/index.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { clusterConfigPath, machinesPath, recordMachine, type V2Result } from "../../v2/index.ts";
 
@@ -22,7 +22,7 @@ interface RecordingParts {
  * Registers this member in the format of the newest pre-2.0 release it emulates, and for 0.4 writes the initial cluster
  * configuration. Resolves when both are written or the member stops, and immediately if it emulates no such release.
  */
-export async function recordLegacyMachine(member: Member, { config, ...ports }: RecordingParts): Promise<void> {
+export async function recordLegacyMachine(member: FullMember, { config, ...ports }: RecordingParts): Promise<void> {
   const { compat, listenClientUrls, legacyCluster } = config;
   const dialects = [compat, ...listenClientUrls.map((url) => url.dialect)].filter(isLegacy).toSorted();
   const dialect = dialects.at(-1);
@@ -44,7 +44,7 @@ export async function recordLegacyMachine(member: Member, { config, ...ports }: 
  * that and gives up.
  */
 async function write(
-  member: Member,
+  member: FullMember,
   { request, isThere, clock, log }: { request: Request; isThere: () => boolean; clock: Clock; log: Logger },
 ): Promise<void> {
   while (!isThere() && member.failure === undefined && !member.stopping) {

@@ -1,15 +1,15 @@
 /** Opens the client listeners once: when the member is ready, or earlier if it is isolated. */
-import type { Member } from "../../member/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import type { ClientServer } from "../client/client-server.ts";
 
 /** Decides when a starting server begins to accept clients. */
 export class ListenerOpening {
-  readonly #cluster: Member["cluster"];
+  readonly #cluster: FullMember["cluster"];
   readonly #clients: Pick<ClientServer, "open">;
   #opening: Promise<void> | undefined;
   #stopWatching: () => void = () => {};
 
-  constructor({ cluster }: Member, clients: Pick<ClientServer, "open">) {
+  constructor({ cluster }: FullMember, clients: Pick<ClientServer, "open">) {
     this.#cluster = cluster;
     this.#clients = clients;
   }

@@ -4,13 +4,14 @@ import { AuditFile } from "../../adapters/index.ts";
 import { AuditLog, AuditWriter, findChanges } from "../../api/audit/index.ts";
 import type { AuditSearch } from "../../api/v3/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import { Semaphore } from "../../lib/semaphore.ts";
-import type { Member, MemberPorts } from "../../member/index.ts";
+import type { MemberPorts } from "../../member/index.ts";
 
 /** The audit log of a server, with its file open. */
 export interface Audit {
   /** Starts to record the member's requests. */
-  observe(member: Member): void;
+  observe(member: FullMember): void;
   readonly search: AuditSearch;
   /** Returns why the member refuses requests, while it cannot write the log. */
   readonly failure: () => string | undefined;

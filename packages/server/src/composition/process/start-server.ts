@@ -4,13 +4,16 @@
  * joined and caught up. Shutdown is in reverse order. The exception is a restarted member that finds no leader: see
  * `member/cluster/isolation.ts`.
  */
+
 import type { ByteStream } from "@etcd-ts/wire";
 import { BcryptPasswords, declareCommitTimes, LmdbBackend, PasswordChecks } from "../../adapters/index.ts";
 import { MachineKeeper } from "../../api/legacy/index.ts";
 import { declareVersionMetrics } from "../../api/ops/index.ts";
 import { createV2Auth, createV2Member } from "../../api/v2/index.ts";
 import { isLegacy, reportedVersions, type ServerConfig } from "../../config/index.ts";
-import { type Member, type MemberOptions, type MemberPorts, startMember } from "../../member/index.ts";
+import type { FullMemberPorts } from "../../features/index.ts";
+import { type FullMember, startMember } from "../../features/index.ts";
+import type { MemberOptions, MemberPorts } from "../../member/index.ts";
 import type { Clock, Passwords } from "../../ports/index.ts";
 import { ClientServer } from "../client/client-server.ts";
 import { type AdjustableLogger, createOpsOptions, type ReadableMetrics } from "../client/ops-options.ts";
@@ -54,7 +57,7 @@ export interface ServerPlace {
 
 /** A server that serves clients until it is stopped. */
 export interface RunningServer {
-  readonly member: Member;
+  readonly member: FullMember;
   /** Serves an in-process client over this stream. */
   accept(stream: ByteStream): void;
   /** Bound client addresses, in the order of `--listen-client-urls`. */
@@ -161,9 +164,9 @@ function memberOptions(config: ServerConfig): MemberOptions {
 async function startMemberBehind(
   peers: PeerSide,
   parts: ServerParts & { readonly passwords: Passwords; readonly options: MemberOptions },
-): Promise<Member> {
+): Promise<FullMember> {
   const { config, ports, passwords, options, onFatal, onRemoved } = parts;
-  const memberPorts: MemberPorts = {
+  const memberPorts: FullMemberPorts = {
     ...ports,
     passwords,
     openBackend: parts.place?.openBackend ?? ((path) => LmdbBackend.open(path, declareCommitTimes(ports.metrics))),
@@ -204,19 +207,19 @@ class Removal {
   }
 
   /** Marks the end of startup. Throws if the member has been removed in the meantime. */
-  endStart(member: Member): void {
+  endStart(member: FullMember): void {
     if (this.#hasHappened) throw new RemovedError(peerUrlsOfOthers(member));
     this.#isStarting = false;
   }
 
   /** Rejects once the member is removed while the server starts; stays pending otherwise. */
-  async asError(member: Member): Promise<never> {
+  async asError(member: FullMember): Promise<never> {
     await this.#whileStarting;
     throw new RemovedError(peerUrlsOfOthers(member));
   }
 }
 
 /** Returns the peer URLs of all other members. */
-export function peerUrlsOfOthers({ membership, memberId }: Member): string[] {
+export function peerUrlsOfOthers({ membership, memberId }: FullMember): string[] {
   return membership.members.filter(({ id }) => id !== memberId).flatMap(({ peerUrls }) => peerUrls);
 }

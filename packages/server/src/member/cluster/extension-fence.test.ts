@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
+import type { CoreState } from "../../apply/index.ts";
+import { Extensions } from "../../apply/index.ts";
+import { quotaExtension } from "../../limits/index.ts";
 import { type PeerRelease, silentLogger } from "../../ports/index.ts";
+import { type ReplicaMachine, replicaExtension } from "../../replica/index.ts";
 import { FakeClock } from "../../testing/index.ts";
 import { ExtensionFence } from "./extension-fence.ts";
 
@@ -14,11 +18,13 @@ const releases = new Map<bigint, PeerRelease>([
 
 function fixture() {
   const member = { memberId: 1n, term: 7, isLeader: true };
-  const state = { quotas: { isEmpty: false }, replica: { refusal: undefined as Error | undefined } };
+  const state = { quotas: { isEmpty: false }, replica: { readOnlyRefusal: undefined as Error | undefined } };
   const [clock, sent] = [new FakeClock(), [] as Message[]];
   const snapshots = { isSendingTo: () => false, send: (message: Message) => void sent.push(message) };
   const network = { releaseOf: (id: bigint) => releases.get(id) };
-  const fence = new ExtensionFence({ member, state, network, snapshots, clock, log: silentLogger });
+  const replica = { ...replicaExtension, open: () => state.replica as ReplicaMachine };
+  const extensions = new Extensions([replica, quotaExtension], state as unknown as CoreState);
+  const fence = new ExtensionFence({ member, extensions, network, snapshots, clock, log: silentLogger });
   return { member, state, clock, sent, fence };
 }
 
@@ -49,11 +55,11 @@ test("a paused member is sent a snapshot only by the leader, after the last rule
 test("a replica ignores members that would accept writes, and sends them a snapshot once it is promoted", () => {
   const { state, sent, fence } = fixture();
   state.quotas.isEmpty = true;
-  state.replica.refusal = new Error("read-only");
+  state.replica.readOnlyRefusal = new Error("read-only");
   const proposals = [2n, 3n, 4n].map((from) => ({ ...newMessage(MessageType.prop, 1n), from }));
   fence.paused(4n);
   assert.deepEqual([fence.filter(proposals), sent.length], [[proposals[0]], 0]);
-  state.replica.refusal = undefined;
+  state.replica.readOnlyRefusal = undefined;
   fence.paused(4n);
   assert.deepEqual([fence.filter(proposals), sent.length], [proposals, 1]);
 });

@@ -1,35 +1,25 @@
 /**
- * Keeps members that lack an extension (Go etcd, earlier releases) from diverging: they would apply the writes that a quota or a
- * read-only replica rejects. While such an extension is in use, their Raft messages are dropped, so they neither lead this member
+ * Keeps members that lack an extension (Go etcd, earlier releases) from diverging: they would apply the writes that it
+ * rejects. While such an extension is in use, their Raft messages are dropped, so they neither lead this member
  * nor count toward its quorum. Afterwards they catch up by a snapshot, because they cannot replay the log of that time.
  */
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
-import type { ExtensionKind } from "../../apply/index.ts";
+import type { Extensions } from "../../apply/index.ts";
 import { formatId } from "../../membership/index.ts";
 import type { Clock, Logger, PeerNetwork } from "../../ports/index.ts";
 
 /** Dependencies of `ExtensionFence`: this member's state, the peers' releases and the snapshot sender. */
 export interface ExtensionFenceParts {
   readonly member: { readonly memberId: bigint; readonly term: number; readonly isLeader: boolean };
-  readonly state: {
-    readonly quotas: { readonly isEmpty: boolean };
-    readonly replica: { readonly refusal: Error | undefined };
-  };
+  readonly extensions: Extensions;
   readonly network: Pick<PeerNetwork, "releaseOf">;
   readonly snapshots: { isSendingTo(id: bigint): boolean; send(message: Message): void };
   readonly clock: Pick<Clock, "nowMs">;
   readonly log: Logger;
 }
 
-/** The extensions that change the result of ordinary writes. */
-type FencedKind = Extract<ExtensionKind, "quota" | "replica">;
-
 const warningIntervalMs = 60_000;
 const snapshotIntervalMs = 10_000;
-const warnings: Readonly<Record<FencedKind, { readonly lack: string; readonly remedy: string }>> = {
-  quota: { lack: "enforce quotas and rate limits", remedy: "delete all quotas and rate limits" },
-  replica: { lack: "be part of a replica cluster", remedy: "promote the replica" },
-};
 
 /** Drops Raft messages from members that lack an extension, while it is in use. */
 export class ExtensionFence {
@@ -65,22 +55,16 @@ export class ExtensionFence {
 
   readonly #isFenced = ({ from }: Message): boolean => this.#missingAt(from) !== undefined;
 
-  /** Returns an extension that is in use, and that the peer is not known to have. */
-  #missingAt(id: bigint): FencedKind | undefined {
-    const { quotas, replica } = this.#parts.state;
-    if (replica.refusal !== undefined && this.#lacks(id, "replica")) return "replica";
-    return !quotas.isEmpty && this.#lacks(id, "quota") ? "quota" : undefined;
-  }
-
-  #lacks(id: bigint, kind: ExtensionKind): boolean {
-    return this.#parts.network.releaseOf(id)?.extensions?.includes(kind) !== true;
+  /** Returns the fence of an extension that is in use, and that the peer is not known to have. */
+  #missingAt(id: bigint) {
+    return this.#parts.extensions.fenceAgainst(this.#parts.network.releaseOf(id)?.extensions);
   }
 
   #warn(id: bigint): void {
     const { clock, log } = this.#parts;
     if (clock.nowMs() - this.#warnedMs < warningIntervalMs) return;
     this.#warnedMs = clock.nowMs();
-    const { lack, remedy } = warnings[this.#missingAt(id)!];
+    const { lack, remedy } = this.#missingAt(id)!;
     log.warn(`ignoring a member whose release cannot ${lack}`, {
       "remote-peer-id": formatId(id),
       advice: `run this release on that member, or ${remedy}`,

@@ -1,14 +1,12 @@
 /**
  * The operations of a member that involve its peers: incoming messages and requests, membership changes, lease forwarding,
- * leadership transfer and the cluster version. The replicated state itself belongs to `Member`.
+ * leadership transfer and the cluster version. The replicated state itself belongs to `MemberCore`.
  */
-import type { Lessor } from "../../lease/index.ts";
+
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { waitMs } from "../../lib/wait.ts";
-import type { Membership, ReadonlyMember } from "../../membership/index.ts";
-import type { MvccStore } from "../../mvcc/index.ts";
+import type { ReadonlyMember } from "../../membership/index.ts";
 import type { PeerNetwork, PeerRelease, Timer } from "../../ports/index.ts";
-import type { V2Store } from "../../v2/index.ts";
 import { EarlyElection } from "../election/early-election.ts";
 import { ElectionRetry } from "../election/election-retry.ts";
 import { FirstElection } from "../election/first-election.ts";
@@ -18,19 +16,16 @@ import { Leadership } from "../election/leadership.ts";
 import { checkBootstrapData } from "../integrity/bootstrap-check.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
 import { VersionMonitor } from "../leader/version-monitor.ts";
-import type { Lifetime } from "../lifetime.ts";
-import type { MemberCounters } from "../member-metrics.ts";
-import type { MemberOptions, MemberPorts } from "../member-options.ts";
+import type { MemberCore } from "../member-core.ts";
+import { requestTimeoutMs } from "../member-options.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
 import { catchUp } from "../requests/catch-up.ts";
-import type { PendingRequests, RequestIds } from "../requests/pending-requests.ts";
-import type { Propose } from "../requests/proposer.ts";
 import type { ReadDone } from "../requests/read-queue.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
-import type { SpaceReport } from "../space/space-report.ts";
+import type { SpaceKeeper } from "../space/space-keeper.ts";
 import { ChangeProposals } from "./change-proposals.ts";
 import { Downgrades } from "./downgrades.ts";
-import { ExtensionFence, type ExtensionFenceParts } from "./extension-fence.ts";
+import { ExtensionFence } from "./extension-fence.ts";
 import { Isolation, type IsolationParts } from "./isolation.ts";
 import { LeaseCalls } from "./lease-calls.ts";
 import { logMembershipChanges } from "./log-membership-changes.ts";
@@ -42,40 +37,15 @@ const versionPollMs = 5;
 /** Delay between this member's removal and its shutdown, so that its peers can learn that the removal is committed. */
 const removalDelayMs = 1_000;
 
-/** The subset of `Member` that `MemberCluster` uses. */
-export interface ClusterMember {
-  readonly memberId: bigint;
-  readonly clusterId: bigint;
-  readonly options: MemberOptions;
-  readonly membership: Membership;
-  readonly lessor: Lessor;
-  readonly store: Pick<MvccStore, "hashKv" | "currentRevision">;
-  readonly v2: Pick<V2Store, "hasKeys">;
-  readonly leaderId: bigint;
-  readonly isLeader: boolean;
-  readonly term: number;
-  readonly appliedIndex: number;
-  readonly propose: Propose;
-  readonly space: { readonly report: SpaceReport };
-  linearizableRead(done: ReadDone): void;
-  confirmQuorum(done: ReadDone): void;
-}
-
 /** Dependencies of `MemberCluster`: the member, the peer network, and Raft. */
 export interface MemberClusterParts {
-  readonly member: ClusterMember;
-  readonly state: ExtensionFenceParts["state"];
-  readonly ports: Pick<MemberPorts, "clock" | "random" | "log">;
+  readonly member: MemberCore;
+  readonly space: SpaceKeeper;
   readonly network: PeerNetwork;
   readonly raftLog: IsolationParts["raftLog"];
   readonly raft: RaftControl;
-  readonly heartbeats: Pick<HeartbeatMonitor, "reset">;
-  readonly pending: PendingRequests;
-  readonly ids: RequestIds;
-  readonly lifetime: Lifetime;
-  readonly snapshots: Pick<SnapshotExchange, "receive" | "sent" | "send" | "isSendingTo">;
-  readonly counters: MemberCounters;
-  readonly timeoutMs: number;
+  readonly heartbeats: HeartbeatMonitor;
+  readonly snapshots: SnapshotExchange;
   /** Called when this member has been removed from the cluster. */
   onRemoved(): void;
 }
@@ -111,22 +81,9 @@ export class MemberCluster {
   constructor(parts: MemberClusterParts) {
     this.#parts = parts;
     const { member, raft } = parts;
-    const { memberId, membership, options } = member;
-    const { heartbeatMs, electionMs, unknownDeadlines } = options;
-    const shared = {
-      ...parts,
-      ...parts.ports,
-      memberId,
-      membership,
-      options,
-      heartbeatMs,
-      electionMs,
-      leaderId: () => member.leaderId,
-      isLeader: () => member.isLeader,
-      linearizableRead: (done: ReadDone) => member.linearizableRead(done),
-      status: () => raft.status(),
-      campaign: () => raft.campaign(),
-    };
+    const { options } = member;
+    const { unknownDeadlines } = options;
+    const shared = sharedInputsOf(parts);
     this.isolation = new Isolation({ ...shared, appliedIndex: () => member.appliedIndex });
     this.#changeProposals = new ChangeProposals(shared);
     this.changes = new MembershipChanges({
@@ -167,11 +124,14 @@ export class MemberCluster {
     });
     this.#peers = new MemberPeers({
       ...shared,
-      ...peerViewOf(member),
+      store: member.store,
+      v2: member.v2,
+      version: options.version,
+      spaceReport: () => parts.space.report,
       leases: this.leases,
       changes: this.changes,
       earlyElection: this.#earlyElection,
-      fence: new ExtensionFence({ ...shared, member }),
+      fence: new ExtensionFence({ ...shared, extensions: member.state.extensions }),
       onRemoved: () => this.#removed("peers report that this member has been permanently removed from the cluster"),
     });
   }
@@ -207,9 +167,9 @@ export class MemberCluster {
 
   /** Logs a membership change and updates the peer connections. `before` is the previous member list. */
   follow(before: readonly ReadonlyMember[]): void {
-    const { member, ports } = this.#parts;
+    const { member } = this.#parts;
     const { clusterId, memberId, membership } = member;
-    logMembershipChanges({ log: ports.log, clusterId, memberId }, { before, now: membership.members });
+    logMembershipChanges({ log: member.ports.log, clusterId, memberId }, { before, now: membership.members });
     this.#peers.follow(before);
     this.#leaveIfRemoved();
   }
@@ -242,7 +202,7 @@ export class MemberCluster {
 
   /** Throws if this member is bootstrapping and Go etcd members started with data that is not in the log, such as a restored snapshot. */
   async checkBootstrapData(): Promise<void> {
-    const { member, network, ports } = this.#parts;
+    const { member, network } = this.#parts;
     const { store, membership, memberId } = member;
     const others = this.#known.filter(({ id }) => id !== memberId);
     const hasServed = (membership.member(memberId)?.clientUrls.length ?? 0) > 0;
@@ -251,23 +211,23 @@ export class MemberCluster {
     if (others.every(({ id }) => network.releaseOf(id)?.isOurs === true)) return;
     await this.#caughtUp();
     const members = membership.members.filter(({ id }) => network.releaseOf(id)?.isOurs === false);
-    const peers = new PeerHashes({ memberId, membership: { members }, network, log: ports.log });
+    const peers = new PeerHashes({ memberId, membership: { members }, network, log: member.ports.log });
     await checkBootstrapData({ store, peers, catchUp: () => this.#caughtUp() });
   }
 
   /** Resolves when all entries committed before this call are applied, or when this member stops. */
   async #caughtUp(): Promise<void> {
-    const { member, ports, lifetime } = this.#parts;
-    while ((await catchUp(member)) !== undefined && !lifetime.isOver) {
-      await waitMs(ports.clock, member.options.heartbeatMs);
+    const { member } = this.#parts;
+    while ((await catchUp(member)) !== undefined && !member.lifetime.isOver) {
+      await waitMs(member.ports.clock, member.options.heartbeatMs);
     }
   }
 
   /** Resolves when the cluster version is set, or when this member stops. */
   async versionDecided(): Promise<void> {
-    const { member, ports, lifetime } = this.#parts;
-    while (member.membership.clusterVersion === undefined && !lifetime.isOver) {
-      await waitMs(ports.clock, versionPollMs);
+    const { member } = this.#parts;
+    while (member.membership.clusterVersion === undefined && !member.lifetime.isOver) {
+      await waitMs(member.ports.clock, versionPollMs);
     }
   }
 
@@ -292,18 +252,38 @@ export class MemberCluster {
 
   #removed(reason: string): void {
     if (this.#removal !== undefined) return;
-    const { member, ports, onRemoved } = this.#parts;
-    ports.log.warn(reason, { "data-dir": member.options.dataDir, advice: "remove the data directory" });
-    this.#removal = ports.clock.setTimer(removalDelayMs, onRemoved);
+    const { member, onRemoved } = this.#parts;
+    member.ports.log.warn(reason, { "data-dir": member.options.dataDir, advice: "remove the data directory" });
+    this.#removal = member.ports.clock.setTimer(removalDelayMs, onRemoved);
   }
 }
 
-function isVoter({ membership, memberId }: ClusterMember): boolean {
+function isVoter({ membership, memberId }: MemberCore): boolean {
   return membership.voters.some(({ id }) => id === memberId);
 }
 
-/** Returns the state of a member that its peers can request. */
-function peerViewOf(member: ClusterMember) {
-  const { store, v2, options } = member;
-  return { store, v2, version: options.version, spaceReport: () => member.space.report };
+/** Returns the inputs that most components of `MemberCluster` have in common. */
+function sharedInputsOf(parts: MemberClusterParts) {
+  const { member, raft } = parts;
+  const { memberId, membership, options, ids, lifetime, counters } = member;
+  const { heartbeatMs, electionMs } = options;
+  return {
+    ...parts,
+    ...member.ports,
+    ids,
+    lifetime,
+    counters,
+    pending: member.proposer.pending,
+    timeoutMs: requestTimeoutMs(options),
+    memberId,
+    membership,
+    options,
+    heartbeatMs,
+    electionMs,
+    leaderId: () => member.leaderId,
+    isLeader: () => member.isLeader,
+    linearizableRead: (done: ReadDone) => member.linearizableRead(done),
+    status: () => raft.status(),
+    campaign: () => raft.campaign(),
+  };
 }

@@ -3,57 +3,37 @@
  * comparison of compaction hashes every `--compact-hash-check-time`. A mismatch raises the CORRUPT alarm, which blocks writes
  * until an operator disarms it.
  */
+
 import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
-import type { Alarms } from "../../alarm/index.ts";
 import { ended } from "../../lib/ended.ts";
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import { formatId } from "../../membership/index.ts";
-import type { MvccStore } from "../../mvcc/index.ts";
-import type { Clock, Logger, Timer } from "../../ports/index.ts";
-import type { Propose } from "../requests/proposer.ts";
-import type { ReadDone } from "../requests/read-queue.ts";
+import type { Timer } from "../../ports/index.ts";
+import type { MemberCore } from "../member-core.ts";
+import { requestTimeoutMs } from "../member-options.ts";
 import { CompactHashCheck } from "./compact-hash-check.ts";
 import type { PeerHashes } from "./peer-hashes.ts";
 import { checkPeriodically } from "./periodic-check.ts";
 
-/** The subset of `Member` that the corruption checks use. */
-export interface CheckedMember {
-  readonly memberId: bigint;
-  readonly isLeader: boolean;
-  readonly store: Pick<MvccStore, "hashKv" | "compactionHashes">;
-  readonly alarms: Pick<Alarms, "get">;
-  readonly propose: Propose;
-  linearizableRead(done: ReadDone): void;
-}
-
-/** Dependencies of `CorruptionMonitor`, and its check intervals. */
-export interface CorruptionMonitorParts {
-  readonly member: CheckedMember;
-  readonly peers: PeerHashes;
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly timeoutMs: number;
-  /** Interval between full hash comparisons. Absent or 0 disables them. */
-  readonly corruptCheckMs?: number | undefined;
-  /** Interval between comparisons of compaction hashes. Absent or 0 disables them. */
-  readonly compactHashCheckMs?: number | undefined;
-}
-
 /** Runs the periodic corruption checks while this member is the leader. */
 export class CorruptionMonitor {
-  readonly #parts: CorruptionMonitorParts;
+  readonly #member: MemberCore;
+  readonly #peers: PeerHashes;
   /** The pending timer of each check, keyed by the check function. */
   readonly #timers = new Map<() => Promise<void>, Timer>();
 
-  constructor(parts: CorruptionMonitorParts) {
-    this.#parts = parts;
+  constructor(member: MemberCore, peers: PeerHashes) {
+    this.#member = member;
+    this.#peers = peers;
   }
 
   /** Starts the timers of the enabled checks. Call it once. */
   start(): void {
-    const { member, log, corruptCheckMs = 0, compactHashCheckMs = 0 } = this.#parts;
-    const { memberId, store } = member;
-    const shared = { ...this.#parts, memberId, store, raise: (id: bigint) => this.#raise(id) };
+    const { memberId, store, options, ports } = this.#member;
+    const { corruptCheckMs = 0, compactHashCheckMs = 0 } = options;
+    const { clock, log } = ports;
+    const raise = (id: bigint) => this.#raise(id);
+    const shared = { clock, log, memberId, store, peers: this.#peers, timeoutMs: requestTimeoutMs(options), raise };
     if (corruptCheckMs > 0) {
       const interval = formatGoDuration(corruptCheckMs);
       log.info("enabled corruption checking", { "local-member-id": formatId(memberId), interval });
@@ -72,7 +52,8 @@ export class CorruptionMonitor {
 
   /** Runs `check` at a fixed interval while this member is the leader, skipping a run if the previous one has not finished. */
   #every(pauseMs: number, check: () => Promise<void>): void {
-    const { clock, member, log } = this.#parts;
+    const member = this.#member;
+    const { clock, log } = member.ports;
     let isChecking = false;
     const wait = () => {
       const timer = clock.setTimer(pauseMs, () => {
@@ -91,12 +72,12 @@ export class CorruptionMonitor {
   }
 
   #confirmRead(): Promise<void> {
-    return ended((done) => this.#parts.member.linearizableRead(done));
+    return ended((done) => this.#member.linearizableRead(done));
   }
 
   /** Proposes the CORRUPT alarm unless it is already active. It stays active until an operator disarms it. */
   #raise(memberId: bigint): void {
-    const { member } = this.#parts;
+    const member = this.#member;
     const alarm = AlarmType.CORRUPT;
     if (member.alarms.get(alarm).some((one) => one.memberId === memberId)) return;
     const request = AlarmRequest.create({ action: AlarmAction.ACTIVATE, memberId, alarm });

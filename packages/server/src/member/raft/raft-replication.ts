@@ -1,19 +1,19 @@
 /** Creates and wires the components of a member that exist only under Raft: the core, elections, snapshots and peers. */
+
 import type { ReadonlyMember } from "../../membership/index.ts";
 import type { PeerNetwork } from "../../ports/index.ts";
 import { readCommittedEntries } from "../../wal/index.ts";
+import type { MemberClusterParts } from "../cluster/member-cluster.ts";
 import { MemberCluster } from "../cluster/member-cluster.ts";
 import { publishSelf } from "../cluster/publish.ts";
-import type { CreateReplication } from "../create-member.ts";
-import { requestTimeoutMs } from "../create-member.ts";
 import { CurrentLeader } from "../election/current-leader.ts";
 import { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
 import { StallGuard } from "../election/stall-guard.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
-import type { Member } from "../member.ts";
+import type { MemberCore } from "../member-core.ts";
 import { memberPaths } from "../member-options.ts";
-import type { BasicParts, DiskParts, InnerParts } from "../member-parts.ts";
-import type { Replication } from "../replication.ts";
+import { memoryBudgets } from "../memory-budgets.ts";
+import type { CreateReplication, Replication } from "../replication.ts";
 import { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import type { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
 import { Snapshotter } from "../snapshot/snapshotter.ts";
@@ -42,30 +42,33 @@ interface RaftCore {
   readonly heartbeats: HeartbeatMonitor;
 }
 
-type RaftParts = InnerParts &
-  RaftResources &
-  RaftCore & { readonly snapshotter: Snapshotter; readonly trimmer: LogTrimmer; readonly catchUps: CatchUps };
+/** The components that exist only under Raft. */
+interface RaftParts extends RaftResources, RaftCore {
+  readonly snapshotter: Snapshotter;
+  readonly trimmer: LogTrimmer;
+  readonly catchUps: CatchUps;
+}
 
-/** Returns the Raft-based replication layer of a member, for `createMember`. */
+/** Returns the Raft-based replication layer of a member. */
 export function raftReplication(resources: RaftResources): CreateReplication {
-  return (basic) => {
-    const core = createCore({ ...basic, ...resources });
+  return (member, { onRemoved }) => {
+    const core = createCore(member, resources);
     let snapshots: SnapshotExchange | undefined;
     const catchUps = new CatchUps({
-      clock: basic.ports.clock,
+      clock: member.ports.clock,
       isSendingTo: (id) => snapshots?.isSendingTo(id) === true,
       isFarBehind: (id) => {
         const match = core.raft.status().progress.get(id)?.match ?? Number.POSITIVE_INFINITY;
-        return match < basic.state.store.appliedIndex - basic.options.snapshotCatchupEntries;
+        return match < member.state.store.appliedIndex - member.options.snapshotCatchupEntries;
       },
     });
     const isSending = () => snapshots?.isSending === true || catchUps.needsLog;
-    const snapshotter = createSnapshotter({ ...basic, ...resources }, isSending);
+    const snapshotter = createSnapshotter(member, resources, isSending);
     const trimmer = new LogTrimmer({
       raftLog: resources.storage.raftLog,
       replicatedIndex: () => Math.min(...Array.from(core.raft.status().progress.values(), ({ match }) => match)),
-      storeBytes: () => basic.state.backend.sizeBytes,
-      bytesMax: basic.overload.memory.budgets.logBytes,
+      storeBytes: () => member.state.backend.sizeBytes,
+      bytesMax: memoryBudgets(member.ports.memory?.limitBytes).logBytes,
       isSnapshotting: () => snapshotter.isRunning || isSending(),
     });
     return {
@@ -77,30 +80,27 @@ export function raftReplication(resources: RaftResources): CreateReplication {
         snapshotter.applied(index, confState);
         trimmer.trim();
       },
-      readEarlier: (wanted) => readCommittedEntries(basic.ports.disk, memberPaths(basic.options).wal, wanted),
-      connect: (member, inner) => {
-        const parts = { ...inner, ...resources, ...core, snapshotter, trimmer, catchUps };
+      readEarlier: (wanted) => readCommittedEntries(member.ports.disk, memberPaths(member.options).wal, wanted),
+      connect: (space) => {
+        const parts = { ...resources, ...core, snapshotter, trimmer, catchUps };
         const { raftLog } = resources.storage;
-        inner.applier.startAt(raftLog.firstIndex() - 1, raftLog.initialState().confState);
-        snapshots = createSnapshotExchange(parts);
-        return connect(member, { ...parts, snapshots });
+        member.applier.startAt(raftLog.firstIndex() - 1, raftLog.initialState().confState);
+        snapshots = createSnapshotExchange(member, parts);
+        return connect(member, { ...parts, snapshots, space, onRemoved });
       },
     };
   };
 }
 
-function connect(member: Member, parts: RaftParts & { readonly snapshots: SnapshotExchange }): Replication {
-  const { ports, options, storage, network, events, raft, snapshots } = parts;
-  const { memberId, membership } = member;
-  const cluster = new MemberCluster({
-    ...parts,
-    member,
-    pending: parts.proposer.pending,
-    timeoutMs: requestTimeoutMs(options),
-    raftLog: storage.raftLog,
-  });
+function connect(
+  member: MemberCore,
+  parts: RaftParts & Pick<MemberClusterParts, "snapshots" | "space" | "onRemoved">,
+): Replication {
+  const { storage, network, raft, snapshots } = parts;
+  const { ports, options, events, memberId, membership } = member;
+  const cluster = new MemberCluster({ ...parts, member, raftLog: storage.raftLog });
   // The leader of the previous term will not confirm them.
-  events.leaderElected.subscribe(() => parts.reads.leaderChanged());
+  events.leaderElected.subscribe(() => member.reads.leaderChanged());
   events.leaderChanged.subscribe(() => cluster.leaderChanged());
   events.termChanged.subscribe(() => cluster.leaderChanged());
   events.leaderStalled.subscribe(() => void cluster.leadership.transferToSuccessor());
@@ -141,8 +141,8 @@ function connect(member: Member, parts: RaftParts & { readonly snapshots: Snapsh
   };
 }
 
-function createCore(parts: BasicParts & RaftResources): RaftCore {
-  const { ports, options, storage, state, network, counters, events } = parts;
+function createCore(member: MemberCore, { storage, network }: RaftResources): RaftCore {
+  const { ports, options, state, counters, events } = member;
   const { clock, log } = ports;
   const { raftLog, wal, identity } = storage;
   const { memberId } = identity;
@@ -183,14 +183,14 @@ function createCore(parts: BasicParts & RaftResources): RaftCore {
       sendSnapshot: events.snapshotNeeded.emit,
       onFatal: events.failed.emit,
     },
-    raftConfigOf(parts),
+    raftConfigOf({ ports, options, storage }),
   );
   return { stalls, heartbeats, raft };
 }
 
 /** Creates the component for local snapshots. `isSending` returns whether a peer is catching up from a snapshot. */
-function createSnapshotter(parts: BasicParts & DiskParts & RaftResources, isSending: () => boolean): Snapshotter {
-  const { ports, options, storage, state, counters, events } = parts;
+function createSnapshotter(member: MemberCore, { storage }: RaftResources, isSending: () => boolean): Snapshotter {
+  const { ports, options, state, counters, events } = member;
   const { raftLog, wal, snapshots: files } = storage;
   return new Snapshotter(
     {
@@ -200,7 +200,7 @@ function createSnapshotter(parts: BasicParts & DiskParts & RaftResources, isSend
       clock: ports.clock,
       log: ports.log,
       onFatal: events.failed.emit,
-      reader: parts.stateReader,
+      reader: member.stateReader,
       durationSeconds: counters.snapshotSaveSeconds,
       storeIndex: () => state.store.appliedIndex,
       isSending,
@@ -210,10 +210,12 @@ function createSnapshotter(parts: BasicParts & DiskParts & RaftResources, isSend
 }
 
 /** Creates the component that sends snapshots to peers and installs those from the leader. */
-function createSnapshotExchange(parts: RaftParts): SnapshotExchange {
-  const { state, storage, network, inbox, counters, events, raft, commitScheduler, snapshotter, applier, reads } =
-    parts;
-  const { clock, log } = parts.ports;
+function createSnapshotExchange(
+  member: MemberCore,
+  { storage, network, inbox, raft, snapshotter }: RaftParts,
+): SnapshotExchange {
+  const { state, counters, events, commitScheduler, applier, reads } = member;
+  const { clock, log } = member.ports;
   return new SnapshotExchange({
     state,
     storage,
@@ -229,7 +231,7 @@ function createSnapshotExchange(parts: RaftParts): SnapshotExchange {
     onNotSent: (to) => raft.reportSnapshot(to, false),
     onInstalled: ({ metadata: { index, confState } }, before) => {
       applier.startAt(index, confState);
-      parts.usage.reload();
+      member.quotaUsage.reload();
       snapshotter.installed(index, confState);
       events.membersChanged.emit(before);
       reads.release(index);

@@ -1,6 +1,5 @@
 /** Checks that every member can apply a kind of log entry that only etcd-ts supports (`apply/extension.ts`). */
 import { type EtcdError, etcdError } from "@etcd-ts/proto";
-import type { ExtensionKind } from "../../apply/index.ts";
 import { formatId, type Membership } from "../../membership/index.ts";
 import type { PeerNetwork, PeerRelease } from "../../ports/index.ts";
 
@@ -12,7 +11,7 @@ export interface ClusterReleases {
 }
 
 /** Returns an error that names the first member not known to support this kind of entry; undefined if all members support it. */
-export function refusalOfExtension(kind: ExtensionKind, cluster: ClusterReleases): EtcdError | undefined {
+export function refusalOfExtension(kind: string, cluster: ClusterReleases): EtcdError | undefined {
   for (const { id, name } of cluster.membership.members) {
     if (id === cluster.memberId) continue;
     const release = cluster.network.releaseOf(id);
@@ -23,7 +22,7 @@ export function refusalOfExtension(kind: ExtensionKind, cluster: ClusterReleases
   return undefined;
 }
 
-function reasonOf(release: PeerRelease | undefined, kind: ExtensionKind): string {
+function reasonOf(release: PeerRelease | undefined, kind: string): string {
   if (release === undefined) return "has not connected yet, so its release is unknown; start it or remove it";
   const lack = `which cannot apply ${kind} entries`;
   return release.isOurs

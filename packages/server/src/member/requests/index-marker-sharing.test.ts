@@ -22,7 +22,11 @@ async function queuesOf(cluster: FakeCluster): Promise<unknown[]> {
 async function takeOver(cluster: FakeCluster, host: ClusterHost): Promise<void> {
   await cluster.finish(host.member!.stop());
   await cluster.kill(host);
-  const content = { view: new MemoryBackend({ disk: host.store }).view(), storageVersion: "3.7.0" };
+  const content = {
+    view: new MemoryBackend({ disk: host.store }).view(),
+    storageVersion: "3.7.0",
+    extensionPrefixes: [],
+  };
   const measure = writeDatabase(content);
   let measured = measure.next();
   while (measured.done !== true) measured = measure.next();

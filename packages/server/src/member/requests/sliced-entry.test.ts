@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, LeaseGrantRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
-import { readPosition } from "../../journal/position-record.ts";
+import { readPosition } from "../../journal/index.ts";
 import { isFailure, readAppliedIndex } from "../../mvcc/index.ts";
 import { type BackendView, buckets } from "../../ports/index.ts";
 import { MemoryArchive } from "../../testing/index.ts";

@@ -56,7 +56,7 @@ export async function encodeEtcdSnapshot(sent: SentState): Promise<EtcdSnapshot>
   const { view, clock, release, clusterVersion } = sent;
   const throttle = { clock, afterPause() {}, onWorked() {} };
   const data = await collected(throttled(storedSnapshotPieces(view, { release }), throttle));
-  const database = { view, storageVersion: storageVersionOf(clusterVersion) };
+  const database = { view, storageVersion: storageVersionOf(clusterVersion), extensionPrefixes: [] };
   // The sizing pass yields no data, so the first result is its return value.
   const measured = await throttled(writeDatabase(database), throttle).next();
   assert(measured.done === true, "a database is measured without a byte of it");
@@ -96,7 +96,8 @@ export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: Disk
   // Entries between the two would be applied twice.
   if (index > metadata.index)
     throw new Error(`the database holds entry ${index}, its snapshot ends at ${metadata.index}`);
-  yield* readDatabase(database, { dropsQuotas: true });
+  // Go etcd does not apply extensions, so their records in its database are outdated.
+  yield* readDatabase(database, []);
   yield* records.pairs();
   yield* memberPairs(records);
   const staged: BackendPair[] = [];

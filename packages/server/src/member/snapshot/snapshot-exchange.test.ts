@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage, noBytes } from "@etcd-ts/raft";
+import type { CoreState } from "../../apply/index.ts";
+import { Extensions } from "../../apply/index.ts";
 import { silentLogger } from "../../ports/index.ts";
+import { type ReplicaMachine, replicaExtension } from "../../replica/index.ts";
 import { FakeClock, FakeDisk, MemoryBackend, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
 import { SnapshotExchange, type SnapshotExchangeParts } from "./snapshot-exchange.ts";
 import { SnapshotInbox } from "./snapshot-inbox.ts";
@@ -13,7 +16,8 @@ function fixture() {
   const contents: AsyncIterable<Uint8Array>[] = [];
   const notSent: bigint[] = [];
   const auth = { isEnabled: false };
-  const replica = { refusal: undefined as Error | undefined };
+  const replica = { readOnlyRefusal: undefined as Error | undefined };
+  const extensions = new Extensions([{ ...replicaExtension, open: () => replica as ReplicaMachine }], {} as CoreState);
   const view = () => {
     state.openViews++;
     const get = () => {
@@ -23,7 +27,7 @@ function fixture() {
     return { get, slice: () => [], scan: () => undefined, close: () => void state.openViews-- };
   };
   const exchange = new SnapshotExchange({
-    state: { backend: { view }, auth: { store: auth }, replica },
+    state: { backend: { view }, auth: { store: auth }, extensions },
     network: {
       releaseOf: (id: bigint) => ({ version: "3.7.1", isOurs: true, isFirstRelease: id === 3n || undefined }),
       takesPairs: async () => true,
@@ -54,7 +58,7 @@ test("with authentication enabled, the first release gets no snapshot: it would 
 
 test("a replica sends no snapshot to a member that would accept writes", async () => {
   const { contents, notSent, send, replica } = fixture();
-  replica.refusal = new Error("read-only");
+  replica.readOnlyRefusal = new Error("read-only");
   await send(2n);
   assert.deepEqual([notSent, contents.length], [[2n], 0]);
 });

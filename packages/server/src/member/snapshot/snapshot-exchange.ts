@@ -6,8 +6,10 @@
  * An open view prevents the store from reusing space. The content stream closes the view when it finishes or is aborted. If the
  * stream is never read, because the peer cannot accept it, the view is closed when the transfer's end is reported.
  */
+
 import { type ConfState, type HardState, type Message, noBytes, type Snapshot } from "@etcd-ts/raft";
-import { readQuotaRecords } from "../../bolt/index.ts";
+import type { Extensions } from "../../apply/index.ts";
+import { readExtensionRecords } from "../../bolt/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { endOfTurn } from "../../lib/wait.ts";
 import { formatId, type ReadonlyMember } from "../../membership/index.ts";
@@ -164,12 +166,7 @@ export class SnapshotExchange {
     const peer = network.releaseOf(message.to);
     if (state.auth.store.isEnabled && (peer === undefined || peer.isFirstRelease === true))
       throw new Error("authentication is enabled, and the member is not known to support it: upgrade that member");
-    if (peer?.extensions?.includes("quota") !== true && readQuotaRecords(view).length > 0)
-      throw new Error(
-        "there are quotas or rate limits, and the member is not known to support them: upgrade that member",
-      );
-    if (peer?.extensions?.includes("replica") !== true && state.replica.refusal !== undefined)
-      throw new Error("the cluster is a replica, and the member is not known to support that: upgrade that member");
+    checkExtensions(state.extensions, { view, peerKinds: peer?.extensions });
     if (takesPairs) {
       const content = this.#content(encodeContent(view), sending);
       return network.sendSnapshot({ ...message, snapshot: { data: noBytes, metadata } }, content);
@@ -193,4 +190,17 @@ export class SnapshotExchange {
     }
     counters.snapshotSendSeconds.observe((clock.nowMs() - startedMs) / 1000);
   }
+}
+
+/** Throws if the peer lacks an extension that is in use, now or in the view, which may be a few entries older. */
+function checkExtensions(
+  extensions: Extensions,
+  { view, peerKinds }: { readonly view: BackendView; readonly peerKinds: readonly string[] | undefined },
+): void {
+  const inView = extensions.list.find(({ kinds, keyPrefix, scope, fence }) => {
+    const isLacking = fence !== undefined && peerKinds?.includes(kinds[0]) !== true;
+    return isLacking && scope === "data" && readExtensionRecords(view, [keyPrefix]).length > 0;
+  });
+  const fence = inView?.fence ?? extensions.fenceAgainst(peerKinds);
+  if (fence !== undefined) throw new Error(fence.snapshotRefusal);
 }

@@ -1,18 +1,12 @@
 /** Checks the store's disk space once a second: the quota warning, automatic defragmentation and disarming NOSPACE. */
-import type { Alarms } from "../../alarm/index.ts";
-import type { Membership } from "../../membership/index.ts";
-import type { MvccStore } from "../../mvcc/index.ts";
-import type { Backend, PeerNetwork, Timer } from "../../ports/index.ts";
-import type { Lifetime } from "../lifetime.ts";
-import type { MemberCounters } from "../member-metrics.ts";
-import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
-import type { CommitScheduler } from "../requests/commit-scheduler.ts";
-import type { Propose } from "../requests/proposer.ts";
-import type { QuotaUsage } from "../requests/quota-usage.ts";
+
+import type { Timer } from "../../ports/index.ts";
+import type { MemberCore } from "../member-core.ts";
+import { memberPaths } from "../member-options.ts";
 import { AutoDefrag, type DefragObstacle } from "./auto-defrag.ts";
 import { AutoDisarm } from "./auto-disarm.ts";
 import { CompactionGrace } from "./compaction-grace.ts";
-import { type PrefixSize, QuotaWarning, type QuotaWarningParts } from "./quota-warning.ts";
+import { type PrefixSize, QuotaWarning } from "./quota-warning.ts";
 import { type PeerSpace, requestSpaceReport, type SpaceReport } from "./space-report.ts";
 
 const checkMs = 1_000;
@@ -20,32 +14,6 @@ const checkMs = 1_000;
 const roomShare = 0.95;
 /** With less free disk space than this, the free pages of a large store file also count against the quota. */
 const lowDiskBytes = 128 * 1024 * 1024;
-
-/** The subset of `Member` that `SpaceKeeper` uses. */
-export interface SpaceMember {
-  readonly memberId: bigint;
-  readonly isLeader: boolean;
-  readonly alarms: Pick<Alarms, "get">;
-  readonly sizes: { readonly sizeBytes: number; readonly sizeInUseBytes: number };
-  readonly usage: QuotaWarningParts["scanner"];
-  readonly propose: Propose;
-}
-
-/** The inner components of a member that `SpaceKeeper` uses. */
-export interface SpaceKeeperParts {
-  readonly ports: Pick<MemberPorts, "clock" | "log" | "metrics" | "disk">;
-  readonly options: MemberOptions;
-  readonly state: {
-    readonly backend: Pick<Backend, "defragment" | "openViews">;
-    readonly store: Pick<MvccStore, "isCompacting">;
-    readonly membership: Pick<Membership, "members">;
-  };
-  readonly usage: QuotaUsage;
-  readonly network: Partial<Pick<PeerNetwork, "request">>;
-  readonly commitScheduler: Pick<CommitScheduler, "commit">;
-  readonly counters: Pick<MemberCounters, "defragInflight" | "defragSeconds">;
-  readonly lifetime: Pick<Lifetime, "isOver">;
-}
 
 /** The state of this member's disk space, for display. */
 export interface SpaceState {
@@ -59,8 +27,7 @@ export interface SpaceState {
 
 /** Runs the periodic checks of disk space, and every defragmentation of this member. */
 export class SpaceKeeper {
-  readonly #member: SpaceMember;
-  readonly #parts: SpaceKeeperParts;
+  readonly #member: MemberCore;
   readonly #warning: QuotaWarning;
   readonly #defrag: AutoDefrag;
   readonly #disarm: AutoDisarm;
@@ -68,10 +35,9 @@ export class SpaceKeeper {
   #runningCount = 0;
   #timer: Timer | undefined;
 
-  constructor(member: SpaceMember, parts: SpaceKeeperParts) {
-    const { ports, options, state, usage, lifetime } = parts;
+  constructor(member: MemberCore) {
+    const { ports, options, state, quotaUsage: usage, lifetime } = member;
     this.#member = member;
-    this.#parts = parts;
     const shared = { ...ports, quotaBytes: options.quotaBackendBytes, askPeers: () => this.#askPeers() };
     this.#warning = new QuotaWarning({ ...shared, scanner: member.usage, usedBytes: () => usage.bytes });
     this.#grace = new CompactionGrace({ ...shared, usage, isCompacting: () => state.store.isCompacting });
@@ -102,7 +68,7 @@ export class SpaceKeeper {
 
   /** The disk space report that this member serves to its peers. */
   get report(): SpaceReport {
-    const { usage, options } = this.#parts;
+    const { quotaUsage: usage, options } = this.#member;
     return {
       isDefragmenting: this.#defrag.isClaimed || this.#runningCount > 0,
       hasRoom: usage.bytes < roomShare * (options.quotaBackendBytes ?? Number.POSITIVE_INFINITY),
@@ -112,7 +78,7 @@ export class SpaceKeeper {
   /** The current disk space state, for the dashboard. */
   get state(): SpaceState {
     return {
-      usedBytes: this.#parts.usage.bytes,
+      usedBytes: this.#member.quotaUsage.bytes,
       isNearQuota: this.#warning.isActive,
       largestPrefixes: this.#warning.largest,
       isDefragmenting: this.#runningCount > 0,
@@ -122,7 +88,7 @@ export class SpaceKeeper {
 
   /** Starts the periodic checks. They stop automatically when the member fails. */
   start(): void {
-    const { ports, options, lifetime } = this.#parts;
+    const { ports, options, lifetime } = this.#member;
     this.#timer = ports.clock.setTimer(checkMs, () => {
       if (lifetime.isOver) return;
       this.start();
@@ -139,7 +105,7 @@ export class SpaceKeeper {
 
   /** Defragments the store now, and resolves when the new file has replaced the old one. */
   async defragment(): Promise<void> {
-    const { ports, state, commitScheduler, counters } = this.#parts;
+    const { ports, state, commitScheduler, counters } = this.#member;
     const startedMs = ports.clock.nowMs();
     this.#runningCount++;
     counters.defragInflight.inc();
@@ -155,19 +121,19 @@ export class SpaceKeeper {
 
   /** Counts free pages against the quota when disk space is low: an open snapshot blocks their reuse, so the file could fill the disk. */
   async #checkDisk(): Promise<void> {
-    const { usage, options } = this.#parts;
+    const { quotaUsage: usage, options } = this.#member;
     const isLarge = this.#member.sizes.sizeBytes > (options.quotaBackendBytes ?? Number.POSITIVE_INFINITY) / 2;
     usage.countsFreePages = isLarge && (await this.#freeDiskBytes().catch(() => lowDiskBytes)) < lowDiskBytes;
   }
 
   #freeDiskBytes(): Promise<number> {
-    const { ports, options } = this.#parts;
+    const { ports, options } = this.#member;
     return ports.disk.freeBytes(memberPaths(options).member);
   }
 
   /** Requests the peers' space reports. Returns none if there is no peer network; each member then decides alone. */
   async #askPeers(): Promise<PeerSpace[]> {
-    const { network, state } = this.#parts;
+    const { network, state } = this.#member;
     const request = network.request?.bind(network);
     if (request === undefined) return [];
     const others = state.membership.members.filter(({ id }) => id !== this.#member.memberId);

@@ -2,11 +2,13 @@
  * Restore, v2 backup, take-over and export are interrupted at every file operation: by a kill, by a power cut that loses unsynced
  * writes, and by an I/O error. Afterwards the old state or the new one is whole, and running the operation again completes it.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BoltFile } from "@etcd-ts/bbolt";
 import { LeaseGrantRequest, Request } from "@etcd-ts/proto";
 import { readDatabase } from "../../bolt/index.ts";
+import { extensions } from "../../features/index.ts";
 import { isFailure } from "../../mvcc/index.ts";
 import { diskErrorCodes } from "../../ports/index.ts";
 import { type DiskOperation, FakeDisk, PowerCutError, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
@@ -45,6 +47,7 @@ const portsOf = ({ clock, disk, log, random, openBackend }: FakeHost) => ({
   random,
   openBackend,
   metrics: new RecordedMetrics(),
+  extensions,
 });
 
 async function stateOf({ store: keys, lessor, v2 }: Member) {
@@ -172,7 +175,7 @@ for (const { title, walDir, volumes, ends } of layouts) {
       const source = await goMember();
       const file = await BoltFile.open(await source.disk.open(`${snap}/db`, "read"));
       const options = { ...baseOptions, walDir, revisionBump: 0 };
-      const run = (host: FakeHost) => restoreMember(portsOf(host), options, readDatabase(file));
+      const run = (host: FakeHost) => restoreMember(portsOf(host), options, readDatabase(file, []));
       const before = emptyDisk();
       for (const path of volumes) before.place(path, Uint8Array.of(1));
       let refusals = 0;

@@ -5,10 +5,10 @@
  * All entries of the WAL are applied, because its commit index is not synced before a write is acknowledged. An entry that was
  * never committed is a write whose client got no response.
  */
+
 import { type Entry, EntryType } from "@etcd-ts/raft";
-import { decodeCommittedChange } from "../../apply/index.ts";
+import { decodeCommittedChange, snapshotPrefixesOf } from "../../apply/index.ts";
 import { storageVersionOf, writeDatabase } from "../../bolt/index.ts";
-import { isJournalDirectory } from "../../journal/journal-directory.ts";
 import { Membership } from "../../membership/index.ts";
 import { readAppliedIndex } from "../../mvcc/index.ts";
 import type { Backend, DiskFile, OpenDigest } from "../../ports/index.ts";
@@ -16,7 +16,7 @@ import { SnapshotFiles, Wal } from "../../wal/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { decodeContent, encodeContent } from "../snapshot/store-content.ts";
 import { openState, type StatePorts } from "./member-state.ts";
-import { missingLog } from "./missing-log.ts";
+import { isJournalDirectory, missingLog } from "./missing-log.ts";
 
 type SnapshotPorts = StatePorts & Pick<MemberPorts, "disk" | "openBackend"> & { readonly openDigest: OpenDigest };
 
@@ -94,7 +94,7 @@ async function replay(
   const { machine, store } = state;
   try {
     for (const entry of entries) {
-      if (state.replica.record?.isInstallDue === true) throw unfinishedInstall();
+      if (state.extensions.blocksEntries) throw unfinishedInstall();
       if (entry.type !== EntryType.normal) machine.applyChange(decodeCommittedChange(entry));
       else if (entry.data.length > 0) machine.apply(entry);
       store.setApplied(entry.index, entry.term);
@@ -110,7 +110,7 @@ async function replay(
 
 /** Writes the committed content of a store to a temporary file, fsyncs it and renames it to `path`. */
 async function writeSnapshot(
-  { disk, openDigest }: SnapshotPorts,
+  { disk, openDigest, extensions }: SnapshotPorts,
   { backend, path }: { readonly backend: Backend; readonly path: string },
 ): Promise<void> {
   const { clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
@@ -118,7 +118,11 @@ async function writeSnapshot(
   const file = await disk.open(partial, "create");
   const view = backend.view();
   try {
-    const content = { view, storageVersion: storageVersionOf(clusterVersion) };
+    const content = {
+      view,
+      storageVersion: storageVersionOf(clusterVersion),
+      extensionPrefixes: snapshotPrefixesOf(extensions),
+    };
     for (const _ of writeDatabase(content, { write: (bytes, position) => file.writeNow([bytes], position) }));
     await appendChecksum(file, openDigest);
     await file.sync();

@@ -1,8 +1,10 @@
 /** What a member leaves for Go's etcd is read back here as that of etcd itself is: `import-database.ts` takes it whole, or refuses it. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
 import { entriesForRelease } from "../../apply/index.ts";
+import { extensions } from "../../features/index.ts";
 import { isFailure } from "../../mvcc/index.ts";
 import { MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
 import { Wal } from "../../wal/index.ts";
@@ -13,7 +15,6 @@ import { type ExportedStore, type ExportOptions, exportStore } from "./export-st
 import { restoreMember } from "./restore-member.ts";
 
 const options: ExportOptions = { dataDir: "m1.etcd", walDir: undefined, dropsV2: false };
-const dropped = { quotas: [], rateLimits: [] };
 const database = "m1.etcd/member/snap/db";
 const of34 = { version: "3.4.23", snapshotCount: 5, snapshotCatchupEntries: 1 };
 
@@ -21,7 +22,7 @@ function exported(host: FakeHost, changes: Partial<ExportOptions> = {}): Promise
   const { clock, disk, log } = host;
   const metrics = new RecordedMetrics();
   return exportStore(
-    { clock, disk, log, metrics },
+    { clock, disk, log, metrics, extensions },
     { options: { ...options, ...changes }, backend: host.openBackend() },
   );
 }
@@ -66,7 +67,7 @@ async function leave(started: Partial<MemberOptions>, { isKilled = false } = {})
 for (const isKilled of [false, true]) {
   test(`a member that was ${isKilled ? "killed" : "stopped"} leaves all that it held, without its live store`, async () => {
     const { host, state } = await leave(of34, { isKilled });
-    assert.deepEqual(await exported(host), { path: database, clusterVersion: "3.4.0", dropped });
+    assert.deepEqual(await exported(host), { path: database, clusterVersion: "3.4.0", warnings: [] });
     host.store = new MemoryDisk();
     assert.deepEqual(await stateOf(await host.start(of34)), state);
   });
@@ -117,7 +118,7 @@ test("entries behind the store are left in a form that the release reads", async
   const { host } = await leave({}, { isKilled: true });
   await exported(host, { dropsV2: true });
   const { disk, clock, log } = host;
-  const deps = { disk, clock, log, metrics: new RecordedMetrics() };
+  const deps = { disk, clock, log, metrics: new RecordedMetrics(), extensions };
   const dir = "m1.etcd/member/wal";
   const snapshot = (await Wal.validSnapshots(deps, { dir })).at(-1)!;
   const { wal, entries } = await Wal.open(deps, { dir, snapshot });
@@ -135,7 +136,11 @@ test("a store that the log has left behind is refused", async () => {
 test("a log that is elsewhere is asked for", async () => {
   const { host } = await leave({ ...of34, walDir: "/fast/wal" });
   await assert.rejects(exported(host), /whose WAL is not in m1\.etcd\/member\/wal: set --wal-dir to its location/);
-  assert.deepEqual(await exported(host, { walDir: "/fast/wal" }), { path: database, clusterVersion: "3.4.0", dropped });
+  assert.deepEqual(await exported(host, { walDir: "/fast/wal" }), {
+    path: database,
+    clusterVersion: "3.4.0",
+    warnings: [],
+  });
 });
 
 test("a directory that was restored can be exported before its first start", async () => {
@@ -143,7 +148,7 @@ test("a directory that was restored can be exported before its first start", asy
   const { clock, disk, log, openBackend } = host;
   const { name, initialCluster, initialClusterToken, advertisePeerUrls } = baseOptions;
   const bootstrap = { ...options, name, initialCluster, initialClusterToken, advertisePeerUrls, revisionBump: 7 };
-  const ports = { clock, disk, log, openBackend, metrics: new RecordedMetrics() };
+  const ports = { clock, disk, log, openBackend, metrics: new RecordedMetrics(), extensions };
   const { memberId } = await restoreMember(ports, bootstrap, (async function* () {})());
   await exported(host);
   host.store = new MemoryDisk();

@@ -11,7 +11,9 @@
  * The snapshot record makes etcd reject the directory until the new database exists, so etcd never starts from an older one. No
  * step loses data, and this server can be restarted on the directory instead.
  */
+
 import { type Entry, EntryType } from "@etcd-ts/raft";
+import type { Extension } from "../../apply/index.ts";
 import { entriesForRelease, isV2Change, unsupportedExtensionIn } from "../../apply/index.ts";
 import { storageVersionOf, writeDatabase } from "../../bolt/index.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
@@ -19,7 +21,6 @@ import { ended } from "../../lib/ended.ts";
 import { Membership } from "../../membership/index.ts";
 import { readAppliedIndex, readAppliedTerm } from "../../mvcc/index.ts";
 import type { Backend, BackendView } from "../../ports/index.ts";
-import { type QuotaRules, readQuotaRules } from "../../quota/index.ts";
 import { namespaces, storedSnapshotPieces, V2Store } from "../../v2/index.ts";
 import { SnapshotFiles, Wal, type WalBatch } from "../../wal/index.ts";
 import { type MemberOptions, memberPaths } from "../member-options.ts";
@@ -36,8 +37,8 @@ export interface ExportOptions extends Pick<MemberOptions, "dataDir" | "walDir">
 export interface ExportedStore {
   readonly path: string;
   readonly clusterVersion: string | undefined;
-  /** The quotas and rate limits that were left out, because Go etcd has neither. */
-  readonly dropped: QuotaRules;
+  /** The warnings of extensions whose state was left out, because Go etcd lacks them. */
+  readonly warnings: readonly string[];
 }
 
 /** The protobuf tag of `lease_checkpoint`, with which such an entry starts. */
@@ -57,7 +58,7 @@ const partialName = "tmp.db.store";
  * data. The caller must hold the directory lock and close the backend.
  */
 export async function exportStore(
-  ports: StoragePorts,
+  ports: StoragePorts & { readonly extensions: readonly Extension[] },
   { options, backend }: { readonly options: ExportOptions; readonly backend: Backend },
 ): Promise<ExportedStore> {
   const { store, wal } = memberPaths(options);
@@ -72,16 +73,17 @@ export async function exportStore(
       const reason = `the store contains v2 keys, which etcd ${major}.${minor} does not support`;
       throw new Error(`${reason}: delete them first, or omit them with --drop-v2`);
     }
-    const dropped = readQuotaRules(backend);
-    await shortenLog(ports, { options, view, release, guardsV2, hasQuotas: dropped.quotas.length > 0 });
+    const reports = ports.extensions.map((extension) => extension.export?.(backend) ?? {});
+    const rejectsWrites = reports.some((report) => report.rejectsWrites === true);
+    await shortenLog(ports, { options, view, release, guardsV2, rejectsWrites });
     const path = `${memberPaths(options).snapshots}/db`;
     await replaceDatabase(ports, path, {
       view,
       storageVersion: storageVersionOf(clusterVersion),
-      dropsQuotas: true,
+      extensionPrefixes: [],
       dropsLeaseCheckpoints: true,
     });
-    return { path, clusterVersion, dropped };
+    return { path, clusterVersion, warnings: reports.flatMap(({ warning }) => warning ?? []) };
   } finally {
     view.close();
   }
@@ -93,14 +95,14 @@ interface LogReader {
   readonly release: string;
   /** Whether to fail instead of dropping v2 data. */
   readonly guardsV2: boolean;
-  /** Whether entries after the store's index may hold writes that a quota rejects, and Go etcd would apply. */
-  readonly hasQuotas: boolean;
+  /** Whether entries after the store's index may hold writes that an extension rejects, and Go etcd would apply. */
+  readonly rejectsWrites: boolean;
 }
 
 /** Snapshots the log at the store's applied index, and rewrites the later entries for the target release. */
 async function shortenLog(
   ports: StoragePorts,
-  { options, view, release, guardsV2, hasQuotas }: LogReader,
+  { options, view, release, guardsV2, rejectsWrites }: LogReader,
 ): Promise<void> {
   const { wal: dir, snapshots } = memberPaths(options);
   const [index, term, confState] = [readAppliedIndex(view), readAppliedTerm(view), readConfState(view)];
@@ -113,7 +115,7 @@ async function shortenLog(
   try {
     const rest = entries.slice(index - start.index);
     const isWhole = index >= start.index && index <= start.index + entries.length && confState !== undefined;
-    const needsThisServer = (hasQuotas && rest.length > 0) || unsupportedExtensionIn(rest, []) !== undefined;
+    const needsThisServer = (rejectsWrites && rest.length > 0) || unsupportedExtensionIn(rest, []) !== undefined;
     if (!isWhole || needsThisServer || rest.some(isLeaseCheckpoint) || (guardsV2 && rest.some(changesV2))) {
       throw new Error(
         "the store is behind the WAL: start the member, wait until it serves clients, stop it, and export again",

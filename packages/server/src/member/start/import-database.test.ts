@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest, Request } from "@etcd-ts/proto";
 import { writeDatabase } from "../../bolt/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import { isFailure, writeApplied } from "../../mvcc/index.ts";
 import type { Backend, BackendPair } from "../../ports/index.ts";
 import { MemoryBackend, MemoryDisk } from "../../testing/index.ts";
-import type { Member } from "../member.ts";
 import { countOf, FakeHost, put } from "../testing/fake-host.ts";
 
 const snapshots = "m1.etcd/member/snap";
@@ -14,7 +14,7 @@ const early = { snapshotCount: 10, snapshotCatchupEntries: 1 };
 
 /** The live store as etcd's own file. */
 function databaseOf(store: MemoryDisk, storageVersion?: string): Uint8Array {
-  const content = { view: new MemoryBackend({ disk: store }).view(), storageVersion };
+  const content = { view: new MemoryBackend({ disk: store }).view(), storageVersion, extensionPrefixes: [] };
   const measure = writeDatabase(content);
   let measured = measure.next();
   while (measured.done !== true) measured = measure.next();
@@ -24,7 +24,7 @@ function databaseOf(store: MemoryDisk, storageVersion?: string): Uint8Array {
   return file;
 }
 
-async function write(host: FakeHost, member: Member, name: string): Promise<void> {
+async function write(host: FakeHost, member: FullMember, name: string): Promise<void> {
   for (let at = 0; at < 4; at++) {
     await put(host, member, `${name}${at}`);
     const request = Request.create({ method: "POST", path: `/1/${name}`, val: `${at}` });
@@ -33,7 +33,7 @@ async function write(host: FakeHost, member: Member, name: string): Promise<void
 }
 
 /** Everything that clients see: keys with their revisions, leases, members, and the v2 tree with its index. */
-async function stateOf({ store, lessor, membership, v2 }: Member): Promise<unknown> {
+async function stateOf({ store, lessor, membership, v2 }: FullMember): Promise<unknown> {
   const hashed = await store.hashKv(0);
   assert.ok(!isFailure(hashed));
   const tree = v2.read({ path: "/1", recursive: true, sorted: true, nowMs: 0 }).event?.node;

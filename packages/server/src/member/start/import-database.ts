@@ -9,9 +9,11 @@
  * The database is never modified. The store is replaced atomically, so an interrupted import leaves an empty store and starts
  * over. `stale-databases.ts` removes the database once the store has been opened.
  */
+
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
 import { type Entry, emptyConfState, type MemoryStorage } from "@etcd-ts/raft";
-import { ClusterReplay } from "../../apply/index.ts";
+import type { Extension } from "../../apply/index.ts";
+import { ClusterReplay, snapshotPrefixesOf } from "../../apply/index.ts";
 import { readDatabase, UnsupportedDatabaseError } from "../../bolt/index.ts";
 import { successor } from "../../lib/bytes.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
@@ -28,6 +30,7 @@ import {
   sliced,
 } from "../../ports/index.ts";
 import { V2Store } from "../../v2/index.ts";
+import type { LocalPorts } from "../member-options.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { writeRefused } from "../requests/refused-changes.ts";
@@ -38,7 +41,7 @@ import type { MemberStorage } from "./open-storage.ts";
 
 /** The opened data directory to import from. */
 export interface DatabaseImport {
-  readonly ports: Pick<MemberPorts, "disk" | "log">;
+  readonly ports: Pick<LocalPorts, "disk" | "log" | "extensions">;
   readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "maxLearners" | "version">;
   readonly storage: Pick<MemberStorage, "snapshot" | "snapshots" | "raftLog">;
   readonly backend: Backend;
@@ -84,7 +87,9 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
     await takeClusterRecords(database, backend);
     await backend.commit();
     await markImportedTree(backend);
-    await backend.replace(new SlicedPairs(contentOf(database, { backend, applied: { index: appliedIndex, term } })));
+    await backend.replace(
+      new SlicedPairs(contentOf(database, { backend, applied: { index: appliedIndex, term } }, ports.extensions)),
+    );
   } catch (error) {
     throw explained(error, path);
   } finally {
@@ -236,11 +241,16 @@ interface Replayed {
 }
 
 /** Yields the full content of the new store: the replayed state, the rest of the database, and finally the applied index. */
-async function* contentOf(database: BoltFile, { backend, applied }: Replayed): AsyncGenerator<PairSlice> {
+async function* contentOf(
+  database: BoltFile,
+  { backend, applied }: Replayed,
+  extensions: readonly Extension[],
+): AsyncGenerator<PairSlice> {
   const { cluster, members, membersRemoved, meta, v2 } = buckets;
   for (const bucket of [cluster, members, membersRemoved, meta, v2]) yield* slicesIn(backend, bucket);
-  // Term 1 precedes every election: the directory was restored from a snapshot, and has never run.
-  const content = readDatabase(database, { dropsQuotas: applied.term > 1 });
+  // Term 1 precedes every election: the directory was restored from a snapshot, and has never run. Otherwise Go etcd has
+  // run on it, which does not apply extensions, so their records are outdated.
+  const content = readDatabase(database, applied.term > 1 ? [] : snapshotPrefixesOf(extensions));
   for await (const slice of content.slices) if (slice.bucket !== cluster) yield slice;
   yield* sliced(appliedPairs(applied));
 }

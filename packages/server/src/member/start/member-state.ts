@@ -5,36 +5,24 @@
 
 import { KeyValue } from "@etcd-ts/proto";
 import { Alarms } from "../../alarm/index.ts";
-import { StateMachine } from "../../apply/index.ts";
-import { type Auth, openAuth, reloadAuth } from "../../auth/index.ts";
+import type { CoreState } from "../../apply/index.ts";
+import { Extensions, StateMachine } from "../../apply/index.ts";
+import { openAuth, reloadAuth } from "../../auth/index.ts";
 import { Lessor, minLeaseTtl } from "../../lease/index.ts";
 import { Membership } from "../../membership/index.ts";
 import { MvccStore, type StoreOptions } from "../../mvcc/index.ts";
 import { WatchHub } from "../../mvcc/watch/index.ts";
 import type { Backend } from "../../ports/index.ts";
 import { declareQuotaMetrics, QuotaStore } from "../../quota/index.ts";
-import { ReplicaMachine } from "../../replica/replica-machine.ts";
 import { declareV2Metrics, V2Store } from "../../v2/index.ts";
 import { createLeaderHint } from "../election/leader-hint.ts";
-import { electionTicks, type MemberOptions, type MemberPorts } from "../member-options.ts";
+import type { LocalPorts } from "../member-options.ts";
+import { electionTicks, type MemberOptions } from "../member-options.ts";
 import type { Identity } from "./open-storage.ts";
 
 /** The replicated state, opened and consistent. */
-export interface MemberState {
-  readonly backend: Backend;
-  readonly store: MvccStore;
-  readonly lessor: Lessor;
-  readonly alarms: Alarms;
-  readonly membership: Membership;
-  readonly watchHub: WatchHub;
-  /** The key space of the v2 API. */
-  readonly v2: V2Store;
-  /** The users and roles of the v3 API. */
-  readonly auth: Auth;
-  /** Prefix quotas and rate limits. */
-  readonly quotas: QuotaStore;
-  /** A replica cluster's progress in replicating from its primary. */
-  readonly replica: ReplicaMachine;
+export interface MemberState extends CoreState {
+  readonly extensions: Extensions;
   readonly machine: StateMachine;
 }
 
@@ -53,7 +41,7 @@ export interface StateSource {
 }
 
 /** The ports needed to open the replicated state. */
-export type StatePorts = Pick<MemberPorts, "clock" | "random" | "log" | "metrics" | "passwords">;
+export type StatePorts = Pick<LocalPorts, "clock" | "random" | "log" | "metrics" | "passwords" | "extensions">;
 
 /** The settings needed to open the replicated state. */
 export type StateOptions = Pick<
@@ -111,16 +99,14 @@ export function openState(ports: StatePorts, options: StateOptions, source: Stat
   const auth = openAuth({ ...ports, backend, leases: lessor, tokenTtlSeconds: options.authTokenTtlSeconds ?? 0 });
   const quotas = new QuotaStore({ backend, store });
   declareQuotaMetrics(metrics, quotas);
-  const state = { store, lessor, alarms, membership, v2, auth, quotas, log, watchHub };
-  const replica = new ReplicaMachine({ state, backend, metrics });
-  const machine = new StateMachine({ ...state, readOnlyRefusal: () => replica.refusal });
-  machine.extend("replica", (payload, by) => replica.apply(payload, by));
-  return { backend, store, lessor, alarms, membership, watchHub, v2, auth, quotas, replica, machine };
+  const core = { backend, store, lessor, alarms, membership, watchHub, v2, auth, quotas, log, metrics };
+  const extensions = new Extensions(ports.extensions, core);
+  return { ...core, extensions, machine: new StateMachine(core, extensions) };
 }
 
 /** Reloads all state after a snapshot has replaced the live store's content. Watchers resume from their current revisions. */
 export function reloadState(state: MemberState): void {
-  const { store, lessor, alarms, membership, v2, auth, quotas, replica, watchHub } = state;
+  const { store, lessor, alarms, membership, v2, auth, extensions, watchHub } = state;
   store.reload();
   lessor.reload();
   attachLeases(store, lessor);
@@ -128,8 +114,7 @@ export function reloadState(state: MemberState): void {
   membership.reload();
   v2.reload();
   reloadAuth(auth);
-  quotas.reload();
-  replica.reload();
+  extensions.reload();
   watchHub.restored();
 }
 

@@ -1,7 +1,7 @@
 /** Errors for a data directory that has a store but no WAL. The usual cause is a missing `--wal-dir`. */
 
-import { refuseJournalDirectory } from "../../journal/journal-directory.ts";
 import { readAppliedIndex } from "../../mvcc/index.ts";
+import type { Disk } from "../../ports/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 
 /** Returns the error for member data at `path` whose WAL is not in `wal`. */
@@ -27,4 +27,26 @@ export async function refuseStoreWithoutLog(
   if (appliedIndex > 0) throw missingLog({ path: store, wal });
   // Earlier releases restored without a marker file.
   throw new Error(`${store} has no WAL in ${wal}, so a restore was interrupted: remove ${member} and restore again`);
+}
+
+/** Returns the path of the file that marks a directory as the cache of a journal. */
+export function journalMarkerPath(options: Pick<MemberOptions, "dataDir" | "walDir">): string {
+  return `${memberPaths(options).member}/journal`;
+}
+
+/** Returns whether the directory belongs to a journal server. */
+export async function isJournalDirectory(
+  disk: Disk,
+  options: Pick<MemberOptions, "dataDir" | "walDir">,
+): Promise<boolean> {
+  return (await disk.stat(journalMarkerPath(options))) !== undefined;
+}
+
+/** Throws if the directory is the cache of a journal, which cannot be used without that journal. */
+async function refuseJournalDirectory(disk: Disk, options: Pick<MemberOptions, "dataDir" | "walDir">): Promise<void> {
+  if (!(await isJournalDirectory(disk, options))) return;
+  throw new Error(
+    `the data directory ${options.dataDir} is the cache of a journal: start with --journal-url. To move the data to Raft, ` +
+      'run "etcdctl snapshot save" on a journal server, or "etcdutl export" on this directory, and restore that snapshot to a new directory',
+  );
 }

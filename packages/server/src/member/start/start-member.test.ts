@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest, PutRequest } from "@etcd-ts/proto";
+import type { FullMember } from "../../features/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeDisk } from "../../testing/index.ts";
-import type { Member } from "../member.ts";
 import type { RequestDone } from "../requests/proposer.ts";
 import { countOf, FakeHost, put, text } from "../testing/fake-host.ts";
 
@@ -87,7 +87,7 @@ test("a second member waits while the first holds the directory, says so once, a
   await put(host, first, "a");
   const said: string[] = [];
   host.log = { ...silentLogger, warn: (message) => void said.push(message) };
-  let second: Member | undefined;
+  let second: FullMember | undefined;
   void host.begin().then((member) => {
     second = member;
   });

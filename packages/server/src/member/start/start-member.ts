@@ -2,13 +2,14 @@
  * Starts a member: opens its storage, bootstraps or joins a cluster if the storage is empty, loads the replicated state, checks
  * consistency, and starts the Raft core. On failure it closes what it opened.
  */
+
 import { formatId } from "../../membership/index.ts";
 import type { PeerNetwork } from "../../ports/index.ts";
-import { createMember, requestTimeoutMs } from "../create-member.ts";
 import { checkBeforeServing } from "../integrity/initial-check.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
-import type { Member } from "../member.ts";
-import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
+import type { CreateMember, Member } from "../member.ts";
+import type { LocalPorts } from "../member-options.ts";
+import { type MemberOptions, type MemberPorts, memberPaths, requestTimeoutMs } from "../member-options.ts";
 import { raftReplication } from "../raft/raft-replication.ts";
 import { RequestIds } from "../requests/pending-requests.ts";
 import { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
@@ -25,14 +26,18 @@ import { rebuildStore } from "./rebuild-store.ts";
 import { removeStaleDatabases } from "./stale-databases.ts";
 
 /** Callbacks for when a running member can no longer serve. */
-export interface MemberEvents {
+export interface MemberCallbacks {
   onFatal(error: Error): void;
   /** Called when the member was removed from the cluster. The caller must stop it. */
   onRemoved(): void;
 }
 
-/** Starts a member. Resolves once it is running, without waiting for a leader (see `Member.published`). */
-export async function startMember(ports: MemberPorts, options: MemberOptions, events: MemberEvents): Promise<Member> {
+/** Starts a member on Raft. Resolves once it is running, without waiting for a leader (see `Member.published`). */
+export async function startRaftMember<Created extends Member>(
+  ports: MemberPorts & LocalPorts,
+  options: MemberOptions,
+  { create, ...events }: MemberCallbacks & { readonly create: CreateMember<Created> },
+): Promise<Created> {
   // As in etcd, a restarted member reads its cluster from disk and ignores the bootstrap flags.
   let plan: StartPlan | undefined;
   await refuseIncomplete(ports.disk, options.dataDir);
@@ -50,7 +55,7 @@ export async function startMember(ports: MemberPorts, options: MemberOptions, ev
     else if (ports.discovery?.kind === "join") ports.log.warn(ignoredDiscovery, { "data-dir": options.dataDir });
     const { version, advertisePeerUrls } = options;
     network = ports.openNetwork({ ...storage.identity, version, advertisePeerUrls });
-    const member = await openMember({ ports, options, events, storage, network, plan });
+    const member = await openMember({ ports, options, events, storage, network, plan }, create);
     member.run();
     return member;
   } catch (error) {
@@ -79,9 +84,9 @@ async function resumeStart(
 }
 
 interface Opening {
-  readonly ports: MemberPorts;
+  readonly ports: MemberPorts & LocalPorts;
   readonly options: MemberOptions;
-  readonly events: MemberEvents;
+  readonly events: MemberCallbacks;
   readonly storage: MemberStorage;
   readonly network: PeerNetwork;
   /** The bootstrap or join plan; set only on a member's first start. */
@@ -90,7 +95,7 @@ interface Opening {
 
 type Forcing = Pick<Opening, "ports" | "options"> & { readonly state: MemberState };
 
-async function openMember(opening: Opening): Promise<Member> {
+async function openMember<Created extends Member>(opening: Opening, create: CreateMember<Created>): Promise<Created> {
   const { ports, options, events, plan } = opening;
   const { memberId, clusterId } = opening.storage.identity;
   const { store, snapshots: dir } = memberPaths(options);
@@ -100,7 +105,7 @@ async function openMember(opening: Opening): Promise<Member> {
   const { storage, network } = await rebuildStore({ ...opening, inbox, backend });
   const left = { ports, options, storage, backend };
   if ((await importDatabase(left)) || (await importSnapshot(left))) backend = ports.openBackend(store);
-  let member: Member | undefined;
+  let member: Created | undefined;
   const state = openState(ports, options, {
     backend,
     identity: storage.identity,
@@ -128,7 +133,7 @@ async function openMember(opening: Opening): Promise<Member> {
   const { identity, lock } = storage;
   const ids = new RequestIds({ memberId, wallMs: ports.clock.wallMs() });
   const members = { bootstrapMembers: plan?.bootstrapMembers ?? [], known: plan?.members ?? state.membership.members };
-  member = createMember(
+  member = create(
     { ports, options, identity, lock, state, ids, ...events },
     raftReplication({ storage, network, inbox, ...members }),
   );

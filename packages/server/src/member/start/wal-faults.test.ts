@@ -10,6 +10,7 @@ import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import { NodeClock, NodeDisk } from "../../adapters/index.ts";
+import { startMember } from "../../features/index.ts";
 import { ended } from "../../lib/ended.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { isFailure } from "../../mvcc/index.ts";
@@ -20,7 +21,6 @@ import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { FaultyFiles } from "../testing/adapters/faulty-files.ts";
 import { baseOptions, text } from "../testing/fake-host.ts";
-import { startMember } from "./start-member.ts";
 
 const isExhaustive = process.env["WAL_FAULTS"] === "all";
 const root = mkdtempSync(join(tmpdir(), "etcd-wal-faults-"));

@@ -3,6 +3,8 @@
  * share one clock and one network. Tests can stall disks, and kill and restart members. Time advances only while a test waits.
  */
 import assert from "node:assert/strict";
+import type { FullMember, FullMemberPorts } from "../../features/index.ts";
+import { startMember } from "../../features/index.ts";
 import { type Logger, silentLogger } from "../../ports/index.ts";
 import {
   type DiskOperation,
@@ -16,9 +18,7 @@ import {
   SeededRandom,
   type Survival,
 } from "../../testing/index.ts";
-import type { Member } from "../member.ts";
-import type { MemberOptions, MemberPorts } from "../member-options.ts";
-import { startMember } from "../start/start-member.ts";
+import type { MemberOptions } from "../member-options.ts";
 import { baseOptions } from "./fake-host.ts";
 
 /** Microtask turns to run per time step: the longest promise chain between two fake events. */
@@ -35,7 +35,7 @@ export interface ClusterHost {
   /** The clock of the host's current process. */
   clock: LifeClock;
   /** The running member; undefined while the process is down. */
-  member: Member | undefined;
+  member: FullMember | undefined;
   /** The reasons why the member stopped on its own: fatal errors or removal. */
   readonly ends: string[];
 }
@@ -49,7 +49,7 @@ export class FakeCluster {
   /** The logger for members that start after it is set. */
   log: Logger = silentLogger;
   /** Returns further ports for each member that starts. */
-  morePorts: () => Partial<MemberPorts> = () => ({});
+  morePorts: () => Partial<FullMemberPorts> = () => ({});
   readonly #options: Partial<MemberOptions>;
 
   constructor(options: Partial<MemberOptions> = {}) {
@@ -91,7 +91,7 @@ export class FakeCluster {
   }
 
   /** Starts a host's member; resolves when it runs. */
-  async run(host: ClusterHost, state: "new" | "existing" = "new"): Promise<Member> {
+  async run(host: ClusterHost, state: "new" | "existing" = "new"): Promise<FullMember> {
     const { random, network } = this;
     const clock = new LifeClock(this.clock);
     host.clock = clock;

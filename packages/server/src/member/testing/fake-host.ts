@@ -4,7 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
-import type { BackupOptions } from "../../backup/backup-options.ts";
+import type { BackupOptions } from "../../backup/index.ts";
+import type { FullMember } from "../../features/index.ts";
+import { startMember } from "../../features/index.ts";
 import { isFailure } from "../../mvcc/index.ts";
 import {
   type Backend,
@@ -24,10 +26,8 @@ import {
   RecordedMetrics,
   SeededRandom,
 } from "../../testing/index.ts";
-import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import type { RequestDone } from "../requests/proposer.ts";
-import { startMember } from "../start/start-member.ts";
 
 export { baseOptions };
 
@@ -54,14 +54,14 @@ export class FakeHost {
   addressOf = async (host: string): Promise<string> => host;
 
   /** Starts the member and waits until it serves. */
-  async start(options: Partial<MemberOptions> = {}): Promise<Member> {
+  async start(options: Partial<MemberOptions> = {}): Promise<FullMember> {
     const member = await this.begin(options);
     await this.until(() => member.serving);
     return member;
   }
 
   /** Starts the member without waiting until it serves. */
-  begin(options: Partial<MemberOptions> = {}): Promise<Member> {
+  begin(options: Partial<MemberOptions> = {}): Promise<FullMember> {
     const { clock, random, disk, log, peerClient, discovery, passwords, addressOf, openBackend } = this;
     const dns = { address: addressOf, services: async () => [] };
     const openNetwork = () => new LonelyNetwork();
@@ -111,13 +111,13 @@ export class FakeHost {
 export const text = (value: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(value);
 
 /** Puts a key with its own name as the value, and waits. */
-export function put(host: FakeHost, member: Member, key: string): Promise<unknown> {
+export function put(host: FakeHost, member: FullMember, key: string): Promise<unknown> {
   const request = PutRequest.encode(PutRequest.create({ key: text(key), value: text(key) }));
   return host.done((done) => member.propose("put", request, done as RequestDone<"put">));
 }
 
 /** Returns the number of keys in the member's store. */
-export function countOf(member: Member): number {
+export function countOf(member: FullMember): number {
   const all = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), countOnly: true });
   const result = member.store.range(all);
   assert.ok(!isFailure(result));

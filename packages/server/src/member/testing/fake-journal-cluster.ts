@@ -1,9 +1,9 @@
 /** A cluster of complete members on a fake journal database. Tests control hosts and time as in `FakeCluster`. */
 import { openSha256 } from "../../adapters/index.ts";
-import { startJournalMember } from "../../journal/start-journal-member.ts";
+import type { FullMember } from "../../features/index.ts";
+import { startJournalMember } from "../../features/index.ts";
 import { MemoryJournal } from "../../journal/testing/index.ts";
 import { LifeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
-import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { type ClusterHost, FakeCluster } from "./fake-cluster.ts";
 import { baseOptions } from "./fake-host.ts";
@@ -18,7 +18,7 @@ export class FakeJournalCluster extends FakeCluster {
     this.#options = options;
   }
 
-  override async run(host: ClusterHost): Promise<Member> {
+  override async run(host: ClusterHost): Promise<FullMember> {
     const clock = new LifeClock(this.clock);
     host.clock = clock;
     const carry = <T>(operation: () => T) =>

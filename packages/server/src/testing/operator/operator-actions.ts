@@ -9,7 +9,7 @@ import {
   obsoleteTimelines,
   setDefaultTimeline,
 } from "../../backup/archive/index.ts";
-import { detachFromCluster } from "../../member/index.ts";
+import { detachFromCluster } from "../../backup/index.ts";
 import { buckets } from "../../ports/index.ts";
 import type { OperatorWorld } from "./operator-world.ts";
 import { type Host, readingOf, type Site } from "./site.ts";

@@ -1,7 +1,8 @@
 /** One cluster of the operator model: production, a drill, a clone or a replica. Sites share only the clock and the archive. */
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import { MemoryNetwork } from "../../adapters/memory/index.ts";
-import { type Member, restoreMember, startMember } from "../../member/index.ts";
+import { type FullMember, startMember } from "../../features/index.ts";
+import { restoreMember } from "../../member/index.ts";
 import { type Backend, ObjectStoreError, silentLogger } from "../../ports/index.ts";
 import { baseOptions } from "../base-options.ts";
 import type { FakeClock } from "../fake-clock.ts";
@@ -30,7 +31,7 @@ export interface Host {
   keys: readonly string[];
   wallOffsetMs: number;
   isCutOffFromArchive: boolean;
-  process: { readonly clock: LifeClock; member?: Member } | undefined;
+  process: { readonly clock: LifeClock; member?: FullMember } | undefined;
 }
 
 /** The revision of a store, and the value of the one key that clients write. Every value is written once. */
@@ -45,7 +46,7 @@ const text = (value: string) => new TextEncoder().encode(value);
 const key = text("k");
 
 /** Returns the current reading of a store. */
-export function readingOf({ store }: Pick<Member, "store">): Reading {
+export function readingOf({ store }: Pick<FullMember, "store">): Reading {
   const [kv] = (store.range(RangeRequest.create({ key })) as { kvs: Uint8Array[] }).kvs;
   return { revision: store.currentRevision, value: kv ? new TextDecoder().decode(KeyValue.decode(kv).value) : "" };
 }
@@ -80,7 +81,7 @@ export class Site {
     }));
   }
 
-  get members(): Member[] {
+  get members(): FullMember[] {
     return this.hosts.flatMap(({ process }) => process?.member ?? []);
   }
 

@@ -1,7 +1,7 @@
 /** A single member on fakes that serves the v3 API in process, for tests. Password hashing is faked. */
 import type { MethodInfo } from "@etcd-ts/proto";
 import { Metadata, type PeerInfo } from "@etcd-ts/wire";
-import type { Member } from "../../../member/index.ts";
+import type { FullMember } from "../../../features/index.ts";
 import { FakeHost } from "../../../member/testing/index.ts";
 import { type Logger, type Passwords, silentLogger, type TokenSigner } from "../../../ports/index.ts";
 import type { Caller } from "../caller.ts";
@@ -34,12 +34,12 @@ export interface Identity {
 
 export class ApiMember {
   readonly host: FakeHost;
-  readonly member: Member;
+  readonly member: FullMember;
   readonly calls: LocalCalls;
   /** Paths of all methods that are served. */
   readonly paths: ReadonlySet<string>;
 
-  private constructor(host: FakeHost, member: Member, options: ApiMemberOptions) {
+  private constructor(host: FakeHost, member: FullMember, options: ApiMemberOptions) {
     this.host = host;
     this.member = member;
     const paths = new Set<string>();

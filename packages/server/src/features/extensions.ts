@@ -1,0 +1,28 @@
+/** The one list of replicated extensions. Everything that applies, copies or exports the state takes them from here. */
+
+import { type Extension, type Extensions, kindsOf, snapshotPrefixesOf } from "../apply/index.ts";
+import { quotaExtension } from "../limits/index.ts";
+import { replicaExtension } from "../replica/index.ts";
+
+const byName = {
+  replica: replicaExtension,
+  quota: quotaExtension,
+} as const satisfies Record<string, Extension>;
+
+/** The descriptors of all extensions of this release. */
+export const extensions: readonly Extension[] = Object.values(byName);
+
+/** The kinds of entry that this release can apply. */
+export const extensionKinds: readonly string[] = kindsOf(extensions);
+
+/** The key prefixes of the records of extensions that snapshot files carry. */
+export const snapshotPrefixes: readonly string[] = snapshotPrefixesOf(extensions);
+
+/** The opened state of every extension, by name. */
+export type ExtensionStates = { readonly [Name in keyof typeof byName]: ReturnType<(typeof byName)[Name]["open"]> };
+
+/** Returns the states of a member's extensions by name. */
+export function statesOf(opened: Extensions): ExtensionStates {
+  const states = Object.entries<Extension>(byName).map(([name, extension]) => [name, opened.stateOf(extension)]);
+  return Object.fromEntries(states) as ExtensionStates;
+}

@@ -1,0 +1,91 @@
+/** A member with all optional features. This is the only place that connects features to the core, and to each other. */
+
+import type { BackupOptions, BackupStatus } from "../backup/index.ts";
+import { type Backup, createBackup } from "../backup/index.ts";
+import type { JournalStart } from "../journal/index.ts";
+import { startJournalServer } from "../journal/index.ts";
+import type { ClientTraffic, Overload } from "../limits/index.ts";
+import { createOverload, limitPendingWrites, trackTraffic } from "../limits/index.ts";
+import type {
+  CreateMember,
+  CreateReplication,
+  LocalPorts,
+  MemberCallbacks,
+  MemberOptions,
+  MemberPorts,
+  MemberStart,
+} from "../member/index.ts";
+import { Member, startRaftMember } from "../member/index.ts";
+import type { ReplicaSource } from "../replica/index.ts";
+import { installCheckpoint, Replica } from "../replica/index.ts";
+import type { ExtensionStates } from "./extensions.ts";
+import { extensions, statesOf } from "./extensions.ts";
+
+/** The ports that only optional features use. */
+export interface FeaturePorts {
+  /** The archive that a replica cluster follows. */
+  readonly replicaSource?: ReplicaSource | undefined;
+  /** The destination of continuous backup, with its schedule. If absent, backup is off. */
+  readonly backup?: BackupOptions | undefined;
+}
+
+/** The I/O interfaces of a member with all features. */
+export interface FullMemberPorts extends MemberPorts, FeaturePorts {}
+
+/** The member as the APIs use it. */
+export class FullMember extends Member {
+  /** The replicated state of each extension. */
+  readonly extensions: ExtensionStates;
+  /** The scheduler of reads and the memory limit, which all APIs share. */
+  readonly overload: Overload;
+  readonly traffic: ClientTraffic;
+  /** The status and the promotion of a replica cluster. */
+  readonly replica: Replica;
+  readonly #backup: Backup | undefined;
+
+  /** Admission checks run in the order in which the features are created here. */
+  constructor(start: MemberStart, replication: CreateReplication, ports: FeaturePorts) {
+    super(start, replication);
+    this.extensions = statesOf(this.state.extensions);
+    this.overload = createOverload(this);
+    const { memory } = this.overload;
+    this.traffic = trackTraffic(this, memory.queue);
+    limitPendingWrites(this.admission, { memory, proposals: this.proposer.pending });
+    this.replica = new Replica(this, ports.replicaSource);
+    this.#backup = ports.backup && createBackup(this, ports.backup, (parent) => this.replica.isPromotedFrom(parent));
+    this.addServices([memory, this.replica, this.#backup]);
+  }
+
+  override get isReadOnly(): boolean {
+    return this.replica.isReadOnly;
+  }
+
+  protected override beforeEntry(): Promise<void> | undefined {
+    return this.extensions.replica.blocksEntries ? installCheckpoint(this) : undefined;
+  }
+
+  /** Returns the state of continuous backup; undefined if it is off. */
+  backupStatus(): BackupStatus | undefined {
+    return this.#backup?.status();
+  }
+}
+
+/** Starts a member on Raft. Resolves once it is running, without waiting for a leader (see `Member.published`). */
+export function startMember(
+  ports: FullMemberPorts,
+  options: MemberOptions,
+  callbacks: MemberCallbacks,
+): Promise<FullMember> {
+  const create: CreateMember<FullMember> = (start, replication) => new FullMember(start, replication, ports);
+  return startRaftMember({ ...ports, extensions }, options, { ...callbacks, create });
+}
+
+/** Starts a member on a journal. Resolves once it is running, without waiting for it to catch up (see `Member.published`). */
+export function startJournalMember(
+  ports: Omit<LocalPorts, "extensions"> & FeaturePorts,
+  options: MemberOptions,
+  journal: JournalStart,
+): Promise<FullMember> {
+  const create: CreateMember<FullMember> = (start, replication) => new FullMember(start, replication, ports);
+  return startJournalServer({ ...ports, extensions }, options, { ...journal, create });
+}
