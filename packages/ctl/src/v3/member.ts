@@ -49,14 +49,31 @@ const addCommand: Command<Session> = {
   },
 };
 
+async function removeMember(session: Session, id: bigint): Promise<void> {
+  const method = services.Cluster.MemberRemove;
+  const response = await session.call(method, { id });
+  session.show(memberChangeView(method.response, response, `Member ${wide(id)} removed from`));
+}
+
 const removeCommand: Command<Session> = {
   use: "remove <memberID>",
   short: "Removes a member from the cluster",
+  run: async (session) => removeMember(session, memberOf(session.args)),
+};
+
+const leaveCommand: Command<Session> = {
+  use: "leave",
+  short: "Removes the member at the endpoint from the cluster",
+  long: "Removes the member at the one endpoint given, which then exits. The endpoint must be the member itself, not a proxy or load balancer.",
   async run(session) {
-    const id = memberOf(session.args);
-    const method = services.Cluster.MemberRemove;
-    const response = await session.call(method, { id });
-    session.show(memberChangeView(method.response, response, `Member ${wide(id)} removed from`));
+    if (session.args.length > 0) throw refuse("member leave takes no arguments; select the member with --endpoints");
+    const { endpoints } = await session.cluster();
+    if (endpoints.length !== 1) throw refuse(`member leave needs exactly one endpoint, got [${endpoints.join(" ")}]`);
+    const { header, isLearner } = await session.call(services.Maintenance.Status, {});
+    const id = header?.memberId ?? 0n;
+    const advice = `send "member remove ${id.toString(16)}" to a voter`;
+    if (isLearner) throw new ExitError(exitCodes.error, `a learner accepts no membership requests; ${advice}`);
+    await removeMember(session, id);
   },
 };
 
@@ -102,5 +119,5 @@ export const memberCommand: Command<Session> = {
   short: "Membership related commands. Use `etcdctl member --help` to see subcommands",
   long: "Membership related commands",
   group: helpTitles.cluster,
-  commands: [addCommand, removeCommand, updateCommand, listCommand, promoteCommand],
+  commands: [addCommand, removeCommand, leaveCommand, updateCommand, listCommand, promoteCommand],
 };
