@@ -54,6 +54,7 @@ export function releaseIn(info: ServerInfo | undefined): PeerRelease | undefined
 export class JournalCluster implements ClusterOperations {
   readonly changes = {
     add: noMembershipChange,
+    addLearner: noMembershipChange,
     remove: noMembershipChange,
     update: noMembershipChange,
     promote: noMembershipChange,

@@ -1,6 +1,6 @@
 export type { LeaseTimeToLive } from "../lease/index.ts";
 export { LeaseCalls } from "./cluster/lease-calls.ts";
-export type { PeerConnection } from "./cluster/member-cluster.ts";
+export { MemberCluster, type PeerConnection } from "./cluster/member-cluster.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
 export { answerPeer } from "./cluster/peer-requests.ts";
 export { LeaderHistory } from "./election/leader-history.ts";
@@ -10,10 +10,12 @@ export type { CreateMember, Service } from "./member.ts";
 export { Member } from "./member.ts";
 export type { MemberStart } from "./member-core.ts";
 export { MemberCore } from "./member-core.ts";
-export type { LocalPorts, MemberOptions, MemberPorts } from "./member-options.ts";
+export type { AutomaticAction, MemberEvents } from "./member-events.ts";
+export type { AutopilotSettings, LocalPorts, MemberOptions, MemberPorts } from "./member-options.ts";
 export { memberPaths, requestTimeoutMs } from "./member-options.ts";
 export type { MemoryBudgets } from "./memory-budgets.ts";
 export { memoryBudgets } from "./memory-budgets.ts";
+export { recordAction } from "./record-action.ts";
 export type { LeaderView, LogConsumer, ReplicatedLog } from "./replicated-log.ts";
 export type { ClusterOperations, CreateReplication, PeerRelay, Replication } from "./replication.ts";
 export {

@@ -2,6 +2,17 @@
 import type { Entry, Message } from "@etcd-ts/raft";
 import type { ReadonlyMember } from "../membership/index.ts";
 
+/** A change of the cluster that no client requested. */
+export interface AutomaticAction {
+  /** Its name, such as `promote`. */
+  readonly action: string;
+  /** The member that it concerns, if any. */
+  readonly memberId?: bigint | undefined;
+  readonly reason: string;
+  /** Set if it failed. After a timeout, it may still take effect. */
+  readonly error?: Error | undefined;
+}
+
 /** One kind of event. Listeners run synchronously, in the order in which they subscribed. */
 class MemberEvent<Value = void> {
   readonly #listeners: ((value: Value) => void)[] = [];
@@ -37,6 +48,8 @@ export class MemberEvents {
   readonly emptyEntryApplied = new MemberEvent();
   /** Entries or a snapshot have updated the membership. The value is the previous member list. */
   readonly membersChanged = new MemberEvent<readonly ReadonlyMember[]>();
+  /** This member has taken an automatic action. Only `recordAction` emits it. */
+  readonly acted = new MemberEvent<AutomaticAction>();
   /** The WAL, the backend or an entry has failed, and the member must stop serving. */
   readonly failed = new MemberEvent<Error>();
 }

@@ -50,6 +50,16 @@ export interface LocalPorts extends Omit<MemberPorts, "openNetwork" | "peerClien
   readonly extensions: readonly Extension[];
 }
 
+/** The settings of the leader's automatic actions that all members share. Their flags only propose the replicated values. */
+export interface AutopilotSettings {
+  /** How long a member must be unreachable before it is removed; 0 never removes one. */
+  readonly deadMemberMs: number;
+  /** No dead voter is removed if fewer voters than this would remain. */
+  readonly minVoters: number;
+  /** How long the leader's disk must be much slower than a follower's before leadership moves; 0 never moves it. */
+  readonly slowDiskMs: number;
+}
+
 /** The settings of a member. Names and defaults follow etcd's flags. */
 export interface MemberOptions {
   readonly name: string;
@@ -70,6 +80,11 @@ export interface MemberOptions {
   /** Whether to remove all other members at startup: see force-new-cluster.ts. */
   readonly forceNewCluster?: boolean;
   readonly strictReconfigCheck: boolean;
+  /** Leadership moves to the healthy voter with the highest priority; 0 leads only if no other can. Default: 1. */
+  readonly leaderPriority?: number;
+  /** Whether the leader should promote this member, while it is a learner. */
+  readonly wantsPromotion?: boolean;
+  readonly autopilot?: AutopilotSettings;
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
   /** Number of snapshot files to retain; 0 means unlimited. */

@@ -6,7 +6,7 @@
 import { CompactionRequest, etcdError } from "@etcd-ts/proto";
 import type { BasicStatus } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
-import type { Timer } from "../ports/index.ts";
+import type { PeerAnswer, PeerRequest, Timer } from "../ports/index.ts";
 import { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
 import { AutoCompactor } from "./leader/auto-compactor.ts";
 import { LeaderTasks } from "./leader/leader-tasks.ts";
@@ -28,6 +28,8 @@ export interface Service {
   ready?(): Promise<void>;
   /** Called once per heartbeat interval, until the shutdown. */
   tick?(): void;
+  /** Handles a peer's request, or returns undefined if the path is not this service's. Only members on Raft get such requests. */
+  answerPeer?(request: PeerRequest): Promise<PeerAnswer> | undefined;
   /** Called when the shutdown begins, after a leader has transferred its leadership. Entries may still be applied. */
   stop?(): void;
   /** Called after the last entry is applied, and awaited before the store is closed. Must not reject. */
@@ -62,6 +64,7 @@ export class Member extends MemberCore {
     this.space = new SpaceKeeper(this);
     this.#replication = opened!.connect(this.space);
     this.cluster = this.#replication.cluster;
+    this.cluster.serve?.((request) => this.#answerPeer(request));
     this.replicatedLog.attach(this.#createConsumer());
     this.addServices([
       this.#createAutoCompactor(),
@@ -153,6 +156,14 @@ export class Member extends MemberCore {
     replicatedLog.stop();
     this.#failWaiting();
     this.#start.onFatal(error);
+  }
+
+  #answerPeer(request: PeerRequest): Promise<PeerAnswer> | undefined {
+    for (const service of this.#services) {
+      const response = service.answerPeer?.(request);
+      if (response !== undefined) return response;
+    }
+    return undefined;
   }
 
   #failWaiting(): void {

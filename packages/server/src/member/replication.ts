@@ -28,7 +28,7 @@ export interface PeerRelay extends Pick<PeerNetwork, "request"> {
 
 /** The operations that involve other members, as the APIs use them. One that the log does not support resolves with an error. */
 export interface ClusterOperations {
-  readonly changes: Pick<MembershipChanges, "add" | "remove" | "update" | "promote">;
+  readonly changes: Pick<MembershipChanges, "add" | "addLearner" | "remove" | "update" | "promote">;
   readonly leases: Pick<LeaseCalls, "renew" | "timeToLive">;
   readonly downgrades: Pick<Downgrades, "validate" | "enable" | "cancel">;
   readonly leadership: Pick<Leadership, "moveTo" | "transferToSuccessor">;
@@ -36,6 +36,10 @@ export interface ClusterOperations {
   readonly isolation: Pick<Isolation, "isActive" | "begin" | "end" | "onEnd">;
   /** Absent if members reach each other at their peer URLs. */
   readonly relay?: PeerRelay;
+  /** Sets the handler that sees each request on the peer port first. Absent if there is no peer port. */
+  serve?(handler: (request: PeerRequest) => Promise<PeerAnswer> | undefined): void;
+  /** Returns the median latency of this member's last WAL fsyncs, if there were enough. Absent if it has no WAL. */
+  fsyncMs?(): number | undefined;
   /** Called when this member becomes the leader. */
   lead(): void;
   /** Returns the locally known state of another member, without sending a request. */

@@ -3,7 +3,16 @@
  * has one line in the whole cluster, whoever the leader is.
  */
 import { grpcCodes, methodRulesOf, services } from "@etcd-ts/proto";
-import type { Admission, Client, ClientRequest, Refusal, RequestResult, WatchCreation } from "../../member/index.ts";
+import type {
+  Admission,
+  AutomaticAction,
+  Client,
+  ClientRequest,
+  MemberEvents,
+  Refusal,
+  RequestResult,
+  WatchCreation,
+} from "../../member/index.ts";
 import { formatId } from "../../membership/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import type { AuditEvent } from "./audit-event.ts";
@@ -13,7 +22,7 @@ import { describeHttp, isDeniedHttp } from "./describe-http.ts";
 
 /** The member whose requests are audited, and where their lines go. */
 export interface AuditLogParts {
-  readonly member: { readonly memberId: bigint; readonly admission: Admission };
+  readonly member: { readonly memberId: bigint; readonly admission: Admission; readonly events: MemberEvents };
   readonly writer: Pick<AuditWriter, "add" | "refusal">;
   readonly clock: Pick<Clock, "wallMs">;
   /** Whether reads and watches get lines too. */
@@ -27,7 +36,7 @@ interface Origin extends Pick<ClientRequest, "api" | "kind" | "method"> {
   readonly step?: string | undefined;
 }
 
-/** Observes a member's requests from its construction on. */
+/** Observes a member's requests and automatic actions from its construction on. */
 export class AuditLog {
   readonly #parts: AuditLogParts;
   readonly #member: string;
@@ -42,6 +51,7 @@ export class AuditLog {
     admission.addCheck((request) => this.#check(request));
     admission.setRecorder((request, result) => this.#record(request, result));
     admission.addWatchObserver((creation) => this.#recordWatch(creation));
+    parts.member.events.acted.subscribe((action) => this.#recordAction(action));
   }
 
   #isAudited({ kind }: ClientRequest): boolean {
@@ -75,6 +85,20 @@ export class AuditLog {
     const outcome: AuditEvent = denial === undefined ? { result: "ok" } : { result: "denied", error: denial };
     const origin: Origin = { api, kind: "watch", method: services.Watch.Watch.path, client: client() };
     void this.#add(origin, { ...outcome, keys: [auditKeyOf("watch", keys)] });
+  }
+
+  /** An automatic action has no client, and is never refused: the cluster must stay able to repair itself. */
+  #recordAction({ action, memberId, reason, error }: AutomaticAction): void {
+    const { clock, writer } = this.#parts;
+    const origin = {
+      time: new Date(clock.wallMs()).toISOString(),
+      member: this.#member,
+      kind: "automatic",
+      method: action,
+    };
+    const args = { id: memberId === undefined ? undefined : formatId(memberId), reason };
+    const outcome = error === undefined ? { result: "ok" } : { result: "error", error: error.message };
+    void writer.add(`${JSON.stringify({ ...origin, args, ...outcome })}\n`);
   }
 
   #add(origin: Origin, event: AuditEvent): Promise<Refusal | undefined> {

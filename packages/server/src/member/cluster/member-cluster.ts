@@ -7,6 +7,7 @@ import { compareMinor } from "../../lib/compare-minor.ts";
 import { waitMs } from "../../lib/wait.ts";
 import type { ReadonlyMember } from "../../membership/index.ts";
 import type { PeerNetwork, PeerRelease, Timer } from "../../ports/index.ts";
+import type { Wal } from "../../wal/index.ts";
 import { EarlyElection } from "../election/early-election.ts";
 import { ElectionRetry } from "../election/election-retry.ts";
 import { FirstElection } from "../election/first-election.ts";
@@ -43,6 +44,7 @@ export interface MemberClusterParts {
   readonly space: SpaceKeeper;
   readonly network: PeerNetwork;
   readonly raftLog: IsolationParts["raftLog"];
+  readonly wal: Wal;
   readonly raft: RaftControl;
   readonly heartbeats: HeartbeatMonitor;
   readonly snapshots: SnapshotExchange;
@@ -67,6 +69,7 @@ export class MemberCluster {
   /** Tracks leader changes and chooses the error for timed-out requests. */
   readonly leaders: LeaderHistory;
   readonly isolation: Isolation;
+  readonly network: PeerNetwork;
   readonly #parts: MemberClusterParts;
   readonly #changeProposals: ChangeProposals;
   readonly #peers: MemberPeers;
@@ -80,6 +83,7 @@ export class MemberCluster {
 
   constructor(parts: MemberClusterParts) {
     this.#parts = parts;
+    this.network = parts.network;
     const { member, raft } = parts;
     const { options } = member;
     const { unknownDeadlines } = options;
@@ -152,6 +156,16 @@ export class MemberCluster {
     this.#electionRetry.stop();
     this.#versions.stop();
     this.#removal?.cancel();
+  }
+
+  /** Sets the handler that sees each request on the peer port first. */
+  serve(handler: MemberPeers["handler"]): void {
+    this.#peers.handler = handler;
+  }
+
+  /** Returns the median latency of this member's last WAL fsyncs; undefined until there were enough. */
+  fsyncMs(): number | undefined {
+    return this.#parts.wal.recentSyncs.medianMs;
   }
 
   /** Resets heartbeat monitoring and checks the cluster version. Call it when this member becomes the leader. */
@@ -284,6 +298,7 @@ function sharedInputsOf(parts: MemberClusterParts) {
     isLeader: () => member.isLeader,
     linearizableRead: (done: ReadDone) => member.linearizableRead(done),
     status: () => raft.status(),
-    campaign: () => raft.campaign(),
+    // A member of priority 0 skips all early campaigns, and waits for its own longer election timeout.
+    campaign: () => (options.leaderPriority === 0 ? undefined : raft.campaign()),
   };
 }

@@ -27,6 +27,8 @@ export interface MemberPeersParts extends PeerResponseParts {
 
 /** Receives messages, snapshots, requests and events from the peer network. */
 export class MemberPeers implements PeerReceiver {
+  /** Handles the requests of optional features, and returns undefined for all others. */
+  handler: ((request: PeerRequest) => Promise<PeerAnswer> | undefined) | undefined;
   readonly #parts: MemberPeersParts;
 
   constructor(parts: MemberPeersParts) {
@@ -79,7 +81,7 @@ export class MemberPeers implements PeerReceiver {
     if (request.method === "POST" && request.path.startsWith(snapshotRequestPrefix)) {
       return Promise.resolve(serveSnapshotRequest(this.#parts, request.path));
     }
-    return answerPeer(this.#parts, request);
+    return this.handler?.(request) ?? answerPeer(this.#parts, request);
   }
 
   onRemoved(): void {

@@ -98,7 +98,7 @@ function connect(
 ): Replication {
   const { storage, network, raft, snapshots } = parts;
   const { ports, options, events, memberId, membership } = member;
-  const cluster = new MemberCluster({ ...parts, member, raftLog: storage.raftLog });
+  const cluster = new MemberCluster({ ...parts, member, raftLog: storage.raftLog, wal: storage.wal });
   // The leader of the previous term will not confirm them.
   events.leaderElected.subscribe(() => member.reads.leaderChanged());
   events.leaderChanged.subscribe(() => cluster.leaderChanged());

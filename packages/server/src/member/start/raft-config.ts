@@ -26,6 +26,7 @@ export function raftConfigOf({ ports, options, storage }: RaftConfigParts): Raft
     id: storage.identity.memberId,
     electionTick: electionTicks(options),
     electionJitterTick: options.preVote ? Math.ceil(electionTicks(options) / jitterDivisor) : undefined,
+    campaignDelayTick: options.leaderPriority === 0 ? 2 * electionTicks(options) : 0,
     heartbeatTick: 1,
     storage: storage.raftLog,
     random: ports.random,

@@ -1,0 +1,13 @@
+/** Records a change that a member made to the cluster on its own, in its log and in the audit log. */
+import { formatId } from "../membership/index.ts";
+import type { MemberCore } from "./member-core.ts";
+import type { AutomaticAction } from "./member-events.ts";
+
+/** Logs the outcome of an automatic action, and passes it to the audit log. */
+export function recordAction({ ports, events }: MemberCore, record: AutomaticAction): void {
+  const { action, memberId, reason, error } = record;
+  const fields = { action, ...(memberId === undefined ? {} : { "member-id": formatId(memberId) }), reason };
+  if (error === undefined) ports.log.info("automatic action", fields);
+  else ports.log.warn("automatic action failed", { ...fields, error: error.message });
+  events.acted.emit(record);
+}
