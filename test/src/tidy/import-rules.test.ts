@@ -44,6 +44,16 @@ testSamples("importRule() refuses", importRule, [
     expected: ["1 mvcc may not import lease", "2 mvcc may not import member"],
   },
   {
+    name: "the core of a member imports an optional feature",
+    path: `${server}/member/member.ts`,
+    text: ["backup", "replica", "journal", "limits", "features"]
+      .map((name) => `import "../${name}/index.ts";`)
+      .join("\n"),
+    expected: ["backup", "replica", "journal", "limits", "features"].map(
+      (name, i) => `${i + 1} member may not import ${name}`,
+    ),
+  },
+  {
     name: "two folders of one level",
     path: `${server}/lease/lessor.ts`,
     text: 'import { a } from "../auth/index.ts";',

@@ -1,5 +1,6 @@
 /** A member with all optional features. This is the only place that connects features to the core, and to each other. */
 
+import type { Extension } from "../apply/index.ts";
 import type { BackupOptions, BackupStatus } from "../backup/index.ts";
 import { type Backup, createBackup } from "../backup/index.ts";
 import type { JournalStart } from "../journal/index.ts";
@@ -27,6 +28,8 @@ export interface FeaturePorts {
   readonly replicaSource?: ReplicaSource | undefined;
   /** The destination of continuous backup, with its schedule. If absent, backup is off. */
   readonly backup?: BackupOptions | undefined;
+  /** Replaces the extensions of this release. Only tests set it. */
+  readonly extensions?: readonly Extension[];
 }
 
 /** The I/O interfaces of a member with all features. */
@@ -77,7 +80,7 @@ export function startMember(
   callbacks: MemberCallbacks,
 ): Promise<FullMember> {
   const create: CreateMember<FullMember> = (start, replication) => new FullMember(start, replication, ports);
-  return startRaftMember({ ...ports, extensions }, options, { ...callbacks, create });
+  return startRaftMember({ extensions, ...ports }, options, { ...callbacks, create });
 }
 
 /** Starts a member on a journal. Resolves once it is running, without waiting for it to catch up (see `Member.published`). */
@@ -87,5 +90,5 @@ export function startJournalMember(
   journal: JournalStart,
 ): Promise<FullMember> {
   const create: CreateMember<FullMember> = (start, replication) => new FullMember(start, replication, ports);
-  return startJournalServer({ ...ports, extensions }, options, { ...journal, create });
+  return startJournalServer({ extensions, ...ports }, options, { ...journal, create });
 }

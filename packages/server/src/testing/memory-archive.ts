@@ -40,6 +40,8 @@ export class MemoryArchive {
   readonly warnings: string[] = [];
   /** The IDs of the keys that new clients have. */
   keys: readonly string[] = [];
+  /** The extensions that a restore applies. */
+  extensions = extensions;
 
   /** Returns a new client of the archive. */
   connect(): MemoryObjectStore {
@@ -84,7 +86,7 @@ export class MemoryArchive {
       random: new SeededRandom(1),
       log: silentLogger,
       metrics: new RecordedMetrics(),
-      extensions,
+      extensions: this.extensions,
     };
     return { ports, onProgress() {}, warn: (message: string) => void this.warnings.push(message) };
   }
