@@ -3,12 +3,18 @@
  * continuous backup for puts, and the time and memory of a restore compared with Go's `etcdutl snapshot restore` of the same state.
  * `--keep` keeps the archive and the snapshot file in a folder, or uses those that are there.
  */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { numberOption, type Options, parseOptions, processFigures, ServerProcess, textOption } from "@etcd-ts/test";
+import {
+  numberOption,
+  type Options,
+  Program,
+  parseOptions,
+  processFigures,
+  ServerProcess,
+  textOption,
+} from "@etcd-ts/test";
 import { bigStoreLoads, loads } from "./loads.ts";
 import { type Figures, measure } from "./measurement.ts";
 import { median } from "./median.ts";
@@ -100,16 +106,14 @@ async function fillArchive(
 /** Runs a command, and samples its CPU time and its memory without mapped files. */
 async function timed(program: string, args: readonly string[]) {
   const startMs = performance.now();
-  const child = spawn(program, args, { stdio: ["ignore", "ignore", "pipe"] });
-  let [output, ownBytes, cpuUs] = ["", 0, 0];
-  child.stderr.on("data", (chunk) => {
-    output += String(chunk);
-  });
+  const child = new Program([program, ...args]);
+  let [ownBytes, cpuUs] = [0, 0];
   const sampler = setInterval(() => {
-    const now = processFigures(child.pid!);
+    const now = processFigures(child.pid);
     [ownBytes, cpuUs] = [Math.max(ownBytes, now.ownBytes), Math.max(cpuUs, now.cpuUs)];
   }, 20);
-  const [code] = await once(child, "close").finally(() => clearInterval(sampler));
+  const { code } = await child.exited.finally(() => clearInterval(sampler));
+  const output = child.stderr;
   if (code !== 0) throw new Error(`${program} failed: ${output}`);
   const seconds = (performance.now() - startMs) / 1000;
   return {

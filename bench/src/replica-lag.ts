@@ -7,16 +7,15 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { EtcdClient, services } from "@etcd-ts/client";
-import { numberOption, parseOptions, processFigures } from "@etcd-ts/test";
+import { bin, numberOption, parseOptions, processFigures } from "@etcd-ts/test";
 import { startCalls } from "./call-load.ts";
 import { Meter } from "./meter.ts";
 import { keyOf, putRequest, valueOfSize } from "./requests.ts";
 import { Cluster } from "./servers.ts";
 import { connectWire } from "./wire-client.ts";
 
-const binary = fileURLToPath(new URL("../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 const options = parseOptions(process.argv.slice(2), ["rate", "seconds", "members"]);
 const [rate, seconds] = [numberOption(options, "rate", 5_000), numberOption(options, "seconds", 20)];
 const lagMsMax = 3_000;

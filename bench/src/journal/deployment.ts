@@ -1,7 +1,6 @@
 /** The servers that are compared: journal servers or kine on a new database, or a Raft cluster. */
-import { spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePorts, type PostgresProcess, processFigures, startJournalServer } from "@etcd-ts/test";
+import { freePorts, type PostgresProcess, Program, processFigures, startJournalServer } from "@etcd-ts/test";
 import type { LoadClient } from "../load-client.ts";
 import { Cluster } from "../servers.ts";
 import { connectWire } from "../wire-client.ts";
@@ -30,29 +29,11 @@ export function kineServers(binary: string): StartServer {
   return async (url) => {
     const endpoint = `127.0.0.1:${(await freePorts(1))[0]}`;
     const flags = [`--endpoint=${url}?sslmode=disable`, `--listen-address=${endpoint}`, "--metrics-bind-address=0"];
-    const child = spawn(binary, [...flags, "--datastore-max-idle-connections=100"], {
-      stdio: ["ignore", "ignore", "pipe"],
-    });
-    let output = "";
-    let isRunning = true;
-    const keep = (text: unknown) => {
-      output = `${output}${text}`.slice(-4096);
-    };
-    child.on("error", keep).stderr.on("data", keep);
-    const kill = () => child.kill("SIGKILL");
-    process.once("exit", kill);
-    const exited = new Promise((resolve) => child.once("close", resolve)).then(() => {
-      isRunning = false;
-      process.off("exit", kill);
-    });
+    const kine = new Program([binary, ...flags, "--datastore-max-idle-connections=100"], { outputLengthMax: 4_096 });
     for (const deadlineMs = performance.now() + startTimeoutMs; !(await serves(endpoint)); await sleep(50)) {
-      if (!isRunning || performance.now() > deadlineMs) throw new Error(`${binary} did not start: ${output}`);
+      if (!kine.alive || performance.now() > deadlineMs) throw new Error(`${binary} did not start: ${kine.output}`);
     }
-    const stop = () => {
-      kill();
-      return exited;
-    };
-    return { endpoint, pid: child.pid!, stop };
+    return { endpoint, pid: kine.pid, stop: () => kine.kill() };
   };
 }
 

@@ -1,14 +1,13 @@
 /** The operations of the large-store benchmark, in an order that needs the least disk space. */
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
 import { statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
-import { encodePod } from "@etcd-ts/test";
+import { encodePod, Program } from "@etcd-ts/test";
 import { LatencyHistogram } from "../latency-histogram.ts";
 import { type ClusterOptions, call, type LargeCluster, storeBytesIn } from "./large-cluster.ts";
 import { type Operation, observe } from "./observer.ts";
@@ -212,12 +211,8 @@ async function compact({ cluster }: Run): Promise<void> {
 }
 
 async function runTool(path: string, { args, watch }: { args: string[]; watch(pid: number): void }): Promise<void> {
-  const tool = spawn(path, args, { stdio: ["ignore", "ignore", "pipe"] });
-  let errors = "";
-  tool.stderr.on("data", (chunk: Buffer) => {
-    errors = (errors + chunk.toString()).slice(-4096);
-  });
-  watch(tool.pid ?? 0);
-  const [code] = await once(tool, "close");
-  if (code !== 0) throw new Error(`${path} exited with ${code}: ${errors}`);
+  const tool = new Program([path, ...args], { outputLengthMax: 4_096 });
+  watch(tool.pid);
+  const { code } = await tool.exited;
+  if (code !== 0) throw new Error(`${path} exited with ${code}: ${tool.stderr}`);
 }

@@ -6,10 +6,10 @@
  * Whether memory leaks is decided by what is in use behind a forced collection, since resident memory also holds garbage
  * and space that malloc keeps. A server that is no Node process has resident memory judged, with room for those.
  */
-import { spawnSync } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   EtcdClient,
+  isInstalled,
   numberOption,
   type ProcessFigures,
   parseOptions,
@@ -210,7 +210,7 @@ export async function main(args: readonly string[], defaultBinary: string): Prom
   const options = parseOptions(args, ["seconds", "seed", "exec"]);
   const binary = textOption(options, "exec", defaultBinary);
   const seed = numberOption(options, "seed", Date.now() % 1_000_000_000);
-  const hasReference = spawnSync("etcd", ["--version"]).status === 0;
+  const hasReference = isInstalled("etcd");
   console.log(
     `abuse: ${binary}, seed ${seed}, ${hasReference ? "compared with etcd" : "no etcd here to compare with"}`,
   );

@@ -9,8 +9,8 @@ import { connect as connectTls } from "node:tls";
 import { EtcdClient } from "@etcd-ts/client";
 import { services, WatchCreateRequest } from "@etcd-ts/proto";
 import { EmbeddedWorld, embeddedUrls, startEmbedded } from "@etcd-ts/server";
-import { eventually } from "../harness/index.ts";
-import { endAll, freshDirectory } from "../process/index.ts";
+import { endAll, eventually } from "../harness/index.ts";
+import { freshDirectory } from "../process/index.ts";
 import { basic, type Credential, httpCall, isRefusal } from "./http-call.ts";
 import { makeCertificates, SecuredMember } from "./secured-member.ts";
 

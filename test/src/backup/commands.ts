@@ -1,13 +1,7 @@
 /** Runs this project's command line tools. */
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { runInProcess } from "@etcd-ts/ctl/testing";
-import { eventually } from "../harness/index.ts";
-
-/** The folder of `etcd`, `etcdctl` and `etcdutl`. */
-export const binFolder: string = fileURLToPath(new URL("../../../bin", import.meta.url));
+import { bin, eventually, runProgram } from "../harness/index.ts";
 
 /** The exit code of a command, and its stdout followed by its stderr. */
 export interface Ran {
@@ -16,12 +10,9 @@ export interface Ran {
 }
 
 /** Runs a tool to its end, whatever its exit code. */
-export function attempt(tool: "etcd" | "etcdctl" | "etcdutl", args: readonly string[]): Promise<Ran> {
-  return new Promise((resolve) => {
-    execFile(join(binFolder, tool), args, { timeout: 300_000 }, (error, stdout, stderr) => {
-      resolve({ code: error === null ? 0 : Number(error.code ?? -1), output: stdout + stderr });
-    });
-  });
+export async function attempt(tool: "etcd" | "etcdctl" | "etcdutl", args: readonly string[]): Promise<Ran> {
+  const { code, stdout, stderr } = await runProgram(bin(tool), args, { timeout: 300_000 });
+  return { code, output: stdout + stderr };
 }
 
 /** Runs `etcdutl snapshot`, and resolves with its output. Rejects if it fails. */

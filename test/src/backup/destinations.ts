@@ -1,9 +1,7 @@
 /** The destinations of the backup suite, a folder and a real S3 server on loopback, each with a switch for outages. */
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { eventually, freePorts } from "../harness/index.ts";
+import { eventually, freePorts, Program } from "../harness/index.ts";
 
 /** A place to back up to. */
 export interface Destination {
@@ -46,21 +44,15 @@ export async function openS3(dir: string): Promise<Destination> {
   mkdirSync(join(root, "bucket"), { recursive: true });
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const key = `${s3Environment.AWS_ACCESS_KEY_ID},${s3Environment.AWS_SECRET_ACCESS_KEY}`;
-  let child: ChildProcess | undefined;
-  process.once("exit", () => child?.kill("SIGKILL"));
+  let rclone: Program | undefined;
   const start = async () => {
-    child = spawn("rclone", ["serve", "s3", root, "--addr", address, "--auth-key", key, "--config", ""], {
-      stdio: "ignore",
+    rclone = new Program(["rclone", "serve", "s3", root, "--addr", address, "--auth-key", key, "--config", ""], {
+      outputLengthMax: 4_096,
     });
-    await once(child, "spawn").catch((cause) => {
-      throw new Error("cannot run rclone: put it on PATH", { cause });
-    });
+    if (rclone.pid === 0) throw new Error("cannot run rclone: put it on PATH");
     await eventually("rclone serves", async () => (await fetch(`http://${address}/`)).arrayBuffer());
   };
-  const stop = async () => {
-    if (child?.kill("SIGKILL") === true) await once(child, "close");
-    child = undefined;
-  };
+  const stop = async () => void (await rclone?.kill());
   await start();
   return { url: `s3://bucket/etcd?endpoint=http://${address}`, folder: join(root, "bucket/etcd"), start, stop };
 }

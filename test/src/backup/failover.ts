@@ -7,14 +7,14 @@ import { randomBytes } from "node:crypto";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { eventually, type Message, ProcessCluster, ServerProcess } from "../harness/index.ts";
+import { bin, eventually, type Message, ProcessCluster, ServerProcess } from "../harness/index.ts";
 import { ApiServer } from "../kubernetes/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
-import { attempt, binFolder, memberFlags, printed, snapshot } from "./commands.ts";
+import { attempt, memberFlags, printed, snapshot } from "./commands.ts";
 
 const configMaps = "/api/v1/namespaces/default/configmaps";
 const objectsMax = 2_000;
-const binary = join(binFolder, "etcd");
+const binary = bin("etcd");
 
 /** Runs the scenario in an empty folder, and returns a line about it. */
 export async function runFailover(dir: string): Promise<string> {

@@ -4,8 +4,8 @@ import { execFile } from "node:child_process";
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { EtcdClient, eventually, ServerProcess } from "../harness/index.ts";
-import { attempt, binFolder, snapshot } from "./commands.ts";
+import { bin, EtcdClient, eventually, ServerProcess } from "../harness/index.ts";
+import { attempt, snapshot } from "./commands.ts";
 
 /** Runs the scenario in an empty folder, and returns a line about it. */
 export async function runMistakes(dir: string): Promise<string> {
@@ -14,7 +14,7 @@ export async function runMistakes(dir: string): Promise<string> {
   writeFileSync(keyFile, `${"k".repeat(32)}\n`);
   const write = async (from: string, values: readonly string[]) => {
     const flags = ["--backup-url", url, ...key, "--backup-interval", "50ms"];
-    const server = await ServerProcess.start({ binary: join(binFolder, "etcd"), dataDir: from, flags });
+    const server = await ServerProcess.start({ binary: bin("etcd"), dataDir: from, flags });
     const client = new EtcdClient(server.endpoint);
     try {
       for (const value of values) {

@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { eventually, freePorts, type Message, ServerProcess } from "../harness/index.ts";
+import { bin, eventually, freePorts, type Message, ServerProcess } from "../harness/index.ts";
 import { ApiServer } from "../kubernetes/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
-import { binFolder, memberFlags, printed, snapshot } from "./commands.ts";
+import { memberFlags, printed, snapshot } from "./commands.ts";
 
 const namespace = "/api/v1/namespaces/shop";
 const names = ["cart", "prices", "stock"];
@@ -21,7 +21,7 @@ export async function runNamespace(dir: string): Promise<string> {
   const url = `file://${dir}/archive`;
   const start = (name: string) =>
     ServerProcess.start({
-      binary: join(binFolder, "etcd"),
+      binary: bin("etcd"),
       ports: [client, peer],
       dataDir: join(dir, name),
       flags: ["--backup-url", url],

@@ -8,12 +8,12 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { EtcdClient, eventually, ProcessCluster, ServerProcess } from "../harness/index.ts";
-import { attempt, binFolder, memberFlags, printed, snapshot } from "./commands.ts";
+import { bin, EtcdClient, eventually, ProcessCluster, ServerProcess } from "../harness/index.ts";
+import { attempt, memberFlags, printed, snapshot } from "./commands.ts";
 import { openS3 } from "./destinations.ts";
 
 const [root, alice] = ["--user root:secret", "--user alice:secret"];
-const binary = join(binFolder, "etcd");
+const binary = bin("etcd");
 
 /** Runs the scenario in an empty folder, and returns a line about it. */
 export async function runStandby(dir: string): Promise<string> {
@@ -76,7 +76,7 @@ async function checkReplica(url: string): Promise<void> {
 
 async function checkRestore(url: string, dataDir: string): Promise<void> {
   const args = [url, "--data-dir", dataDir, ...memberFlags("default", { default: "http://localhost:2380" })];
-  const killed = spawn(join(binFolder, "etcdutl"), ["snapshot", "restore", ...args], { stdio: "ignore" });
+  const killed = spawn(bin("etcdutl"), ["snapshot", "restore", ...args], { stdio: "ignore" });
   const closed = once(killed, "close");
   await eventually("the restore has begun", async () => existsSync(join(dataDir, "member/store")) || undefined);
   killed.kill("SIGKILL");

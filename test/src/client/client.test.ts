@@ -1,10 +1,9 @@
 import { after, before, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { EtcdClient } from "@etcd-ts/client";
-import { ServerProcess } from "../harness/index.ts";
+import { bin, ServerProcess } from "../harness/index.ts";
 import { clientChecks } from "./checks.ts";
 
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 let server: ServerProcess;
 
 before(async () => {

@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
-import { SeededRandom, ServerProcess } from "../harness/index.ts";
+import { bin, SeededRandom, ServerProcess } from "../harness/index.ts";
 import { surviveCuts } from "./cuts.ts";
 import { surviveOutages } from "./outages.ts";
 
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 
 test("no event is lost or doubled, and no lock held by two, while connections are cut", async () => {
   const server = await ServerProcess.start({ binary });

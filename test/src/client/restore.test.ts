@@ -4,12 +4,11 @@ import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { EtcdClient } from "@etcd-ts/client";
-import { eventually, freePorts, ServerProcess } from "../harness/index.ts";
+import { bin, eventually, freePorts, ServerProcess } from "../harness/index.ts";
 import { startProxy } from "../proxy/index.ts";
 
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 const ttlSeconds = 600;
 
 /** Starts one of everything that follows the cluster. Resolves to the check of their state after the restore. */

@@ -2,9 +2,8 @@
  * Runs the operator's session on a cluster of three, and reduces what etcdctl prints to what must be equal between two makes of members.
  * Addresses are the same for both, and so are the ids that follow from them; those of members that are added depend on the time.
  */
-import { execFile } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ClusterMember, eventually, freePorts, type Place, ProcessCluster } from "../harness/index.ts";
+import { type ClusterMember, eventually, freePorts, type Place, ProcessCluster, runProgram } from "../harness/index.ts";
 import type { Shown } from "./etcdctl.ts";
 import { type ClusterStep, clusterSteps } from "./etcdctl-cluster-steps.ts";
 
@@ -186,13 +185,14 @@ function maskRow(line: string): string {
   return cells.map((cell) => (isMeasured(cell) ? "<figure>" : cell)).join("|");
 }
 
-function etcdctl({ endpoints, words }: { endpoints: readonly string[]; words: readonly string[] }): Promise<Ended> {
+async function etcdctl({
+  endpoints,
+  words,
+}: {
+  endpoints: readonly string[];
+  words: readonly string[];
+}): Promise<Ended> {
   const all = ["--endpoints", endpoints.join(","), ...words];
-  const env = { ...process.env, ETCDCTL_API: "3" };
-  return new Promise((resolve) => {
-    execFile("etcdctl", all, { env, timeout: 30_000 }, (error, stdout, stderr) => {
-      const code = error === null ? 0 : typeof error.code === "number" ? error.code : -1;
-      resolve({ code, output: `${stdout}${stderr}` });
-    });
-  });
+  const { code, stdout, stderr } = await runProgram("etcdctl", all, { timeout: 30_000 });
+  return { code, output: stdout + stderr };
 }

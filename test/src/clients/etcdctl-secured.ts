@@ -2,11 +2,10 @@
  * etcdctl in the hands of an operator whose member has TLS, users, or both: what it shows must be what it shows on the real etcd. Texts that
  * changed between 3.4 and 3.7 are the same here.
  */
-import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ServerProcess } from "../harness/index.ts";
+import { runProgram, ServerProcess } from "../harness/index.ts";
 import { mask, type Shown } from "./etcdctl.ts";
 
 /** How a member is protected. */
@@ -85,18 +84,14 @@ interface Call {
   readonly words: readonly string[];
 }
 
-function etcdctl({ endpoint }: ServerProcess, { isSecure, words }: Call): Promise<string> {
+async function etcdctl({ endpoint }: ServerProcess, { isSecure, words }: Call): Promise<string> {
   // The member makes its certificate itself, so nobody vouches for it.
   const where = isSecure ? ["--insecure-transport=false", "--insecure-skip-tls-verify"] : [];
   const all = ["--endpoints", `http${isSecure ? "s" : ""}://${endpoint}`, ...where, ...words];
-  const env = { ...process.env, ETCDCTL_API: "3" };
-  return new Promise((resolve) => {
-    execFile("etcdctl", all, { env, timeout: 30_000 }, (error, stdout, stderr) => {
-      const said = `${stdout}${stderr}`
-        .replaceAll(`http${isSecure ? "s" : ""}://${endpoint}`, endpoint)
-        .replaceAll("rpc error: code = Unknown desc = auth: permission denied", "etcdserver: permission denied")
-        .replace(/^\{"level".*\n/gm, "");
-      resolve(`${said}exit ${error === null ? 0 : (error.code ?? -1)}`);
-    });
-  });
+  const { code, stdout, stderr } = await runProgram("etcdctl", all, { timeout: 30_000 });
+  const said = `${stdout}${stderr}`
+    .replaceAll(`http${isSecure ? "s" : ""}://${endpoint}`, endpoint)
+    .replaceAll("rpc error: code = Unknown desc = auth: permission denied", "etcdserver: permission denied")
+    .replace(/^\{"level".*\n/gm, "");
+  return `${said}exit ${code}`;
 }

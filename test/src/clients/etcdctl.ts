@@ -2,9 +2,9 @@
  * Runs etcdctl against a server and reduces what it prints to what must be equal between two servers: ids, hashes, times,
  * sizes, terms, raft indexes and versions are masked, everything else counts, the exit code included.
  */
-import { spawn } from "node:child_process";
 import { printedId, type ServerProcess } from "../harness/index.ts";
 import { etcdctlSteps, type Step } from "./etcdctl-steps.ts";
+import { runCommand } from "./run-command.ts";
 
 /** The command and output of one step. */
 export interface Shown {
@@ -67,40 +67,19 @@ interface Ending {
   readonly ending: string;
 }
 
-function runStep(server: ServerProcess, { step, args }: { step: Step; args: readonly string[] }): Promise<Ending> {
-  const all = ["--endpoints", server.endpoint, ...args];
-  const child = spawn("etcdctl", all, { env: { ...process.env, ETCDCTL_API: "3" } });
-  const stdout: Buffer[] = [];
-  let stderr = "";
-  let interrupted = false;
-  let lines = 0;
-  let silence: NodeJS.Timeout | undefined;
-  const interrupt = (): void => {
-    interrupted = true;
-    child.kill("SIGINT");
-  };
-  const timer = setTimeout(() => child.kill("SIGKILL"), step.isPerf ? perfTimeoutMs : stepTimeoutMs);
-  child.stdout.on("data", (chunk: Buffer) => {
-    stdout.push(chunk);
-    for (const byte of chunk) if (byte === 0x0a) lines++;
-    if (step.untilLines === undefined || lines < step.untilLines || interrupted) return;
-    clearTimeout(silence);
-    silence = setTimeout(interrupt, silenceMs);
-  });
-  child.stderr.on("data", (chunk: Buffer) => {
-    stderr += chunk.toString();
-  });
-  child.stdin.on("error", () => {});
-  child.stdin.write(step.stdin ?? "");
-  if (step.untilLines === undefined) child.stdin.end();
-  return new Promise((resolve) => {
-    child.on("close", (code, signal) => {
-      clearTimeout(timer);
-      const missed = step.untilLines !== undefined && !interrupted ? `ended after ${lines} lines\n` : "";
-      const ending = interrupted ? "" : `${missed}exit ${signal ?? code}`;
-      resolve({ stdout: Buffer.concat(stdout), stderr, ending });
-    });
-  });
+async function runStep(
+  server: ServerProcess,
+  { step, args }: { step: Step; args: readonly string[] },
+): Promise<Ending> {
+  const { untilLines, stdin: input = "" } = step;
+  const timeout = step.isPerf ? perfTimeoutMs : stepTimeoutMs;
+  const options = { env: { ...process.env, ETCDCTL_API: "3" }, input, untilLines, silenceMs, timeout };
+  const { stdout, stderr, lines, exit } = await runCommand(
+    ["etcdctl", "--endpoints", server.endpoint, ...args],
+    options,
+  );
+  const missed = untilLines === undefined ? "" : `ended after ${lines} lines\n`;
+  return { stdout, stderr, ending: exit === undefined ? "" : missed + exit };
 }
 
 /** Drops the first field of a message, the response header. */

@@ -2,11 +2,11 @@
  * Differential test of our `etcdctl` against a real one, on generated arguments, standard input and environments. Each has a server of
  * its own; after every line the exit codes, the output and the stores must be equal. Ours runs in this process.
  */
-import { spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import { PutRequest, RequestOp } from "@etcd-ts/proto";
-import { SeededRandom, ServerProcess } from "../harness/index.ts";
+import { runProgram, SeededRandom, ServerProcess } from "../harness/index.ts";
 import { type GeneratedLine, keyPool, LineGenerator, leasePool, poolRevision } from "./generated-lines.ts";
 import { intendedDifferences } from "./intended-differences.ts";
 
@@ -158,21 +158,17 @@ async function runOurs({ args, env, stdin, isWatch }: GeneratedLine): Promise<En
 }
 
 /** Node passes only UTF-8 to a child, so bash spells the bytes. */
-function runReal(program: string, { args, env, stdin, isWatch }: GeneratedLine): Promise<Ended> {
+async function runReal(program: string, { args, env, stdin, isWatch }: GeneratedLine): Promise<Ended> {
   const spell = (text: string): string => `$'${bytesOf(text).toString("hex").replace(/../g, "\\x$&")}'`;
   const variables = Object.entries({ ETCDCTL_API: "3", ...env }).map(([name, value]) => `${name}=${spell(value)}`);
   const script = `${variables.join(" ")} exec "$0" ${args.map(spell).join(" ")}`;
-  const options = { env: { PATH: process.env["PATH"] }, timeout: lineTimeoutMs };
-  const child = spawn("bash", ["--norc", "-c", script, program], options);
-  let [stdout, stderr] = ["", ""];
-  child.stdout.on("data", (chunk: Buffer) => {
-    stdout += textOf(chunk);
+  const { code, signal, stdout, stderr } = await runProgram("bash", ["--norc", "-c", script, program], {
+    env: { PATH: process.env["PATH"] },
+    timeout: lineTimeoutMs,
+    killSignal: "SIGTERM",
+    input: bytesOf(stdin),
+    keepsInputOpen: isWatch,
+    encoding: "latin1",
   });
-  child.stderr.on("data", (chunk: Buffer) => {
-    stderr += textOf(chunk);
-  });
-  child.stdin.on("error", () => {});
-  child.stdin.write(bytesOf(stdin));
-  if (!isWatch) child.stdin.end();
-  return new Promise((resolve) => child.on("close", (code) => resolve({ code: code ?? "timeout", stdout, stderr })));
+  return { code: signal === null ? code : "timeout", stdout, stderr };
 }

@@ -3,9 +3,10 @@
  * sizes, raft's counters and leases' ids are masked, as they differ between any two runs; all else that they print must be the same,
  * and so must the exit code. Of stderr the logs of Go's client are left out.
  */
-import { spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { ServerProcess } from "../harness/index.ts";
 import { type OwnStep, ownEtcdctlSteps } from "./own-etcdctl-steps.ts";
+import { runCommand } from "./run-command.ts";
 
 const stepTimeoutMs = 20_000;
 const silenceMs = 300;
@@ -100,37 +101,11 @@ async function showAll(options: {
 }
 
 /** Runs a command line; returns what it printed, what of stderr a script would read, and how it ended. */
-function runStep(step: OwnStep, [program = "", ...args]: readonly string[]): Promise<string> {
-  const child = spawn(program, args, { env: { ...api3, ...step.env } });
-  const printed: Buffer[] = [];
-  let [complaints, lines, isInterrupted] = ["", 0, false];
-  let silence: NodeJS.Timeout | undefined;
-  const timer = setTimeout(() => child.kill("SIGKILL"), stepTimeoutMs);
-  child.stdout.on("data", (chunk: Buffer) => {
-    printed.push(chunk);
-    for (const byte of chunk) if (byte === 0x0a) lines++;
-    if (step.untilLines === undefined || lines < step.untilLines || isInterrupted) return;
-    clearTimeout(silence);
-    silence = setTimeout(() => {
-      isInterrupted = true;
-      child.kill("SIGINT");
-    }, silenceMs);
-  });
-  child.stderr.on("data", (chunk: Buffer) => {
-    complaints += chunk.toString();
-  });
-  child.stdin.on("error", () => {});
-  child.stdin.write(step.stdin ?? "");
-  if (step.untilLines === undefined) child.stdin.end();
-  return new Promise((resolve) => {
-    child.on("close", (code, signal) => {
-      clearTimeout(timer);
-      const out = Buffer.concat(printed);
-      const isText = out.every((byte) => byte >= 0x20 || byte === 0x0a || byte === 0x09);
-      const ending = isInterrupted ? "interrupted" : `exit ${signal ?? code}`;
-      resolve(`${isText ? out.toString() : out.toString("hex")}\n${complaints}${ending}`);
-    });
-  });
+async function runStep({ env, stdin: input = "", untilLines }: OwnStep, command: readonly string[]): Promise<string> {
+  const options = { env: { ...api3, ...env }, input, untilLines, silenceMs, timeout: stepTimeoutMs };
+  const { stdout, stderr, exit = "interrupted" } = await runCommand(command, options);
+  const isText = stdout.every((byte) => byte >= 0x20 || byte === 0x0a || byte === 0x09);
+  return `${stdout.toString(isText ? "utf8" : "hex")}\n${stderr}${exit}`;
 }
 
 function maskText(text: string): string {

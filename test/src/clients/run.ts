@@ -7,7 +7,7 @@ import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { EtcdClient } from "@etcd-ts/client";
 import { clientChecks, surviveCuts } from "../client/index.ts";
-import { numberOption, type Options, parseOptions, ServerProcess, textOption } from "../harness/index.ts";
+import { bin, numberOption, type Options, parseOptions, ServerProcess, textOption } from "../harness/index.ts";
 import { type Shown, showAll } from "./etcdctl.ts";
 import { placesForCluster, showCluster } from "./etcdctl-cluster.ts";
 import { checkMirror } from "./etcdctl-mirror.ts";
@@ -30,7 +30,7 @@ interface ClientCheck {
 /** The real etcd 3.4 serves API 2 only when told to. */
 const v2 = ["--enable-v2"];
 const python = "/usr/bin/python3";
-const ownEtcdctl = fileURLToPath(new URL("../../../bin/etcdctl", import.meta.url));
+const ownEtcdctl = bin("etcdctl");
 
 function works(program: string, ...args: string[]): boolean {
   return spawnSync(program, args, { stdio: "ignore" }).status === 0;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { after, before, test } from "node:test";
-import { type ClusterMember, eventually, ProcessCluster } from "../harness/index.ts";
+import { type ClusterMember, eventually, isInstalled, ProcessCluster } from "../harness/index.ts";
 
-const hasEtcdctl = spawnSync("etcdctl", ["version"]).status === 0;
+const hasEtcdctl = isInstalled("etcdctl", "version");
 let cluster: ProcessCluster;
 
 before(async () => {

@@ -1,10 +1,9 @@
 /** Members of the real etcd 3.4 are taken over one by one: each is killed, and ours goes on with its data directory. */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { after, test } from "node:test";
-import { eventually, ProcessCluster } from "../harness/index.ts";
+import { eventually, isInstalled, ProcessCluster } from "../harness/index.ts";
 
-const hasEtcd = spawnSync("etcd", ["--version"]).status === 0;
+const hasEtcd = isInstalled("etcd");
 const cluster = new ProcessCluster({ flags: ["--enable-v2"] });
 after(() => cluster.stop());
 

@@ -2,11 +2,10 @@
  * One of our members among members of the real etcd 3.4: what crosses the peer protocol, in both directions.
  */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { after, before, test } from "node:test";
-import { type ClusterMember, eventually, ProcessCluster } from "../harness/index.ts";
+import { type ClusterMember, eventually, isInstalled, ProcessCluster } from "../harness/index.ts";
 
-const hasEtcd = spawnSync("etcd", ["--version"]).status === 0;
+const hasEtcd = isInstalled("etcd");
 const options = { skip: hasEtcd ? false : "etcd is not installed" };
 const go = { binary: "etcd" };
 const ours = { flags: ["--log-level", "warn"] };

@@ -4,11 +4,10 @@ import { execFile } from "node:child_process";
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, rmSync, truncateSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { type ClusterMember, ProcessCluster } from "../harness/index.ts";
+import { bin, type ClusterMember, ProcessCluster } from "../harness/index.ts";
 
-const etcdutl = fileURLToPath(new URL("../../../bin/etcdutl", import.meta.url));
+const etcdutl = bin("etcdutl");
 const rebuild = (dataDir: string, ...flags: string[]) =>
   promisify(execFile)(etcdutl, ["rebuild", "--data-dir", dataDir, ...flags]);
 let cluster: ProcessCluster;

@@ -5,13 +5,12 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { runInProcess } from "@etcd-ts/ctl/testing";
-import { eventually, ProcessCluster, type ServerOptions, ServerProcess } from "../harness/index.ts";
+import { bin, eventually, ProcessCluster, type ServerOptions, ServerProcess } from "../harness/index.ts";
 import { freshDirectory, runPage } from "../process/index.ts";
 
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 const readOnly = /the cluster is a read-only replica/;
 
 async function ctl(endpoints: string, line: string): Promise<string> {

@@ -3,16 +3,15 @@
  * docs/migration.md. The release is that of the `etcd` on the path.
  */
 import assert from "node:assert/strict";
-import { execFile, spawn, spawnSync } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { after, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { EtcdClient, EtcdError } from "@etcd-ts/client";
-import { type ClusterMember, eventually, ProcessCluster } from "../harness/index.ts";
+import { bin, type ClusterMember, eventually, ProcessCluster, Program } from "../harness/index.ts";
 
 const release = /Version: (\d+\.\d+)/.exec(spawnSync("etcd", ["--version"]).stdout?.toString() ?? "")?.[1];
-const etcdutl = fileURLToPath(new URL("../../../bin/etcdutl", import.meta.url));
+const etcdutl = bin("etcdutl");
 const cluster = new ProcessCluster();
 after(() => cluster.stop());
 
@@ -65,13 +64,9 @@ class Writers {
 /** Lets etcd's own client watch from the first revision; `keys` are those that it has heard of, in order. */
 function watchWithEtcdctl(endpoints: string) {
   const flags = ["--prefix", "--rev", "1", "--endpoints", endpoints];
-  const child = spawn("etcdctl", ["watch", "load/", ...flags], { env: { ...process.env, ETCDCTL_API: "3" } });
-  after(() => child.kill("SIGKILL"));
-  let output = "";
-  child.stdout.on("data", (chunk: Buffer) => {
-    output += chunk.toString();
-  });
-  return { child, keys: () => output.split("\n").filter((line) => line.startsWith("load/")) };
+  const watch = new Program(["etcdctl", "watch", "load/", ...flags], { env: { ...process.env, ETCDCTL_API: "3" } });
+  after(() => watch.kill());
+  return { child: watch.child, keys: () => watch.stdout.split("\n").filter((line) => line.startsWith("load/")) };
 }
 
 /** Waits until the cluster has a version. */

@@ -4,11 +4,9 @@ import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { EtcdClient, ServerProcess } from "../harness/index.ts";
+import { bin, EtcdClient, ServerProcess } from "../harness/index.ts";
 
-const bin = (name: string) => fileURLToPath(new URL(`../../../bin/${name}`, import.meta.url));
 const etcdutl = (...args: string[]) => promisify(execFile)(bin("etcdutl"), args);
 
 test("a snapshot of a killed member has the writes that are only in its WAL", async (t) => {

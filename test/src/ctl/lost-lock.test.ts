@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { EtcdClient, services } from "@etcd-ts/client";
-import { eventually, ServerProcess } from "../harness/index.ts";
+import { bin, eventually, ServerProcess } from "../harness/index.ts";
 import { CtlProcess } from "./ctl-process.ts";
 
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 const options = { timeout: 90_000 };
 let server: ServerProcess;
 let client: EtcdClient;
@@ -73,10 +72,10 @@ describe("a lock or an election that is lost", { concurrency: true }, () => {
     using candidate = start("elect", "office", "second");
     const id = await lastLease("office", 2);
     // It learns of both events at once: that its predecessor is gone, and that it is gone itself.
-    candidate.signal("SIGSTOP");
+    candidate.child.kill("SIGSTOP");
     await client.delete({ prefix: "office/" });
     await client.call(services.Lease.LeaseRevoke, { id });
-    candidate.signal("SIGCONT");
+    candidate.child.kill("SIGCONT");
     assert.deepEqual([await candidate.closed, candidate.stdout, await leader.closed], [1, "", 1]);
     assert.match(candidate.stderr, /^Error: elect: session expired/);
   });
@@ -91,9 +90,9 @@ describe("a lock or an election that is lost", { concurrency: true }, () => {
       await lastLease("queue", 2);
       using next = start("lock", "--ttl=600", "queue", "--", "sh", "-c", "echo next; exit 7");
       await lastLease("queue", 3);
-      impatient.signal("SIGINT");
+      impatient.child.kill("SIGINT");
       assert.deepEqual([await impatient.closed, impatient.stdout, next.stdout], [1, "", ""]);
-      holder.signal("SIGTERM");
+      holder.child.kill("SIGTERM");
       assert.deepEqual([await holder.closed, await next.closed, next.stdout], [0, 7, "next\n"]);
       assert.deepEqual((await client.getAll({ prefix: "queue/" })).entries, []);
     },

@@ -2,14 +2,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import { PutRequest, RangeRequest, RequestOp, WatchCreateRequest, type WatchRequest } from "@etcd-ts/proto";
-import { type ClusterMember, eventually, ProcessCluster, ServerProcess } from "../harness/index.ts";
-import { freshDirectory, runProgram } from "../process/index.ts";
+import { bin, type ClusterMember, eventually, ProcessCluster, runProgram, ServerProcess } from "../harness/index.ts";
+import { freshDirectory } from "../process/index.ts";
 
-const bin = (name: string): string => fileURLToPath(new URL(`../../../bin/${name}`, import.meta.url));
 const etcdutl = (...args: string[]) => runProgram(process.execPath, [bin("etcdutl"), ...args]);
 const endpointOf = ({ process }: ClusterMember): string => process!.endpoint;
 

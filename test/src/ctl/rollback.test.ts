@@ -1,16 +1,14 @@
 /** `etcdctl rollback` against this server and against Go's etcd, both with small request limits. */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { after, before, describe, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import { WatchCreateRequest } from "@etcd-ts/proto";
-import { eventually, ServerProcess } from "../harness/index.ts";
+import { bin, eventually, isInstalled, ServerProcess } from "../harness/index.ts";
 import { freshDirectory } from "../process/index.ts";
 
-const hasEtcd = spawnSync("etcd", ["--version"]).status === 0;
-const ownBinary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const hasEtcd = isInstalled("etcd");
+const ownBinary = bin("etcd");
 const requestBytesMax = 20_000;
 const flags = ["--max-txn-ops", "10", "--max-request-bytes", String(requestBytesMax)];
 const bytes = (text: string | Uint8Array) => (typeof text === "string" ? Buffer.from(text, "latin1") : text);

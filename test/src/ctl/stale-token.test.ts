@@ -3,13 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { EtcdClient, services } from "@etcd-ts/client";
-import { eventually, freePorts, ServerProcess } from "../harness/index.ts";
+import { bin, eventually, freePorts, ServerProcess } from "../harness/index.ts";
 import { startProxy } from "../proxy/index.ts";
 import { CtlProcess } from "./ctl-process.ts";
 
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 const ttl = 15;
 
 /** A member with authentication, a proxy in front of it, and ways to run commands and to make every token stale. */
@@ -91,7 +90,7 @@ describe("long-running commands log in again", { concurrency: true }, () => {
         [],
       );
       assert.equal(candidate.stdout, "");
-      leader.signal("SIGINT");
+      leader.child.kill("SIGINT");
       await Promise.all([candidate.printed(/second/), observer.printed(/second/)]);
       assert.match(observer.stdout, /^office\/\w+\nfirst\noffice\/\w+\nsecond\n$/);
       await root.delete({ prefix: "job/" });

@@ -4,12 +4,11 @@
  * last durable commit or the one in flight. Last, a real server gets the same faults, must exit with 1, and must lose no acknowledged put.
  */
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { EtcdClient, numberOption, parseOptions, ServerProcess } from "../harness/index.ts";
+import { EtcdClient, numberOption, parseOptions, runProgram, ServerProcess } from "../harness/index.ts";
 
 const workload = fileURLToPath(
   new URL("../../../packages/server/dist/adapters/lmdb/testing/commit-workload.js", import.meta.url),
@@ -25,12 +24,9 @@ interface Ended {
   readonly stderr: string;
 }
 
-function run([program = "", ...args]: readonly string[]): Promise<Ended> {
-  return new Promise((resolve) => {
-    execFile(program, args, { env, timeout: 60_000 }, (error, stdout, stderr) =>
-      resolve({ code: error?.signal ?? error?.code ?? 0, lines: stdout.trim().split("\n"), stderr }),
-    );
-  });
+async function run([program = "", ...args]: readonly string[]): Promise<Ended> {
+  const { code, signal, stdout, stderr } = await runProgram(program, args, { env, timeout: 60_000 });
+  return { code: signal ?? code, lines: stdout.trim().split("\n"), stderr };
 }
 
 /** Returns the strace command that records calls on these paths, and fails one of them if `fault` is given. */

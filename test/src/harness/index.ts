@@ -23,7 +23,18 @@ export {
   snapshotsSentBy,
 } from "./process-cluster.ts";
 export { figuresAvailable, type ProcessFigures, processFigures } from "./process-figures.ts";
+export {
+  bin,
+  binFolder,
+  type Exit,
+  endAll,
+  type Finished,
+  isInstalled,
+  Program,
+  type ProgramOptions,
+  runProgram,
+} from "./program.ts";
 export { SeededRandom } from "./seeded-random.ts";
-export { type ServerExit, type ServerOptions, ServerProcess } from "./server-process.ts";
+export { type ServerOptions, ServerProcess } from "./server-process.ts";
 export { makeSmallDisk, type SmallDisk } from "./small-disk.ts";
 export { usedBytesBelow } from "./used-bytes.ts";

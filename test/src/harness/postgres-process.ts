@@ -2,7 +2,7 @@
  * A private PostgreSQL server on loopback, in a temporary directory. Its programs are looked for on the PATH and in Debian's
  * folders. PostgreSQL refuses to run as root, so under root it runs as the user `nobody`.
  */
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { appendFileSync, chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
@@ -10,16 +10,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import pg from "pg";
 import { freePorts } from "./free-ports.ts";
+import { Program } from "./program.ts";
 
 /** The `uid` and `gid` options for spawning PostgreSQL's programs. */
 export const postgresUser: { uid?: number; gid?: number } =
   process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 
 const startTimeoutMs = 60_000;
-const running = new Set<ChildProcess>();
-process.on("exit", () => {
-  for (const child of running) child.kill("SIGQUIT");
-});
 
 /** Returns the path of one of PostgreSQL's programs, or of `pgbouncer`. Throws if it is not installed. */
 export function postgresProgram(name: string): string {
@@ -50,9 +47,7 @@ export type PostgresSettings = Readonly<Record<string, string>>;
 export class PostgresProcess {
   readonly port: number;
   readonly dataDir: string;
-  #child: ChildProcess | undefined;
-  #exited: Promise<unknown> = Promise.resolve();
-  #output = "";
+  #server: Program | undefined;
   #databaseCount = 0;
 
   private constructor(port: number) {
@@ -104,7 +99,7 @@ export class PostgresProcess {
 
   /** Process ID of the postmaster; 0 while it is not running. */
   get pid(): number {
-    return this.#child?.pid ?? 0;
+    return this.#server?.pid ?? 0;
   }
 
   /** Returns the superuser's URL of a database. */
@@ -133,21 +128,13 @@ export class PostgresProcess {
 
   /** Starts the server on its directory and port, and waits until it accepts connections. */
   async restart(): Promise<void> {
-    const child = spawn(postgresProgram("postgres"), ["-D", this.dataDir], {
-      ...postgresUser,
-      cwd: this.dataDir,
-      stdio: ["ignore", "ignore", "pipe"],
-    });
-    this.#child = child;
-    running.add(child);
-    child.stderr.on("data", (chunk: Buffer) => {
-      this.#output = (this.#output + chunk.toString()).slice(-16_384);
-    });
-    this.#exited = new Promise((resolve) => child.once("close", resolve)).then(() => running.delete(child));
+    const options = { ...postgresUser, cwd: this.dataDir, killSignal: "SIGQUIT", outputLengthMax: 16_384 } as const;
+    const server = new Program([postgresProgram("postgres"), "-D", this.dataDir], options);
+    this.#server = server;
     const deadlineMs = performance.now() + startTimeoutMs;
     while ((await this.query("SELECT 1").catch(() => undefined)) === undefined) {
-      if (!running.has(child) || performance.now() > deadlineMs)
-        throw new Error(`PostgreSQL did not start: ${this.#output}`);
+      if (!server.alive || performance.now() > deadlineMs)
+        throw new Error(`PostgreSQL did not start: ${server.output}`);
       await sleep(20);
     }
   }
@@ -159,9 +146,8 @@ export class PostgresProcess {
 
   /** Ends all of the server's processes without a checkpoint, as a crash does. `restart` recovers it. */
   async crash(): Promise<void> {
-    this.#child?.kill("SIGQUIT");
-    await this.#exited;
-    this.#child = undefined;
+    await this.#server?.kill();
+    this.#server = undefined;
   }
 
   /** Ends the server and removes its directory. */

@@ -6,13 +6,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { EtcdClient } from "./etcd-client.ts";
 import { freePorts } from "./free-ports.ts";
+import { bin } from "./program.ts";
 import { ServerProcess } from "./server-process.ts";
 
-/** Path of this project's own server. */
-const ownBinary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
 /** More than etcd keeps behind a snapshot, 5,000 entries unless later releases are told otherwise, and than it lets pass until the next one. */
 const manyEntries = 7_000;
 const entriesAtATime = 200;
@@ -69,7 +67,7 @@ export class ProcessCluster {
     this.#options = options;
   }
 
-  /** Founds a cluster and waits until every member serves. */
+  /** Bootstraps a cluster and waits until every member serves. */
   static async start(count: number, options: ClusterOptions = {}): Promise<ProcessCluster> {
     const cluster = new ProcessCluster(options);
     for (let i = 1; i <= count; i++) await cluster.plan(`m${i}`);
@@ -108,7 +106,7 @@ export class ProcessCluster {
   async spawn(member: ClusterMember, state: "new" | "existing", more: MoreFlags = {}): Promise<ServerProcess> {
     const initialCluster = this.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
     member.process = await ServerProcess.spawn({
-      binary: more.binary ?? this.#options.binary ?? ownBinary,
+      binary: more.binary ?? this.#options.binary ?? bin("etcd"),
       ...member.place,
       dataDir: this.dataDirOf(member),
       flags: [

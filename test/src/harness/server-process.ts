@@ -3,7 +3,6 @@
  * again on the same directory. It knows nothing of who made the binary, so every suite that uses it can be checked
  * against the real etcd first. Children die with this process.
  */
-import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { request } from "node:http";
@@ -12,6 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePorts } from "./free-ports.ts";
+import { type Exit, Program } from "./program.ts";
 
 /** How to start a server. */
 export interface ServerOptions {
@@ -23,69 +23,39 @@ export interface ServerOptions {
   readonly host?: string;
   /** Command that runs the program, such as one that enters a network namespace and then becomes the program. */
   readonly via?: readonly string[];
-  /** Environment variables beside those of this process. */
+  /** Environment variables in addition to those of this process. */
   readonly env?: Readonly<Record<string, string>>;
   /** Client and peer port; default: free ones. */
   readonly ports?: readonly [number, number];
-  /** False when `flags` let the server find its founders; default: it founds a cluster of its own. */
+  /** False when `flags` let the server find the other members; default: it bootstraps a cluster of its own. */
   readonly bootstrapsAlone?: boolean;
-  /** Command-line flags beside the usual ones. */
+  /** Command-line flags in addition to the usual ones. */
   readonly flags?: readonly string[];
   /** Serve clients over TLS, with a certificate that the server makes for itself. */
   readonly isSecure?: boolean;
-  /** Longest wait for `/health` to answer; default 30 s. */
+  /** Longest wait for `/health` to succeed; default 30 s. */
   readonly startTimeoutMs?: number;
 }
 
-/** Exit code or signal with which a server ended. */
-export interface ServerExit {
-  readonly code: number | null;
-  readonly signal: NodeJS.Signals | null;
-}
-
-const running = new Set<ChildProcess>();
-process.on("exit", () => {
-  for (const child of running) child.kill("SIGKILL");
-});
-const outputKept = 512 * 1024;
-const outputTold = 16_384;
-
 /** A server that was started; see `ServerProcess.start`. */
-export class ServerProcess {
-  readonly #child: ChildProcess;
+export class ServerProcess extends Program {
   readonly #ownsDirectory: boolean;
   readonly #isSecure: boolean;
-  #output = "";
   /** Host and port for clients. */
   readonly endpoint: string;
   readonly ports: readonly [number, number];
   readonly dataDir: string;
-  /** Settles when the process has ended, however it did. */
-  readonly exited: Promise<ServerExit>;
 
   private constructor(
-    child: ChildProcess,
-    options: { dataDir: string; owns: boolean; host: string; ports: readonly [number, number]; isSecure: boolean },
+    command: readonly string[],
+    options: ServerOptions & { dataDir: string; owns: boolean; host: string; ports: readonly [number, number] },
   ) {
-    this.#child = child;
-    this.#isSecure = options.isSecure;
+    super(command, { env: { ...process.env, ...options.env }, outputLengthMax: 512 * 1024 });
+    this.#isSecure = options.isSecure ?? false;
     this.#ownsDirectory = options.owns;
     this.dataDir = options.dataDir;
     this.ports = options.ports;
     this.endpoint = `${options.host}:${options.ports[0]}`;
-    running.add(child);
-    const keep = (chunk: Buffer): void => {
-      this.#output = (this.#output + chunk.toString()).slice(-outputKept);
-    };
-    child.stdout?.on("data", keep);
-    child.stderr?.on("data", keep);
-    this.exited = new Promise((resolve) => {
-      child.once("error", (error) => keep(Buffer.from(String(error))));
-      child.once("close", (code, signal) => {
-        running.delete(child);
-        resolve({ code, signal });
-      });
-    });
   }
 
   /** Starts the process without waiting until it serves. */
@@ -102,11 +72,14 @@ export class ServerProcess {
       isSecure ? ["--auto-tls"] : [],
       options.flags ?? [],
     ].flat();
-    const [program = "", ...args] = [...via, options.binary, ...flags];
-    const env = { ...process.env, ...options.env };
-    const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"], env });
     const owns = options.dataDir === undefined;
-    return new ServerProcess(child, { dataDir, owns, host, ports: [client, peer], isSecure });
+    return new ServerProcess([...via, options.binary, ...flags], {
+      ...options,
+      dataDir,
+      owns,
+      host,
+      ports: [client, peer],
+    });
   }
 
   /** Starts a server and waits until it serves; throws with its last output when it ends or stays silent, and ends it then. */
@@ -121,47 +94,23 @@ export class ServerProcess {
     return server;
   }
 
-  /** Process id, 0 when the program could not be started. */
-  get pid(): number {
-    return this.#child.pid ?? 0;
-  }
-
-  /** True until the process has ended. */
-  get alive(): boolean {
-    return running.has(this.#child);
-  }
-
-  get #told(): string {
-    return this.#output.slice(-outputTold);
-  }
-
-  /** The last output, for reports. */
-  get output(): string {
-    return this.#output;
-  }
-
-  /** Asks `/health` until it answers 200. */
+  /** Polls `/health` until it returns 200. */
   async waitUntilHealthy(timeoutMs: number): Promise<void> {
+    const tail = () => this.output.slice(-16_384);
     const deadline = performance.now() + timeoutMs;
     while (!(await isHealthy(this.endpoint, this.#isSecure))) {
       if (!this.alive) {
         const { code, signal } = await this.exited;
-        throw new Error(`the server ended with ${signal ?? code} while starting: ${this.#told}`);
+        throw new Error(`the server ended with ${signal ?? code} while starting: ${tail()}`);
       }
-      if (performance.now() > deadline) throw new Error(`the server did not serve in ${timeoutMs} ms: ${this.#told}`);
+      if (performance.now() > deadline) throw new Error(`the server did not serve in ${timeoutMs} ms: ${tail()}`);
       await sleep(5);
     }
   }
 
-  /** Sends a signal and waits for the end. */
-  async kill(signal: NodeJS.Signals = "SIGKILL"): Promise<ServerExit> {
-    this.#child.kill(signal);
-    return this.exited;
-  }
-
   /** Ends the process, forcibly after 10 s, and removes a directory that was made for it. */
-  async stop(): Promise<ServerExit> {
-    const force = setTimeout(() => this.#child.kill("SIGKILL"), 10_000);
+  async stop(): Promise<Exit> {
+    const force = setTimeout(() => this.child.kill("SIGKILL"), 10_000);
     const exit = await this.kill("SIGTERM");
     clearTimeout(force);
     if (this.#ownsDirectory) rmSync(this.dataDir, { recursive: true, force: true });

@@ -4,15 +4,13 @@ import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { EtcdClient, eventually, type Message, PostgresProcess, ServerProcess } from "../harness/index.ts";
+import { bin, EtcdClient, eventually, type Message, PostgresProcess, ServerProcess } from "../harness/index.ts";
 import { eagerCheckpoints, refusal, type Served, scratch, serve } from "./journal-fixture.ts";
 
 const postgres = await PostgresProcess.start({ fsync: "off" });
 after(() => postgres.stop());
 
-const bin = (name: string) => fileURLToPath(new URL(`../../../bin/${name}`, import.meta.url));
 const run = (name: string, ...args: string[]) => promisify(execFile)(bin(name), args);
 const newJournal = async () => postgres.url(await postgres.createDatabase());
 const status = ({ client }: Served) => client.call("Maintenance.Status", {});

@@ -1,12 +1,11 @@
 /** A real kube-apiserver on loopback, and requests to it as a cluster administrator. */
-import { type ChildProcess, spawn } from "node:child_process";
 import { generateKeyPairSync, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { Agent, request } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { eventually, freePorts, type Message } from "../harness/index.ts";
+import { eventually, freePorts, type Message, Program } from "../harness/index.ts";
 
 /** The method, path and JSON body of a request. */
 export interface ApiRequest {
@@ -20,10 +19,8 @@ export class ApiServer {
   readonly #dir: string;
   readonly #token = randomUUID();
   readonly #agent: Agent;
-  #child: ChildProcess | undefined;
-  #closed: Promise<unknown> = Promise.resolve();
+  #process: Program | undefined;
   #port = 0;
-  #output = "";
 
   /** Takes the directory with the certificates `ca` and `kube-apiserver`. */
   constructor(dir: string) {
@@ -77,18 +74,11 @@ export class ApiServer {
       "endpoint-reconciler-type": "none",
       "etcd-compaction-interval": "10s",
     }).map(([name, value]) => `--${name}=${value}`);
-    const child = spawn(process.env["KUBE_APISERVER"] ?? "kube-apiserver", flags, {
-      stdio: ["ignore", "ignore", "pipe"],
+    this.#process = new Program([process.env["KUBE_APISERVER"] ?? "kube-apiserver", ...flags], {
+      outputLengthMax: 4_000,
     });
-    await once(child, "spawn").catch((cause) => {
-      throw new Error("cannot run kube-apiserver: put it on PATH, or set KUBE_APISERVER to its path", { cause });
-    });
-    this.#child = child;
-    this.#closed = once(child, "close");
-    process.once("exit", () => child.kill("SIGKILL"));
-    child.stderr.on("data", (chunk: Buffer) => {
-      this.#output = (this.#output + chunk.toString()).slice(-4_000);
-    });
+    if (this.#process.pid === 0)
+      throw new Error("cannot run kube-apiserver: put it on PATH, or set KUBE_APISERVER to its path");
     await this.waitUntilReady();
   }
 
@@ -97,16 +87,15 @@ export class ApiServer {
     const isReady = await eventually(
       "kube-apiserver is ready",
       async () =>
-        this.#child?.exitCode === null && ((await this.request({ path: "/readyz" })).status === 200 || undefined),
+        this.#process?.alive === true && ((await this.request({ path: "/readyz" })).status === 200 || undefined),
       180_000,
     );
-    if (!isReady) throw new Error(`kube-apiserver exited: ${this.#output}`);
+    if (!isReady) throw new Error(`kube-apiserver exited: ${this.#process?.output}`);
   }
 
   /** Sends a request; the body of the response is parsed if it is JSON. Rejects when none arrives in time, or the process has exited. */
   async request({ method = "GET", path, body }: ApiRequest): Promise<{ status: number; body: Message }> {
-    const exit = this.#child?.exitCode ?? this.#child?.signalCode ?? null;
-    if (exit !== null) throw new Error(`kube-apiserver exited with ${exit}: ${this.#output}`);
+    if (this.#process?.alive === false) throw new Error(`kube-apiserver exited: ${this.#process.output}`);
     const headers = { authorization: `Bearer ${this.#token}`, "content-type": "application/json" };
     const signal = AbortSignal.timeout(70_000);
     const call = request({ host: "127.0.0.1", port: this.#port, agent: this.#agent, method, path, headers, signal });
@@ -120,7 +109,6 @@ export class ApiServer {
   /** Kills the process and waits for its exit. */
   async stop(): Promise<void> {
     this.#agent.destroy();
-    this.#child?.kill("SIGKILL");
-    await this.#closed;
+    await this.#process?.kill();
   }
 }

@@ -4,16 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { RangeRequest, type RangeResponse } from "@etcd-ts/proto";
-import { ServerProcess } from "../harness/index.ts";
+import { bin, ServerProcess } from "../harness/index.ts";
 
 const pods = { key: Buffer.from("/registry/pods/"), rangeEnd: Buffer.from("/registry/pods0") };
 const keys = Array.from({ length: 200 }, (_, index) => `/registry/pods/default/pod-${1000 + index}`);
 
 test("a stream is one revision despite writes, a watch continues it, and a compacted revision is refused", async (t) => {
-  const server = await ServerProcess.start({ binary: fileURLToPath(new URL("../../../bin/etcd", import.meta.url)) });
+  const server = await ServerProcess.start({ binary: bin("etcd") });
   const client = new EtcdClient({ endpoints: server.endpoint });
   t.after(() => client.close());
   t.after(() => server.stop());

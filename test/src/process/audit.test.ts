@@ -4,18 +4,17 @@ import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import { RangeRequest, WatchCreateRequest } from "@etcd-ts/proto";
-import { type ClusterMember, eventually, ProcessCluster, ServerProcess } from "../harness/index.ts";
+import { bin, type ClusterMember, eventually, ProcessCluster, ServerProcess } from "../harness/index.ts";
 import { startProxy } from "../proxy/index.ts";
 import { freshDirectory } from "./etcd-process.ts";
 import { runPage } from "./run-page.ts";
 
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 
 interface Line extends Record<"user" | "api" | "method" | "result", string> {
   readonly keys?: { readonly op: string; readonly key: string }[];

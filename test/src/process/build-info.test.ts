@@ -4,8 +4,8 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { ServerProcess } from "../harness/index.ts";
-import { freshDirectory, runProgram } from "./etcd-process.ts";
+import { runProgram, ServerProcess } from "../harness/index.ts";
+import { freshDirectory } from "./etcd-process.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const binary = join(root, "bin/etcd");

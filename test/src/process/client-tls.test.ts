@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { EtcdClient, type TlsOptions } from "@etcd-ts/client";
+import { endAll, runProgram } from "../harness/index.ts";
 import { startProxy } from "../proxy/index.ts";
-import { EtcdProcess, endAll, runProgram } from "./etcd-process.ts";
+import { EtcdProcess } from "./etcd-process.ts";
 import { makeCa, makeCert } from "./make-certificates.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "etcd-client-tls-"));

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { closeSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { EtcdClient } from "../harness/index.ts";
-import { EtcdProcess, endAll, freshDirectory, memberFlags, startMember } from "./etcd-process.ts";
+import { EtcdClient, endAll } from "../harness/index.ts";
+import { EtcdProcess, freshDirectory, memberFlags, startMember } from "./etcd-process.ts";
 
 after(endAll);
 
@@ -42,7 +42,7 @@ test("damage in the middle of the log is refused with file and offset, and nothi
   overwrite(segment, before.indexOf(marker) + 3, Buffer.from("X"));
   const damaged = readFileSync(segment);
   const etcd = new EtcdProcess(memberFlags(dataDir));
-  assert.deepEqual(await etcd.ended, { code: 1, signal: null });
+  assert.deepEqual(await etcd.exited, { code: 1, signal: null });
   const error = String(etcd.log.find(({ level }) => level === "error")?.["error"]);
   assert.match(error, /0000000000000000-0000000000000000\.wal at \d+: expected .*, found /);
   assert.deepEqual(readFileSync(segment), damaged);
@@ -85,7 +85,7 @@ test("a store that was removed is missed when the log begins behind a snapshot",
   await etcd.stop();
   rmSync(join(dataDir, "member", "store"), { recursive: true });
   const next = new EtcdProcess(memberFlags(dataDir, flags));
-  assert.deepEqual(await next.ended, { code: 1, signal: null });
+  assert.deepEqual(await next.exited, { code: 1, signal: null });
   const error = String(next.log.find(({ level }) => level === "error")?.["error"]);
   assert.match(error, /the live store is missing, and the snapshot file has the v2 keys only/);
 });
@@ -95,6 +95,6 @@ test("a file that is no log in the place of one is refused", async (t) => {
   const segment = await writtenMember(dataDir);
   writeFileSync(segment, "not a log at all, only text that somebody put here by mistake");
   const etcd = new EtcdProcess(memberFlags(dataDir));
-  assert.deepEqual(await etcd.ended, { code: 1, signal: null });
+  assert.deepEqual(await etcd.exited, { code: 1, signal: null });
   assert.match(etcd.stderr, /\.wal at 0: expected /);
 });

@@ -4,8 +4,7 @@ import { on, once } from "node:events";
 import { connect as connectHttp2, constants } from "node:http2";
 import { connect } from "node:net";
 import { after, before, test } from "node:test";
-import { fileURLToPath } from "node:url";
-import { EtcdClient, type Message, ServerProcess } from "../harness/index.ts";
+import { bin, EtcdClient, type Message, ServerProcess } from "../harness/index.ts";
 
 let server: ServerProcess;
 let client: EtcdClient;
@@ -30,7 +29,7 @@ async function eventsUntil(lastKey: string, request: Message): Promise<Message[]
 }
 
 before(async () => {
-  server = await ServerProcess.start({ binary: fileURLToPath(new URL("../../../bin/etcd", import.meta.url)) });
+  server = await ServerProcess.start({ binary: bin("etcd") });
   client = new EtcdClient(server.endpoint);
 });
 after(async () => {

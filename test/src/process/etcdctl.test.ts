@@ -5,13 +5,12 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { ServerProcess } from "../harness/index.ts";
+import { bin, ServerProcess } from "../harness/index.ts";
 import { freshDirectory } from "./etcd-process.ts";
 
-const etcdctl = fileURLToPath(new URL("../../../bin/etcdctl", import.meta.url));
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const etcdctl = bin("etcdctl");
+const binary = bin("etcd");
 const run = promisify(execFile);
 const running = new Set<ServerProcess>();
 after(() => Promise.all([...running].map((server) => server.stop())));

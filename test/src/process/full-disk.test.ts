@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { EtcdClient, makeSmallDisk } from "../harness/index.ts";
-import { endAll, startMember } from "./etcd-process.ts";
+import { EtcdClient, endAll, makeSmallDisk } from "../harness/index.ts";
+import { startMember } from "./etcd-process.ts";
 
 after(endAll);
 
@@ -40,7 +40,7 @@ test("a full disk stops writes with a clear error, loses nothing, and is overcom
   const { acknowledged, error } = await putUntilRefused(client);
   assert.ok(acknowledged > 10, `${acknowledged} puts`);
   assert.match(error.message, /etcdserver: server stopped|UNAVAILABLE|no space/);
-  assert.deepEqual(await etcd.ended, { code: 1, signal: null }, etcd.stderr);
+  assert.deepEqual(await etcd.exited, { code: 1, signal: null }, etcd.stderr);
   assert.match(etcd.stderr, /ENOSPC|no space left|MDB_MAP_FULL/i);
   disk.makeRoom();
   const next = await startMember(dataDir, [], disk.env);

@@ -4,7 +4,8 @@ import { type ClientHttp2Session, connect } from "node:http2";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { PutRequest, PutResponse, services } from "@etcd-ts/proto";
-import { endAll, freshDirectory, startMember } from "./etcd-process.ts";
+import { endAll } from "../harness/index.ts";
+import { freshDirectory, startMember } from "./etcd-process.ts";
 
 after(endAll);
 

@@ -3,15 +3,12 @@
  * of the operations; `KILL_POINTS=1000` takes all of them. `all-or-nothing.test.ts` covers every operation on a fake disk.
  */
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { fileURLToPath } from "node:url";
-import { freePorts, SeededRandom, ServerProcess } from "../harness/index.ts";
+import { bin, freePorts, runProgram, SeededRandom, ServerProcess } from "../harness/index.ts";
 
-const bin = (name: string): string => fileURLToPath(new URL(`../../../bin/${name}`, import.meta.url));
 const pointsMax = Number(process.env["KILL_POINTS"] ?? 2);
 const root = mkdtempSync(join(tmpdir(), "etcd-test-"));
 const at = (name: string): string => join(root, name);
@@ -39,12 +36,12 @@ require("node:module").syncBuiltinESMExports();
 const killedAt = (point: number) => ({ NODE_OPTIONS: `--require ${at("killer.cjs")}`, KILL_AT: String(point) });
 
 /** Runs a tool; `end` is its exit code or the signal that killed it. */
-function run(program: string, args: readonly string[], env = {}) {
-  return new Promise<{ end: unknown; stdout: string; stderr: string }>((resolve) => {
-    execFile(process.execPath, [bin(program), ...args], { env: { ...process.env, ...env } }, (error, stdout, stderr) =>
-      resolve({ end: error?.signal ?? error?.code ?? 0, stdout, stderr }),
-    );
+async function run(program: string, args: readonly string[], env = {}) {
+  const ran = await runProgram(process.execPath, [bin(program), ...args], {
+    env: { ...process.env, ...env },
+    timeout: 0,
   });
+  return { ...ran, end: ran.signal ?? ran.code };
 }
 
 const start = (env = {}) => ServerProcess.start({ binary: bin("etcd"), dataDir, ports, env });

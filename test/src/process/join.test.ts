@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { freePorts } from "../harness/index.ts";
-import { EtcdProcess, endAll } from "./etcd-process.ts";
+import { endAll, freePorts } from "../harness/index.ts";
+import { EtcdProcess } from "./etcd-process.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "etcd-join-"));
 after(() => {
@@ -29,7 +29,7 @@ function machine({ name, dir, ports: [client = 0, peer = 0], peers = [], more = 
 
 async function refusal(process: EtcdProcess): Promise<string> {
   const line = await process.logged("failed to start etcd");
-  assert.equal((await process.ended).code, 1);
+  assert.equal((await process.exited).code, 1);
   return String(line["error"]);
 }
 

@@ -1,10 +1,9 @@
 /** Responses that are streamed, through a real server under a small memory limit: their content is what a short one would have. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { fileURLToPath } from "node:url";
-import { ServerProcess } from "../harness/index.ts";
+import { bin, ServerProcess } from "../harness/index.ts";
 
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 const base64 = (text: string) => Buffer.from(text).toString("base64");
 const value = base64("v".repeat(100_000));
 const everything = { key: base64("/k/"), range_end: base64("/k0") };

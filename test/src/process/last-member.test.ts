@@ -3,12 +3,9 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { eventually, freePorts, ServerProcess } from "../harness/index.ts";
+import { bin, eventually, freePorts, ServerProcess } from "../harness/index.ts";
 import { freshDirectory } from "./etcd-process.ts";
-
-const bin = (name: string): string => fileURLToPath(new URL(`../../../bin/${name}`, import.meta.url));
 
 test("without a quorum, a restarted member serves reads and snapshots to its users, and nothing else", async (t) => {
   const folder = freshDirectory(t);

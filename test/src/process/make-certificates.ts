@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { runProgram } from "./etcd-process.ts";
+import { runProgram } from "../harness/index.ts";
 
 const newKey = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
 const ownNames = "DNS:localhost,IP:127.0.0.1";

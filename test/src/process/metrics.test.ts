@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
-import { EtcdClient } from "../harness/index.ts";
-import { endAll, freshDirectory, runProgram, startMember } from "./etcd-process.ts";
+import { EtcdClient, endAll, runProgram } from "../harness/index.ts";
+import { freshDirectory, startMember } from "./etcd-process.ts";
 
 after(endAll);
 

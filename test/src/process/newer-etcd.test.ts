@@ -1,10 +1,9 @@
 /** What etcd 3.8 added for clients and operators, on a real process. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
-import { type Message, ServerProcess } from "../harness/index.ts";
+import { bin, type Message, ServerProcess } from "../harness/index.ts";
 
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 
 test("the gate NonBlockingDefrag is accepted, and headers of responses and watches name the leader", async (t) => {
   const server = await ServerProcess.start({ binary, flags: ["--feature-gates", "NonBlockingDefrag=true"] });

@@ -1,12 +1,10 @@
 /** The commands of the README and of the pages for operators, run as they stand there; only the address is that of the test's server. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { ServerProcess } from "../harness/index.ts";
+import { Program, ServerProcess } from "../harness/index.ts";
 import { freshDirectory } from "./etcd-process.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
@@ -24,7 +22,7 @@ function blocksOf(page: string): string[][] {
 /** Starts a server and returns what runs a script there: the address is the server's, and measurements are short. */
 async function serve(
   t: TestContext,
-): Promise<(script: string) => { done: Promise<number>; said(): string; end(): void }> {
+): Promise<(script: string) => { done: Promise<number | null>; said(): string; end(): void }> {
   const server = await ServerProcess.start({
     binary: join(root, "bin/etcd"),
     flags: ["--enable-v2", "--enable-pprof"],
@@ -40,15 +38,8 @@ async function serve(
       .replaceAll(/(localhost|127\.0\.0\.1):2379/g, server.endpoint)
       .replaceAll("$PWD/bin", `${root}/bin`)
       .replaceAll(/seconds=\d+/g, "seconds=1");
-    const shell = spawn("bash", ["-ec", `set -o pipefail\n${here}`], { env, cwd });
-    let output = "";
-    for (const stream of [shell.stdout, shell.stderr]) {
-      stream.on("data", (chunk) => {
-        output += String(chunk);
-      });
-    }
-    const done = once(shell, "close").then(([code]) => Number(code));
-    return { done, said: () => output, end: () => shell.kill() };
+    const shell = new Program(["bash", "-ec", `set -o pipefail\n${here}`], { env, cwd });
+    return { done: shell.exited.then(({ code }) => code), said: () => shell.output, end: () => shell.child.kill() };
   };
 }
 

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { freePorts } from "../harness/index.ts";
-import { EtcdProcess, endAll, freshDirectory } from "./etcd-process.ts";
+import { endAll, freePorts } from "../harness/index.ts";
+import { EtcdProcess, freshDirectory } from "./etcd-process.ts";
 import { makeCa, makeCert } from "./make-certificates.ts";
 
 after(endAll);

@@ -5,7 +5,8 @@ import { fileURLToPath } from "node:url";
 import { services } from "@etcd-ts/proto";
 import { Client, credentials } from "@grpc/grpc-js";
 import { loadSync, type ServiceDefinition } from "@grpc/proto-loader";
-import { endAll, freshDirectory, startMember } from "./etcd-process.ts";
+import { endAll } from "../harness/index.ts";
+import { freshDirectory, startMember } from "./etcd-process.ts";
 
 after(endAll);
 

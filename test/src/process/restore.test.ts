@@ -1,14 +1,12 @@
 /** A snapshot of one member becomes a cluster of three, and a store becomes one of etcd, by our own command line tools. */
 import assert from "node:assert/strict";
-import { execFile, spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { freePorts, ServerProcess } from "../harness/index.ts";
+import { bin, freePorts, isInstalled, ServerProcess } from "../harness/index.ts";
 import { freshDirectory } from "./etcd-process.ts";
 
-const bin = (name: string): string => fileURLToPath(new URL(`../../../bin/${name}`, import.meta.url));
 const servers: ServerProcess[] = [];
 after(() => Promise.all(servers.map((server) => server.stop())));
 
@@ -60,7 +58,7 @@ test("three members restored from one snapshot hold what it held, and go on toge
 });
 
 test("an exported store is a member of etcd 3.4, and then ours again", {
-  skip: spawnSync("etcd", ["--version"]).status === 0 ? false : "etcd is not installed",
+  skip: isInstalled("etcd") ? false : "etcd is not installed",
 }, async (t) => {
   const place = { ports: [...(await freePorts(2))] as [number, number], dataDir: join(freshDirectory(t), "m") };
   // Several snapshots, behind which the log of etcd cannot begin without the database.

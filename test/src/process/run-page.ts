@@ -1,11 +1,8 @@
 /** Runs the `console` blocks of a manual page in one shell, and compares what they print with the page. `…` stands for any text within a line. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+import { binFolder, runProgram } from "../harness/index.ts";
 
-const binaries = fileURLToPath(new URL("../../../bin", import.meta.url));
 const mark = "--- next ---";
 
 /** The section to run (default: the whole page), and the surroundings of the shell. */
@@ -17,28 +14,36 @@ export interface PageRun {
   readonly adapt?: (command: string) => string;
 }
 
-/** Runs the examples of a page in `docs/`, and fails unless each prints what the page shows. */
-export async function runPage(name: string, { heading, cwd, env, adapt = (same) => same }: PageRun): Promise<void> {
+/** Runs the examples of a page in `docs/`, and fails unless each prints what the page shows. Returns their number. */
+export async function runPage(name: string, { heading, cwd, env, adapt = (same) => same }: PageRun): Promise<number> {
   const page = readFileSync(new URL(`../../../docs/${name}`, import.meta.url), "utf8");
   const text = heading === undefined ? page : page.split(/^## /m).find((section) => section.startsWith(heading));
   const blocks = [...(text ?? "").matchAll(/^```console\n(.*?)^```$/gms)];
   const examples = blocks.flatMap(([, block = ""]) => block.split(/^\$ /m).slice(1));
   assert.ok(examples.length > 0, `${name} has no examples under ${heading}`);
   const commands = examples.map((example) => adapt(example.slice(0, example.indexOf("\n"))));
-  const shell = spawn("bash", ["-s"], {
+  const input = commands.map((command) => `{ ${command}\n} < /dev/null 2>&1; echo "${mark}"\n`).join("");
+  const { stdout } = await runProgram("bash", ["-s"], {
     cwd,
-    env: { ...process.env, PATH: `${binaries}:${process.env["PATH"]}`, ...env },
+    env: { ...process.env, PATH: `${binFolder}:${process.env["PATH"]}`, ...env },
+    input: `trap 'kill $(jobs -p); wait' EXIT\n${input}`,
+    timeout: 300_000,
+    killSignal: "SIGTERM",
   });
-  let printed = "";
-  shell.stdout.on("data", (chunk: Buffer) => {
-    printed += chunk.toString();
-  });
-  shell.stdin.end(commands.map((command) => `{ ${command}\n} < /dev/null 2>&1; echo "${mark}"\n`).join(""));
-  await once(shell, "close");
-  const outputs = printed.split(`${mark}\n`);
-  for (const [at, example] of examples.entries()) {
-    const shown = example.slice(example.indexOf("\n") + 1).split("…");
-    const pattern = shown.map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, "\\$&")).join("[^\\n]*");
-    assert.match(outputs[at] ?? "", new RegExp(`^${pattern}$`));
-  }
+  const outputs = stdout.split(`${mark}\n`);
+  for (const [at, example] of examples.entries())
+    assert.match(
+      outputs[at] ?? "(not run)",
+      patternOf(example.slice(example.indexOf("\n") + 1)),
+      `$ ${commands[at]}\n${outputs[at]}`,
+    );
+  return examples.length;
+}
+
+/** Padding in tables may differ: a column is as wide as its longest text, and one member ID in sixteen lacks a digit. */
+function patternOf(shown: string): RegExp {
+  const parts = shown
+    .split("…")
+    .map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, "\\$&").replace(/(?<=│) +| +(?=│)/g, " +"));
+  return new RegExp(`^${parts.join("[^\\n]*")}$`);
 }

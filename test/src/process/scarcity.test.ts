@@ -11,6 +11,7 @@ import { after, type TestContext, test } from "node:test";
 import {
   type ClusterMember,
   EtcdClient,
+  endAll,
   eventually,
   freePorts,
   makeSmallDisk,
@@ -18,7 +19,7 @@ import {
   ProcessCluster,
   snapshotsSentBy,
 } from "../harness/index.ts";
-import { EtcdProcess, endAll, freshDirectory, startMember } from "./etcd-process.ts";
+import { EtcdProcess, freshDirectory, startMember } from "./etcd-process.ts";
 
 after(endAll);
 

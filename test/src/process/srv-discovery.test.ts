@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { EtcdClient, freePorts, NameServer } from "../harness/index.ts";
-import { EtcdProcess, endAll, freshDirectory } from "./etcd-process.ts";
+import { EtcdClient, endAll, freePorts, NameServer } from "../harness/index.ts";
+import { EtcdProcess, freshDirectory } from "./etcd-process.ts";
 import { makeCa, makeCert } from "./make-certificates.ts";
 
 after(endAll);
@@ -73,6 +73,6 @@ test("founders find each other over TLS by SRV records with a suffix", async (t)
 test("a member that stands in no SRV record founds nothing, and says so", async (t) => {
   const service = "_etcd-server._tcp.example.com";
   const { bootstrapMembers } = await found(t, { scheme: "http", service, flags: ["--discovery-srv-name", "other"] });
-  for (const bootstrapMember of bootstrapMembers) assert.equal((await bootstrapMember.ended).code, 1);
+  for (const bootstrapMember of bootstrapMembers) assert.equal((await bootstrapMember.exited).code, 1);
   assert.match(bootstrapMembers[0]!.stderr, /lookup _etcd-server-other\._tcp\.example\.com: no such host/);
 });

@@ -3,17 +3,8 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { EtcdClient } from "../harness/index.ts";
-import {
-  anyPortUrl,
-  EtcdProcess,
-  endAll,
-  freshDirectory,
-  memberFlags,
-  memberFlagsAt,
-  runProgram,
-  startMember,
-} from "./etcd-process.ts";
+import { EtcdClient, endAll, runProgram } from "../harness/index.ts";
+import { anyPortUrl, EtcdProcess, freshDirectory, memberFlags, memberFlagsAt, startMember } from "./etcd-process.ts";
 
 after(endAll);
 
@@ -83,7 +74,7 @@ test("a second SIGTERM ends the process at once and loses nothing", async (t) =>
   etcd.kill("SIGTERM");
   await etcd.logged("received signal; shutting down");
   etcd.kill("SIGTERM");
-  const { code } = await etcd.ended;
+  const { code } = await etcd.exited;
   assert.ok(code === 1 || code === 0, `exit code ${code}`);
   const next = await startMember(dataDir);
   assert.equal(await get(next.endpoint, "a"), "v");
@@ -97,7 +88,7 @@ test("SIGKILL right after an acknowledged put keeps it", async (t) => {
     if (life > 0) assert.equal(await get(endpoint, "life"), `${life - 1}`);
     await put(endpoint, "life", `${life}`);
     etcd.kill("SIGKILL");
-    await etcd.ended;
+    await etcd.exited;
   }
 });
 
@@ -108,7 +99,7 @@ test("a port in use is refused with its address", async (t) => {
   const { port } = blocker.address() as { port: number };
   const url = `http://127.0.0.1:${port}`;
   const etcd = new EtcdProcess(memberFlagsAt(freshDirectory(t), url));
-  assert.deepEqual(await etcd.ended, { code: 1, signal: null });
+  assert.deepEqual(await etcd.exited, { code: 1, signal: null });
   const error = etcd.log.find(({ level }) => level === "error");
   assert.match(String(error?.["error"]), new RegExp(`address already in use.*:${port}`));
 });
@@ -121,7 +112,7 @@ test("a data directory without permission is refused with its path", async (t) =
   mkdirSync(parent, { mode: 0o500 });
   const via = process.getuid?.() === 0 ? asRoot : [];
   const etcd = new EtcdProcess(memberFlags(join(parent, "data")), { via });
-  assert.deepEqual(await etcd.ended, { code: 1, signal: null });
+  assert.deepEqual(await etcd.exited, { code: 1, signal: null });
   const error = etcd.log.find(({ level }) => level === "error");
   assert.match(String(error?.["error"]), /locked.*(EACCES|permission denied)/);
 });

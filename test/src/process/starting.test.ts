@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { DatagramReceiver } from "@etcd-ts/server/testing";
-import { EtcdProcess, endAll, freshDirectory, memberFlags, runProgram, startMember } from "./etcd-process.ts";
+import { endAll, runProgram } from "../harness/index.ts";
+import { EtcdProcess, freshDirectory, memberFlags, startMember } from "./etcd-process.ts";
 
 after(endAll);
 

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { EtcdProcess, endAll, freshDirectory, runProgram, type Said } from "./etcd-process.ts";
+import { endAll, type Finished, runProgram } from "../harness/index.ts";
+import { EtcdProcess, freshDirectory } from "./etcd-process.ts";
 import { makeCa, makeCert, revokeCert } from "./make-certificates.ts";
 
 after(endAll);
@@ -13,7 +14,7 @@ function tlsMember(dataDir: string, flags: readonly string[]): EtcdProcess {
   return new EtcdProcess(["--data-dir", dataDir, ...listen, "--listen-peer-urls", "http://127.0.0.1:0", ...flags]);
 }
 
-const etcdctl = (endpoint: string, args: readonly string[]): Promise<Said> =>
+const etcdctl = (endpoint: string, args: readonly string[]): Promise<Finished> =>
   runProgram("etcdctl", ["--endpoints", `https://${endpoint}`, "--dial-timeout", "3s", ...args]);
 
 test("mutual TLS serves clients of its CA, over gRPC and HTTP/1.1, and refuses all others", async (t) => {

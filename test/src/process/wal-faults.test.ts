@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { EtcdClient } from "../harness/index.ts";
-import { EtcdProcess, endAll, freshDirectory, memberFlags, startMember } from "./etcd-process.ts";
+import { EtcdClient, endAll } from "../harness/index.ts";
+import { EtcdProcess, freshDirectory, memberFlags, startMember } from "./etcd-process.ts";
 
 after(endAll);
 
@@ -32,7 +32,7 @@ test("a failed fsync is not acknowledged, and ends the process with code 1, the 
   await client.call("KV.Put", pair("before"));
   writeFileSync(trigger, "");
   await assert.rejects(client.call("KV.Put", pair("after")));
-  assert.deepEqual(await etcd.ended, { code: 1, signal: null });
+  assert.deepEqual(await etcd.exited, { code: 1, signal: null });
   assert.ok(etcd.stderr.includes(`writing ${segmentIn(dataDir)} failed`), etcd.stderr);
   assert.match(etcd.stderr, /Check the disk, then restart the member/);
 });
@@ -47,7 +47,7 @@ test("a truncated WAL ends the start with code 1, the file and the repair, even 
   truncateSync(segment, readFileSync(segment).indexOf("acknowledged"));
   rmSync(join(dataDir, "member/store"), { recursive: true });
   const next = new EtcdProcess(memberFlags(dataDir));
-  assert.deepEqual(await next.ended, { code: 1, signal: null });
+  assert.deepEqual(await next.exited, { code: 1, signal: null });
   assert.ok(next.stderr.includes(`${segment} at `), next.stderr);
   assert.match(next.stderr, /etcdctl member remove/);
 });

@@ -1,11 +1,10 @@
 /** Limits slow clients down before they refuse: bursts on every API, against a real server under a small memory limit. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { EtcdClient, services } from "@etcd-ts/client";
-import { ServerProcess } from "../harness/index.ts";
+import { bin, ServerProcess } from "../harness/index.ts";
 
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 const base64 = (text: string) => Buffer.from(text).toString("base64");
 const times = <T>(length: number, run: (at: number) => Promise<T>) =>
   Promise.all(Array.from({ length }, (_, at) => run(at)));

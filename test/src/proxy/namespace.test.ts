@@ -1,13 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { EtcdClient, type EtcdError, services } from "@etcd-ts/client";
 import { Compare, CompareTarget, RequestOp, TxnRequest, WatchCreateRequest } from "@etcd-ts/proto";
-import { ServerProcess } from "../harness/index.ts";
+import { bin, ServerProcess } from "../harness/index.ts";
 import { type ProxyProcess, startProxy } from "./proxy-process.ts";
 
 const { KV, Lease, Lock, Election, Watch, Auth, Quota } = services;
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 const options = { timeout: 60_000 };
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 const text = (value: Uint8Array | undefined): string => new TextDecoder().decode(value);

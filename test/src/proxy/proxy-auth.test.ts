@@ -1,13 +1,12 @@
 /** The proxy's cache and shared watches under authentication. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { EtcdClient } from "@etcd-ts/client";
 import { authpb, services } from "@etcd-ts/proto";
-import { eventually, ServerProcess } from "../harness/index.ts";
+import { bin, eventually, ServerProcess } from "../harness/index.ts";
 import { startProxy } from "./proxy-process.ts";
 
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 const { Auth, KV } = services;
 const key = new TextEncoder().encode("a");
 const rangeEnd = new Uint8Array();

@@ -1,21 +1,13 @@
 /**
  * `etcd grpc-proxy start` as a process of its own, on a free port.
  */
-import { type ChildProcess, spawn } from "node:child_process";
-import { fileURLToPath } from "node:url";
-import { freePorts } from "../harness/index.ts";
-
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
-const children = new Set<ChildProcess>();
-process.on("exit", () => {
-  for (const child of children) child.kill("SIGKILL");
-});
+import { bin, freePorts, Program } from "../harness/index.ts";
 
 /** A proxy that was started and serves. */
 export interface ProxyProcess {
   /** Host and port for clients. */
   readonly endpoint: string;
-  /** Ends it in order; resolves to its exit code. */
+  /** Shuts it down gracefully; resolves to its exit code. */
   stop(): Promise<number | null>;
 }
 
@@ -23,28 +15,17 @@ export interface ProxyProcess {
 export async function startProxy(flags: readonly string[]): Promise<ProxyProcess> {
   const [port = 0] = await freePorts(1);
   const endpoint = `127.0.0.1:${port}`;
-  const args = [binary, "grpc-proxy", "start", "--listen-addr", endpoint, "--advertise-client-url", endpoint, ...flags];
-  const child = spawn(process.execPath, args, { stdio: ["ignore", "ignore", "pipe"] });
-  children.add(child);
-  const ended = new Promise<number | null>((resolve) => {
-    child.once("close", (code) => {
-      children.delete(child);
-      resolve(code);
-    });
-  });
-  let said = "";
-  await new Promise<void>((resolve, reject) => {
-    child.stderr.on("data", (chunk: Buffer) => {
-      said += chunk.toString();
-      if (said.includes("started gRPC proxy")) resolve();
-    });
-    void ended.then(() => reject(new Error(`the proxy ended: ${said}`)));
-  });
-  return {
+  const args = [
+    bin("etcd"),
+    "grpc-proxy",
+    "start",
+    "--listen-addr",
     endpoint,
-    stop: () => {
-      child.kill("SIGTERM");
-      return ended;
-    },
-  };
+    "--advertise-client-url",
+    endpoint,
+    ...flags,
+  ];
+  const proxy = new Program([process.execPath, ...args]);
+  await proxy.until("started gRPC proxy", () => proxy.stderr.includes("started gRPC proxy") || undefined);
+  return { endpoint, stop: async () => (await proxy.kill("SIGTERM")).code };
 }

@@ -3,13 +3,12 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { EtcdClient } from "@etcd-ts/client";
 import { clientChecks, FlakyProxy } from "../client/index.ts";
-import { eventually, freePorts, SeededRandom, ServerProcess } from "../harness/index.ts";
+import { bin, eventually, freePorts, SeededRandom, ServerProcess } from "../harness/index.ts";
 import { type ProxyProcess, startProxy } from "./proxy-process.ts";
 
-const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
+const binary = bin("etcd");
 let server: ServerProcess;
 let proxy: ProxyProcess;
 

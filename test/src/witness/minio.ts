@@ -1,10 +1,8 @@
 /** A real S3 server that enforces conditional writes, on loopback. */
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { s3Environment } from "../backup/index.ts";
-import { eventually, freePorts } from "../harness/index.ts";
+import { eventually, freePorts, Program } from "../harness/index.ts";
 
 /** A server with one bucket. Its objects outlast `stop`. */
 export interface Minio {
@@ -29,20 +27,14 @@ export async function openMinio(dir: string): Promise<Minio> {
     MINIO_UPDATE: "off",
     MINIO_BROWSER: "off",
   };
-  let child: ChildProcess | undefined;
-  process.once("exit", () => child?.kill("SIGKILL"));
+  let minio: Program | undefined;
   const start = async () => {
-    child = spawn("minio", ["server", root, "--address", `127.0.0.1:${port}`], { stdio: "ignore", env });
-    await once(child, "spawn").catch((cause) => {
-      throw new Error("cannot run minio: put it on PATH", { cause });
-    });
+    minio = new Program(["minio", "server", root, "--address", `127.0.0.1:${port}`], { env, outputLengthMax: 4_096 });
+    if (minio.pid === 0) throw new Error("cannot run minio: put it on PATH");
     const health = `http://127.0.0.1:${port}/minio/health/cluster`;
     await eventually("minio serves", async () => (await fetch(health)).ok || undefined, 60_000);
   };
-  const stop = async () => {
-    if (child?.kill("SIGKILL") === true) await once(child, "close");
-    child = undefined;
-  };
+  const stop = async () => void (await minio?.kill());
   await start();
   return { port, urlAt: (at, prefix = "etcd") => `s3://bucket/${prefix}?endpoint=http://127.0.0.1:${at}`, start, stop };
 }
