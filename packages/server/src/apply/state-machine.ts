@@ -231,7 +231,8 @@ export class StateMachine {
   }
 
   /** Validates and applies a membership change. The outcome is the new member list, or the error for the proposer. */
-  applyChange({ change, legacy }: CommittedChange): Outcome {
+  applyChange({ change, witness, legacy }: CommittedChange): Outcome {
+    if (witness !== undefined) this.#state.membership.applyWitness(witness.change, witness.index);
     if (change === undefined) return { error: undefined, response: undefined };
     const { membership, log } = this.#state;
     const refusal = membership.validate(change);

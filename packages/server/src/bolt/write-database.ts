@@ -58,6 +58,7 @@ export function* writeDatabase(
     if (bucket === authRoles || bucket === authUsers) yield* scanByName(view, { bucket, visit: put });
     else if (bucket === lease && dropsLeaseCheckpoints === true)
       yield* scan(view, { bucket, visit: (name, record) => put(name, withoutCheckpoint(record)) });
+    else if (bucket === membersRemoved) yield* scan(view, { bucket, visit: withoutWitness(put) });
     else if (options.write === undefined) yield* scan(view, { bucket, visit: measuring(put), omitsValues: true });
     else yield* scan(view, { bucket, visit: put });
   }
@@ -65,6 +66,14 @@ export function* writeDatabase(
   const notes = [...metaEntries(view, storageVersion), ...readExtensionRecords(view, extensionPrefixes)];
   for (const { key: name, value } of notes.sort((a, b) => compareBytes(a.key, b.key))) put(name, value);
   return writer.finish();
+}
+
+/** A cluster that starts from the file has no witness, and Go etcd takes every key of that bucket for a member ID. */
+function withoutWitness(visit: VisitEntry): VisitEntry {
+  const decoder = new TextDecoder();
+  return (name, value) => {
+    if (/^[0-9a-f]+$/.test(decoder.decode(name))) visit(name, value);
+  };
 }
 
 function withoutCheckpoint(record: Uint8Array): Uint8Array {

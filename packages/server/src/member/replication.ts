@@ -17,6 +17,7 @@ import type { LeaderHistory } from "./election/leader-history.ts";
 import type { Leadership } from "./election/leadership.ts";
 import type { PeerHashes } from "./integrity/peer-hashes.ts";
 import type { MemberCore, MemberStart } from "./member-core.ts";
+import type { WitnessLink } from "./raft/witness-link.ts";
 import type { LogConsumer, OpenedLog } from "./replicated-log.ts";
 import type { SpaceKeeper } from "./space/space-keeper.ts";
 
@@ -34,6 +35,8 @@ export interface ClusterOperations {
   readonly leadership: Pick<Leadership, "moveTo" | "transferToSuccessor">;
   readonly leaders: LeaderHistory;
   readonly isolation: Pick<Isolation, "isActive" | "begin" | "end" | "onEnd">;
+  /** Controls the witness of a Raft cluster; absent on a journal. */
+  readonly witness?: WitnessLink;
   /** Absent if members reach each other at their peer URLs. */
   readonly relay?: PeerRelay;
   /** Sets the handler that sees each request on the peer port first. Absent if there is no peer port. */

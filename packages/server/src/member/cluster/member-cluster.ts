@@ -20,6 +20,7 @@ import { VersionMonitor } from "../leader/version-monitor.ts";
 import type { MemberCore } from "../member-core.ts";
 import { requestTimeoutMs } from "../member-options.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
+import { WitnessLink } from "../raft/witness-link.ts";
 import { catchUp } from "../requests/catch-up.ts";
 import type { ReadDone } from "../requests/read-queue.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
@@ -69,6 +70,7 @@ export class MemberCluster {
   /** Tracks leader changes and chooses the error for timed-out requests. */
   readonly leaders: LeaderHistory;
   readonly isolation: Isolation;
+  readonly witness: WitnessLink;
   readonly network: PeerNetwork;
   readonly #parts: MemberClusterParts;
   readonly #changeProposals: ChangeProposals;
@@ -96,6 +98,7 @@ export class MemberCluster {
       releaseLeadership: (id) => this.leadership.release(id),
       configure: (change) => this.#changeProposals.configure(change),
     });
+    this.witness = new WitnessLink({ ...shared, raft, configure: (change) => this.#changeProposals.configure(change) });
     this.leases = new LeaseCalls({
       ...shared,
       lessor: member.lessor,
@@ -155,6 +158,7 @@ export class MemberCluster {
     this.#earlyElection.stop();
     this.#electionRetry.stop();
     this.#versions.stop();
+    this.witness.stop();
     this.#removal?.cancel();
   }
 

@@ -74,7 +74,11 @@ export function raftReplication(resources: RaftResources): CreateReplication {
     return {
       replicatedLog: core.raft,
       network: resources.network,
-      applyConfChange: (change) => core.raft.applyConfChange(change),
+      applyConfChange: (change) => {
+        const confState = core.raft.applyConfChange(change);
+        followWitness(member, core.raft);
+        return confState;
+      },
       onApplied: (index, confState) => {
         snapshotter.countBytes(trimmer.applied(index));
         snapshotter.applied(index, confState);
@@ -117,6 +121,7 @@ function connect(
     installSnapshot: (snapshot, hardState) => snapshots.install(snapshot, hardState),
     status: () => raft.basicStatus(),
     start: () => {
+      followWitness(member, raft);
       cluster.start(parts.known);
       raft.start(bootstrapPeers(parts.bootstrapMembers, options));
       const { voters } = raft.status().confState;
@@ -128,6 +133,7 @@ function connect(
     },
     tick: () => {
       parts.stalls.tick();
+      cluster.witness.tick();
       parts.catchUps.tick();
       parts.trimmer.trim();
     },
@@ -139,6 +145,11 @@ function connect(
     },
     close: () => storage.wal.close(),
   };
+}
+
+/** Gives the Raft core the witness of the applied membership. */
+function followWitness({ membership }: MemberCore, raft: RaftReplica): void {
+  raft.setWitness(membership.witness?.epoch ?? 0);
 }
 
 function createCore(member: MemberCore, { storage, network }: RaftResources): RaftCore {
@@ -231,6 +242,7 @@ function createSnapshotExchange(
     onNotSent: (to) => raft.reportSnapshot(to, false),
     onInstalled: ({ metadata: { index, confState } }, before) => {
       applier.startAt(index, confState);
+      followWitness(member, raft);
       member.quotaUsage.reload();
       snapshotter.installed(index, confState);
       events.membersChanged.emit(before);

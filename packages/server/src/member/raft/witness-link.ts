@@ -1,6 +1,6 @@
 /**
- * Connects the Raft core to the witness (ADR 0030): gives it the replicated setting, runs its requests against the stored record, and
- * proposes changes of the setting. The record's I/O is outside, behind `connect`.
+ * Connects the Raft core to the witness (ADR 0030): runs its requests against the stored record, and proposes changes of the
+ * replicated setting. The record's I/O is outside, behind `connect`.
  */
 import { type ConfChange, stepWitness, type WitnessRequest, type WitnessRole } from "@etcd-ts/raft";
 import {
@@ -87,11 +87,6 @@ export class WitnessLink {
   /** Removes the witness, if there is one. It needs a majority of the voters, and otherwise times out. */
   remove(): Promise<Error | undefined> {
     return this.#propose({ type: "remove" });
-  }
-
-  /** Gives the setting to the Raft core. Call it at the start, and after every membership change and installed snapshot. */
-  follow(): void {
-    this.#parts.raft.setWitness(this.epoch);
   }
 
   /** Logs changes of the role. On the leader, starts a new epoch when the number of voters has become even. */
