@@ -53,6 +53,7 @@ export { isJournalDirectory, journalMarkerPath } from "./start/missing-log.ts";
 export { refuseIncomplete } from "./start/new-directory.ts";
 export type { Identity } from "./start/open-storage.ts";
 export { whenFree } from "./start/open-storage.ts";
+export type { StartPlan } from "./start/plan-start.ts";
 export { scheduleRebuild } from "./start/rebuild-store.ts";
 export { type RestoreOptions, type RestorePorts, restoreMember } from "./start/restore-member.ts";
 export type { MemberCallbacks } from "./start/start-member.ts";

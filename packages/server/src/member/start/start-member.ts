@@ -20,7 +20,7 @@ import { importSnapshot } from "./import-snapshot.ts";
 import { type MemberState, openState } from "./member-state.ts";
 import { refuseStoreWithoutLog } from "./missing-log.ts";
 import { refuseIncomplete } from "./new-directory.ts";
-import { checkStoreBehindLog, type MemberStorage, openStorage } from "./open-storage.ts";
+import { checkStoreBehindLog, type Identity, type MemberStorage, openStorage } from "./open-storage.ts";
 import { planStart, type StartPlan } from "./plan-start.ts";
 import { rebuildStore } from "./rebuild-store.ts";
 import { removeStaleDatabases } from "./stale-databases.ts";
@@ -30,13 +30,23 @@ export interface MemberCallbacks {
   onFatal(error: Error): void;
   /** Called when the member was removed from the cluster. The caller must stop it. */
   onRemoved(): void;
+  /** If set, it replaces `--initial-cluster` and discovery. */
+  readonly planner?: StartPlanner;
+}
+
+/** Finds a member's cluster. Both methods run under the lock of the data directory; a rejection fails the start. */
+export interface StartPlanner {
+  /** Returns the identity for a new WAL. */
+  create(): Promise<Identity>;
+  /** Called once the WAL is open, before the member uses it. Returns the plan if and only if the log is empty. */
+  opened(identity: Identity, isFresh: boolean): Promise<StartPlan | undefined>;
 }
 
 /** Starts a member on Raft. Resolves once it is running, without waiting for a leader (see `Member.published`). */
 export async function startRaftMember<Created extends Member>(
   ports: MemberPorts & LocalPorts,
   options: MemberOptions,
-  { create, ...events }: MemberCallbacks & { readonly create: CreateMember<Created> },
+  { create, planner, ...events }: MemberCallbacks & { readonly create: CreateMember<Created> },
 ): Promise<Created> {
   // As in etcd, a restarted member reads its cluster from disk and ignores the bootstrap flags.
   let plan: StartPlan | undefined;
@@ -44,6 +54,7 @@ export async function startRaftMember<Created extends Member>(
   const storage = await openStorage(ports, options, async () => {
     await refuseStoreWithoutLog(ports, options);
     await refuseDatabaseWithoutLog(ports, options);
+    if (planner !== undefined) return planner.create();
     plan = await planStart(ports, options, { resuming: false });
     return plan.identity;
   });
@@ -51,7 +62,8 @@ export async function startRaftMember<Created extends Member>(
   try {
     // A restore may have begun while this process waited for the lock.
     await refuseIncomplete(ports.disk, options.dataDir);
-    if (storage.fresh) plan ??= await resumeStart(ports, options, storage);
+    if (planner !== undefined) plan = await planner.opened(storage.identity, storage.fresh);
+    else if (storage.fresh) plan ??= await resumeStart(ports, options, storage);
     else if (ports.discovery?.kind === "join") ports.log.warn(ignoredDiscovery, { "data-dir": options.dataDir });
     const { version, advertisePeerUrls } = options;
     network = ports.openNetwork({ ...storage.identity, version, advertisePeerUrls });
@@ -162,5 +174,6 @@ async function force(storage: MemberStorage, { ports, options, state }: Forcing)
   if (storage.fresh) return log.warn("--force-new-cluster is ignored: the data directory is empty");
   const { appliedIndex } = state.store;
   const { advertisePeerUrls: peerUrls } = options;
-  await forceNewCluster({ storage, members: state.membership.members, appliedIndex, peerUrls, log });
+  const { members, witness } = state.membership;
+  await forceNewCluster({ storage, members, hasWitness: witness !== undefined, appliedIndex, peerUrls, log });
 }

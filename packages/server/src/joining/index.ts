@@ -1,0 +1,4 @@
+export type { JoinConfig } from "./first-start.ts";
+export { Joining, type JoiningOptions } from "./joining.ts";
+export { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";
+export { type RecoveryOutcome, scheduleRecovery } from "./quorum-recovery.ts";

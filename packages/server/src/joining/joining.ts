@@ -1,0 +1,269 @@
+/**
+ * Starts a Raft member, with `--join` and a scheduled quorum recovery if there are any, and serves the peer routes of joining from
+ * before its start until it stops. A member without `--join` only responds to requests.
+ */
+import { waitMs } from "../lib/wait.ts";
+import {
+  catchUp,
+  type Identity,
+  type Member,
+  type MemberCallbacks,
+  type MemberOptions,
+  type MemberPorts,
+  recordAction,
+  type StartPlan,
+} from "../member/index.ts";
+import { formatId, parseId } from "../membership/index.ts";
+import type { PeerAnswer, PeerClient, PeerIdentity, PeerNetwork, PeerRequest } from "../ports/index.ts";
+import { FirstStart, type JoinConfig, pauseMsAfter } from "./first-start.ts";
+import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
+import { isCopyOf, watchMembership } from "./membership-watch.ts";
+import { finishSettingAside, setAside } from "./old-data.ts";
+import { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";
+import {
+  decodeId,
+  fieldsOf,
+  joinPaths,
+  joinStatuses,
+  jsonResponse,
+  memberOf,
+  type Participant,
+  type PeerStatus,
+  type Requester,
+  type StatusResponse,
+  statusOf,
+  surveyPeers,
+} from "./protocol.ts";
+import { endRecovery, isRecoveryScheduled } from "./quorum-recovery.ts";
+import { Registrar } from "./registrar.ts";
+
+/** The settings of a member, with those of joining. */
+export interface JoiningOptions extends MemberOptions {
+  readonly join: JoinConfig | undefined;
+  readonly peerAuth: PeerAuthConfig;
+}
+
+type StartMember<Ports, Started> = (
+  ports: Ports,
+  options: MemberOptions,
+  callbacks: MemberCallbacks,
+) => Promise<Started>;
+
+/** Timeout of the status requests before a restart, which must not depend on the peers being up. */
+const restartCheckMs = 2_000;
+
+/** Ends a start on data that belongs to no current member. */
+class ObsoleteDataError extends Error {
+  readonly memberId: string;
+
+  constructor(memberId: string, reason: string) {
+    super(reason);
+    this.memberId = memberId;
+  }
+}
+
+/** The joining of one server. Route peer requests to `respond`, then call `start` and `run` once each. */
+export class Joining<Ports extends MemberPorts, Started extends Member> {
+  readonly #ports: Ports;
+  readonly #start: StartMember<Ports, Started>;
+  readonly #options: JoiningOptions;
+  readonly #auth: PeerAuth;
+  /** Actions taken before there was a member and an audit log. */
+  readonly #earlyActions: { readonly action: string; readonly reason: string }[] = [];
+  #firstStart: FirstStart | undefined;
+  #intent: JoinIntent | undefined;
+  #network: PeerNetwork | undefined;
+  #running: { readonly member: Member; readonly registrar: Registrar } | undefined;
+  #isRecovering = false;
+
+  constructor(start: StartMember<Ports, Started>, { ports, options }: { ports: Ports; options: JoiningOptions }) {
+    this.#start = start;
+    this.#ports = ports;
+    this.#options = options;
+    this.#auth = new PeerAuth(ports.disk, options.peerAuth);
+  }
+
+  /** Handles a POST request of a peer. Returns undefined if its path is not one of joining. */
+  respond({ path, body }: PeerRequest): Promise<PeerAnswer> | undefined {
+    const starting = () => jsonResponse(joinStatuses.retry, { error: "the member is starting" });
+    if (path === joinPaths.status)
+      return this.#status(body).then((status) => (status ? jsonResponse(200, status) : starting()));
+    if (path === joinPaths.join) return this.#running?.registrar.respond(body) ?? Promise.resolve(starting());
+    return undefined;
+  }
+
+  /** Starts the member, like `startMember`. With `--join` and no data, it waits until it has a place in a cluster. */
+  async start(callbacks: MemberCallbacks): Promise<Started> {
+    const { disk, log, clock } = this.#ports;
+    const options = this.#options;
+    // Report an unusable token file now, and not at the first join.
+    await this.#auth.token();
+    if (options.join !== undefined) await finishSettingAside(disk, options);
+    await this.#checkRecovery();
+    const member = await this.#startMember(callbacks).catch(async (error) => {
+      if (!(error instanceof ObsoleteDataError)) throw error;
+      const path = await setAside(disk, options, `${error.memberId}-${Math.floor(clock.wallMs())}`);
+      log.warn("set the old data aside, to join as a new member", { reason: error.message, path });
+      this.#earlyActions.push({ action: "set-data-aside", reason: `${error.message}; its data is in ${path}` });
+      return this.#startMember(callbacks);
+    });
+    if (this.#isRecovering) {
+      await endRecovery(disk, options.dataDir).catch((error) => member.stop().then(() => Promise.reject(error)));
+      this.#earlyActions.push({ action: "recover-quorum", reason: "etcdutl recover-quorum was run on its data" });
+    }
+    return member;
+  }
+
+  /** Begins to accept joins and to watch the membership. Call it once the audit log observes the member. */
+  run(member: Member, onRemoved: () => void): void {
+    const { peerClient: client } = this.#ports;
+    this.#running = { member, registrar: new Registrar(member, { client, auth: this.#auth }) };
+    for (const action of this.#earlyActions) recordAction(member, { ...action, memberId: member.memberId });
+    const endRecovering = () => {
+      if (member.leaderId !== 0n) this.#isRecovering = false;
+    };
+    endRecovering();
+    member.events.leaderChanged.subscribe(endRecovering);
+    const { join } = this.#options;
+    if (join !== undefined)
+      void watchMembership(member, { urls: join.urls, client, network: this.#network!, onRemoved });
+  }
+
+  #startMember(callbacks: MemberCallbacks): Promise<Started> {
+    const { join, forceNewCluster } = this.#options;
+    const options = {
+      ...this.#options,
+      forceNewCluster: forceNewCluster === true || this.#isRecovering,
+      wantsPromotion: join !== undefined,
+    };
+    if (join === undefined) return this.#start(this.#ports, options, callbacks);
+    const openNetwork = (self: PeerIdentity) => {
+      this.#network = this.#ports.openNetwork(self);
+      return this.#network;
+    };
+    const planner = { create: () => this.#create(join), opened: this.#opened.bind(this) };
+    // No Go member takes part in such a bootstrap, so the check of their initial data is not needed.
+    const joining = { ...options, initialClusterState: "existing" } as const;
+    return this.#start({ ...this.#ports, openNetwork }, joining, { ...callbacks, planner });
+  }
+
+  async #create(join: JoinConfig): Promise<Identity> {
+    this.#firstStart = new FirstStart(this.#ports, { options: this.#options, join, auth: this.#auth });
+    const intent = await this.#firstStart.run();
+    const { bootstrapReason: reason } = this.#firstStart;
+    if (reason !== undefined) this.#earlyActions.push({ action: "bootstrap", reason });
+    return planOf(intent).identity;
+  }
+
+  async #opened({ memberId, clusterId }: Identity, isFresh: boolean): Promise<StartPlan | undefined> {
+    const { disk } = this.#ports;
+    const requester = { id: formatId(memberId), clusterId: formatId(clusterId) };
+    const stored = await readIntent(disk, this.#options);
+    const intent = stored?.self.id === requester.id && stored.placement !== undefined ? stored : undefined;
+    this.#intent = intent;
+    if (stored !== undefined && !stored.hasWal) await writeIntent(disk, this.#options, { ...stored, hasWal: true });
+    if (isFresh && intent === undefined)
+      throw new ObsoleteDataError(requester.id, `the first start of member ${requester.id} was interrupted`);
+    if (this.#firstStart === undefined && !this.#isRecovering) await this.#checkRestart(requester);
+    return isFresh ? planOf(intent!) : undefined;
+  }
+
+  /** Throws if the listed peers show that this member must not start on its data. Waits while one of them recovers the quorum. */
+  async #checkRestart(requester: Required<Requester>): Promise<void> {
+    const { clock, log } = this.#ports;
+    let responses = await this.#survey(requester);
+    for (let round = 0; responses.some(({ status }) => status?.state === "recovering"); round++) {
+      if (round === 0) log.warn("waiting for a peer that recovers from quorum loss");
+      await waitMs(clock, pauseMsAfter(round));
+      responses = await this.#survey(requester);
+    }
+    const own = responses.filter(({ status }) => status?.clusterId === requester.clusterId);
+    const remover = own.find(({ status }) => status!.isRequesterRemoved);
+    if (remover !== undefined)
+      throw new ObsoleteDataError(requester.id, `${remover.url} reports that member ${requester.id} was removed`);
+    const recorded = [...new Set(own.flatMap(({ status }) => status!.requesterUrls))];
+    const self = { id: requester.id, peerUrls: this.#options.advertisePeerUrls };
+    const copy = (await this.#survey({}, recorded)).find(({ status }) => status && isCopyOf(status, self));
+    if (copy !== undefined)
+      throw new Error(`member ${self.id} is running at ${copy.url}: this data directory is a copy, so empty it`);
+  }
+
+  /** Takes up a scheduled recovery, unless the listed peers show that it would split the cluster. */
+  async #checkRecovery(): Promise<void> {
+    const { disk, log } = this.#ports;
+    const { dataDir } = this.#options;
+    // Set before asking: of two members that recover at once, at least one then sees the other.
+    this.#isRecovering = await isRecoveryScheduled(disk, dataDir);
+    if (!this.#isRecovering) return;
+    const rival = (await this.#survey({})).find(
+      ({ status }) => status?.isLeader || (status?.state === "recovering" && !this.#isOwn(status)),
+    );
+    if (rival === undefined) return;
+    const reason = `${rival.url} ${rival.status!.isLeader ? "is a leader with a quorum" : "is recovering too"}`;
+    log.error("canceled the quorum recovery", { reason });
+    this.#earlyActions.push({ action: "cancel-quorum-recovery", reason });
+    await endRecovery(disk, dataDir);
+    this.#isRecovering = false;
+  }
+
+  /** Returns whether a `recovering` status is this process's own, reached under another URL. */
+  #isOwn({ self }: PeerStatus): boolean {
+    return self?.peerUrls.some((url) => this.#options.advertisePeerUrls.includes(url)) === true;
+  }
+
+  #survey(requester: Requester, all = this.#options.join?.urls ?? []): Promise<StatusResponse[]> {
+    const { peerClient, clock } = this.#ports;
+    const ask: PeerClient["ask"] = (url, request) =>
+      new Promise((resolve, reject) => {
+        const timer = clock.setTimer(restartCheckMs, () => reject(new Error("request timed out")));
+        peerClient
+          .ask(url, request)
+          .then(resolve, reject)
+          .finally(() => timer.cancel());
+      });
+    const urls = all.filter((url) => !this.#options.advertisePeerUrls.includes(url));
+    return surveyPeers({ ask }, { urls, requester });
+  }
+
+  async #status(body: Uint8Array): Promise<PeerStatus | undefined> {
+    const { name, advertisePeerUrls: peerUrls } = this.#options;
+    const member = this.#running?.member;
+    // The ID is not known before the WAL is open, and no peer needs it.
+    if (this.#isRecovering) return statusOf({ state: "recovering", self: { id: "1", name, peerUrls } });
+    if (member === undefined) return this.#firstStart?.status;
+    const placement = this.#intent?.placement;
+    return memberStatus(member, { body, initialMembers: placement?.isBootstrap ? placement.members : [] });
+  }
+}
+
+async function memberStatus(
+  member: Member,
+  { body, initialMembers }: { readonly body: Uint8Array; readonly initialMembers: readonly Participant[] },
+): Promise<PeerStatus> {
+  const { membership, options } = member;
+  const isLeader = member.isLeader && (await catchUp(member)) === undefined && member.isLeader;
+  const fields = fieldsOf(body);
+  const id = parseId(decodeId(fields["id"]) ?? "0")!;
+  const requester = membership.member(id);
+  const clusterId = formatId(member.clusterId);
+  // A member gets a WAL only after it was added. If the leader does not know it, a quorum recovery has discarded that entry.
+  const isForgotten = isLeader && requester === undefined && fields["clusterId"] === clusterId;
+  return statusOf({
+    state: "member",
+    self: { id: formatId(member.memberId), name: options.name, peerUrls: options.advertisePeerUrls },
+    clusterId,
+    initialMembers,
+    isLeader,
+    leaderUrls: membership.member(member.leaderId)?.peerUrls ?? [],
+    requesterUrls: requester?.peerUrls ?? [],
+    hasRequesterServed: (requester?.clientUrls.length ?? 0) > 0,
+    isRequesterRemoved: membership.isRemoved(id) || isForgotten,
+  });
+}
+
+function planOf({ self, placement }: JoinIntent): StartPlan {
+  const { clusterId, isBootstrap } = placement!;
+  const members = placement!.members.map(memberOf);
+  const identity = { memberId: parseId(self.id)!, clusterId: parseId(clusterId)! };
+  return { identity, members, bootstrapMembers: isBootstrap ? members : [] };
+}

@@ -1,0 +1,196 @@
+/**
+ * The two JSON requests of joining, on the peer port. `POST /cluster/status` changes nothing and, like `/members`, needs no token.
+ * `POST /cluster/join` goes to the leader and can be repeated. IDs are hexadecimal strings.
+ */
+import { formatId, parseId, parseUrls, type ReadonlyMember } from "../membership/index.ts";
+import type { PeerAnswer, PeerClient } from "../ports/index.ts";
+
+/** The paths of the two requests. */
+export const joinPaths = { status: "/cluster/status", join: "/cluster/join" } as const;
+
+/** A member, or a process that wants to become one. */
+export interface Participant {
+  readonly id: string;
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+}
+
+/** A cluster in which a new member has a place. */
+export interface Placement {
+  readonly clusterId: string;
+  readonly members: readonly Participant[];
+  /** Whether `members` are the initial members, which all write the same first log entries. */
+  readonly isBootstrap: boolean;
+}
+
+const states = ["empty", "removed", "recovering", "member"] as const;
+
+/** The response to a status request. Fields that do not apply to the state are empty. */
+export interface PeerStatus {
+  /** `removed`: waits like `empty`, but has old data. `recovering`: is about to force a new cluster, or has just done so. */
+  readonly state: (typeof states)[number];
+  readonly self: Participant | undefined;
+  readonly bootstrapExpect: number;
+  /** The sorted IDs of its listed peers and itself, if all of them were empty when it last asked. */
+  readonly emptyIds: readonly string[];
+  readonly clusterId: string;
+  /** The members that it bootstrapped the cluster with, if it did. */
+  readonly initialMembers: readonly Participant[];
+  /** Whether it is the leader, as a quorum has confirmed for this request. */
+  readonly isLeader: boolean;
+  readonly leaderUrls: readonly string[];
+  /** The requester's peer URLs in the member list. */
+  readonly requesterUrls: readonly string[];
+  /** Whether the requester's ID has served clients. */
+  readonly hasRequesterServed: boolean;
+  /** Whether the requester's ID is certain to be no member now or later. */
+  readonly isRequesterRemoved: boolean;
+}
+
+/** A listed URL and its status, or the reason why there is none. */
+export interface StatusResponse {
+  readonly url: string;
+  readonly status?: PeerStatus;
+  readonly error?: string;
+  /** Whether any HTTP response arrived, so that a process runs there. */
+  readonly hasResponded: boolean;
+}
+
+/** The HTTP statuses of a join request. After `refused` and `duplicate`, only the operator can help. */
+export const joinStatuses = { ok: 200, malformed: 400, refused: 403, duplicate: 409, idUsed: 410, retry: 503 } as const;
+
+const nameLengthMax = 1_024;
+const urlsMax = 32;
+
+/** Requests the status of one URL. Never rejects. */
+export async function requestStatus(
+  client: PeerClient,
+  { url, requester }: { readonly url: string; readonly requester: Requester },
+): Promise<StatusResponse> {
+  try {
+    const { status, body } = await client.ask(url, { method: "POST", path: joinPaths.status, body: json(requester) });
+    const decoded = status === 200 ? decodeStatus(fieldsOf(body)) : undefined;
+    if (decoded !== undefined) return { url, status: decoded, hasResponded: true };
+    const error = status === 503 ? "it is starting" : `it does not support --join (HTTP ${status})`;
+    return { url, error, hasResponded: true };
+  } catch (error) {
+    return { url, error: (error as Error).message, hasResponded: false };
+  }
+}
+
+/** The sender of a status request. `clusterId` is set once it has a WAL. */
+export interface Requester {
+  readonly id?: string;
+  readonly clusterId?: string;
+}
+
+/** Requests the status of all URLs, and also of the leader if they name one that is not among them. */
+export async function surveyPeers(
+  client: PeerClient,
+  { urls, requester }: { readonly urls: readonly string[]; readonly requester: Requester },
+): Promise<StatusResponse[]> {
+  const ask = (all: readonly string[]) => Promise.all(all.map((url) => requestStatus(client, { url, requester })));
+  const listed = await ask(urls);
+  if (listed.some(({ status }) => status?.isLeader)) return listed;
+  const leaderUrls = new Set(listed.flatMap(({ status }) => status?.leaderUrls ?? []));
+  return [...listed, ...(await ask([...leaderUrls].filter((url) => !urls.includes(url))))];
+}
+
+/** Returns a status with the given fields, and all others empty. */
+export function statusOf(fields: Partial<PeerStatus> & { readonly state: PeerStatus["state"] }): PeerStatus {
+  return { ...decodeStatus({ state: fields.state })!, ...fields };
+}
+
+function decodeStatus(fields: Record<string, unknown>): PeerStatus | undefined {
+  const state = states.find((one) => one === fields["state"]);
+  if (state === undefined) return undefined;
+  return {
+    state,
+    self: decodeParticipant(fields["self"]),
+    bootstrapExpect: Number(fields["bootstrapExpect"] ?? 0),
+    emptyIds: textsOf(fields["emptyIds"]),
+    clusterId: decodeId(fields["clusterId"]) ?? "",
+    initialMembers: decodeParticipants(fields["initialMembers"]) ?? [],
+    isLeader: fields["isLeader"] === true,
+    leaderUrls: decodeUrls(fields["leaderUrls"]) ?? [],
+    requesterUrls: decodeUrls(fields["requesterUrls"]) ?? [],
+    hasRequesterServed: fields["hasRequesterServed"] === true,
+    isRequesterRemoved: fields["isRequesterRemoved"] === true,
+  };
+}
+
+/** Validates a placement from JSON. Returns undefined if it is malformed. */
+export function decodePlacement(value: unknown): Placement | undefined {
+  const fields = objectOf(value);
+  const clusterId = decodeId(fields["clusterId"]);
+  const members = decodeParticipants(fields["members"]);
+  if (clusterId === undefined || members === undefined) return undefined;
+  return { clusterId, members, isBootstrap: fields["isBootstrap"] === true };
+}
+
+/** Validates a participant from JSON. Returns undefined if it is malformed. */
+export function decodeParticipant(value: unknown): Participant | undefined {
+  const fields = objectOf(value);
+  const [id, name, peerUrls] = [decodeId(fields["id"]), fields["name"], decodeUrls(fields["peerUrls"])];
+  if (id === undefined || peerUrls === undefined) return undefined;
+  return typeof name === "string" && name.length <= nameLengthMax ? { id, name, peerUrls } : undefined;
+}
+
+function decodeParticipants(value: unknown): Participant[] | undefined {
+  const all = Array.isArray(value) ? value.map(decodeParticipant) : undefined;
+  return all?.every((one) => one !== undefined) ? all : undefined;
+}
+
+/** Validates a non-zero ID from JSON and returns it in its normal form, or undefined if it is malformed. */
+export function decodeId(value: unknown): string | undefined {
+  const id = typeof value === "string" ? parseId(value) : undefined;
+  return id === undefined || id === 0n ? undefined : formatId(id);
+}
+
+function decodeUrls(value: unknown): string[] | undefined {
+  const texts = textsOf(value);
+  const urls = texts.length <= urlsMax ? parseUrls(texts) : undefined;
+  return urls?.ok ? urls.value.map(({ text }) => text) : undefined;
+}
+
+function textsOf(value: unknown): string[] {
+  return Array.isArray(value) ? value.filter((one) => typeof one === "string") : [];
+}
+
+function objectOf(value: unknown): Record<string, unknown> {
+  return typeof value === "object" && value !== null ? (value as Record<string, unknown>) : {};
+}
+
+/** Returns the fields of a JSON object, or none if the input is anything else. */
+export function fieldsOf(input: Uint8Array | string): Record<string, unknown> {
+  try {
+    return objectOf(JSON.parse(typeof input === "string" ? input : new TextDecoder().decode(input)));
+  } catch {
+    return {};
+  }
+}
+
+/** Encodes a value as a JSON body. */
+export function json(value: object): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(value));
+}
+
+/** Returns an HTTP response with a JSON body. */
+export function jsonResponse(status: number, value: object): PeerAnswer {
+  return { status, headers: { "Content-Type": "application/json" }, body: json(value) };
+}
+
+/** Converts an entry of the member list. */
+export function participantOf({ id, name, peerUrls }: ReadonlyMember): Participant {
+  return { id: formatId(id), name, peerUrls };
+}
+
+/** Converts a participant to the entry of a voter that has not served yet. */
+export function memberOf({ id, name, peerUrls }: Participant): ReadonlyMember {
+  return { id: parseId(id)!, name, peerUrls, clientUrls: [], isLearner: false };
+}
+
+/** Returns whether two lists have the same items, in any order. */
+export function hasSameItems(left: readonly string[], right: readonly string[]): boolean {
+  return left.every((item) => right.includes(item)) && right.every((item) => left.includes(item));
+}

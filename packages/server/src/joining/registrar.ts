@@ -1,0 +1,163 @@
+/**
+ * The leader's side of a join: adds the new member as a learner, after removing its former self if that one is gone.
+ *
+ * Neither step can lose a quorum. A learner does not vote, and a member is removed only after a quorum without it has confirmed this
+ * leader. Requests run one at a time, each on the committed member list.
+ */
+import { catchUp, type Member, recordAction } from "../member/index.ts";
+import { formatId, type ReadonlyMember } from "../membership/index.ts";
+import type { PeerAnswer, PeerClient } from "../ports/index.ts";
+import type { PeerAuth } from "./peer-auth.ts";
+import {
+  decodeParticipant,
+  fieldsOf,
+  joinStatuses,
+  jsonResponse,
+  memberOf,
+  type Participant,
+  type Placement,
+  participantOf,
+  requestStatus,
+  type StatusResponse,
+} from "./protocol.ts";
+
+/** The time for which a member at another address must be unreachable before a new member of the same name replaces it. */
+export const goneAfterMs = 30_000;
+/** Checks that are further apart than this do not show that a member was unreachable in between. */
+const checkGapMsMax = 15_000;
+
+const failure = (status: number, error: string) => jsonResponse(status, { error });
+const retry = (reason: string) => failure(joinStatuses.retry, reason);
+
+/** Handles the join requests that reach one member. */
+export class Registrar {
+  readonly #member: Member;
+  readonly #client: PeerClient;
+  readonly #auth: PeerAuth;
+  /** The former selves that were unreachable in every check, with the times of the first and the last check. */
+  readonly #unreachable = new Map<bigint, { readonly sinceMs: number; readonly lastMs: number }>();
+  #isBusy = false;
+
+  constructor(member: Member, { client, auth }: { readonly client: PeerClient; readonly auth: PeerAuth }) {
+    this.#member = member;
+    this.#client = client;
+    this.#auth = auth;
+  }
+
+  /** Responds to a join request with a `Placement`, or with an error and one of `joinStatuses`. */
+  async respond(body: Uint8Array): Promise<PeerAnswer> {
+    const member = this.#member;
+    const fields = fieldsOf(body);
+    const joiner = decodeParticipant(fields["self"]);
+    if (joiner === undefined || joiner.name === "")
+      return failure(joinStatuses.malformed, "a join request needs an ID, a name and peer URLs");
+    if (!(await this.#leads())) return retry("the leader has changed");
+    const refusal = await this.#auth.refusal(member, fields["token"]);
+    if (refusal !== undefined) {
+      member.ports.log.warn("rejected a join request", { name: joiner.name, reason: refusal });
+      return failure(joinStatuses.refused, refusal);
+    }
+    const problem = await this.#checkUrls(joiner);
+    if (problem !== undefined) return retry(problem);
+    const former = this.#formerSelf(joiner);
+    const responses = former === undefined ? [] : await this.#ask(former.peerUrls);
+    if (this.#isBusy) return retry("the leader is adding another member");
+    this.#isBusy = true;
+    try {
+      if (!(await this.#leads()) || this.#formerSelf(joiner) !== former) return retry("the cluster has changed");
+      return (former && (await this.#replace(former, { joiner, responses }))) ?? (await this.#add(joiner));
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
+  async #leads(): Promise<boolean> {
+    const member = this.#member;
+    return member.isLeader && (await catchUp(member)) === undefined && member.isLeader;
+  }
+
+  #ask(urls: readonly string[]): Promise<StatusResponse[]> {
+    return Promise.all(urls.map((url) => requestStatus(this.#client, { url, requester: {} })));
+  }
+
+  /** Returns a problem unless the joiner is reachable at its URLs. An unreachable learner would block all later joins. */
+  async #checkUrls({ id, peerUrls }: Participant): Promise<string | undefined> {
+    const advice = "check --initial-advertise-peer-urls";
+    const responses = await this.#ask(peerUrls);
+    const wrong = responses.find(({ status }) => status !== undefined && status.self?.id !== id);
+    if (wrong !== undefined) return `from the leader, ${wrong.url} leads to another member: ${advice}`;
+    if (responses.some(({ status }) => status !== undefined)) return undefined;
+    return `the leader cannot reach ${responses[0]!.url} (${responses[0]!.error}): ${advice}`;
+  }
+
+  /** Returns another member with the joiner's name or one of its URLs, unless the joiner is registered already. */
+  #formerSelf(joiner: Participant): ReadonlyMember | undefined {
+    const { membership } = this.#member;
+    const { id } = memberOf(joiner);
+    if (membership.member(id) !== undefined || membership.isRemoved(id)) return undefined;
+    const atUrl = membership.members.find(({ peerUrls }) => peerUrls.some((url) => joiner.peerUrls.includes(url)));
+    return atUrl ?? membership.members.find(({ name }) => name === joiner.name);
+  }
+
+  /** Removes the former self if it is gone. Returns the response that ends the request otherwise. */
+  async #replace(
+    former: ReadonlyMember,
+    { joiner, responses }: { readonly joiner: Participant; readonly responses: readonly StatusResponse[] },
+  ): Promise<PeerAnswer | undefined> {
+    const { cluster, memberId } = this.#member;
+    const id = formatId(former.id);
+    // Addresses get reused, so a URL alone does not identify a former self.
+    if (former.name !== joiner.name && former.name !== "")
+      return retry(`member ${former.name} (${id}) has this peer URL: use its name to replace it, or remove it`);
+    const isRunning = former.id === memberId || responses.some(({ status }) => status?.self?.id === id);
+    const mayBeRunning =
+      cluster.connectionOf(former.id).isConnected ||
+      responses.some(({ status, hasResponded }) => hasResponded && status?.self === undefined);
+    if (isRunning || mayBeRunning) this.#unreachable.delete(former.id);
+    const where = `member ${id} at ${former.peerUrls.join(",")}`;
+    if (isRunning)
+      return failure(joinStatuses.duplicate, `${where} is running under the name ${joiner.name}: set another --name`);
+    if (mayBeRunning) return retry(`${where} has the same name and may still be running`);
+    const isSucceeded = responses.every(({ status }) => status?.self?.id === joiner.id);
+    if (!isSucceeded && this.#unreachableMs(former.id) < goneAfterMs)
+      return retry(`${where} has the same name; it is replaced once it was unreachable for ${goneAfterMs / 1_000} s`);
+    const outcome = await cluster.changes.remove(former.id, { isAutomatic: true });
+    if (outcome instanceof Error) return retry(`cannot remove ${where}: ${outcome.message}`);
+    const evidence = isSucceeded ? "runs at its peer URLs" : `replaces it after ${goneAfterMs / 1_000} s unreachable`;
+    const reason = `${joiner.id}, a new member with the name ${joiner.name}, ${evidence}`;
+    recordAction(this.#member, { action: "replace", memberId: former.id, reason });
+    return this.#formerSelf(joiner) && retry("another member has the same name or peer URL");
+  }
+
+  /** Records that a member is unreachable now, and returns for how long it has been. */
+  #unreachableMs(id: bigint): number {
+    const nowMs = this.#member.ports.clock.nowMs();
+    for (const [other, { lastMs }] of this.#unreachable)
+      if (nowMs - lastMs > checkGapMsMax) this.#unreachable.delete(other);
+    const sinceMs = this.#unreachable.get(id)?.sinceMs ?? nowMs;
+    this.#unreachable.set(id, { sinceMs, lastMs: nowMs });
+    return nowMs - sinceMs;
+  }
+
+  async #add(joiner: Participant): Promise<PeerAnswer> {
+    const { membership, cluster, clusterId, options } = this.#member;
+    const learner = { ...memberOf(joiner), isLearner: true };
+    const known = membership.member(learner.id);
+    if (membership.isRemoved(learner.id) || (known?.clientUrls.length ?? 0) > 0)
+      return failure(joinStatuses.idUsed, `ID ${joiner.id} has been used`);
+    if (known === undefined) {
+      const learners = membership.members.filter(({ isLearner }) => isLearner);
+      if (learners.length >= options.maxLearners) {
+        const names = learners.map(({ id, name }) => name || formatId(id)).join(", ");
+        return retry(`--max-learners is ${options.maxLearners}; waiting for the promotion or removal of: ${names}`);
+      }
+      const outcome = await cluster.changes.addLearner(learner);
+      if (outcome instanceof Error) return retry(`cannot add a learner: ${outcome.message}`);
+      const reason = `${joiner.name} at ${joiner.peerUrls.join(",")} was started with --join`;
+      recordAction(this.#member, { action: "add-learner", memberId: learner.id, reason });
+    }
+    const members = membership.members.map(participantOf);
+    const placement: Placement = { clusterId: formatId(clusterId), members, isBootstrap: false };
+    return jsonResponse(joinStatuses.ok, placement);
+  }
+}
