@@ -46,6 +46,7 @@ export {
 } from "./errors/index.ts";
 export * from "./generated/index.ts";
 export { allMethods, type MethodRules, methodRulesOf, type RequestKind, type ServiceName } from "./method-table.ts";
+export { prefixEnd } from "./prefix-end.ts";
 export {
   type InternalRequestField,
   type InternalRequestParts,

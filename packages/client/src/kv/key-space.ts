@@ -2,6 +2,8 @@
  * Key namespaces: the prefix is added to every key in a request and removed from every key in a response. The empty
  * prefix covers the whole keyspace.
  */
+
+import { prefixEnd } from "@etcd-ts/proto";
 import { borrowBytes, type Check, copyBytes, isBytes, isRecord, wrongType } from "../arguments/index.ts";
 
 /** A string, which is stored as UTF-8, or raw bytes. */
@@ -54,7 +56,7 @@ export class KeySpace {
     const target = checkRange(given, "range");
     if ("prefix" in target) return intervalOfPrefix(this.keyOf(target.prefix));
     // A range without an upper bound stops at the end of the namespace.
-    const rangeEnd = target.to === undefined ? endOfPrefix(this.prefix) : this.keyOf(target.to);
+    const rangeEnd = target.to === undefined ? prefixEnd(this.prefix) : this.keyOf(target.to);
     const key = this.keyOf(target.from);
     return { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd };
   }
@@ -85,18 +87,7 @@ export function checkRange(value: unknown, name: string): KeyRange {
 }
 
 function intervalOfPrefix(prefix: Uint8Array): Interval {
-  return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: endOfPrefix(prefix) };
-}
-
-/** Returns the exclusive range end for a prefix. A single zero byte means no upper bound. */
-export function endOfPrefix(prefix: Uint8Array): Uint8Array {
-  let length = prefix.length;
-  while (length > 0 && prefix[length - 1] === 0xff) length--;
-  if (length === 0) return Uint8Array.of(0);
-  // Not `slice`, which does not copy a Buffer.
-  const end = new Uint8Array(prefix.subarray(0, length));
-  end[length - 1]!++;
-  return end;
+  return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: prefixEnd(prefix) };
 }
 
 function join(one: Uint8Array, two: Uint8Array): Uint8Array {

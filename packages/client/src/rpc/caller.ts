@@ -1,5 +1,6 @@
 /** Sends unary and streaming calls to a cluster: selects a member, attaches the auth token, and fails over where that is safe. */
 import { grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
+import type { WireClock } from "@etcd-ts/wire";
 import type { ClientPorts } from "../ports/index.ts";
 import { type CallOptions, checkCallOptions } from "./call-options.ts";
 import type { Connection, ConnectionSettings } from "./connection.ts";
@@ -9,7 +10,6 @@ import { EtcdError, throwAtCaller } from "./etcd-error.ts";
 import type { HistoryPoint } from "./history-point.ts";
 import { MessageStream } from "./message-stream.ts";
 import { parseEndpoint } from "./parse-endpoint.ts";
-import { pause } from "./pause.ts";
 import { StreamCall, type StreamListener } from "./stream-call.ts";
 import { type CallContext, UnaryCall } from "./unary-call.ts";
 
@@ -200,4 +200,23 @@ export class Caller {
 /** Returns the error of a call on a closed client. */
 export function closedError(): EtcdError {
   return new EtcdError({ grpc: grpcCodes.canceled, text: "the client is closed" });
+}
+
+/** Resolves after `delayMs`, or rejects with `canceled` if the signal aborts first. */
+function pause(
+  clock: WireClock,
+  { delayMs, signal }: { delayMs: number; signal?: AbortSignal | undefined },
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => {
+      timer.cancel();
+      reject(new EtcdError({ grpc: grpcCodes.canceled, text: "context canceled" }, { cause: signal?.reason }));
+    };
+    const timer = clock.setTimer(delayMs, () => {
+      signal?.removeEventListener("abort", onAbort);
+      resolve();
+    });
+    if (signal?.aborted === true) onAbort();
+    else signal?.addEventListener("abort", onAbort);
+  });
 }

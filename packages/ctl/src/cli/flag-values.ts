@@ -5,7 +5,6 @@
 import { formatGoDuration, readGoDuration } from "@etcd-ts/proto";
 import { clampInteger, goQuote, parseBoolean, parseInteger, type Read } from "../text/index.ts";
 import type { Flag, FlagKind } from "./command.ts";
-import { parseCsvLine } from "./csv-line.ts";
 
 /** A flag's value: numbers are 64 bits wide, durations are milliseconds. */
 type Value = string | boolean | bigint | number | readonly string[];
@@ -107,4 +106,32 @@ export class FlagValues {
     const preset = readers[flag.kind](flag.preset);
     return this.#values.get(name) ?? (preset.ok ? preset.value : "");
   }
+}
+
+/** Splits a line of comma-separated values (RFC 4180); an empty line has none. A misplaced quote gets the error of Go's `encoding/csv`. */
+function parseCsvLine(line: string): Read<string[]> {
+  const items: string[] = [];
+  const refuse = (at: number, why: string): Read<string[]> => {
+    return { ok: false, error: `parse error on line 1, column ${at + 1}: ${why}` };
+  };
+  for (let at = 0; line !== "" && at <= line.length; ) {
+    if (line[at] !== '"') {
+      const comma = line.indexOf(",", at);
+      const end = comma < 0 ? line.length : comma;
+      const quote = line.indexOf('"', at);
+      if (quote >= 0 && quote < end) return refuse(quote, 'bare " in non-quoted field');
+      items.push(line.slice(at, end));
+      at = end + 1;
+      continue;
+    }
+    const quoted = /"((?:[^"]|"")*)("?)/y;
+    quoted.lastIndex = at;
+    const [whole, inner, end] = quoted.exec(line)!;
+    at += whole.length;
+    if (end === "" || (at < line.length && line[at] !== ","))
+      return refuse(at - 1, 'extraneous or missing " in quoted-field');
+    items.push(inner!.replaceAll('""', '"'));
+    at++;
+  }
+  return { ok: true, value: items };
 }

@@ -1,7 +1,7 @@
+export { prefixEnd } from "@etcd-ts/proto";
 export { bytesOf, isUtf8, joinBytes, textOf } from "./bytes-text.ts";
 export { fileErrorText } from "./file-error-text.ts";
 export { clampInteger, type IntegerKind, parseBoolean, parseInteger, type Read } from "./go-numbers.ts";
 export { goQuote, readQuoted, type Unquoted } from "./go-quote.ts";
 export { trimSpace } from "./go-spaces.ts";
 export { parseSize } from "./parse-size.ts";
-export { prefixEnd } from "./prefix-end.ts";

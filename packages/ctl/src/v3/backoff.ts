@@ -18,7 +18,7 @@ const anyKey: Interval = { key: new Uint8Array(1), rangeEnd: new Uint8Array() };
 
 /** How to wait; `signal` ends a wait early. */
 export interface BackoffOptions {
-  readonly shell: Pick<Shell, "sleep">;
+  readonly shell: Shell;
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -6,7 +6,6 @@ import { bytesOf, goQuote, prefixEnd } from "../text/index.ts";
 import { errorText } from "./error-text.ts";
 import { switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
-import { LoadStatistics } from "./load-statistics.ts";
 import { ProgressLine } from "./progress-line.ts";
 import type { Session } from "./session.ts";
 
@@ -219,3 +218,36 @@ export const checkCommand: Command<Session> = {
   group: helpTitles.utility,
   commands: [perfCommand, datascaleCommand],
 };
+
+/** Collects the time that each request took. */
+class LoadStatistics {
+  readonly #tookMs: number[] = [];
+  readonly errors = new Map<string, number>();
+
+  /** Records a request that got a response. */
+  add(tookMs: number): void {
+    this.#tookMs.push(tookMs);
+  }
+
+  /** Notes a request that failed. */
+  addError(reason: string): void {
+    this.errors.set(reason, (this.errors.get(reason) ?? 0) + 1);
+  }
+
+  /** Number of requests that got a response. */
+  get count(): number {
+    return this.#tookMs.length;
+  }
+
+  /** Time of the slowest request in seconds. */
+  get slowestSeconds(): number {
+    return this.#tookMs.reduce((most, ms) => Math.max(most, ms), 0) / 1000;
+  }
+
+  /** Standard deviation of the times in seconds. */
+  get deviationSeconds(): number {
+    const mean = this.#tookMs.reduce((sum, ms) => sum + ms, 0) / (this.count || 1);
+    const squares = this.#tookMs.reduce((sum, ms) => sum + (ms - mean) ** 2, 0);
+    return Math.sqrt(squares / (this.count || 1)) / 1000;
+  }
+}

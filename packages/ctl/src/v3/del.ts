@@ -25,7 +25,7 @@ export const deleteFlags: readonly Flag[] = [
 export async function deleteRequest(
   flags: FlagValues,
   args: readonly string[],
-  shell: Pick<Shell, "err" | "sleep">,
+  shell: Shell,
 ): Promise<Partial<DeleteRangeRequest>> {
   const [first, end] = args;
   const [isPrefix, isFromKey] = [flags.isOn("prefix"), flags.isOn("from-key")];

@@ -112,7 +112,7 @@ export function variableOf(flagName: string): string {
  */
 export function readEnvironment(
   flags: FlagValues,
-  { inherited, shell }: { readonly inherited: readonly Flag[]; readonly shell: Pick<Shell, "env" | "err"> },
+  { inherited, shell }: { readonly inherited: readonly Flag[]; readonly shell: Shell },
 ): void {
   const known = new Set<string>(others);
   for (const flag of inherited) {

@@ -16,15 +16,12 @@ export interface Progress {
 
 /** Shows progress on stderr, in place. */
 export class ProgressLine {
-  readonly #shell: Pick<Shell, "err" | "isTerminal" | "elapsedMs">;
+  readonly #shell: Shell;
   readonly #title: string;
   readonly #isBytes: boolean;
   #shownMs = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    shell: Pick<Shell, "err" | "isTerminal" | "elapsedMs">,
-    { title, isBytes = false }: { title: string; isBytes?: boolean },
-  ) {
+  constructor(shell: Shell, { title, isBytes = false }: { title: string; isBytes?: boolean }) {
     this.#shell = shell;
     this.#title = title;
     this.#isBytes = isBytes;

@@ -26,7 +26,7 @@ const authRefusals = [
 /** A watch to follow, and the callback for when it restarts. */
 export interface WatchOptions {
   readonly request: Partial<WatchCreateRequest>;
-  readonly shell: Pick<Shell, "sleep">;
+  readonly shell: Shell;
   readonly signal?: AbortSignal;
   readonly onCut?: (error: EtcdError) => void;
 }

@@ -10,16 +10,22 @@
  */
 import { assert } from "../lib/assert.ts";
 import { keyBytes, keyString } from "../lib/key-string.ts";
-import { type Backend, buckets, type Clock, type Logger, type Metrics } from "../ports/index.ts";
+import {
+  type Backend,
+  buckets,
+  type Clock,
+  type Counter,
+  type Histogram,
+  type Logger,
+  type Metrics,
+} from "../ports/index.ts";
 import { type DueCheckpoint, ExpiryQueue } from "./expiry-queue.ts";
 import { HeldKeys, type KeysOfLease } from "./held-keys.ts";
 import { createLease, fullMs, type Lease } from "./lease.ts";
 import { LeaseClock } from "./lease-clock.ts";
-import { declareLeaseMetrics, type LeaseMetrics } from "./lease-metrics.ts";
 import { encodeLeaseRecord, leaseKey } from "./lease-record.ts";
 import { loadLeases } from "./load-leases.ts";
 import { leaseTtlMax } from "./min-ttl.ts";
-import { spreadExpiries } from "./spread-expiries.ts";
 
 /** The outcome of a grant; `ttl` is the granted one, raised to the least if it was shorter. */
 export type GrantOutcome =
@@ -290,4 +296,61 @@ export class Lessor {
   #store(lease: Lease): void {
     this.#backend.put(buckets.lease, leaseKey(lease.id), encodeLeaseRecord(lease));
   }
+}
+
+/** Time series of one member's leases. */
+interface LeaseMetrics {
+  readonly granted: Counter;
+  readonly revoked: Counter;
+  readonly renewed: Counter;
+  readonly expired: Counter;
+  readonly ttl: Histogram;
+}
+
+/** From one second to about three months. */
+const ttlBuckets = Array.from({ length: 24 }, (_, i) => 2 ** i);
+
+/** Declares the series of one member's leases. */
+function declareLeaseMetrics(metrics: Metrics): LeaseMetrics {
+  const counter = (name: string, help: string): Counter => metrics.counter({ name, help });
+  return {
+    granted: counter("etcd_debugging_lease_granted_total", "The total number of granted leases."),
+    revoked: counter("etcd_debugging_lease_revoked_total", "The total number of revoked leases."),
+    renewed: counter("etcd_debugging_lease_renewed_total", "The number of renewed leases seen by the leader."),
+    expired: counter("etcd_debugging_server_lease_expired_total", "The total number of expired leases."),
+    ttl: metrics.histogram({
+      name: "etcd_debugging_lease_ttl_total",
+      help: "Bucketed histogram of lease TTLs.",
+      buckets: ttlBuckets,
+    }),
+  };
+}
+
+/**
+ * Postpones expiries so that at most `perSecond` leases expire in any second. After a leader change every lease starts again, so leases of one
+ * TTL would expire together, and their revocations would crowd out other requests. A TTL is a lower bound. Linear in leases and seconds.
+ */
+function spreadExpiries(leases: Iterable<Lease>, perSecond: number): void {
+  const bySecond = groupBySecond(leases);
+  const seconds = [...bySecond.keys()].sort((a, b) => a - b);
+  const waiting: Lease[] = [];
+  let taken = 0;
+  let next = 0;
+  for (let second = seconds[0] ?? 0; next < seconds.length || taken < waiting.length; second++) {
+    if (taken === waiting.length) second = seconds[next]!;
+    if (second === seconds[next]) for (const lease of bySecond.get(seconds[next++]!)!) waiting.push(lease);
+    const until = Math.min(waiting.length, taken + perSecond);
+    for (; taken < until; taken++) waiting[taken]!.expiryMs = Math.max(waiting[taken]!.expiryMs, second * 1000);
+  }
+}
+
+function groupBySecond(leases: Iterable<Lease>): Map<number, Lease[]> {
+  const bySecond = new Map<number, Lease[]>();
+  for (const lease of leases) {
+    const second = Math.floor(lease.expiryMs / 1000);
+    const group = bySecond.get(second);
+    if (group === undefined) bySecond.set(second, [lease]);
+    else group.push(lease);
+  }
+  return bySecond;
 }

@@ -1,4 +1,5 @@
 /** Matches key prefixes, converts them to ranges, and quotes them for messages. */
+import { prefixEnd } from "@etcd-ts/proto";
 
 /** Returns whether `bytes` begins with `prefix`. */
 export function hasPrefix(bytes: Uint8Array, prefix: Uint8Array): boolean {
@@ -10,12 +11,8 @@ export function hasPrefix(bytes: Uint8Array, prefix: Uint8Array): boolean {
 
 /** Returns the range of the keys that begin with a prefix; it has no end if no key sorts after them. No key is empty. */
 export function prefixRange(prefix: Uint8Array): { start: Uint8Array; end: Uint8Array | undefined } {
-  const start = prefix.length === 0 ? Uint8Array.of(0) : prefix;
-  const last = prefix.findLastIndex((byte) => byte < 0xff);
-  if (last < 0) return { start, end: undefined };
-  const end = new Uint8Array(prefix.subarray(0, last + 1));
-  end[last]!++;
-  return { start, end };
+  const { key: start, rangeEnd } = keysBelow(prefix);
+  return { start, end: rangeEnd.at(-1) === 0 ? undefined : rangeEnd };
 }
 
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -33,6 +30,5 @@ export function quoteKey(key: Uint8Array): string {
 
 /** Returns all keys that have a prefix, as a request names them. */
 export function keysBelow(prefix: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
-  const { start, end = Uint8Array.of(0) } = prefixRange(prefix);
-  return { key: start, rangeEnd: end };
+  return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: prefixEnd(prefix) };
 }

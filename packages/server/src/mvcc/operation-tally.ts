@@ -4,18 +4,15 @@
  */
 import type { StoreMetrics } from "./metrics.ts";
 
-/** The series that a tally is added to. */
-export type TallyMetrics = Pick<StoreMetrics, "ranges" | "puts" | "deletes" | "txns" | "putBytes">;
-
 /** Counts operations, and adds them to the metrics when it ends. */
 export class OperationTally {
-  readonly #metrics: TallyMetrics;
+  readonly #metrics: StoreMetrics;
   #ranges = 0;
   #puts = 0;
   #deletes = 0;
   #putBytes = 0;
 
-  constructor(metrics: TallyMetrics) {
+  constructor(metrics: StoreMetrics) {
     this.#metrics = metrics;
   }
 

@@ -150,9 +150,9 @@ export class MvccStore {
     this.#index = restored.index;
     this.#records = new Records(backend, cacheBytesMax);
     this.#meta = new MetaBucket(backend);
-    const [index, records, meta] = [this.#index, this.#records, this.#meta];
+    const [index, meta] = [this.#index, this.#meta];
     this.#compactor = new Compactor(
-      { ...this.#parts, index, records, meta, pins: this.#pins, metrics: this.#metrics, hashes: this.#hashes },
+      { ...this.#parts, index, meta, pins: this.#pins, metrics: this.#metrics, hashes: this.#hashes },
       { pauseMs: compactionPauseMs, batchMax: compactionBatchMax, isDeferred: this.#options.defersCompaction },
     );
     this.#revision = Math.max(1, restored.revision, this.compactRevision);

@@ -5,8 +5,9 @@
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { AppendCounts, AppendRates, Clock, FollowerStats } from "../ports/index.ts";
 import { FollowerCounters } from "./follower-counters.ts";
-import { RateWindow } from "./rate-window.ts";
 
+const capacity = 200;
+const staleMs = 1_000;
 /** Of a message without its entries, about. */
 const messageBytes = 40;
 /** Of an entry without its data, about. */
@@ -83,4 +84,45 @@ function sizeOf({ entries }: Message): number {
   let size = messageBytes;
   for (let i = 0; i < entries.length; i++) size += entryBytes + entries[i]!.data.length;
   return size;
+}
+
+/** Both rates; 0 while there are too few samples. */
+interface Rates {
+  readonly packagesPerSecond: number;
+  readonly bytesPerSecond: number;
+}
+
+const none: Rates = { packagesPerSecond: 0, bytesPerSecond: 0 };
+
+/** Rates over the last 200 requests, as in etcd's `/v2/stats/self`. There is none if the last request is more than a second old. */
+class RateWindow {
+  readonly #timesMs = new Float64Array(capacity);
+  readonly #sizesBytes = new Float64Array(capacity);
+  #next = 0;
+  #count = 0;
+  #bytes = 0;
+
+  /** Counts one request of this size. */
+  add(nowMs: number, sizeBytes: number): void {
+    if (this.#count === capacity) this.#bytes -= this.#sizesBytes[this.#next]!;
+    else this.#count++;
+    this.#timesMs[this.#next] = nowMs;
+    this.#sizesBytes[this.#next] = sizeBytes;
+    this.#bytes += sizeBytes;
+    this.#next = (this.#next + 1) % capacity;
+  }
+
+  rates(nowMs: number): Rates {
+    if (this.#count === 0) return none;
+    const lastMs = this.#timesMs[(this.#next + capacity - 1) % capacity]!;
+    if (nowMs - lastMs > staleMs) {
+      this.#count = 0;
+      this.#bytes = 0;
+      return none;
+    }
+    const firstMs = this.#timesMs[(this.#next + capacity - this.#count) % capacity]!;
+    const seconds = (lastMs - firstMs) / 1_000;
+    if (seconds <= 0) return none;
+    return { packagesPerSecond: this.#count / seconds, bytesPerSecond: this.#bytes / seconds };
+  }
 }

@@ -21,11 +21,11 @@ export class RollbackWriter {
   readonly expired: KeyChange[] = [];
   /** The revision of the last write; 0 before the first. */
   revision = 0;
-  readonly #client: Pick<EtcdClient, "call">;
+  readonly #client: EtcdClient;
   readonly #options: { readonly timeoutMs: number };
   #batchKeys = batchKeysMax;
 
-  constructor(client: Pick<EtcdClient, "call">, options: { readonly timeoutMs: number }) {
+  constructor(client: EtcdClient, options: { readonly timeoutMs: number }) {
     this.#client = client;
     this.#options = options;
   }

@@ -3,6 +3,7 @@
  * it works against any server. The whole difference is read before the first write, so a compaction cannot interrupt the writes.
  */
 import { EtcdError, services } from "@etcd-ts/client";
+import type { KeyValue, quotapb } from "@etcd-ts/proto";
 import type { Command } from "../../cli/index.ts";
 import { ExitError, exitCodes, type ReadPage } from "../../ports/index.ts";
 import { goQuote } from "../../text/index.ts";
@@ -11,11 +12,16 @@ import { keyRange } from "../get.ts";
 import { helpTitles } from "../help-titles.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
-import { exceededQuota, shrinkingFirst } from "./fit-quotas.ts";
-import { compareBytes, planRollback, type RollbackPlan } from "./plan-rollback.ts";
+import { compareBytes, type KeyChange, planRollback, type RollbackPlan } from "./plan-rollback.ts";
 import { readKeys } from "./read-keys.ts";
 import { type RollbackReport, rollbackView } from "./rollback-view.ts";
 import { RollbackWriter } from "./rollback-writer.ts";
+
+const bytesOf = (kv: KeyValue | undefined): number => (kv === undefined ? 0 : kv.key.length + kv.value.length);
+const growthOf = {
+  keys: ({ current, target }: KeyChange) => Number(target !== undefined) - Number(current !== undefined),
+  bytes: ({ current, target }: KeyChange) => bytesOf(target) - bytesOf(current),
+};
 
 /** Describes `etcdctl rollback` and runs it. */
 export const rollbackCommand: Command<Session> = {
@@ -190,4 +196,30 @@ async function write(session: Session, planned: RollbackReport): Promise<void> {
   if (conflicts.length === 0) return;
   const advice = "stop the clients that write to the prefix, and run the command again";
   throw new ExitError(exitCodes.error, `${conflicts.length} of ${total} keys changed during the rollback; ${advice}`);
+}
+
+/** Returns the changes with those that free space first, so that no step uses more of any quota than the result does. */
+function shrinkingFirst(changes: readonly KeyChange[]): KeyChange[] {
+  const grows = (change: KeyChange) => Number(growthOf.bytes(change) > 0);
+  return changes.toSorted((left, right) => grows(left) - grows(right));
+}
+
+/**
+ * Describes the first quota that would reject one of the changes, in the order of `shrinkingFirst`, and so stop the rollback halfway.
+ * A quota counts the keys below its prefix, and the bytes of keys and values.
+ */
+function exceededQuota(changes: readonly KeyChange[], quotas: readonly quotapb.PrefixQuota[]): string | undefined {
+  for (const { prefix, maxKeys, maxBytes, usedKeys, usedBytes } of quotas) {
+    const below = changes.filter(({ key }) => compareBytes(key.subarray(0, prefix.length), prefix) === 0);
+    for (const [unit, used, max] of [
+      ["keys", usedKeys, maxKeys],
+      ["bytes", usedBytes, maxBytes],
+    ] as const) {
+      const growths = below.map(growthOf[unit]);
+      const total = growths.reduce((sum, growth) => sum + growth, used);
+      if (max > 0 && total > max && growths.some((growth) => growth > 0))
+        return `prefix ${goQuote(prefix)} would hold ${total} ${unit}, and its quota is ${max}`;
+    }
+  }
+  return undefined;
 }

@@ -5,10 +5,9 @@
 import type { Transaction } from "lmdb";
 import { compareBytes, successor } from "../../lib/bytes.ts";
 import { type BackendEntry, type Bucket, buckets, type SliceRange, type VisitEntry } from "../../ports/index.ts";
-import { ColdReads, exceedsCache } from "./cold-reads.ts";
 import { type Environment, statsOf } from "./environment.ts";
 import { loadPages } from "./file/index.ts";
-import { LeafPrefetcher } from "./leaf-prefetcher.ts";
+import { ColdReads, exceedsCache, LeafPrefetcher } from "./prefetch.ts";
 import { decodeOutline, decodeValue, isOwnBuffer } from "./record-decoder.ts";
 import {
   bodyDatabases,

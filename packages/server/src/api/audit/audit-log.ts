@@ -23,8 +23,8 @@ import { describeHttp, isDeniedHttp } from "./describe-http.ts";
 /** The member whose requests are audited, and where their lines go. */
 export interface AuditLogParts {
   readonly member: { readonly memberId: bigint; readonly admission: Admission; readonly events: MemberEvents };
-  readonly writer: Pick<AuditWriter, "add" | "refusal">;
-  readonly clock: Pick<Clock, "wallMs">;
+  readonly writer: AuditWriter;
+  readonly clock: Clock;
   /** Whether reads and watches get lines too. */
   readonly logsReads: boolean;
 }

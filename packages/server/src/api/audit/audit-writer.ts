@@ -16,7 +16,7 @@ export type AuditFailurePolicy = "refuse" | "continue";
 export interface AuditWriterParts {
   readonly sink: AuditSink;
   readonly onFailure: AuditFailurePolicy;
-  readonly clock: Pick<Clock, "setTimer">;
+  readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
 }

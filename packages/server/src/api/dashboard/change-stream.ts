@@ -3,9 +3,9 @@
  * little, however many look. Of a flood only the newest are sent.
  */
 import { WatchResponse } from "@etcd-ts/proto";
+import type { FullMember } from "../../features/index.ts";
 import type { Clock, HttpRequest } from "../../ports/index.ts";
 import { bytesToBase64 } from "./base64.ts";
-import type { DashboardMember } from "./dashboard-member.ts";
 import type { ChangeAnswer, ChangesAnswer } from "./reports.ts";
 import type { KeyRange } from "./request-guard.ts";
 
@@ -21,7 +21,7 @@ const waitingMax = 500;
 const valueBytesMax = 120;
 const deletion = 1;
 
-type Hub = Pick<DashboardMember["watchHub"], "openStream" | "revision">;
+type Hub = FullMember["watchHub"];
 
 /** Keys whose changes to send, and until when. */
 export interface FollowRequest extends KeyRange {
@@ -33,11 +33,11 @@ export interface FollowRequest extends KeyRange {
 /** The streams of changes that are open. */
 export class ChangeStreams {
   readonly #hub: Hub;
-  readonly #clock: Pick<Clock, "setTimer">;
+  readonly #clock: Clock;
   readonly #open = new Set<Follower>();
   #isOver = false;
 
-  constructor({ hub, clock }: { readonly hub: Hub; readonly clock: Pick<Clock, "setTimer"> }) {
+  constructor({ hub, clock }: { readonly hub: Hub; readonly clock: Clock }) {
     this.#hub = hub;
     this.#clock = clock;
   }
@@ -106,7 +106,7 @@ class Follower {
   }
 
   /** Resolves after a while, or as soon as the follower is closed. */
-  async rest(clock: Pick<Clock, "setTimer">, forMs: number): Promise<void> {
+  async rest(clock: Clock, forMs: number): Promise<void> {
     if (this.#isClosed) return;
     await new Promise<void>((resolve) => {
       const timer = clock.setTimer(forMs, resolve);

@@ -1,16 +1,16 @@
 /** The cluster as one member sees it: its own state, what the others say of themselves, and for those that say nothing what raft knows. */
 import { AlarmType } from "@etcd-ts/proto";
 import { alarmName } from "../../alarm/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import { formatId, type ReadonlyMember } from "../../membership/index.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
-import type { DashboardMember } from "./dashboard-member.ts";
 import { type MemberReport, reportOf } from "./member-report.ts";
 import type { ReportCollector } from "./report-collector.ts";
 import type { ClusterAnswer, MemberAnswer } from "./reports.ts";
 
 /** The member, and what is known of the others. */
 export interface ClusterReportParts {
-  readonly member: DashboardMember;
+  readonly member: FullMember;
   readonly reports: Pick<ReportCollector, "reportOf">;
   readonly watch: Pick<ClusterWatch, "contactWith" | "events">;
   readonly now: number;
@@ -52,7 +52,7 @@ export function clusterReport(parts: ClusterReportParts): ClusterAnswer {
 }
 
 interface View {
-  readonly member: DashboardMember;
+  readonly member: FullMember;
   readonly own: MemberReport;
   /** The last entry that anybody knows to be committed. */
   readonly committed: number;

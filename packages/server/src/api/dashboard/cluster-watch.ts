@@ -4,9 +4,9 @@
  */
 import { AlarmType } from "@etcd-ts/proto";
 import { alarmName } from "../../alarm/index.ts";
+import type { FullMember } from "../../features/index.ts";
 import { formatId, type ReadonlyMember } from "../../membership/index.ts";
 import type { Clock } from "../../ports/index.ts";
-import type { DashboardMember } from "./dashboard-member.ts";
 import type { ClusterEvent } from "./reports.ts";
 
 const eventsMax = 200;
@@ -26,8 +26,8 @@ interface Known extends Contact {
 
 /** The member that is looked at, and the source of other members' reachability. */
 export interface ClusterWatchParts {
-  readonly member: DashboardMember;
-  readonly clock: Pick<Clock, "wallMs">;
+  readonly member: FullMember;
+  readonly clock: Clock;
   isSilent(id: bigint): boolean;
 }
 
@@ -39,7 +39,7 @@ export class ClusterWatch {
   /** In the order in which they were noticed. */
   #events: ClusterEvent[] = [];
   #members: readonly ReadonlyMember[];
-  #alarms: ReturnType<DashboardMember["alarms"]["get"]>;
+  #alarms: ReturnType<FullMember["alarms"]["get"]>;
   #leaderId = 0n;
 
   constructor(parts: ClusterWatchParts) {

@@ -3,9 +3,8 @@
  * Looking costs some microseconds; requests do not notice it.
  */
 import { durationSteps, quantileMs } from "../../lib/duration-counts.ts";
-import type { MetricsReader } from "../../ports/index.ts";
+import type { MetricsReader, ReadableSeries } from "../../ports/index.ts";
 import { type FigureName, figureNames } from "./reports.ts";
-import { SeriesGroup } from "./series-group.ts";
 
 /** Figures that no metric holds, as of now. */
 export interface Levels {
@@ -127,4 +126,45 @@ export class FigureSampler {
 
 function noDurations(): Float64Array {
   return new Float64Array(durationSteps);
+}
+
+type Labels = ReadableSeries["labels"];
+
+/** Adds up the series of a name whose labels are wanted; series that are declared later join them. */
+class SeriesGroup {
+  readonly #metrics: MetricsReader;
+  readonly #name: string;
+  readonly #isWanted: (labels: Labels) => boolean;
+  readonly #wanted: ReadableSeries[] = [];
+  /** How many series of the name were checked so far. */
+  #judged = 0;
+
+  constructor(metrics: MetricsReader, name: string, isWanted: (labels: Labels) => boolean = () => true) {
+    this.#metrics = metrics;
+    this.#name = name;
+    this.#isWanted = isWanted;
+  }
+
+  /** Returns the sum of all values as of now. */
+  total(): number {
+    let sum = 0;
+    for (const series of this.#series()) sum += series.value();
+    return sum;
+  }
+
+  /** Adds the durations that were counted so far, step by step. */
+  addDurations(sums: Float64Array): void {
+    for (const { durations } of this.#series())
+      if (durations !== undefined)
+        for (let step = 0; step < sums.length; step++) sums[step]! += durations.counts[step]!;
+  }
+
+  #series(): readonly ReadableSeries[] {
+    const all = this.#metrics.seriesOf(this.#name);
+    for (; this.#judged < all.length; this.#judged++) {
+      const one = all[this.#judged]!;
+      if (this.#isWanted(one.labels)) this.#wanted.push(one);
+    }
+    return this.#wanted;
+  }
 }

@@ -1,7 +1,6 @@
 export { ChangeStreams } from "./change-stream.ts";
 export { ClusterWatch } from "./cluster-watch.ts";
 export { DashboardApi } from "./dashboard-api.ts";
-export type { DashboardMember } from "./dashboard-member.ts";
 export { createDashboardPages, type DashboardPages, dashboardRedirect, pageHeader } from "./dashboard-pages.ts";
 export { FigureHistory } from "./figure-history.ts";
 export { errorResponse } from "./json-responses.ts";

@@ -22,7 +22,7 @@ export interface KeySearchResult {
 }
 
 /** Returns the next keys that contain the text, ignoring ASCII case. */
-export function searchKeys(store: Pick<MvccStore, "keyAt">, { prefix, text, after }: KeySearch): KeySearchResult {
+export function searchKeys(store: MvccStore, { prefix, text, after }: KeySearch): KeySearchResult {
   const start = after === undefined ? prefix : successor(Uint8Array.from([...prefix, ...after]));
   const range = { start, end: prefixRange(prefix).end };
   const wanted = text.map(lowerCase);

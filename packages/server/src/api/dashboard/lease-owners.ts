@@ -1,8 +1,8 @@
 /** Remembers which client created each lease through this member, to name the holders of locks. A restart clears it. */
 import { LeaseGrantResponse, services } from "@etcd-ts/proto";
+import type { FullMember } from "../../features/index.ts";
 import type { Client, RequestObserver } from "../../member/index.ts";
 import type { Clock } from "../../ports/index.ts";
-import type { DashboardMember } from "./dashboard-member.ts";
 
 const ownersMax = 100_000;
 const pruneEveryMin = 1_000;
@@ -15,12 +15,12 @@ export interface LeaseOwner extends Client {
 
 /** Records the clients of successful LeaseGrant calls. */
 export class LeaseOwners {
-  readonly #member: Pick<DashboardMember, "lessor">;
-  readonly #clock: Pick<Clock, "wallMs">;
+  readonly #member: FullMember;
+  readonly #clock: Clock;
   readonly #owners = new Map<bigint, LeaseOwner>();
   #grantsUntilPrune = pruneEveryMin;
 
-  constructor(member: Pick<DashboardMember, "lessor">, clock: Pick<Clock, "wallMs">) {
+  constructor(member: FullMember, clock: Clock) {
     this.#member = member;
     this.#clock = clock;
   }

@@ -2,8 +2,9 @@
  * Locks and elections, found by the form of their keys: a client that holds one or waits for it has a key of the lock's name, a slash and the
  * own lease in hexadecimal. The key that was made first has the lock. That is how all clients of etcd do it.
  */
+
+import type { FullMember } from "../../features/index.ts";
 import { keyBytes } from "../../lib/key-string.ts";
-import type { DashboardMember } from "./dashboard-member.ts";
 
 /** Keys on leases that are looked at; a cluster with more shows some of its locks. */
 const keysMax = 50_000;
@@ -25,7 +26,7 @@ export interface Lock {
 }
 
 /** Returns the locks that are held now, those that most wait for first. */
-export function locksOf({ lessor, store }: Pick<DashboardMember, "lessor" | "store">): Lock[] {
+export function locksOf({ lessor, store }: FullMember): Lock[] {
   const queues = new Map<string, QueuedKey[]>();
   let looked = 0;
   for (const [text, lease] of lessor.attached()) {

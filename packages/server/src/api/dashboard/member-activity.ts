@@ -2,10 +2,11 @@
  * Reports that each member gives about itself: slow requests, watchers, clients, lock holders and backup. The reports are unfiltered; the member that
  * serves the page applies the caller's permissions.
  */
+
+import type { FullMember } from "../../features/index.ts";
 import { keyBytes } from "../../lib/key-string.ts";
 import { formatId } from "../../membership/index.ts";
 import { bytesToBase64 } from "./base64.ts";
-import type { DashboardMember } from "./dashboard-member.ts";
 import type { LeaseOwner, LeaseOwners } from "./lease-owners.ts";
 import { locksMax, locksOf } from "./locks.ts";
 import type { SlowRequest, WatchedAnswer } from "./reports.ts";
@@ -18,7 +19,7 @@ const rangesMax = 20_000;
 
 /** The sources of the reports. */
 export interface ActivitySources {
-  readonly member: DashboardMember;
+  readonly member: FullMember;
   readonly slow: SlowRequests;
   readonly owners: LeaseOwners;
   /** Returns why the audit log makes the member refuse requests, if it does. */

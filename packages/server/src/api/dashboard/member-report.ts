@@ -1,6 +1,7 @@
 /** The words of one member to another about itself, for the dashboard: JSON over the peer port. Members of other makes have none. */
+
+import type { FullMember } from "../../features/index.ts";
 import { formatId } from "../../membership/index.ts";
-import type { DashboardMember } from "./dashboard-member.ts";
 import type { MemberResources } from "./reports.ts";
 
 /** A member by its own word. */
@@ -23,7 +24,7 @@ export interface MemberReport {
 }
 
 /** Returns what a member says of itself now. `auditFailure` is why its audit log makes it refuse requests. */
-export function reportOf(member: DashboardMember, auditFailure?: string): MemberReport {
+export function reportOf(member: FullMember, auditFailure?: string): MemberReport {
   const { options, store, cluster, leaderId, membership, memberId } = member;
   const { commit, applied } = member.raftStatus();
   const { sizeBytes, sizeInUseBytes } = member.sizes;
@@ -47,7 +48,7 @@ export function reportOf(member: DashboardMember, auditFailure?: string): Member
 }
 
 /** Leaves out the largest prefixes, because every user may see this. */
-function resourcesOf({ space, overload }: DashboardMember): MemberResources {
+function resourcesOf({ space, overload }: FullMember): MemberResources {
   const { usedBytes, isNearQuota, isDefragmenting, defragObstacle } = space.state;
   const memory = overload.memory.state;
   return {

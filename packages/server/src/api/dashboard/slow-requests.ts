@@ -47,12 +47,12 @@ const { KV } = services;
 export class SlowRequests {
   /** Requests that took less are of no interest now. */
   floorMs = leastMs;
-  readonly #clock: Pick<Clock, "wallMs">;
+  readonly #clock: Clock;
   readonly #userOf: (call: HandledCall) => string;
   /** By their beginning, the present one last. */
   readonly #minutes: Minute[] = [];
 
-  constructor(clock: Pick<Clock, "wallMs">, userOf: (call: HandledCall) => string) {
+  constructor(clock: Clock, userOf: (call: HandledCall) => string) {
     this.#userOf = userOf;
     this.#clock = clock;
   }

@@ -16,7 +16,7 @@ import {
 import type { LegacyParts, LegacyTraits } from "./legacy-dialect.ts";
 
 /** Returns an event as the body of a response or of a watch. */
-export function legacyEvent(event: V2Event, { traits }: Pick<LegacyParts, "traits">): string {
+export function legacyEvent(event: V2Event, { traits }: LegacyParts): string {
   if (traits.flatEvents) return flatEvent(event);
   const form: NodeForm = { keyStart: namespaces.keys.length, rootKey: "/", emptyValues: traits.showsEmptyValues };
   return formatEvent(asShown(event, traits), form);

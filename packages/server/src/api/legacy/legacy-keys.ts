@@ -143,7 +143,7 @@ export function expirationOf({ values, member }: Pick<KeysCall, "values" | "memb
 }
 
 /** Returns a request for the log. It names the release where its effect on the tree is particular to that, and nowhere else. */
-export function inTheirWay(init: Partial<Request>, { dialect }: Pick<LegacyParts, "dialect">): Request {
+export function inTheirWay(init: Partial<Request>, { dialect }: LegacyParts): Request {
   const leavesTtl = init.method !== v2Methods.post && init.expiration === 0n && dialect !== "0.4";
   const leavesValue = init.prevExist === true && init.val === "" && dialect === "0.2";
   const isParticular = init.method === v2Methods.post || leavesTtl || leavesValue;

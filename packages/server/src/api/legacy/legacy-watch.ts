@@ -62,6 +62,6 @@ async function* continued(
 }
 
 /** Returns the rules of a watch. 0.2 takes a path for the beginning of a text: with users, that would show keys the guard has not authorized. */
-export function watchRulesOf({ guard, traits }: Pick<LegacyParts, "guard" | "traits">): WatchRules {
+export function watchRulesOf({ guard, traits }: LegacyParts): WatchRules {
   return guard.isEnabled && traits.watchRules === "0.2" ? "0.4" : traits.watchRules;
 }

@@ -3,13 +3,13 @@
  * listener when modules are enabled.
  */
 import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
-import { goRedirect, pageNotFound, pathProblem, plainError } from "../http/index.ts";
+import { escapeHtml, goRedirect, pageNotFound, pathProblem, plainError } from "../http/index.ts";
 import type { V2AuthGuard, V2Member } from "../v2/index.ts";
-import { dashboardPage } from "./dashboard-page.ts";
-import { createLeaderModule } from "./leader-module.ts";
+import { guessedType } from "./legacy-dialect.ts";
 import { bareRedirect } from "./legacy-responses.ts";
 import type { LegacyRoute } from "./legacy-routes.ts";
 import { LockModule, lockKeys, moduleError } from "./lock-module.ts";
+import { anyFormValues } from "./multipart-form.ts";
 
 /** The member with its guard, and the release whose modules to serve. */
 export interface ModulesOptions {
@@ -76,4 +76,56 @@ function createDashboard(member: V2Member, generation: "0.2" | "0.3"): LegacyRou
     if (generation === "0.3" && (page === "browser" || page === "stats")) return undefined;
     return plainError(404, `${page}: File not found`);
   };
+}
+
+/** Serves elections, which are locks whose value is the leader's name; `key` is what follows `/mod/v2/leader`, decoded. */
+function createLeaderModule(
+  lock: LockModule,
+): (request: HttpRequest, key: string) => Promise<HttpResponse> | HttpResponse | undefined {
+  return (request, key) => {
+    const values = anyFormValues(request);
+    const name = values.get("name") ?? "";
+    switch (request.method) {
+      case "GET":
+        return passedOn(lock.show(key, "value"));
+      case "PUT": {
+        if (name === "") return moduleError(206, "Set");
+        const times = { ttl: values.get("ttl") ?? "", timeout: values.get("timeout") ?? "" };
+        return passedOn(lock.acquire(key, { ...times, value: name, signal: request.signal }));
+      }
+      case "DELETE":
+        return name === "" ? moduleError(206, "Delete") : passedOn(lock.release(key, { index: "", value: name }));
+      default:
+        return undefined;
+    }
+  };
+}
+
+/** Status and body of the lock's response; its headers were left behind, and the type guessed anew. */
+async function passedOn(response: HttpResponse | Promise<HttpResponse>): Promise<HttpResponse> {
+  const { status, body } = await response;
+  return { status, headers: body === "" ? {} : { "Content-Type": guessedType }, body };
+}
+
+/** Returns a plain page with the members and this member's counters, which reloads every five seconds. */
+function dashboardPage(member: V2Member): HttpResponse {
+  const rows = member.members().map(({ id, name, clientUrls, peerUrls }) => {
+    const state = id === member.leaderId() ? "leader" : "follower";
+    const cells = [name, state, clientUrls.join(", "), peerUrls.join(", ")];
+    return `<tr>${cells.map((cell) => `<td>${escapeHtml(cell)}</td>`).join("")}</tr>`;
+  });
+  const counts = Object.entries(member.storeStats()).map(
+    ([name, count]) => `<tr><td>${name}</td><td>${count}</td></tr>`,
+  );
+  const body = `<!DOCTYPE html>
+<html><head><meta charset="utf-8"><title>etcd dashboard</title><meta http-equiv="refresh" content="5"></head>
+<body><h1>etcd</h1>
+<h2>Machines</h2>
+<table><tr><th>name</th><th>state</th><th>client</th><th>peer</th></tr>${rows.join("")}</table>
+<h2>Store</h2>
+<p>etcd index ${member.index()}, raft index ${member.raftIndex()}, raft term ${member.raftTerm()}</p>
+<table>${counts.join("")}</table>
+</body></html>
+`;
+  return { status: 200, headers: { "Content-Type": "text/html; charset=utf-8" }, body };
 }

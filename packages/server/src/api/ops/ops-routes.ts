@@ -1,6 +1,5 @@
 /** The pages for operators, put together for a client listener and for `--listen-metrics-urls`. */
 import type { HttpRoute, Logger, Metrics, Profiler } from "../../ports/index.ts";
-import { createGatewayRoot } from "./gateway-root.ts";
 import { createHealth } from "./health.ts";
 import { createHealthChecks } from "./health-checks.ts";
 import type { OpsMember } from "./ops-member.ts";
@@ -38,4 +37,17 @@ export function createOpsRoutes(options: OpsOptions): HttpRoute[] {
     ...(profiler === undefined ? [] : [createProfiles(profiler)]),
     ...old,
   ];
+}
+
+const html = { "Content-Type": "text/html; charset=utf-8", Location: "/v3/" };
+const text = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
+
+/** Redirects `/v3` to `/v3/`. A path below it or `/v3beta/` that no method has gets the gateway's 404, which differs from the server's. */
+function createGatewayRoot(): HttpRoute {
+  return ({ path }) => {
+    if (path === "/v3") return { status: 301, headers: html, body: '<a href="/v3/">Moved Permanently</a>.\n\n' };
+    if (path.startsWith("/v3/") || path.startsWith("/v3beta/"))
+      return { status: 404, headers: text, body: "Not Found\n" };
+    return undefined;
+  };
 }

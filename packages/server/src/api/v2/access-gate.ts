@@ -29,9 +29,9 @@ export interface V3Login {
 export interface AccessGateParts {
   readonly clusterId: bigint;
   readonly v3: V3Login;
-  readonly v2: Pick<V2AuthGuard, "isEnabled" | "hasAnyAccess">;
-  readonly barrier: Pick<AuthBarrier, "isNeeded" | "catchUp">;
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly v2: V2AuthGuard;
+  readonly barrier: AuthBarrier;
+  readonly clock: Clock;
   readonly log: Logger;
 }
 

@@ -11,7 +11,7 @@ import type { Clock } from "../../ports/index.ts";
 
 /** The member as the barrier needs it. */
 export interface AuthBarrierParts {
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly clock: Clock;
   /** Whether this is the only member, which cannot lag. */
   isAlone(): boolean;
   hasRootUser(): boolean;

@@ -24,8 +24,8 @@ import { waitFor } from "./wait-for.ts";
 
 /** The admission point, the routes, and the users whose credentials have been verified. */
 export interface HttpAdmissionParts {
-  readonly admission: Pick<Admission, "admit" | "finish">;
-  readonly watches: Pick<ClientTraffic["watches"], "set">;
+  readonly admission: Admission;
+  readonly watches: ClientTraffic["watches"];
   readonly rules: readonly RouteRule[];
   /** Returns the user of a request if that needs no password hash to be computed, and otherwise "". */
   userOf(request: HttpRequest): string;

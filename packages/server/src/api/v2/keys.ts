@@ -2,12 +2,14 @@
  * `/v2/keys` as releases from 2.0 on serve it. A read is served from this member's tree, or with `quorum=true` through the
  * log; a watch sends its headers at once and its events as they come.
  */
-import type { Request } from "@etcd-ts/proto";
+import { etcdError, type Request } from "@etcd-ts/proto";
+import type { Overload } from "../../limits/index.ts";
 import type { ClientSignal, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import {
   formatEvent,
   isCreated,
   largeViewBytes,
+  listingPieces,
   type NodeForm,
   namespaces,
   type V2Event,
@@ -20,10 +22,10 @@ import {
 import { encodesOnce, eventStream, failureResponse, parseForm, refuseMethod } from "../http/index.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
 import { isProblem, type KeysRequest, parseKeysRequest } from "./keys-request.ts";
-import { listingBody, readInTurn } from "./large-listing.ts";
 import { asFailure } from "./propose.ts";
 import type { EndRequest, RequestMeter } from "./request-meter.ts";
 import type { V2Member } from "./v2-member.ts";
+import { waitFor } from "./wait-for.ts";
 
 /** Differences between the releases that serve the keys this way. */
 export interface KeysDialect {
@@ -174,4 +176,34 @@ function refuse(failure: V2Failure, { member }: KeysParts): HttpResponse {
   const prefix = namespaces.keys;
   const cause = failure.cause.startsWith(prefix) ? failure.cause.slice(prefix.length) : failure.cause;
   return failureResponse({ ...failure, cause }, { "X-Etcd-Cluster-Id": member.clusterId.toString(16) });
+}
+
+/** Runs `read` in the connection's turn. Rejects with an `EtcdError` if memory stays short or the client has gone. */
+async function readInTurn(overload: Overload, http: HttpRequest, read: () => V2Result): Promise<V2Result> {
+  const { scheduler, memory } = overload;
+  const delay = memory.delayOf("read", "large");
+  if (delay !== undefined && (await waitFor(delay, http)) !== undefined) throw etcdError("memoryLimit");
+  return new Promise((resolve, reject) => {
+    scheduler.queueSlice(http.remoteAddress, () => {
+      try {
+        if ((http.connectionSignal ?? http.signal).aborted) throw etcdError("canceled");
+        // Another listing may have taken the room since.
+        resolve(memory.hasRoomFor("large") ? read() : readInTurn(overload, http, read));
+      } catch (error) {
+        reject(error);
+      }
+    });
+  });
+}
+
+/**
+ * Returns the response body for a large listing. The nodes are copied in one step, which gives the listing a single point in time and shares
+ * keys and values with the tree. Sorting and JSON, which are most of the work, are done in slices as the client reads.
+ */
+function listingBody(
+  { scheduler }: Overload,
+  event: V2Event,
+  options: { readonly http: HttpRequest; readonly form: NodeForm; readonly sorted: boolean },
+): AsyncIterable<Uint8Array> {
+  return scheduler.sliced(options.http.remoteAddress, listingPieces(event, options));
 }

@@ -1,10 +1,10 @@
 /** `/v2/members`: the members of the cluster, one added, removed or given other peer URLs. */
 import { EtcdError } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
+import { canConnectTo, parseUrl } from "../../membership/index.ts";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { jsonAnswer, messageAnswer, parseMediaType, plainError, refuseMethod } from "../http/index.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
-import { checkPeerUrls, type PeerUrlRules } from "./peer-urls.ts";
 import type { ClusterMember, MembershipOutcome, V2Member } from "./v2-member.ts";
 
 /** Differences between the releases that serve members. */
@@ -137,4 +137,30 @@ export function formatMember({ id, name, peerUrls, clientUrls }: ClusterMember):
   const list = (urls: readonly string[]): string => `[${urls.map(quote).join(",")}]`;
   const urls = `"peerURLs":${list(peerUrls)},"clientURLs":${list(clientUrls)}`;
   return `{"id":"${id.toString(16)}","name":${quote(name)},${urls}}`;
+}
+
+/** The peer URLs that a release takes. */
+interface PeerUrlRules {
+  /** Schemes that a peer URL may have, as error texts list them. */
+  readonly schemes: string;
+  readonly allowsUnixUrls: boolean;
+}
+
+/** Returns the problem of the first bad URL; undefined when all are good. */
+function checkPeerUrls(urls: readonly string[], { schemes, allowsUnixUrls }: PeerUrlRules): string | undefined {
+  if (urls.length === 0) return "no valid URLs given";
+  for (const url of urls.map((one) => one.trim())) {
+    const parts = /^(?:([a-zA-Z][a-zA-Z0-9+.-]*):\/\/)?([^/?#]*)(.*)$/.exec(url);
+    const scheme = parts?.[1]?.toLowerCase() ?? "";
+    const isUnix = scheme === "unix" || scheme === "unixs";
+    if (scheme !== "http" && scheme !== "https" && !(isUnix && allowsUnixUrls))
+      return `URL scheme must be ${schemes}: ${url}`;
+    if (!isUnix && !/^(?:[^:@]*@)?(?:\[[^\]]*\]|[^:]*):[^:]*$/.test(parts?.[2] ?? ""))
+      return `URL address does not have the form "host:port": ${url}`;
+    if (!isUnix && (parts?.[3] ?? "") !== "") return `URL must not contain a path: ${url}`;
+    const parsed = parseUrl(url);
+    if (!parsed.ok) return parsed.error;
+    if (!canConnectTo(parsed.value)) return `invalid port: ${url}`;
+  }
+  return undefined;
 }

@@ -6,6 +6,10 @@ import { type Auth, digestPrefix, type Requester } from "../../auth/index.ts";
 import type { Clock, TokenSigner, VerifiedToken } from "../../ports/index.ts";
 import type { V3Member } from "./v3-member.ts";
 
+const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+const prefixLetters = 16;
+const form = /^([a-zA-Z]{16})\.(\d{1,15})$/;
+
 /** Issues auth tokens and resolves them to users. */
 export interface CallerTokens {
   /** Returns the user of a token, or undefined if this member does not currently know it as valid. */
@@ -20,23 +24,15 @@ export interface CallerTokens {
   issue(username: string, kept: string): Promise<string>;
 }
 
-type KeepingMember = Pick<V3Member, "auth" | "appliedIndex" | "linearizableRead"> & {
-  readonly cluster: Pick<V3Member["cluster"], "hasEtcdBefore" | "tokenDigests">;
-};
-
-const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-const prefixLetters = 16;
-const form = /^([a-zA-Z]{16})\.(\d{1,15})$/;
-
 /**
  * Simple tokens, stored by every member: random letters, a dot, and a log index. etcd 3.4 uses the index of the entry
  * that created the token; later versions use the preceding index.
  */
 export class SimpleCallerTokens implements CallerTokens {
-  readonly #member: KeepingMember;
+  readonly #member: V3Member;
   readonly #below: (bound: number) => number;
 
-  constructor(member: KeepingMember, below: (bound: number) => number) {
+  constructor(member: V3Member, below: (bound: number) => number) {
     this.#member = member;
     this.#below = below;
   }
@@ -91,12 +87,12 @@ const rememberedMax = 100_000;
 /** JSON Web Tokens (JWTs), with a cache of verified signatures. */
 export class SignedTokens implements CallerTokens {
   readonly #signer: TokenSigner;
-  readonly #auth: Pick<Auth["store"], "revision">;
-  readonly #clock: Pick<Clock, "wallMs">;
+  readonly #auth: Auth["store"];
+  readonly #clock: Clock;
   /** Cache of verified tokens, oldest first. */
   readonly #verified = new Map<string, VerifiedToken>();
 
-  constructor(signer: TokenSigner, parts: { auth: Pick<Auth["store"], "revision">; clock: Pick<Clock, "wallMs"> }) {
+  constructor(signer: TokenSigner, parts: { auth: Auth["store"]; clock: Clock }) {
     this.#signer = signer;
     this.#auth = parts.auth;
     this.#clock = parts.clock;

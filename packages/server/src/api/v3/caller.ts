@@ -5,7 +5,7 @@ import type { ClientSignal, Clock } from "../../ports/index.ts";
 /** A gRPC server's metrics observer and a clock, for calls that bypass that server. */
 export interface CallObserver {
   readonly observer: WireObserver;
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly clock: Clock;
 }
 
 /** The connection of a call, and how an in-process call came about. */

@@ -1,7 +1,6 @@
 /**
  * The KV service. Writes are validated, checked against the quota, and proposed as the raw request bytes; responses
- * embed the stored bytes without re-encoding. Ranges are linearizable by default. `V3Member` is the subset of `Member`
- * (`member/member.ts`) that this API uses.
+ * embed the stored bytes without re-encoding. Ranges are linearizable by default.
  */
 import { type CompactionResponse, DeleteRangeRequest, etcdError, PutRequest, raw, TxnRequest } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";

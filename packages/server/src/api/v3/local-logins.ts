@@ -11,17 +11,15 @@ import type { V3Member } from "./v3-member.ts";
 const tokenPrefix = "local-";
 const ttlSecondsDefault = 300;
 
-type IsolatedMember = Pick<V3Member, "auth" | "cluster" | "leaderId" | "options">;
-
 /** Issues and checks the read-only tokens of an isolated member. */
 export class LocalLogins {
-  readonly #member: IsolatedMember;
+  readonly #member: V3Member;
   readonly #random: Random;
   readonly #tokens: SimpleTokens;
   /** The auth revision at which the tokens were issued. */
   #authRevision = 0;
 
-  constructor(member: IsolatedMember, { random, clock }: { random: Random; clock: Pick<Clock, "wallMs"> }) {
+  constructor(member: V3Member, { random, clock }: { random: Random; clock: Clock }) {
     this.#member = member;
     this.#random = random;
     const ttlMs = (member.options.authTokenTtlSeconds || ttlSecondsDefault) * 1000;

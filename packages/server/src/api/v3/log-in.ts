@@ -19,8 +19,8 @@ const attemptsMax = 10;
 
 /** The dependencies of the Authenticate call. */
 export interface LogInParts {
-  readonly member: Pick<V3Member, "auth" | "linearizableRead" | "propose">;
-  readonly passwords: Pick<Passwords, "matches">;
+  readonly member: V3Member;
+  readonly passwords: Passwords;
   readonly tokens: CallerTokens;
   /** Issues the tokens while the member is isolated. */
   readonly local?: LocalLogins | undefined;
@@ -61,7 +61,7 @@ export async function logIn(parts: LogInParts, request: LogInRequest): Promise<A
 }
 
 /** Resolves when this member has applied everything that was committed before the call (a linearizable read). */
-export function caughtUp(member: Pick<V3Member, "linearizableRead">): Promise<void> {
+export function caughtUp(member: V3Member): Promise<void> {
   return ended((done) => member.linearizableRead(done));
 }
 

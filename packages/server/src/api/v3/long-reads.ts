@@ -40,7 +40,7 @@ export interface ReadCaller {
 /** The member's guards against overload. Without `memory`, no read waits for lack of it. */
 export interface ReadGuards {
   readonly scheduler: FairScheduler;
-  readonly memory?: Pick<MemoryGuard, "delayOf" | "hasRoomFor" | "budgets">;
+  readonly memory?: MemoryGuard;
 }
 
 /** The scheduler for the reads of one member. */

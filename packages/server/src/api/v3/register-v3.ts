@@ -30,7 +30,7 @@ import { watchHandlers } from "./watch.ts";
 export interface LoginParts {
   readonly passwords: Passwords;
   readonly random: Random;
-  readonly clock: Pick<Clock, "wallMs">;
+  readonly clock: Clock;
   /** Whether the common name of a client certificate authenticates a user. */
   readonly trustsCertificates: boolean;
   /** Signs JWTs; if absent, simple tokens are used. */

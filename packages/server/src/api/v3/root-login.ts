@@ -10,10 +10,10 @@ import type { CallerTokens } from "./caller-tokens.ts";
 
 /** The auth store and the supported authentication methods. */
 export interface RootLoginParts {
-  readonly auth: Pick<Auth, "store" | "clearPasswords">;
-  readonly tokens: Pick<CallerTokens, "learn" | "requesterOf">;
+  readonly auth: Auth;
+  readonly tokens: CallerTokens;
   /** Must cache correct passwords: basic authentication sends one with every request. */
-  readonly passwords: Pick<Passwords, "matches">;
+  readonly passwords: Passwords;
   /** Whether the common name of a client certificate authenticates a user. */
   readonly trustsCertificates: boolean;
 }

@@ -20,7 +20,7 @@ import type { V3Member } from "./v3-member.ts";
 
 /** The dependencies of the Snapshot call. */
 export interface SnapshotParts {
-  readonly member: Pick<V3Member, "stateReader" | "snapshotPrefixes" | "membership">;
+  readonly member: V3Member;
   readonly reads: LongReads;
   readonly openSha256: OpenDigest;
 }

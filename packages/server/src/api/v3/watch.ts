@@ -7,18 +7,19 @@ import {
   EtcdError,
   etcdError,
   formatStatus,
+  type GrpcCode,
   grpcCodes,
   type WatchCreateRequest,
   type WatchRequest,
 } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
+import type { Client } from "../../member/index.ts";
 import type { WatchSink } from "../../mvcc/watch/index.ts";
 import type { CallPeer } from "./caller.ts";
 import { refusalIn } from "./callers.ts";
 import { streaming } from "./stream.ts";
 import type { Handlers, V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
-import { watchAllowanceOf } from "./watch-allowance.ts";
 
 /** Clients resume after this code, and then learn from the new watch what is compacted. */
 const compactedMeanwhile = { code: grpcCodes.unavailable, message: "mvcc: revision was compacted during its delivery" };
@@ -125,4 +126,31 @@ function refusalOf({ callers }: V3Router, call: StreamCall, { key, rangeEnd }: W
   const keys = { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd };
   const refusal = refusalIn(() => callers.mustRead(call, keys));
   return refusal && formatStatus(refusal instanceof EtcdError ? refusal : etcdError("permissionDenied"));
+}
+
+/** Counts the watches of one stream toward its client's limit of open watches. */
+interface WatchAllowance {
+  /** Returns the cancel reason if the client may not create another watch. */
+  refusal(): string | undefined;
+  /** Records the number of watches that the stream has now; 0 when it ends. */
+  hold(count: number): void;
+}
+
+const unlimited: WatchAllowance = { refusal: () => undefined, hold() {} };
+
+/** Returns the allowance of a stream. The watches by which the server waits for a lock or an election do not count. */
+function watchAllowanceOf({ callers }: V3Router, { traffic }: V3Member, call: StreamCall): WatchAllowance {
+  if ((call.peer as CallPeer).isNested === true) return unlimited;
+  // The client as of the last creation: its token may expire while its watches go on.
+  let client: Client | undefined;
+  return {
+    refusal() {
+      client = callers.clientOf(call);
+      const refusal = traffic.refusalOfWatch(client);
+      return refusal && formatStatus({ grpc: refusal.code as GrpcCode, text: refusal.message });
+    },
+    hold(count) {
+      if (client !== undefined) traffic.watches.set(call, { client, count });
+    },
+  };
 }

@@ -14,8 +14,6 @@ import type { Backend, Clock, Logger, Timer } from "../../ports/index.ts";
 import type { KeyIndex } from "../key-index/key-index.ts";
 import type { StoreMetrics } from "../metrics.ts";
 import type { MetaBucket } from "../records/meta-bucket.ts";
-import type { Records } from "../records/records.ts";
-import type { RevisionKey } from "../records/revision-key.ts";
 import type { CompactionHashes } from "./compaction-hashes.ts";
 import { DroppedRevisions } from "./dropped-revisions.ts";
 import { type HashKv, hashInSlices } from "./hash-kv.ts";
@@ -27,12 +25,11 @@ export interface CompactorParts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly index: KeyIndex;
-  readonly records: Records;
   readonly meta: MetaBucket;
   readonly pins: Pins;
   readonly metrics: StoreMetrics;
   /** Gets a hash from every compaction that is not cut short. */
-  readonly hashes: Pick<CompactionHashes, "keep">;
+  readonly hashes: CompactionHashes;
 }
 
 /** Settings for sharing the machine with requests. */
@@ -61,11 +58,9 @@ interface Job {
   /** Revision of the compaction before; undefined when a restart has cut this one short. */
   readonly previous: number | undefined;
   readonly startedMs: number;
-  /** The key from which the index is still to be compacted. */
-  from: Uint8Array;
+  /** The key from which the index is still to be compacted; undefined once only the records are left to delete. */
+  from: Uint8Array | undefined;
   readonly dropped: DroppedRevisions;
-  /** The records that are left to delete, once the index is compacted. */
-  undeleted: Iterator<RevisionKey, undefined> | undefined;
   /** Of all records up to `revision` as they were before; undefined until it is made. */
   hash: HashKv | undefined;
   readonly resolve: () => void;
@@ -146,7 +141,6 @@ export class Compactor {
         startedMs,
         from: new Uint8Array(0),
         dropped: new DroppedRevisions(),
-        undeleted: undefined,
         hash: undefined,
         resolve,
         reject,
@@ -186,34 +180,28 @@ export class Compactor {
     const { backend, pins } = this.#parts;
     const job = this.#jobs[0]!;
     if (pins.anyBelow(job.revision)) return this.#beginBatch();
-    if (job.undeleted === undefined) return this.#compactIndex(job);
+    if (job.from !== undefined) return this.#compactIndex(job, job.from);
     if (backend.defersDeletes === true || backend.stagedBytes > stagedBytesMax) return this.#beginBatch(waitMsMax);
-    this.#deleteRecords(job, job.undeleted);
+    this.#deleteRecords(job);
   }
 
-  #compactIndex(job: Job): void {
+  #compactIndex(job: Job, from: Uint8Array): void {
     const { clock, index, metrics } = this.#parts;
     const startMs = clock.nowMs();
-    const next = index.compact(job.from, {
+    job.from = index.compact(from, {
       revision: job.revision,
       workMax: sliceWork,
       drop: (main, sub, tombstone) => job.dropped.add(main, sub, tombstone),
     });
     metrics.indexCompactionPauseMs.observe(clock.nowMs() - startMs);
-    if (next === undefined) job.undeleted = job.dropped.drain();
-    else job.from = next;
     this.#timer = clock.setTimer(0, () => this.#slice());
   }
 
-  #deleteRecords(job: Job, undeleted: Iterator<RevisionKey, undefined>): void {
-    const { backend, clock, records, metrics } = this.#parts;
+  #deleteRecords(job: Job): void {
+    const { backend, clock, metrics } = this.#parts;
     const startMs = clock.nowMs();
     const count = Math.min(sliceWork, this.#batchLeft);
-    for (let deleted = 0; deleted < count; deleted++) {
-      const { value: change } = undeleted.next();
-      if (change === undefined) return this.#finish(job);
-      records.drop(change.main, change.sub, change.tombstone);
-    }
+    if (job.dropped.deleteRecords(backend, count)) return this.#finish(job);
     metrics.compactionPauseMs.observe(clock.nowMs() - startMs);
     this.#batchLeft -= count;
     this.#uncommitted += count;

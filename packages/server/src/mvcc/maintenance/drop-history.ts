@@ -10,7 +10,6 @@
 import { successor } from "../../lib/bytes.ts";
 import { type Backend, buckets } from "../../ports/index.ts";
 import type { KeyIndex } from "../key-index/key-index.ts";
-import { encodeRevisionKey } from "../records/revision-key.ts";
 import { IndexBuilder, type RestoredIndex } from "../restore.ts";
 import { DroppedRevisions } from "./dropped-revisions.ts";
 
@@ -52,11 +51,7 @@ export class HistoryDropper {
     const dropped = this.#dropped;
     if (dropped.count === 0) return;
     this.#dropped = new DroppedRevisions();
-    let deleted = 0;
-    for (const change of dropped.drain()) {
-      backend.delete(buckets.key, encodeRevisionKey(change));
-      if (++deleted % commitRecords === 0) await backend.commit();
-    }
+    while (!dropped.deleteRecords(backend, commitRecords)) await backend.commit();
     await backend.commit();
   }
 }

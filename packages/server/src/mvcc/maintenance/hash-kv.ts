@@ -64,7 +64,7 @@ export async function hashKv(parts: HashParts, revisions: HashedRevisions): Prom
 
 /** Hashes the records up to a revision; yields after every slice, and returns the hash. No compaction goes on until it has ended. */
 export function* hashInSlices(
-  { backend, index, pins }: Pick<HashParts, "backend" | "index" | "pins">,
+  { backend, index, pins }: HashParts,
   { revision, current, compacted }: HashedRevisions,
 ): Generator<void, HashKv> {
   // Any later compaction waits, of an earlier revision than the hashed one too: it would take records out of the hash.

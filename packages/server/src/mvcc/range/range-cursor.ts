@@ -24,7 +24,7 @@ export interface RangeSource {
   readonly index: KeyIndex;
   readonly records: Records;
   /** Limits the duration of a slice. */
-  readonly clock?: Pick<Clock, "nowMs">;
+  readonly clock?: Clock;
 }
 
 export type { SliceBudget };

@@ -19,13 +19,13 @@ export interface SliceBudget {
 export class SliceWork {
   /** Keys to look at, and items to sort, about. */
   keysMax = 0;
-  readonly #clock: Pick<Clock, "nowMs"> | undefined;
+  readonly #clock: Clock | undefined;
   #bytesLeft = 0;
   #records = 0;
   #endMs = 0;
 
   /** Without a clock, slices have no time limit. */
-  constructor(clock: Pick<Clock, "nowMs"> | undefined) {
+  constructor(clock: Clock | undefined) {
     this.#clock = clock;
   }
 

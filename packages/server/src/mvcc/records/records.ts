@@ -97,11 +97,6 @@ export class Records {
     return this.#slab.encode(tombstoneOf(key, modRevision));
   }
 
-  /** Stages the removal of a version or tombstone, for good. */
-  drop(main: number, sub: number, tombstone: boolean): void {
-    this.#backend.delete(buckets.key, encodeRevisionKey({ main, sub, tombstone }));
-  }
-
   #read({ main, sub }: Revision, { isLent = false } = {}): Uint8Array {
     writeRevision(this.#lookup, main, sub);
     const backend = this.#backend;

@@ -17,7 +17,6 @@ import { CatchUp } from "./catch-up.ts";
 import { HeaderCache, type HeaderSource } from "./header-cache.ts";
 import { HubStream, type StreamParts } from "./hub-stream.ts";
 import type { WatchSink } from "./outbox.ts";
-import { RecentEvents } from "./recent-events.ts";
 import { ResponseWriter } from "./response-writer.ts";
 import { EventChunks } from "./revision-sender.ts";
 import { SharedEvent } from "./shared-event.ts";
@@ -27,6 +26,9 @@ import type { WatchStream } from "./watch-stream.ts";
 import type { WatchedRange } from "./watched-range.ts";
 import { type Watcher, type WatcherStream, watcherStates } from "./watcher.ts";
 import { type WatchedKeys, WatcherIndex } from "./watcher-index.ts";
+
+const eventsMax = 65_536;
+const bytesMax = 16 * 1024 * 1024;
 
 /** Settings of a hub, each with a default. */
 export interface WatchHubOptions {
@@ -297,5 +299,42 @@ export class WatchHub {
   #sync(watcher: Watcher): void {
     watcher.state = watcherStates.synced;
     this.#synced.add(watcher);
+  }
+}
+
+/**
+ * The events that watchers may still be waiting for, oldest first. The queue is bounded in number and bytes, so slow watchers together never
+ * hold more memory than this: a watcher whose event was dropped reads the history instead.
+ */
+class RecentEvents {
+  #events: SharedEvent[] = [];
+  #sizes: number[] = [];
+  #head = 0;
+  #bytes = 0;
+
+  /** Adds the newest event, and evicts the oldest ones that there is no room for then. */
+  add(event: SharedEvent): void {
+    const size = event.sizeBytes;
+    this.#events.push(event);
+    this.#sizes.push(size);
+    this.#bytes += size;
+    while (this.#bytes > bytesMax || this.#events.length - this.#head > eventsMax) {
+      this.#events[this.#head]!.evict();
+      this.#bytes -= this.#sizes[this.#head]!;
+      this.#head++;
+    }
+    if (this.#head < eventsMax) return;
+    this.#events = this.#events.slice(this.#head);
+    this.#sizes = this.#sizes.slice(this.#head);
+    this.#head = 0;
+  }
+
+  /** Drops all events, when no watcher is waiting for them. */
+  clear(): void {
+    if (this.#events.length === 0) return;
+    this.#events = [];
+    this.#sizes = [];
+    this.#head = 0;
+    this.#bytes = 0;
   }
 }

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { buckets } from "../../ports/index.ts";
-import { ColdReads } from "./cold-reads.ts";
 import { dataFileOf } from "./environment.ts";
 import { loadPages } from "./file/index.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
+import { ColdReads } from "./prefetch.ts";
 import { pageBytes } from "./record-format.ts";
 import { generationPath } from "./store-directory.ts";
 

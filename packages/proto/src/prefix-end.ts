@@ -1,0 +1,12 @@
+/** Converts a key prefix to the range end of a request, for the server and all clients. */
+
+/** Returns the first key after all keys with a prefix. If there is none, returns a single zero byte, which means no upper bound. */
+export function prefixEnd(prefix: Uint8Array): Uint8Array {
+  let length = prefix.length;
+  while (length > 0 && prefix[length - 1] === 0xff) length--;
+  if (length === 0) return Uint8Array.of(0);
+  // Not `slice`, which does not copy a Buffer.
+  const end = new Uint8Array(prefix.subarray(0, length));
+  end[length - 1]!++;
+  return end;
+}

@@ -1,0 +1,96 @@
+/**
+ * Decides when pages are loaded one by one, ahead of LMDB. For a fault in its memory map the kernel reads the whole readahead window, often
+ * hundreds of KiB; a cached page causes none. Full scans need readahead, so it stays on, and two kinds of reads avoid it:
+ *
+ * - `ColdReads`: a list reads records from all over the file, and would transfer a hundred times its size if that exceeds the page cache.
+ * - `LeafPrefetcher`: a scan of heads would transfer the bodies between them: 21 GB for 0.6 GB of leaves, with 5,000,000 values of 4 KiB.
+ */
+import { totalmem } from "node:os";
+import { compareBytes } from "../../lib/bytes.ts";
+import type { Bucket } from "../../ports/index.ts";
+import { containerMemoryBytes } from "../os/container-memory.ts";
+import { type Environment, pagesOf, statsOf } from "./environment.ts";
+import { loadLeaves } from "./file/index.ts";
+import { bodyDatabases, pageBytes } from "./record-format.ts";
+
+/** A read that takes longer has waited for the disk. */
+const slowMs = 0.1;
+/** Loading pages that are cached costs several times as much as the read, so it stops after so many fast reads. */
+const fastReadsMax = 32;
+const readsPerSizeCheck = 1024;
+/** With fewer body pages per head page, readahead wastes less than reading single pages costs. */
+const bodyPagesPerHeadPageMin = 8;
+let memoryBytes: number | undefined;
+
+/** The store that is read. */
+export interface ColdReadsParts {
+  /** Returns whether the file is too large for the page cache. */
+  exceedsCache(): boolean;
+  nowMs(): number;
+}
+
+/** Returns whether a file is too large to stay cached. For a smaller one, readahead is the fastest way to fill the cache. */
+export function exceedsCache(fileBytes: number): boolean {
+  memoryBytes ??= Math.min(containerMemoryBytes(), totalmem());
+  return fileBytes > memoryBytes / 2;
+}
+
+/** Times the reads of a large store, and decides when their pages are loaded first. */
+export class ColdReads {
+  readonly #parts: ColdReadsParts;
+  #isLarge = false;
+  #reads = 0;
+  #fastReads = fastReadsMax;
+  #beganMs = 0;
+
+  constructor(parts: ColdReadsParts) {
+    this.#parts = parts;
+  }
+
+  /** Records the start of a read, and returns whether its pages should be loaded first. */
+  begin(): boolean {
+    if (this.#reads++ % readsPerSizeCheck === 0) this.#isLarge = this.#parts.exceedsCache();
+    if (!this.#isLarge) return false;
+    this.#beganMs = this.#parts.nowMs();
+    return this.#fastReads < fastReadsMax;
+  }
+
+  /** Records the end of the read. */
+  end(): void {
+    if (this.#isLarge) this.#fastReads = this.#parts.nowMs() - this.#beganMs > slowMs ? 0 : this.#fastReads + 1;
+  }
+}
+
+/** Loads the leaves of one bucket's heads into the page cache, just before a scan reaches them. */
+export class LeafPrefetcher {
+  readonly #environment: Environment;
+  readonly #bucket: Bucket;
+  /** The keys that need no further loading; without `end`, all from `start` on. */
+  #loaded: { readonly start: Uint8Array; readonly end: Uint8Array | undefined } | undefined;
+
+  constructor(environment: Environment, bucket: Bucket) {
+    this.#environment = environment;
+    this.#bucket = bucket;
+  }
+
+  /** Announces a scan, or the next slice of one, from `start`. */
+  begin(start: Uint8Array): void {
+    if (this.#loaded === undefined || compareBytes(start, this.#loaded.start) < 0) this.#load(start);
+    else this.reach(start);
+  }
+
+  /** Announces each key that the scan visits. */
+  reach(key: Uint8Array): void {
+    const end = this.#loaded?.end;
+    if (end !== undefined && compareBytes(key, end) >= 0) this.#load(key);
+  }
+
+  #load(key: Uint8Array): void {
+    const { databases, file } = this.#environment;
+    const start = new Uint8Array(key);
+    const pagesIn = (name: string) => pagesOf(statsOf(databases.get(name)!));
+    const isSparse = pagesIn(bodyDatabases[this.#bucket]) >= bodyPagesPerHeadPageMin * pagesIn(this.#bucket);
+    const end = isSparse ? loadLeaves(file, { pageBytes, database: this.#bucket, key: start }) : undefined;
+    this.#loaded = { start, end };
+  }
+}
