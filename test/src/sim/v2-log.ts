@@ -22,7 +22,7 @@ export class V2Log {
   readonly events = new Map<number, V2EventJson | undefined>();
   /** The newest index that is known. */
   readonly last: number;
-  readonly #sightings: readonly Sighting[];
+  readonly #observations: readonly Sighting[];
   /** Highest index among the first n sightings. */
   readonly #highest: number[] = [];
   /** By index: when it or a later one was first told. */
@@ -31,9 +31,9 @@ export class V2Log {
   constructor(history: V2History) {
     this.#collect(history);
     this.last = Math.max(0, ...this.events.keys());
-    this.#sightings = sightingsOf(history).sort((a, b) => a.at - b.at);
+    this.#observations = sightingsOf(history).sort((a, b) => a.at - b.at);
     let highest = 0;
-    for (const sighting of this.#sightings) {
+    for (const sighting of this.#observations) {
       for (let index = highest + 1; index <= sighting.index; index++) this.#known[index] = sighting;
       highest = Math.max(highest, sighting.index);
       this.#highest.push(highest);
@@ -52,10 +52,10 @@ export class V2Log {
 
   /** The highest index anybody had been told of before a moment. */
   knownBefore(at: number): number {
-    let [low, high] = [0, this.#sightings.length];
+    let [low, high] = [0, this.#observations.length];
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (this.#sightings[middle]!.at < at) low = middle + 1;
+      if (this.#observations[middle]!.at < at) low = middle + 1;
       else high = middle;
     }
     return low === 0 ? 0 : this.#highest[low - 1]!;

@@ -34,7 +34,7 @@ export class Upkeep {
   readonly #snapshotFailures: FailureLog;
   readonly #pruneFailures: FailureLog;
   /** For each checkpoint: when it was first listed, and its age by the wall clock then. Later steps of that clock have no effect. */
-  #sightings = new Map<string, { readonly atMs: number; readonly ageMs: number }>();
+  #observations = new Map<string, { readonly atMs: number; readonly ageMs: number }>();
   #upload: { readonly task: CheckpointUpload; readonly done: Promise<void> } | undefined;
   #isPruning = false;
   #isStopped = false;
@@ -119,16 +119,17 @@ export class Upkeep {
   #noteCheckpoints(): void {
     const { clock } = this.#context.ports;
     // The difference is negative if the clock of the checkpoint was ahead.
-    const sightingOf = ({ name, timeMs }: CheckpointInfo) =>
-      this.#sightings.get(name) ?? { atMs: clock.nowMs(), ageMs: Math.abs(clock.wallMs() - timeMs) };
+    const observationOf = ({ name, timeMs }: CheckpointInfo) =>
+      this.#observations.get(name) ?? { atMs: clock.nowMs(), ageMs: Math.abs(clock.wallMs() - timeMs) };
     const { checkpoints } = this.#target.progress;
-    const isKnown = checkpoints.length === this.#sightings.size && this.#sightings.has(checkpoints.at(-1)?.name ?? "");
-    if (!isKnown) this.#sightings = new Map(checkpoints.map((one) => [one.name, sightingOf(one)]));
+    const isKnown =
+      checkpoints.length === this.#observations.size && this.#observations.has(checkpoints.at(-1)?.name ?? "");
+    if (!isKnown) this.#observations = new Map(checkpoints.map((one) => [one.name, observationOf(one)]));
   }
 
   #knownForMs({ name }: CheckpointInfo): number {
     const nowMs = this.#context.ports.clock.nowMs();
-    return nowMs - (this.#sightings.get(name)?.atMs ?? nowMs);
+    return nowMs - (this.#observations.get(name)?.atMs ?? nowMs);
   }
 
   #isDue(): boolean {
@@ -136,7 +137,7 @@ export class Upkeep {
     const { checkpoints, isBroken } = this.#target.progress;
     const newest = checkpoints.at(-1);
     if (newest === undefined || isBroken || this.#isRequested) return true;
-    const ageMs = this.#sightings.get(newest.name)!.ageMs + this.#knownForMs(newest);
+    const ageMs = this.#observations.get(newest.name)!.ageMs + this.#knownForMs(newest);
     return state.store.appliedIndex > newest.index && ageMs >= options.snapshotIntervalMs;
   }
 

@@ -41,7 +41,7 @@ export { RequestIds } from "./requests/pending-requests.ts";
 export type { RequestDone } from "./requests/proposer.ts";
 export { leaseGrantCostBytes, putCostBytes, Quota, txnCostBytes } from "./requests/quota.ts";
 export { forgetRefused } from "./requests/refused-changes.ts";
-export { declareAnswerTimes, type RequestTimes } from "./requests/request-times.ts";
+export { declareResponseTimes, type RequestTimes } from "./requests/request-times.ts";
 export { decodeContent, encodeContent, encodePairs, StoreContentError } from "./snapshot/store-content.ts";
 export { SpaceKeeper } from "./space/space-keeper.ts";
 export { backUpV2 } from "./start/back-up-v2.ts";

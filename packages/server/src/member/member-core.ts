@@ -39,7 +39,7 @@ import { Quota } from "./requests/quota.ts";
 import { QuotaUsage } from "./requests/quota-usage.ts";
 import type { ReadDone } from "./requests/read-queue.ts";
 import { ReadRounds } from "./requests/read-rounds.ts";
-import { declareAnswerTimes, declareApplyTimes, type RequestTimes } from "./requests/request-times.ts";
+import { declareApplyTimes, declareResponseTimes, type RequestTimes } from "./requests/request-times.ts";
 import { refusalOfV2 } from "./requests/v2-refusal.ts";
 import { StateReader } from "./snapshot/state-reader.ts";
 import type { MemberState } from "./start/member-state.ts";
@@ -137,7 +137,7 @@ export class MemberCore {
     this.leader = leader;
     const { lifetime } = this;
     const limits = { timeoutMs: requestTimeoutMs(options), countMax: waitingMax };
-    const answerTimes = declareAnswerTimes(metrics);
+    const answerTimes = declareResponseTimes(metrics);
     this.proposer = new Proposer(
       { clock, replicatedLog, lifetime, leader, commitScheduler, answerTimes },
       { ...limits, entryBytesMax: options.maxRequestBytes },

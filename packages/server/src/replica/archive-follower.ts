@@ -48,7 +48,7 @@ const windowCommands = 128;
 const [pollMsMin, pollMsMax] = [100, 750];
 const checkMs = 1_000;
 /** How long a gap in the archive is tolerated: a checkpoint can appear before its segments, and a listing can miss a new object. */
-const gapPatienceMs = 3_000;
+const gapTimeoutMs = 3_000;
 
 /** Follows the archive for one term of leadership, from `run` to `stop`. */
 export class ArchiveFollower {
@@ -164,7 +164,7 @@ export class ArchiveFollower {
       throw new ArchiveError(`timeline ${timeline.path} is no longer in ${timeline.store.url}`);
     }
     this.#stuckSinceMs ??= clock.nowMs();
-    if (clock.nowMs() - this.#stuckSinceMs < gapPatienceMs) return false;
+    if (clock.nowMs() - this.#stuckSinceMs < gapTimeoutMs) return false;
     const successor = primary.successor();
     if (successor !== undefined) await this.#load(successor.timeline, this.#usable(successor.checkpoints));
     else if (newer.length > 0) await this.#load(timeline, newer);

@@ -11,14 +11,14 @@ interface Sighting {
 
 /** All sightings of revisions, in order of time. */
 export class Timeline {
-  readonly #sightings: Sighting[];
+  readonly #observations: Sighting[];
   /** Highest revision seen up to and with the sighting at the same place. */
   readonly #highest: number[] = [];
 
   constructor(history: History) {
-    this.#sightings = sightingsOf(history).sort((a, b) => a.at - b.at);
+    this.#observations = sightingsOf(history).sort((a, b) => a.at - b.at);
     let highest = 1;
-    for (const { revision } of this.#sightings) {
+    for (const { revision } of this.#observations) {
       highest = Math.max(highest, revision);
       this.#highest.push(highest);
     }
@@ -27,10 +27,10 @@ export class Timeline {
   /** Highest revision that anybody had been told of before a moment. */
   seenBefore(at: number): number {
     let low = 0;
-    let high = this.#sightings.length;
+    let high = this.#observations.length;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (this.#sightings[middle]!.at < at) low = middle + 1;
+      if (this.#observations[middle]!.at < at) low = middle + 1;
       else high = middle;
     }
     return low === 0 ? 1 : this.#highest[low - 1]!;
@@ -45,7 +45,7 @@ export class Timeline {
       if (this.#highest[middle]! < revision) low = middle + 1;
       else high = middle;
     }
-    return this.#sightings[low]?.at ?? Number.POSITIVE_INFINITY;
+    return this.#observations[low]?.at ?? Number.POSITIVE_INFINITY;
   }
 }
 

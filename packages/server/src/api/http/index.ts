@@ -15,7 +15,7 @@ export {
   failureBody,
   failureResponse,
   jsonAnswer,
-  messageAnswer,
+  messageResponse,
   pageNotFound,
   plainError,
   refuseMethod,

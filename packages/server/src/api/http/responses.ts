@@ -30,7 +30,7 @@ export function jsonAnswer(status: number, body: string, headers: Readonly<Recor
 }
 
 /** Returns a response with a message in JSON, as members and auth give it. */
-export function messageAnswer(
+export function messageResponse(
   status: number,
   message: string,
   headers: Readonly<Record<string, string>> = {},

@@ -10,7 +10,7 @@ import {
   type AccessRule,
   decodePath,
   failureResponse,
-  messageAnswer,
+  messageResponse,
   type RouteRule,
   routeRuleOf,
 } from "../http/index.ts";
@@ -104,7 +104,7 @@ export class AccessGate {
   #unavailable(route: RouteRule, error: Error): HttpResponse {
     const headers = { "X-Etcd-Cluster-Id": this.#parts.clusterId.toString(16) };
     if (route.hasErrorCodes) return failureResponse({ code: 300, cause: error.message, index: 0 }, headers);
-    return messageAnswer(500, "Internal Server Error", headers);
+    return messageResponse(500, "Internal Server Error", headers);
   }
 
   #read(gated: Gated, handler: HttpHandler): Answer {
@@ -150,7 +150,7 @@ export class AccessGate {
       );
     }
     const cause = "Insufficient credentials";
-    return route.hasErrorCodes ? failureResponse({ code: 110, cause, index: 0 }, {}) : messageAnswer(401, cause);
+    return route.hasErrorCodes ? failureResponse({ code: 110, cause, index: 0 }, {}) : messageResponse(401, cause);
   }
 }
 

@@ -1,6 +1,6 @@
 /** `/v2/auth`: users, roles, and the switch. Nearly all of it is for root alone once the switch is on. */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
-import { failureResponse, jsonAnswer, messageAnswer, refuseMethod } from "../http/index.ts";
+import { failureResponse, jsonAnswer, messageResponse, refuseMethod } from "../http/index.ts";
 import { isAuthProblem } from "./auth-changes.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
 import {
@@ -40,7 +40,7 @@ export function createAuth(
       .split("/")
       .slice(2)
       .filter((name) => name !== "");
-    if (names.length > 1) return messageAnswer(400, "Invalid path");
+    if (names.length > 1) return messageResponse(400, "Invalid path");
     const name = names[0];
     if (name === undefined) return kind === "users" ? listUsers(call) : listRoles(call);
     return kind === "users" ? serveUser(call, name) : serveRole(call, name);
@@ -54,7 +54,7 @@ async function asRoot(
 ): Promise<HttpResponse> {
   const refusal = refuseMethod(call.request.method, methods);
   if (refusal !== undefined) return refusal;
-  if (!(await call.guard.mayAdminister(call.request))) return messageAnswer(401, "Insufficient credentials");
+  if (!(await call.guard.mayAdminister(call.request))) return messageResponse(401, "Insufficient credentials");
   return serve();
 }
 
@@ -106,11 +106,11 @@ function serveUser(call: Call, name: string): Promise<HttpResponse> {
 
 function showUser({ store, headers }: Call, name: string): HttpResponse {
   const user = store.user(name);
-  if (user === undefined) return messageAnswer(404, `auth: User ${name} does not exist.`, headers);
+  if (user === undefined) return messageResponse(404, `auth: User ${name} does not exist.`, headers);
   const roles: V2Role[] = [];
   for (const roleName of user.roles ?? []) {
     const role = store.role(roleName);
-    if (role === undefined) return messageAnswer(404, `auth: Role ${roleName} does not exist.`, headers);
+    if (role === undefined) return messageResponse(404, `auth: Role ${roleName} does not exist.`, headers);
     roles.push(role);
   }
   return jsonAnswer(200, `${formatUserWithRoles(user.user, roles)}\n`, headers);
@@ -119,11 +119,11 @@ function showUser({ store, headers }: Call, name: string): HttpResponse {
 async function putUser(call: Call, name: string): Promise<HttpResponse> {
   const { request, store, headers } = call;
   const user = parseUser(new TextDecoder().decode(request.body));
-  if (user === undefined) return messageAnswer(400, "Invalid JSON in request body.", headers);
-  if (user.user !== name) return messageAnswer(400, "User JSON name does not match the name in the URL", headers);
+  if (user === undefined) return messageResponse(400, "Invalid JSON in request body.", headers);
+  if (user.user !== name) return messageResponse(400, "User JSON name does not match the name in the URL", headers);
   const isChange = (user.grant ?? []).length > 0 || (user.revoke ?? []).length > 0;
   const hasRoles = (user.roles ?? []).length > 0;
-  if (isChange && hasRoles) return messageAnswer(400, "User JSON contains both roles and grant/revoke", headers);
+  if (isChange && hasRoles) return messageResponse(400, "User JSON contains both roles and grant/revoke", headers);
   // With roles, a user is made and must not be there; with a password alone, it may be either.
   const creates = !isChange && (hasRoles || store.user(name) === undefined);
   const outcome = creates ? await store.createUser(user) : await store.updateUser(user);
@@ -138,7 +138,7 @@ function serveRole(call: Call, name: string): Promise<HttpResponse> {
     if (call.request.method === "DELETE")
       return settle(await store.deleteRole(name), call, () => jsonAnswer(200, "", headers));
     const role = store.role(name);
-    if (role === undefined) return messageAnswer(404, `auth: Role ${name} does not exist.`, headers);
+    if (role === undefined) return messageResponse(404, `auth: Role ${name} does not exist.`, headers);
     return jsonAnswer(200, `${formatRole(role)}\n`, headers);
   };
   return asRoot(call, { methods: oneMethods, serve });
@@ -147,11 +147,11 @@ function serveRole(call: Call, name: string): Promise<HttpResponse> {
 async function putRole(call: Call, name: string): Promise<HttpResponse> {
   const { request, store, headers } = call;
   const role = parseRole(new TextDecoder().decode(request.body));
-  if (role === undefined) return messageAnswer(400, "Invalid JSON in request body.", headers);
-  if (role.role !== name) return messageAnswer(400, "Role JSON name does not match the name in the URL", headers);
+  if (role === undefined) return messageResponse(400, "Invalid JSON in request body.", headers);
+  if (role.role !== name) return messageResponse(400, "Role JSON name does not match the name in the URL", headers);
   const creates = allowsNothing(role.grant) && allowsNothing(role.revoke);
   if (!creates && !allowsNothing(role.permissions))
-    return messageAnswer(400, "Role JSON contains both permissions and grant/revoke", headers);
+    return messageResponse(400, "Role JSON contains both permissions and grant/revoke", headers);
   const outcome = creates ? await store.createRole(role) : await store.updateRole(role);
   return settle(outcome, call, (out) => jsonAnswer(creates ? 201 : 200, `${formatRole(out)}\n`, headers));
 }
@@ -162,8 +162,8 @@ function settle<T extends object>(
   respond: (done: T) => HttpResponse,
 ): HttpResponse {
   if ("done" in outcome) return respond(outcome.done);
-  if (isAuthProblem(outcome)) return messageAnswer(outcome.status, outcome.problem, headers);
+  if (isAuthProblem(outcome)) return messageResponse(outcome.status, outcome.problem, headers);
   const { failure } = outcome;
-  if (failure.code === 300) return messageAnswer(500, "Internal Server Error", headers);
+  if (failure.code === 300) return messageResponse(500, "Internal Server Error", headers);
   return failureResponse(failure, headers);
 }

@@ -14,7 +14,7 @@ import {
   decodePath,
   failureBody,
   jsonAnswer,
-  messageAnswer,
+  messageResponse,
   parseForm,
   type RouteRule,
   retryAfterHeader,
@@ -56,10 +56,10 @@ export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): 
       // A stream that was replaced would never be closed.
       const isWhole = typeof body === "string" || body instanceof Uint8Array;
       if (recorded === undefined || !isWhole || response.status >= 300) return response;
-      return recorded.then((failure) => (failure === undefined ? response : refusalAnswer(failure, route)));
+      return recorded.then((failure) => (failure === undefined ? response : refusalResponse(failure, route)));
     };
     const serve = (refusal: Refusal | undefined) => {
-      if (refusal !== undefined) return finish(refusalAnswer(refusal, route), refusal);
+      if (refusal !== undefined) return finish(refusalResponse(refusal, route), refusal);
       const fail = (error: unknown): never => {
         void admission.finish(request, { code: grpcCodes.unknown, message: String(error), responseBytes: 0 });
         throw error;
@@ -120,9 +120,9 @@ function kindOfGet(http: HttpRequest): RequestKind {
 }
 
 /** Key routes respond with a numbered error, which v2 clients require; 300 is their code for a failure of the server. */
-function refusalAnswer({ code, message, retryAfterMs }: Refusal, route: RouteRule): HttpResponse {
+function refusalResponse({ code, message, retryAfterMs }: Refusal, route: RouteRule): HttpResponse {
   const status = gatewayStatusOf(code as GrpcCode);
   const headers = retryAfterHeader(retryAfterMs);
-  if (route.hasErrorCodes !== true) return messageAnswer(status, message, headers);
+  if (route.hasErrorCodes !== true) return messageResponse(status, message, headers);
   return jsonAnswer(status, failureBody({ code: 300, cause: "", index: 0 }, message), headers);
 }

@@ -3,7 +3,7 @@ import { EtcdError } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 import { canConnectTo, parseUrl } from "../../membership/index.ts";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
-import { jsonAnswer, messageAnswer, parseMediaType, plainError, refuseMethod } from "../http/index.ts";
+import { jsonAnswer, messageResponse, parseMediaType, plainError, refuseMethod } from "../http/index.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
 import type { ClusterMember, MembershipOutcome, V2Member } from "./v2-member.ts";
 
@@ -30,7 +30,7 @@ export function createMembers(parts: MembersParts): (request: HttpRequest, rest:
     const refusal = refuseMethod(request.method, methods);
     if (refusal !== undefined) return refusal;
     if (request.method !== "GET" && !(await parts.guard.mayAdminister(request)))
-      return messageAnswer(401, "Insufficient credentials");
+      return messageResponse(401, "Insufficient credentials");
     const headers = { "X-Etcd-Cluster-Id": parts.member.clusterId.toString(16) };
     const call = { ...parts, headers, name: rest.startsWith("/") ? rest.slice(1) : rest };
     try {
@@ -39,8 +39,8 @@ export function createMembers(parts: MembersParts): (request: HttpRequest, rest:
       return await (request.method === "PUT" ? update(request, call) : remove(call));
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      if (error.code === "notCapable") return messageAnswer(501, error.message, call.headers);
-      return messageAnswer(500, "Internal Server Error", call.headers);
+      if (error.code === "notCapable") return messageResponse(501, error.message, call.headers);
+      return messageResponse(500, "Internal Server Error", call.headers);
     }
   };
 }
@@ -52,10 +52,10 @@ interface Call extends MembersParts {
 
 function show({ member, headers, name }: Call): HttpResponse {
   if (name === "") return jsonAnswer(200, `{"members":[${member.members().map(formatMember).join(",")}]}\n`, headers);
-  if (name !== "leader") return messageAnswer(404, "Not found", headers);
+  if (name !== "leader") return messageResponse(404, "Not found", headers);
   const leaderId = member.leaderId();
   const leader = member.members().find(({ id }) => id === leaderId);
-  if (leader === undefined) return messageAnswer(503, "During election", headers);
+  if (leader === undefined) return messageResponse(503, "During election", headers);
   return jsonAnswer(200, `${formatMember(leader)}\n`, headers);
 }
 
@@ -81,7 +81,7 @@ async function remove(call: Call): Promise<HttpResponse> {
   const members = call.member.members();
   // A journal server has no peer URLs, and gives its own reason for refusing.
   const isLast = members.length === 1 && members[0]?.id === id && members[0].peerUrls.length > 0;
-  if (isLast && !call.dialect.removesLastMember) return messageAnswer(500, "Internal Server Error", call.headers);
+  if (isLast && !call.dialect.removesLastMember) return messageResponse(500, "Internal Server Error", call.headers);
   return settle(await call.member.removeMember(id), { ...call, id });
 }
 
@@ -89,13 +89,13 @@ async function remove(call: Call): Promise<HttpResponse> {
 function settle(outcome: MembershipOutcome, { id, dialect, headers }: Call & { id: bigint }): HttpResponse {
   switch (outcome) {
     case "idExists":
-      return messageAnswer(409, `${dialect.errorSource}: ID exists`, headers);
+      return messageResponse(409, `${dialect.errorSource}: ID exists`, headers);
     case "peerUrlExists":
-      return messageAnswer(409, `${dialect.errorSource}: peerURL exists`, headers);
+      return messageResponse(409, `${dialect.errorSource}: peerURL exists`, headers);
     case "notFound":
-      return messageAnswer(404, `No such member: ${id.toString(16)}`, headers);
+      return messageResponse(404, `No such member: ${id.toString(16)}`, headers);
     case "removed":
-      return messageAnswer(410, `Member permanently removed: ${id.toString(16)}`, headers);
+      return messageResponse(410, `Member permanently removed: ${id.toString(16)}`, headers);
     case "done":
       return { status: 204, headers, body: "" };
     default:
@@ -105,7 +105,7 @@ function settle(outcome: MembershipOutcome, { id, dialect, headers }: Call & { i
 
 function memberId({ name, headers }: Call): bigint | HttpResponse {
   if (name === "") return plainError(405, "Method Not Allowed", headers);
-  if (!/^[0-9a-fA-F]{1,16}$/.test(name)) return messageAnswer(404, `No such member: ${name}`, headers);
+  if (!/^[0-9a-fA-F]{1,16}$/.test(name)) return messageResponse(404, `No such member: ${name}`, headers);
   return BigInt(`0x${name}`);
 }
 
@@ -113,22 +113,26 @@ function readPeerUrls(request: HttpRequest, { headers, dialect }: Call): { peerU
   const declared = request.headers["content-type"] ?? "";
   const type = declared.includes(";") ? parseMediaType(declared).type : declared;
   if (type !== "application/json")
-    return messageAnswer(415, `Bad Content-Type ${type}, accept application/json`, headers);
+    return messageResponse(415, `Bad Content-Type ${type}, accept application/json`, headers);
   let fields: unknown;
   try {
     fields = JSON.parse(new TextDecoder().decode(request.body));
   } catch {
     const isEmpty = request.body.length === 0;
     const why = isEmpty ? "unexpected end of JSON input" : "invalid character looking for beginning of value";
-    return messageAnswer(400, why, headers);
+    return messageResponse(400, why, headers);
   }
   if (typeof fields !== "object" || fields === null)
-    return messageAnswer(400, "json: cannot unmarshal value into Go value of type struct", headers);
+    return messageResponse(400, "json: cannot unmarshal value into Go value of type struct", headers);
   const urls: unknown = (fields as Record<string, unknown>)["peerURLs"] ?? [];
   if (!Array.isArray(urls) || !urls.every((url) => typeof url === "string"))
-    return messageAnswer(400, "json: cannot unmarshal value into Go struct field .peerURLs of type []string", headers);
+    return messageResponse(
+      400,
+      "json: cannot unmarshal value into Go struct field .peerURLs of type []string",
+      headers,
+    );
   const problem = checkPeerUrls(urls, dialect);
-  if (problem !== undefined) return messageAnswer(400, problem, headers);
+  if (problem !== undefined) return messageResponse(400, problem, headers);
   return { peerUrls: urls.map((url) => url.trim()).toSorted() };
 }
 

@@ -2,7 +2,7 @@
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import type { FollowerStats, HttpResponse } from "../../ports/index.ts";
 import { formatTime, nanosOf } from "../../v2/index.ts";
-import { jsonAnswer, messageAnswer } from "../http/index.ts";
+import { jsonAnswer, messageResponse } from "../http/index.ts";
 import type { SelfStats, V2Member } from "./v2-member.ts";
 
 /** Returns this member's counts of operations on the tree. */
@@ -49,7 +49,7 @@ function rates(figures: Record<string, number | undefined>): Record<string, numb
 /** Returns the leader's figures of its followers; 403 on other members. */
 export function leaderStats(member: V2Member): HttpResponse {
   const followers = member.followerStats();
-  if (followers === undefined) return messageAnswer(403, "not current leader");
+  if (followers === undefined) return messageResponse(403, "not current leader");
   const body = followers.map((follower) => `"${follower.id.toString(16)}":${formatFollower(follower)}`).join(",");
   return jsonAnswer(200, `{"leader":"${member.id.toString(16)}","followers":{${body}}}`);
 }

@@ -9,7 +9,7 @@
 import { grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
 import type { HandledCall, Metadata, WireObserver } from "@etcd-ts/wire";
 import { createGrpcMethodMetrics, type GrpcMethodMetrics, type GrpcType } from "../../api/ops/index.ts";
-import { declareAnswerTimes, type RequestTimes } from "../../member/index.ts";
+import { declareResponseTimes, type RequestTimes } from "../../member/index.ts";
 import type { Clock, Counter, Metrics } from "../../ports/index.ts";
 
 const grpcTypes = {
@@ -84,7 +84,7 @@ export class GrpcServerMetrics implements WireObserver {
     this.#metrics = metrics;
     this.#options = options;
     this.#slowest = options.slowest ?? noCalls;
-    this.#answerTimes = declareAnswerTimes(metrics);
+    this.#answerTimes = declareResponseTimes(metrics);
     const bytes = (verb: string, preposition: string) =>
       metrics.counter({
         name: `etcd_network_client_grpc_${verb}_bytes_total`,

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RecordedMetrics } from "../../testing/index.ts";
-import { declareAnswerTimes, declareApplyTimes } from "./request-times.ts";
+import { declareApplyTimes, declareResponseTimes } from "./request-times.ts";
 
 test("requests are counted by what they ask for and whether they succeeded", () => {
   const metrics = new RecordedMetrics();
-  const times = declareAnswerTimes(metrics);
+  const times = declareResponseTimes(metrics);
   times.observe("leaseGrant", true, 1);
   times.observe("leaseGrant", true, 2);
   times.observe("leaseGrant", false, 7000);

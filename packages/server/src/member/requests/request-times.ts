@@ -52,7 +52,7 @@ export function declareApplyTimes(metrics: Metrics): RequestTimes {
 }
 
 /** Declares the histogram of response latency by request type, for proposals and reads. */
-export function declareAnswerTimes(metrics: Metrics): RequestTimes {
+export function declareResponseTimes(metrics: Metrics): RequestTimes {
   const family: HistogramOptions = {
     name: "etcd_server_request_duration_seconds",
     help: "Response latency distribution in seconds for each type.",
