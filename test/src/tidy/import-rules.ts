@@ -41,7 +41,7 @@ const serverLevels: readonly (readonly string[])[] = [
   ["member"],
   // Optional features, which the core of a member must not import.
   ["backup", "journal", "limits", "joining"],
-  ["replica"],
+  ["autopilot", "replica"],
   ["features"],
   ["witness"],
   ["peer"],

@@ -1,12 +1,14 @@
 /** The one list of replicated extensions. Everything that applies, copies or exports the state takes them from here. */
 
 import { type Extension, type Extensions, kindsOf, snapshotPrefixesOf } from "../apply/index.ts";
+import { autopilotExtension } from "../autopilot/index.ts";
 import { quotaExtension } from "../limits/index.ts";
 import { replicaExtension } from "../replica/index.ts";
 
 const byName = {
   replica: replicaExtension,
   quota: quotaExtension,
+  autopilot: autopilotExtension,
 } as const satisfies Record<string, Extension>;
 
 /** The descriptors of all extensions of this release. */

@@ -1,6 +1,7 @@
 /** A member with all optional features. This is the only place that connects features to the core, and to each other. */
 
 import type { Extension } from "../apply/index.ts";
+import { Autopilot } from "../autopilot/index.ts";
 import type { BackupOptions, BackupStatus } from "../backup/index.ts";
 import { type Backup, createBackup } from "../backup/index.ts";
 import type { JournalStart } from "../journal/index.ts";
@@ -16,7 +17,7 @@ import type {
   MemberPorts,
   MemberStart,
 } from "../member/index.ts";
-import { Member, startRaftMember } from "../member/index.ts";
+import { Member, MemberCluster, startRaftMember } from "../member/index.ts";
 import type { ReplicaSource } from "../replica/index.ts";
 import { installCheckpoint, Replica } from "../replica/index.ts";
 import type { ExtensionStates } from "./extensions.ts";
@@ -44,6 +45,8 @@ export class FullMember extends Member {
   readonly traffic: ClientTraffic;
   /** The status and the promotion of a replica cluster. */
   readonly replica: Replica;
+  /** The leader's automatic actions; undefined on a journal, which has no membership to manage. */
+  readonly autopilot: Autopilot | undefined;
   readonly #backup: Backup | undefined;
 
   /** Admission checks run in the order in which the features are created here. */
@@ -56,7 +59,8 @@ export class FullMember extends Member {
     limitPendingWrites(this.admission, { memory, proposals: this.proposer.pending });
     this.replica = new Replica(this, ports.replicaSource);
     this.#backup = ports.backup && createBackup(this, ports.backup, (parent) => this.replica.isPromotedFrom(parent));
-    this.addServices([memory, this.replica, this.#backup]);
+    this.autopilot = this.cluster instanceof MemberCluster ? new Autopilot(this, this.cluster) : undefined;
+    this.addServices([this.autopilot, memory, this.replica, this.#backup]);
   }
 
   override get isReadOnly(): boolean {

@@ -32,6 +32,10 @@ export interface ClusterHost {
   readonly store: MemoryDisk;
   /** While set, WAL fsyncs on this host hang. */
   isStuck: boolean;
+  /** The duration of a WAL fsync on this host. */
+  fsyncMs: number;
+  /** Settings of this host's next start, which override the cluster's. */
+  options: Partial<MemberOptions>;
   /** The clock of the host's current process. */
   clock: LifeClock;
   /** The running member; undefined while the process is down. */
@@ -82,6 +86,8 @@ export class FakeCluster {
       }),
       store: new MemoryDisk(),
       isStuck: false,
+      fsyncMs: 0,
+      options: {},
       clock: new LifeClock(this.clock),
       member: undefined,
       ends: [],
@@ -110,6 +116,7 @@ export class FakeCluster {
       {
         ...baseOptions,
         ...this.#options,
+        ...host.options,
         name: host.name,
         dataDir: `${host.name}.etcd`,
         initialCluster: this.hosts.map(({ name, url }) => `${name}=${url}`).join(","),
@@ -183,6 +190,7 @@ export class FakeCluster {
   }
 }
 
-function delayOf({ isStuck }: ClusterHost, { kind, path }: DiskOperation): number {
-  return isStuck && kind === "datasync" && path.includes("/wal") ? 1e9 : 0;
+function delayOf({ isStuck, fsyncMs }: ClusterHost, { kind, path }: DiskOperation): number {
+  if (kind !== "datasync" || !path.includes("/wal")) return 0;
+  return isStuck ? 1e9 : fsyncMs;
 }

@@ -1,0 +1,2 @@
+export { Autopilot } from "./autopilot.ts";
+export { autopilotExtension } from "./stored-settings.ts";
