@@ -1,18 +1,18 @@
 /**
  * Writes checkpoints and trims the journal, on the leader only. A checkpoint is the content of the store, as Raft members send it to
- * each other (`snapshot/store-content.ts`). The database fences each step by the term, so a former leader publishes nothing.
+ * each other (`member/snapshot/store-content.ts`). The database fences each step by the term, so a former leader publishes nothing.
  *
  * A checkpoint is due when the batches since the last one are as large as that checkpoint, which bounds both the journal's size
  * and the share of the database's writes that checkpoints take.
  */
 
 import { assert } from "../lib/assert.ts";
-import type { MemberOptions } from "../member/index.ts";
-import { encodeContent } from "../member/index.ts";
-import type { BackendView, Clock, Counter, Logger } from "../ports/index.ts";
+import { encodeContent, type MemberCore } from "../member/index.ts";
+import type { Counter } from "../ports/index.ts";
 import { writeChunks } from "./checkpoints.ts";
 import type { JournalDatabase, JournalHead } from "./database.ts";
 import type { JournalLog } from "./journal-log.ts";
+import type { LiveServers } from "./live-servers.ts";
 import { readPosition } from "./position-record.ts";
 
 /** The number of appended bytes that counts like `snapshotCount` entries toward the next checkpoint. */
@@ -25,17 +25,12 @@ const sweepEveryMs = 60_000;
 /** Dependencies and settings of `Checkpointer`. */
 export interface CheckpointerParts {
   readonly database: JournalDatabase;
-  readonly journal: Pick<JournalLog, "leader" | "head">;
-  readonly clock: Pick<Clock, "nowMs">;
-  readonly log: Logger;
+  readonly member: MemberCore;
+  readonly journal: JournalLog;
+  readonly servers: LiveServers;
   readonly written: Counter;
-  readonly options: Pick<MemberOptions, "snapshotCount" | "snapshotCatchupEntries">;
   /** The minimum time between two checkpoints. */
   readonly intervalMs: number;
-  /** Commits the store and opens a view of it. */
-  openView(): Promise<BackendView>;
-  /** Returns the lowest applied index of the other live servers; infinite if there are none. */
-  slowestIndex(): number;
 }
 
 /** Writes checkpoints and deletes what they replace, while this server is the leader. */
@@ -49,12 +44,13 @@ export class Checkpointer {
 
   constructor(parts: CheckpointerParts) {
     this.#parts = parts;
-    this.#notBeforeMs = parts.clock.nowMs() + parts.intervalMs;
+    this.#notBeforeMs = parts.member.ports.clock.nowMs() + parts.intervalMs;
   }
 
   /** Starts a checkpoint or cleanup if one is due. Call it on every tick. */
   tick(): void {
-    const { journal, clock, log } = this.#parts;
+    const { journal } = this.#parts;
+    const { clock, log } = this.#parts.member.ports;
     if (this.#running !== undefined || !journal.leader.isSelf) return;
     const isDue = clock.nowMs() >= this.#notBeforeMs && this.#isDue(journal.head);
     if (!isDue && clock.nowMs() < this.#sweepAtMs) return;
@@ -79,16 +75,18 @@ export class Checkpointer {
     const checkpointIndex = checkpoint?.index ?? 0;
     if (checkpointIndex < this.#writtenIndex) return false;
     const entryCount = index - checkpointIndex;
-    if (entryCount < this.#parts.options.snapshotCount && appendedBytes < worthwhileBytes) return false;
+    if (entryCount < this.#parts.member.options.snapshotCount && appendedBytes < worthwhileBytes) return false;
     return entryCount > 0 && appendedBytes + entryCount * rowBytes >= (checkpoint?.sizeBytes ?? 0);
   }
 
   async #checkpoint(): Promise<void> {
-    const { database, journal, clock, log, written, intervalMs, openView } = this.#parts;
+    const { database, journal, written, intervalMs, member } = this.#parts;
+    const { clock, log } = this.#parts.member.ports;
     const startedMs = clock.nowMs();
     const draft = await database.beginCheckpoint({ clusterId: journal.head.clusterId, term: journal.leader.term });
     if (draft === undefined) return;
-    const view = await openView();
+    await member.commitScheduler.commit();
+    const view = member.state.backend.view();
     const index = readPosition(view)?.index;
     assert(index !== undefined, "a leader has applied the beginning of its term");
     const extent = await writeChunks(database, { draft, content: encodeContent(view) });
@@ -105,13 +103,18 @@ export class Checkpointer {
 
   /** Returns the index to trim the journal to. Keeps entries for servers that lag or restart, but none from before the previous checkpoint. */
   #trimmedIndexFor(index: number): number {
-    const { journal, options, slowestIndex } = this.#parts;
-    const needed = Math.min(index - options.snapshotCatchupEntries, slowestIndex());
+    const { journal, servers } = this.#parts;
+    const { options } = this.#parts.member;
+    const needed = Math.min(
+      index - options.snapshotCatchupEntries,
+      ...Array.from(servers.others.values(), ({ appliedIndex }) => appliedIndex),
+    );
     return Math.min(index, Math.max(needed, journal.head.checkpoint?.index ?? 0));
   }
 
   async #sweep(): Promise<void> {
-    const { database, clock } = this.#parts;
+    const { database } = this.#parts;
+    const { clock } = this.#parts.member.ports;
     this.#sweepAtMs = clock.nowMs() + sweepEveryMs;
     await database.trim();
     await database.removeServers();

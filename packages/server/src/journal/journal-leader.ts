@@ -5,26 +5,13 @@
  * the holder needs a new term, which fences off any leader-only entry of the old term that is still in flight.
  */
 
-import type { LeaderView } from "../member/index.ts";
+import type { LeaderView, MemberCore } from "../member/index.ts";
 import { formatId } from "../membership/index.ts";
-import type { Clock, Counter, Logger } from "../ports/index.ts";
 import type { JournalTerm } from "./database.ts";
-
-/** Dependencies of `JournalLeader`, and its change callbacks. */
-export interface JournalLeaderParts {
-  readonly memberId: bigint;
-  readonly clock: Pick<Clock, "wallMs">;
-  readonly log: Logger;
-  readonly changes: Counter;
-  /** Called when a new leader becomes known. */
-  onElected(): void;
-  /** Called when the leader has changed, or is lost. */
-  onChanged(): void;
-}
 
 /** The leader as this server knows it. There is none until the server has caught up with the journal. */
 export class JournalLeader implements LeaderView {
-  readonly #parts: JournalLeaderParts;
+  readonly #member: MemberCore;
   #latest: JournalTerm;
   /** This server must not lead in this term or an earlier one. */
   #spentTerm: number;
@@ -33,8 +20,8 @@ export class JournalLeader implements LeaderView {
   #sinceMs = 0;
 
   /** `atStart` is the journal's term when this process started. */
-  constructor(parts: JournalLeaderParts, atStart: JournalTerm) {
-    this.#parts = parts;
+  constructor(member: MemberCore, atStart: JournalTerm) {
+    this.#member = member;
     this.#latest = atStart;
     this.#spentTerm = atStart.term;
   }
@@ -44,7 +31,7 @@ export class JournalLeader implements LeaderView {
   }
 
   get isSelf(): boolean {
-    return this.#id === this.#parts.memberId;
+    return this.#id === this.#member.memberId;
   }
 
   get term(): number {
@@ -84,21 +71,22 @@ export class JournalLeader implements LeaderView {
 
   #update(): void {
     const { term, holder } = this.#latest;
-    const isSpent = holder === this.#parts.memberId && term <= this.#spentTerm;
+    const isSpent = holder === this.#member.memberId && term <= this.#spentTerm;
     this.#set(this.#isCurrent && !isSpent ? holder : 0n);
   }
 
   #set(id: bigint): void {
     if (id === this.#id) return;
-    const { clock, log, changes, onElected, onChanged } = this.#parts;
+    const { clock, log } = this.#member.ports;
+    const { counters, events } = this.#member;
     if (id === 0n) log.info("lost leader", { "leader-id": formatId(this.#id), term: this.term });
     else {
       log.info("elected leader", { "leader-id": formatId(id), term: this.term });
-      changes.inc();
-      onElected();
+      counters.leaderChanges.inc();
+      events.leaderElected.emit();
     }
     this.#id = id;
     this.#sinceMs = clock.wallMs();
-    onChanged();
+    events.leaderChanged.emit();
   }
 }

@@ -1,7 +1,7 @@
 /** Creates and wires the components of a member whose log is a journal in a database. */
 
 import { type BasicStatus, emptyConfState, noNode, Role } from "@etcd-ts/raft";
-import { kindsOf } from "../apply/index.ts";
+import { digestPrefix, type TokenDigests } from "../auth/index.ts";
 import { assert } from "../lib/assert.ts";
 import { waitMs } from "../lib/wait.ts";
 import type { CreateReplication, Replication } from "../member/index.ts";
@@ -15,7 +15,7 @@ import {
   StoreContentError,
 } from "../member/index.ts";
 import type { OpenDigest } from "../ports/index.ts";
-import { initialHash } from "./batch.ts";
+import { initialHash, sha256 } from "./batch.ts";
 import { Checkpointer } from "./checkpointer.ts";
 import { readChunks } from "./checkpoints.ts";
 import { type JournalDatabase, JournalError, type JournalHead } from "./database.ts";
@@ -27,7 +27,6 @@ import type { LiveMembership } from "./live-membership.ts";
 import { LiveServers } from "./live-servers.ts";
 import { Mailbox } from "./mailbox.ts";
 import { readOrigin, readPosition, writeOrigin, writePosition } from "./position-record.ts";
-import { createTokenDigests } from "./token-digests.ts";
 
 const startPollMs = 5;
 
@@ -84,9 +83,8 @@ export function journalReplication(resources: JournalResources): CreateReplicati
 
 function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
   const { member, database, openDigest, head, metrics } = inputs;
-  const { ports, options, memberId, state, counters, events } = member;
+  const { ports, options, memberId, state, events } = member;
   const { clock, log, random } = ports;
-  const callbacks = { onElected: events.leaderElected.emit, onChanged: events.leaderChanged.emit };
   const start = { index: 0, hash: initialHash(openDigest, head.clusterId) };
   return new JournalLog({
     database,
@@ -95,7 +93,7 @@ function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
     openDigest,
     metrics,
     head,
-    leader: new JournalLeader({ memberId, clock, log, changes: counters.leaderChanges, ...callbacks }, head),
+    leader: new JournalLeader(member, head),
     position: {
       read: () => readPosition(state.backend) ?? start,
       write: (position, origin) => {
@@ -122,8 +120,8 @@ function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
 
 function createPeers(parts: JournalParts, space: SpaceKeeper): Peers {
   const { member, database, journal, membership } = parts;
-  const { ports, options, events, memberId, proposer } = member;
-  const { clock, log, random } = ports;
+  const { ports, options, memberId, proposer } = member;
+  const { clock, random } = ports;
   const mailbox: Mailbox = new Mailbox({
     memberId,
     clock,
@@ -134,26 +132,13 @@ function createPeers(parts: JournalParts, space: SpaceKeeper): Peers {
     onAnnouncement: (from, body) => servers.onAnnouncement(from, body),
   });
   const servers = new LiveServers({
+    member,
     database,
     journal,
     membership,
-    clock,
-    log,
-    memberId,
     session: random.uint64(),
     ttlMs: livenessMs(options),
-    describeSelf: () => ({
-      name: options.name,
-      version: options.version,
-      extensions: kindsOf(ports.extensions),
-      knowsTokenDigests: true,
-      appliedIndex: member.appliedIndex,
-      revision: member.store.currentRevision,
-      dbBytes: member.sizes.sizeBytes,
-      dbInUseBytes: member.sizes.sizeInUseBytes,
-    }),
     announce: (body) => mailbox.announce(body),
-    onFatal: events.failed.emit,
   });
   const timeoutMs = requestTimeoutMs(options);
   const tokenDigests = createTokenDigests(parts.openDigest, servers);
@@ -163,16 +148,14 @@ function createPeers(parts: JournalParts, space: SpaceKeeper): Peers {
 
 function connect(parts: JournalParts & Peers): Replication {
   const { member, database, journal, servers, mailbox, cluster } = parts;
-  const { ports, options, state, events } = member;
+  const { ports, events } = member;
   const checkpointer = new Checkpointer({
-    ...ports,
+    member,
     database,
     journal,
-    options,
+    servers,
     written: parts.metrics.checkpointsWritten,
     intervalMs: parts.checkpointIntervalMs,
-    openView: () => member.commitScheduler.commit().then(() => state.backend.view()),
-    slowestIndex: () => Math.min(...[...servers.others.values()].map(({ appliedIndex }) => appliedIndex)),
   });
   declareJournalGauges(ports.metrics, {
     head: () => journal.head,
@@ -279,4 +262,26 @@ async function loadCheckpoint(parts: JournalParts): Promise<void> {
   member.quotaUsage.reload();
   metrics.checkpointsLoaded.inc();
   member.reads.release(index);
+}
+
+/** Every request with a token needs its digest, so the recent ones are cached. */
+const cachedDigestsMax = 10_000;
+
+/**
+ * Returns the digests that keep simple tokens out of the journal's tables: a login's entry carries only the SHA-256 of the token's random
+ * part. They are in use while every live server can check a token against one.
+ */
+function createTokenDigests(openDigest: OpenDigest, servers: Pick<LiveServers, "others">): TokenDigests {
+  const cache = new Map<string, string>();
+  return {
+    isInUse: () => [...servers.others.values()].every(({ knowsTokenDigests }) => knowsTokenDigests === true),
+    of(secret) {
+      let digest = cache.get(secret);
+      if (digest !== undefined) return digest;
+      digest = digestPrefix + btoa(String.fromCharCode(...sha256(openDigest, new TextEncoder().encode(secret))));
+      if (cache.size >= cachedDigestsMax) cache.clear();
+      cache.set(secret, digest);
+      return digest;
+    },
+  };
 }

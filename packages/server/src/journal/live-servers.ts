@@ -6,8 +6,10 @@
  * A server also announces in the journal that it has become ready or is leaving, so that a linearizable member list is current.
  */
 
+import { kindsOf } from "../apply/index.ts";
+import type { MemberCore } from "../member/index.ts";
 import { formatId } from "../membership/index.ts";
-import type { Clock, Logger, Timer } from "../ports/index.ts";
+import type { Timer } from "../ports/index.ts";
 import { type JournalDatabase, JournalError, JournalUnavailableError } from "./database.ts";
 import type { JournalLog } from "./journal-log.ts";
 import type { LiveMembership } from "./live-membership.ts";
@@ -35,17 +37,13 @@ export interface ServerInfo {
 
 /** Dependencies and callbacks of `LiveServers`. */
 export interface LiveServersParts {
-  readonly database: Pick<JournalDatabase, "heartbeat" | "removeServers">;
-  readonly journal: Pick<JournalLog, "leader" | "claim" | "reportUnavailable">;
+  readonly member: MemberCore;
+  readonly database: JournalDatabase;
+  readonly journal: JournalLog;
   readonly membership: LiveMembership;
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly memberId: bigint;
   readonly session: bigint;
   readonly ttlMs: number;
-  describeSelf(): Omit<ServerInfo, "clientUrls" | "isBehind">;
   announce(body: Uint8Array): void;
-  onFatal(error: Error): void;
 }
 
 /** The live servers of a journal, as of this server's last heartbeat and the announcements since. */
@@ -92,7 +90,8 @@ export class LiveServers {
 
   /** Stops the heartbeats, deletes this server's row and announces that. */
   async leave(): Promise<void> {
-    const { database, memberId, session, announce } = this.#parts;
+    const { database, session, announce } = this.#parts;
+    const { memberId } = this.#parts.member;
     this.stop();
     await this.#beating;
     // The row expires if it cannot be deleted.
@@ -102,7 +101,7 @@ export class LiveServers {
 
   /** Handles the announcement of a server: its description, or nothing if it is leaving. */
   onAnnouncement(from: bigint, body: Uint8Array): void {
-    if (from === this.#parts.memberId) return;
+    if (from === this.#parts.member.memberId) return;
     this.#announcementCount++;
     if (body.length === 0) this.#others.delete(from);
     else this.#others.set(from, JSON.parse(new TextDecoder().decode(body)) as ServerInfo);
@@ -110,7 +109,9 @@ export class LiveServers {
   }
 
   async #beatOnce(): Promise<boolean> {
-    const { clock, ttlMs, journal, onFatal } = this.#parts;
+    const { clock } = this.#parts.member.ports;
+    const { ttlMs, journal } = this.#parts;
+    const { events } = this.#parts.member;
     if (this.#isStopped) return false;
     this.#timer?.cancel();
     try {
@@ -119,7 +120,7 @@ export class LiveServers {
     } catch (error) {
       if (this.#isStopped) return false;
       if (error instanceof JournalUnavailableError) journal.reportUnavailable(error);
-      else onFatal(error as Error);
+      else events.failed.emit(error as Error);
       return false;
     } finally {
       if (!this.#isStopped) this.#timer = clock.setTimer(ttlMs / heartbeatsPerTtl, () => void this.beat());
@@ -127,7 +128,9 @@ export class LiveServers {
   }
 
   async #exchange(): Promise<void> {
-    const { database, journal, clock, memberId: id, session, ttlMs } = this.#parts;
+    const { database, journal, session, ttlMs } = this.#parts;
+    const { clock } = this.#parts.member.ports;
+    const { memberId: id } = this.#parts.member;
     const { term, id: leaderId, isCurrent } = journal.leader;
     const announcementCount = this.#announcementCount;
     const info = JSON.stringify(this.#self());
@@ -148,7 +151,9 @@ export class LiveServers {
 
   /** Of two processes with one ID, the established one takes its row back, and the one that has just taken it over stops. */
   #onTaken(): Promise<void> {
-    const { clock, log, memberId, ttlMs } = this.#parts;
+    const { clock, log } = this.#parts.member.ports;
+    const { memberId } = this.#parts.member;
+    const { ttlMs } = this.#parts;
     const problem = `another server has started with this server's ID ${formatId(memberId)}, on a copy of its data directory`;
     if (clock.nowMs() - (this.#tookOverMs ?? 0) < ttlMs)
       throw new JournalError(`${problem}. Start each server with an empty data directory of its own`);
@@ -158,12 +163,14 @@ export class LiveServers {
   }
 
   #self(): ServerInfo {
-    const { describeSelf, journal } = this.#parts;
-    return { ...describeSelf(), clientUrls: this.#clientUrls, isBehind: !journal.leader.isCurrent };
+    const { member, journal } = this.#parts;
+    return { ...describe(member), clientUrls: this.#clientUrls, isBehind: !journal.leader.isCurrent };
   }
 
   #updateMembership(): void {
-    const { membership, memberId, log } = this.#parts;
+    const { membership } = this.#parts;
+    const { memberId } = this.#parts.member;
+    const { log } = this.#parts.member.ports;
     const before = membership.members;
     const ready = [...this.#others].filter(([, { clientUrls }]) => clientUrls !== undefined);
     membership.setLive(
@@ -175,4 +182,18 @@ export class LiveServers {
     if (members !== before && members.length !== before.length && before.length > 0)
       log.info("live servers changed", { servers: members.map(({ id, name }) => `${name} (${formatId(id)})`) });
   }
+}
+
+function describe(member: MemberCore): ServerInfo {
+  const { ports, options } = member;
+  return {
+    name: options.name,
+    version: options.version,
+    extensions: kindsOf(ports.extensions),
+    knowsTokenDigests: true,
+    appliedIndex: member.appliedIndex,
+    revision: member.store.currentRevision,
+    dbBytes: member.sizes.sizeBytes,
+    dbInUseBytes: member.sizes.sizeInUseBytes,
+  };
 }

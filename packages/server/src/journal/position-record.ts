@@ -3,6 +3,7 @@
  * entries that led to it, so a restarted server, and one that has loaded a checkpoint, can verify the batches that follow.
  */
 
+import { assert } from "../lib/assert.ts";
 import { equalBytes } from "../lib/bytes.ts";
 import { type Backend, type BackendPair, buckets } from "../ports/index.ts";
 import type { JournalOrigin, JournalPosition } from "./database.ts";
@@ -12,6 +13,7 @@ const originKey = new TextEncoder().encode("journalOrigin");
 
 /** Encodes a journal position as a backend key-value pair, in new buffers. */
 export function positionPair({ index, hash }: JournalPosition): BackendPair {
+  assert(Number.isSafeInteger(index) && index >= 0 && hash.length === 32, "a position is an index and a SHA-256");
   const value = new Uint8Array(8 + hash.length);
   new DataView(value.buffer).setBigUint64(0, BigInt(index));
   value.set(hash, 8);

@@ -7,6 +7,7 @@ import { waitMs } from "../lib/wait.ts";
 import type { CreateMember, Member } from "../member/index.ts";
 import {
   type Identity,
+  journalMarkerPath,
   type LocalPorts,
   type MemberOptions,
   memberPaths,
@@ -17,12 +18,19 @@ import {
   type StateSource,
   whenFree,
 } from "../member/index.ts";
-import { formatId } from "../membership/index.ts";
-import { type Backend, type OpenDigest, type Random, StoreCorruptionError } from "../ports/index.ts";
+import { formatId, parseId } from "../membership/index.ts";
+import {
+  type Backend,
+  type Disk,
+  type OpenDigest,
+  type Random,
+  readTextFile,
+  replaceTextFile,
+  StoreCorruptionError,
+} from "../ports/index.ts";
 import { initialHash } from "./batch.ts";
 import { type JournalDatabase, JournalError, type JournalHead, JournalUnavailableError } from "./database.ts";
 import { checkHead } from "./head-check.ts";
-import { readIdentity, writeIdentity } from "./journal-directory.ts";
 import { journalReplication } from "./journal-replication.ts";
 import { LiveMembership } from "./live-membership.ts";
 
@@ -148,4 +156,38 @@ async function openCache({ ports, options }: Starting, headers: Omit<StateSource
       await ports.disk.remove(path);
     }
   }
+}
+
+type Directory = Pick<MemberOptions, "dataDir" | "walDir">;
+
+/** Returns the identity of the server that used the directory, or undefined if none has. Throws if it holds a Raft member's data. */
+async function readIdentity(disk: Disk, options: Directory): Promise<Identity | undefined> {
+  const path = journalMarkerPath(options);
+  const text = await readTextFile(disk, path);
+  if (text === undefined) return void (await refuseRaftDirectory(disk, options));
+  const [, cluster = "", member = ""] = /^cluster (\w+)\nmember (\w+)\n$/.exec(text) ?? [];
+  const [clusterId, memberId] = [parseId(cluster), parseId(member)];
+  if (clusterId !== undefined && memberId !== undefined) return { clusterId, memberId };
+  throw new Error(`${path} is corrupt: delete the data directory ${options.dataDir}, which is only a cache`);
+}
+
+async function refuseRaftDirectory(disk: Disk, options: Directory): Promise<void> {
+  const { wal, snapshots, store } = memberPaths(options);
+  for (const path of [wal, snapshots, store]) {
+    if ((await disk.stat(path)) === undefined) continue;
+    throw new Error(
+      `the data directory ${options.dataDir} belongs to a Raft member (it has ${path}): use an empty directory with ` +
+        '--journal-url. To move its data to a journal, run "etcdctl snapshot save", then "etcdutl snapshot restore FILE --journal-url URL"',
+    );
+  }
+}
+
+/**
+ * Writes the file `member/journal` atomically and durably, before the store is created. It holds the server's ID, and keeps the
+ * directory from being used with another journal, or with Raft.
+ */
+async function writeIdentity(disk: Disk, options: Directory & Identity): Promise<void> {
+  const path = journalMarkerPath(options);
+  const text = `cluster ${formatId(options.clusterId)}\nmember ${formatId(options.memberId)}\n`;
+  await replaceTextFile(disk, { path, text });
 }

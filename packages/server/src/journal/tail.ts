@@ -21,7 +21,6 @@ import {
   type StoredBatch,
 } from "./database.ts";
 import { checkHead, stoppedError } from "./head-check.ts";
-import { descendsFrom } from "./origin.ts";
 
 /** A batch that continues the hash chain. Its position is that of its last record. */
 export interface VerifiedBatch extends JournalPosition, JournalTerm {
@@ -227,4 +226,14 @@ export class Tail {
 
 function replaced({ index }: JournalPosition): HistoryLostError {
   return new HistoryLostError(`has applied entry ${index}, but the journal's hash chain does not continue from it`);
+}
+
+/**
+ * Returns whether `current` must once have had the entries that were committed to `source`. A physical copy has the same tables,
+ * but a database loses commits only by a restart or a promotion. So `source` is a copy if `current` was running before it started,
+ * and has not been promoted past it.
+ */
+function descendsFrom(current: JournalOrigin | undefined, source: JournalOrigin | undefined): boolean {
+  if (current === undefined || current.tables !== source?.tables) return false;
+  return current.startedMs >= source.startedMs || current.timeline > source.timeline;
 }

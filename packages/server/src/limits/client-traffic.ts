@@ -1,11 +1,12 @@
 /** Connects a member's rate limiter and client statistics to its admission point. */
 
 import type { quotapb } from "@etcd-ts/proto";
+import { PutRequest, services, TxnRequest } from "@etcd-ts/proto";
 import { rootName } from "../auth/index.ts";
-import type { Member } from "../member/index.ts";
+import type { ClientRequest, Member } from "../member/index.ts";
+import type { MvccStore } from "../mvcc/index.ts";
 import { ClientStats } from "./client-stats.ts";
 import { RateLimiter } from "./rate-limiter.ts";
-import { rewrittenBytesOf } from "./rewritten-bytes.ts";
 import type { WaitQueue } from "./wait-queue.ts";
 
 /** The operations that the APIs need beyond `Admission`: watches outlive their requests, and `top` reads the statistics. */
@@ -38,4 +39,16 @@ export function trackTraffic({ admission, quotas, auth, store, ports }: Member, 
     refusalOfWatch: (client) => limiter.refusalOfWatch(client),
     report: () => stats.report(limiter.watches.all()),
   };
+}
+
+/** Returns the size of the values that a successful request has written again with `ignore_value`. Both branches of a transaction count. */
+function rewrittenBytesOf({ method, message }: ClientRequest, store: MvccStore): number {
+  const ofPut = ({ key, ignoreValue }: PutRequest): number => (ignoreValue ? (store.get(key)?.length ?? 0) : 0);
+  const ofTxn = ({ success, failure }: TxnRequest): number =>
+    [...success, ...failure].reduce(
+      (sum, { requestPut, requestTxn }) => sum + (requestPut ? ofPut(requestPut) : requestTxn ? ofTxn(requestTxn) : 0),
+      0,
+    );
+  if (method === services.KV.Put.path) return ofPut(PutRequest.decode(message!));
+  return method === services.KV.Txn.path ? ofTxn(TxnRequest.decode(message!)) : 0;
 }

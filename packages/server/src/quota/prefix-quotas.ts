@@ -5,7 +5,9 @@
  * Invariants: the use equals what the store holds. It is counted from the key index when a quota is set or loaded, and then follows
  * every change. A write is rejected only if its net effect increases a figure that ends up above its limit.
  */
+
 import { type EtcdError, etcdError, type PutRequest, type quotapb, type RequestOp } from "@etcd-ts/proto";
+import { assert } from "../lib/assert.ts";
 import { compareBytes } from "../lib/bytes.ts";
 import { keyString } from "../lib/key-string.ts";
 import { prefixRange, quoteKey } from "../lib/prefix.ts";
@@ -65,6 +67,8 @@ export class PrefixQuotas {
     const prefix = new Uint8Array(given);
     const range = prefixRange(prefix);
     const [usedBytes, usedKeys] = [this.#store.countBytes(range), this.#store.countKeys(range)];
+    const tracked = this.get(prefix) ?? { usedBytes, usedKeys };
+    assert(tracked.usedBytes === usedBytes && tracked.usedKeys === usedKeys, "a quota's use is what the store holds");
     this.delete(prefix);
     const quota = { prefix, maxBytes, maxKeys, usedBytes, usedKeys, parent: undefined };
     this.#quotas.splice(this.#lastAtMost(prefix) + 1, 0, quota);
@@ -136,6 +140,7 @@ export class PrefixQuotas {
     for (let quota = this.#innermost(key); quota !== undefined; quota = quota.parent) {
       quota.usedBytes += bytesAfter - bytesBefore;
       quota.usedKeys += Math.sign(bytesAfter) - Math.sign(bytesBefore);
+      assert(quota.usedKeys >= 0 && quota.usedBytes >= quota.usedKeys, "a quota loses only what it has counted");
     }
   };
 

@@ -2,7 +2,8 @@
  * Finds the longest of a fixed set of prefixes that a key has. It runs for every put, so the prefixes lie in one array of bytes,
  * and the binary search skips the bytes that the key is known to share with both of its bounds.
  */
-import { joined } from "../lib/bytes.ts";
+import { assert } from "../lib/assert.ts";
+import { compareBytes, joined } from "../lib/bytes.ts";
 
 /** An immutable set of prefixes, which are identified by their positions. */
 export class PrefixTable {
@@ -17,6 +18,7 @@ export class PrefixTable {
     this.#starts = new Int32Array(prefixes.length + 1);
     this.#parents = new Int32Array(prefixes.length);
     for (const [at, prefix] of prefixes.entries()) {
+      assert(at === 0 || compareBytes(prefixes[at - 1]!, prefix) < 0, "prefixes are distinct and ascending");
       this.#starts[at + 1] = this.#starts[at]! + prefix.length;
       this.#parents[at] = this.#longestAmong(prefix, at);
     }

@@ -4,7 +4,9 @@
  *   quota/prefix/PREFIX   quotapb.PrefixQuota, without its use
  *   quota/rate/NAME       quotapb.RateLimit
  */
+
 import { etcdError, quotapb } from "@etcd-ts/proto";
+import { assert } from "../lib/assert.ts";
 import { joined } from "../lib/bytes.ts";
 import { hasPrefix, prefixRange, quoteKey } from "../lib/prefix.ts";
 import { type Backend, type BackendEntry, buckets } from "../ports/index.ts";
@@ -113,6 +115,8 @@ export class QuotaStore {
     else if (deleteQuota !== undefined) this.#deleteQuota(deleteQuota.prefix);
     else if (setRateLimit !== undefined) this.#setRateLimit(setRateLimit);
     else if (deleteRateLimit !== undefined) this.#deleteRateLimit(deleteRateLimit.name);
+    // More would be cut off when the rules are loaded.
+    assert(this.prefixes.size <= rulesMax && this.#rateLimits.size <= rulesMax, "the number of rules is bounded");
     this.#changeCount++;
   }
 

@@ -40,7 +40,9 @@ export async function installCheckpoint(member: Member): Promise<void> {
     for (let number = 0; number < partCount; number++) {
       if (number % partsPerTurn === 0) await new Promise<void>((resolve) => ports.clock.setTimer(0, resolve));
       if (lifetime.isOver) throw etcdError("stopped");
-      yield view.get(buckets.meta, partKey(number))!;
+      const part = view.get(buckets.meta, partKey(number));
+      assert(part !== undefined, "every counted part of a checkpoint is stored");
+      yield part;
     }
   }
   const installed = replicapb.ReplicaRecord.create({ source, position: source.position, checkCount });

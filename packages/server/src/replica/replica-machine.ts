@@ -15,6 +15,7 @@ import type { CoreState, Extension, ExtensionState } from "../apply/index.ts";
 import { decodeCommittedChange, type Extensions, StateMachine } from "../apply/index.ts";
 import type { Requester } from "../auth/index.ts";
 import { recordBranch } from "../backup/index.ts";
+import { assert } from "../lib/assert.ts";
 import { Membership } from "../membership/index.ts";
 import { bumpedRevisionMax } from "../mvcc/index.ts";
 import { buckets } from "../ports/index.ts";
@@ -84,6 +85,7 @@ export class ReplicaMachine implements ExtensionState {
       replicapb.ReplicaCommand.decode(payload);
     if (this.#record?.isPromoted === true) throw etcdError("notReplica");
     if (this.#record === undefined && (promote || !this.isEmpty)) throw etcdError("notReplica");
+    assert(!this.blocksEntries, "a loaded checkpoint is installed before the next command");
     const record = this.#record ?? replicapb.ReplicaRecord.create();
     if (refresh) this.refreshCount++;
     if (promote) this.#promote(record, { by, bumpRevision });
@@ -180,6 +182,11 @@ export class ReplicaMachine implements ExtensionState {
   }
 
   #store(record: ReplicaRecord): void {
+    assert(this.#record?.isPromoted !== true, "promotion is final");
+    assert(
+      (record.position?.index ?? 0) >= (this.#record?.position?.index ?? 0),
+      "only a checkpoint moves a replica back",
+    );
     this.#state.backend.put(buckets.meta, stateKey(), replicapb.ReplicaRecord.encode(record));
     this.#set(record);
   }

@@ -4,14 +4,14 @@
  * Commits are LMDB's plain ones: pages, fdatasync, then the meta page with a synchronous write. lmdb's `overlappingSync` is off. It
  * publishes a transaction before its fsync and syncs again on close, which corrupts the file when the first fsync has failed.
  */
+
 import { closeSync, openSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import type { Database, RootDatabase, Transaction } from "lmdb";
+import type { Database, DatabaseOptions, RootDatabase, Transaction } from "lmdb";
 import { type Bucket, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
 import { freeBytesAt } from "../os/free-space.ts";
 import { withRealImmediate } from "../os/real-timers.ts";
-import { openLending } from "./lending-database.ts";
 import { databaseNames, decodeManifest, type Manifest, manifestDatabase, manifestKey } from "./manifest.ts";
 import { allBuckets } from "./record-format.ts";
 
@@ -129,4 +129,44 @@ export async function assertSpace(
 ): Promise<void> {
   if ((await freeBytesAt(path)) >= bytes + spareBytes) return;
   throw new DiskError(diskErrorCodes.noSpace, { operation, path });
+}
+
+/**
+ * Opens a second, read-only handle for scans. Its keys and values are views of lmdb's buffers, valid until the next entry, at a fifth
+ * of the cost of copies. Opening takes LMDB's write lock.
+ */
+function openLending(root: RootDatabase<Uint8Array, Uint8Array>, name: string): Database<Uint8Array, Uint8Array> {
+  const [keys, values] = [new Lender(), new Lender()];
+  return root.openDB<Uint8Array, Uint8Array>(name, {
+    keyEncoder: {
+      readKey: (source: Uint8Array, start: number, end: number) => keys.view(source, start, end - start),
+      writeKey: (key: Uint8Array, target: Uint8Array, start: number) => {
+        target.set(key, start);
+        return start + key.length;
+      },
+    },
+    encoder: {
+      encode: () => {
+        throw new Error("a read-only handle is written to");
+      },
+      // The buffer is larger than the value, whatever its length says.
+      decode: (source: Uint8Array, length: number) => values.view(source, 0, length),
+    },
+  } as DatabaseOptions);
+}
+
+/** Makes views, and reuses the last one while it fits, since neighbouring entries often have the same size. */
+class Lender {
+  #source: Uint8Array | undefined;
+  #start = 0;
+  #view: Uint8Array = new Uint8Array(0);
+
+  view(source: Uint8Array, start: number, length: number): Uint8Array {
+    if (this.#source !== source || this.#start !== start || this.#view.length !== length) {
+      this.#source = source;
+      this.#start = start;
+      this.#view = new Uint8Array(source.buffer, source.byteOffset + start, length);
+    }
+    return this.#view;
+  }
 }

@@ -4,11 +4,11 @@
  *
  *     I/O ─▶ … ─▶ setImmediate: endOfTurn callbacks ─▶ their promises ─▶ setImmediate: afterTurn callbacks ─▶ I/O
  */
+import { openSync, readSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import type { Clock, Timer } from "../../ports/index.ts";
 import { LoopLoad } from "./loop-load.ts";
 import { clearTimeout, setImmediate, setTimeout } from "./real-timers.ts";
-import { starvedMs } from "./starved-thread.ts";
 
 /** Node fires a longer timeout immediately, so longer delays are split into several timers. */
 const delayMsMax = 2 ** 31 - 1;
@@ -107,5 +107,25 @@ class NodeTimer implements Timer {
       if (leftMs > 0) this.#arm(leftMs);
       else this.#run();
     }, waitMs);
+  }
+}
+
+const text = Buffer.alloc(128);
+let file: number | undefined;
+let isMissing = false;
+
+/**
+ * Returns the total milliseconds this thread was runnable but not running, from Linux's per-thread `schedstat` (proc(5)); undefined
+ * if the system does not report it.
+ */
+function starvedMs(): number | undefined {
+  if (isMissing) return undefined;
+  try {
+    file ??= openSync("/proc/thread-self/schedstat", "r");
+    const [, waitedNs] = text.toString("latin1", 0, readSync(file, text, 0, text.length, 0)).split(" ");
+    return Number(waitedNs) / 1e6;
+  } catch {
+    isMissing = true;
+    return undefined;
   }
 }

@@ -2,6 +2,8 @@
  * The client-facing side of a server: the listeners, one gRPC server for all of them, and the HTTP routes of each
  * emulated release. HTTP and gRPC share addresses unless `--listen-client-http-urls` is set.
  */
+
+import type { HandledCall } from "@etcd-ts/wire";
 import { type ByteStream, GrpcServer } from "@etcd-ts/wire";
 import { gzipCodec } from "@etcd-ts/wire/node";
 import { type ClientListener, ConnectionLimit, descriptorLimit, openSha256, PageServer } from "../../adapters/index.ts";
@@ -22,6 +24,7 @@ import {
 import { createMetricsRoutes, type OpsOptions } from "../../api/ops/index.ts";
 import { createV2Routes, RequestMeter, type V2Auth, type V2Member } from "../../api/v2/index.ts";
 import { type AuditSearch, createCallers, type LoginParts, registerV3 } from "../../api/v3/index.ts";
+import { describeRequest } from "../../apply/index.ts";
 import type { Dialect, ServerConfig } from "../../config/index.ts";
 import type { FullMember } from "../../features/index.ts";
 import type { Clock, HttpHandler, HttpRoute, Logger, Metrics, MetricsReader, PeerClient } from "../../ports/index.ts";
@@ -31,7 +34,6 @@ import { createClientPages } from "./client-pages.ts";
 import { Dashboard } from "./dashboard.ts";
 import { GrpcServerMetrics } from "./grpc-server-metrics.ts";
 import { HttpAccess } from "./http-access.ts";
-import { logSlowUnary } from "./slow-request-log.ts";
 import { grpcLimitsOf, http1LimitsOf, uploadPoolOf } from "./wire-limits.ts";
 
 /** Configuration, dependencies, and the views of the member that each API uses. */
@@ -207,4 +209,38 @@ export class ClientServer {
 function protectedV2(route: HttpRoute, access: HttpAccess): HttpHandler {
   const handler = access.protect(firstRoute([route]), { rules: clientRouteRules });
   return withDecodablePaths(withCleanPaths(handler, () => pageNotFound()));
+}
+
+const requestNames: Readonly<Record<string, string>> = {
+  "/etcdserverpb.KV/Range": "range",
+  "/etcdserverpb.KV/Put": "put",
+  "/etcdserverpb.KV/DeleteRange": "delete_range",
+  "/etcdserverpb.KV/Txn": "txn",
+};
+
+/**
+ * Logs a unary call slower than `--warning-unary-request-duration`, with etcd's message and fields. Request content is logged only
+ * for key-value requests, with values replaced by their size; other requests may contain credentials.
+ */
+function logSlowUnary(
+  { clock, log }: { clock: Clock; log: Logger },
+  { path, call, tookMs }: { path: string; call: HandledCall; tookMs: number },
+): void {
+  const name = requestNames[path];
+  const message = call.message ?? new Uint8Array(0);
+  let content = "";
+  try {
+    if (name !== undefined) content = describeRequest(name, message);
+  } catch {
+    // Log the slow request even if it cannot be decoded.
+  }
+  log.warn("request stats", {
+    "start time": new Date(clock.wallMs() - tookMs).toISOString(),
+    "time spent": `${tookMs.toFixed(3)}ms`,
+    remote: call.peer.address,
+    "response type": path,
+    "request size": name === undefined ? -1 : message.length,
+    "response size": name === undefined ? -1 : call.answerBytes,
+    "request content": content,
+  });
 }

@@ -2,40 +2,32 @@
  * Proposes membership changes. The Raft core accepts one at a time and silently drops the others, so each change is retried until
  * it is applied or times out.
  */
+
 import { etcdError } from "@etcd-ts/proto";
 import type { ReadonlyMember } from "../../membership/index.ts";
-import type { Clock } from "../../ports/index.ts";
-import type { Lifetime } from "../lifetime.ts";
+import type { MemberCore } from "../member-core.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
-import type { PendingRequests, RequestIds } from "../requests/pending-requests.ts";
 import type { ChangeOutcome, ProposedChange } from "./membership-changes.ts";
-
-/** Dependencies of `ChangeProposals`: Raft and the table of pending requests. */
-export interface ChangeProposalsParts {
-  readonly raft: Pick<RaftControl, "proposeConfChange">;
-  readonly pending: Pick<PendingRequests, "add" | "has" | "settle">;
-  readonly ids: Pick<RequestIds, "next">;
-  readonly lifetime: Pick<Lifetime, "isOver">;
-  readonly clock: Clock;
-  /** Retry delay after the Raft core rejects a proposal. */
-  readonly heartbeatMs: number;
-}
 
 type PendingChange = ProposedChange & { readonly id: bigint };
 
 /** Proposes membership changes, and retries those that were lost, for example in a leader change. */
 export class ChangeProposals {
-  readonly #parts: ChangeProposalsParts;
+  readonly #member: MemberCore;
+  readonly #raft: RaftControl;
   /** Changes that were accepted or forwarded to the leader, but are not applied yet. */
   readonly #underWay = new Map<bigint, PendingChange>();
 
-  constructor(parts: ChangeProposalsParts) {
-    this.#parts = parts;
+  constructor(member: MemberCore, raft: RaftControl) {
+    this.#member = member;
+    this.#raft = raft;
   }
 
   /** Proposes a membership change and waits until it is applied locally, which is after its commit index is durable. */
   configure(change: ProposedChange): Promise<ChangeOutcome> {
-    const { pending, ids, lifetime, clock } = this.#parts;
+    const { pending } = this.#member.proposer;
+    const { ids, lifetime } = this.#member;
+    const { clock } = this.#member.ports;
     if (lifetime.isOver) return Promise.resolve(etcdError("stopped"));
     const id = ids.next();
     return new Promise((resolve) => {
@@ -59,14 +51,15 @@ export class ChangeProposals {
     const changes = [...this.#underWay.values()];
     this.#underWay.clear();
     // By the end of the turn the Raft core has marked the entry as applied, so a leader accepts the next change.
-    this.#parts.clock.endOfTurn(() => {
+    this.#member.ports.clock.endOfTurn(() => {
       for (const change of changes) this.#propose(change);
     });
   }
 
   /** Retries the proposal until the Raft core accepts it or the request times out. */
   #propose(change: PendingChange): void {
-    const { raft, pending, clock, heartbeatMs } = this.#parts;
+    const { pending } = this.#member.proposer;
+    const { clock } = this.#member.ports;
     if (!pending.has(change.id)) return;
     const { isWanted, ...confChange } = change;
     if (isWanted?.() === false) {
@@ -75,8 +68,8 @@ export class ChangeProposals {
     }
     // Register first: a single-member cluster may apply the change during the call.
     this.#underWay.set(change.id, change);
-    if (raft.proposeConfChange(confChange) === "accepted") return;
+    if (this.#raft.proposeConfChange(confChange) === "accepted") return;
     this.#underWay.delete(change.id);
-    clock.setTimer(heartbeatMs, () => this.#propose(change));
+    clock.setTimer(this.#member.options.heartbeatMs, () => this.#propose(change));
   }
 }

@@ -2,37 +2,27 @@
  * Validates, enables and cancels a downgrade of the cluster by one minor version (`etcdctl downgrade`), with etcd's errors. The
  * downgrade state is replicated through Raft, and the leader acts on it (`leader/version-monitor.ts`).
  */
-import { etcdError, membershippb } from "@etcd-ts/proto";
-import type { Membership } from "../../membership/index.ts";
-import type { Logger } from "../../ports/index.ts";
-import { minorBefore } from "../leader/version-monitor.ts";
-import { catchUp } from "../requests/catch-up.ts";
-import type { Propose } from "../requests/proposer.ts";
-import type { ReadDone } from "../requests/read-queue.ts";
 
-/** Dependencies of `Downgrades`: the cluster version and downgrade state, proposals and linearizable reads. */
-export interface DowngradesParts {
-  readonly membership: Pick<Membership, "clusterVersion" | "downgrade">;
-  readonly log: Logger;
-  readonly propose: Propose;
-  linearizableRead(done: ReadDone): void;
-}
+import { etcdError, membershippb } from "@etcd-ts/proto";
+import { minorBefore } from "../leader/version-monitor.ts";
+import type { MemberCore } from "../member-core.ts";
+import { catchUp } from "../requests/catch-up.ts";
 
 /** Enables and cancels downgrades. Every method resolves with an error if the request is rejected. */
 export class Downgrades {
-  readonly #parts: DowngradesParts;
+  readonly #member: MemberCore;
 
-  constructor(parts: DowngradesParts) {
-    this.#parts = parts;
+  constructor(member: MemberCore) {
+    this.#member = member;
   }
 
   /** Checks whether the cluster could be downgraded to a version, `3.6` or `3.6.0`. */
   async validate(version: string): Promise<Error | undefined> {
-    const { membership } = this.#parts;
+    const { membership } = this.#member;
     const [, major, minor] = /^(\d+)\.(\d+)(?:\.\d+(?:[-+].+)?)?$/.exec(version) ?? [];
     if (minor === undefined) return etcdError("wrongDowngradeVersionFormat");
     if (membership.clusterVersion === undefined) return etcdError("clusterVersionUnavailable");
-    const failure = await catchUp(this.#parts);
+    const failure = await catchUp(this.#member);
     if (failure !== undefined) return failure;
     if (`${Number(major)}.${Number(minor)}.0` !== minorBefore(membership.clusterVersion))
       return etcdError("invalidDowngradeTargetVersion");
@@ -43,24 +33,25 @@ export class Downgrades {
   async enable(version: string): Promise<Error | undefined> {
     const failure = await this.validate(version);
     if (failure !== undefined) {
-      this.#parts.log.warn("reject downgrade request", { error: failure.message });
+      this.#member.ports.log.warn("reject downgrade request", { error: failure.message });
       return failure;
     }
-    return this.#propose({ enabled: true, ver: minorBefore(this.#parts.membership.clusterVersion!) });
+    return this.#propose({ enabled: true, ver: minorBefore(this.#member.membership.clusterVersion!) });
   }
 
   /** Cancels the downgrade in progress. If there is none, it only logs a warning, as etcd does. */
   async cancel(): Promise<Error | undefined> {
-    const { membership, log } = this.#parts;
-    const failure = await catchUp(this.#parts);
+    const { membership } = this.#member;
+    const { log } = this.#member.ports;
+    const failure = await catchUp(this.#member);
     if (failure !== undefined) return failure;
     if (membership.downgrade.enabled) return this.#propose({ enabled: false, ver: "" });
     log.warn("failed to cancel downgrade", { error: etcdError("noInflightDowngrade").message });
     return undefined;
   }
 
-  #propose(request: Pick<membershippb.DowngradeInfoSetRequest, "enabled" | "ver">): Promise<Error | undefined> {
+  #propose(request: membershippb.DowngradeInfoSetRequest): Promise<Error | undefined> {
     const raw = membershippb.DowngradeInfoSetRequest.encode(request);
-    return new Promise((resolve) => this.#parts.propose("downgradeInfoSet", raw, resolve));
+    return new Promise((resolve) => this.#member.propose("downgradeInfoSet", raw, resolve));
   }
 }

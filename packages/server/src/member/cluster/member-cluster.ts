@@ -91,7 +91,7 @@ export class MemberCluster {
     const { unknownDeadlines } = options;
     const shared = sharedInputsOf(parts);
     this.isolation = new Isolation({ ...shared, appliedIndex: () => member.appliedIndex });
-    this.#changeProposals = new ChangeProposals(shared);
+    this.#changeProposals = new ChangeProposals(member, raft);
     this.changes = new MembershipChanges({
       ...shared,
       strict: options.strictReconfigCheck,
@@ -106,10 +106,7 @@ export class MemberCluster {
       confirmQuorum: () => this.#quorumConfirmed(),
       proposeCheckpoint: (request, done) => member.propose("leaseCheckpoint", request, done),
     });
-    this.downgrades = new Downgrades({
-      ...shared,
-      propose: (field, request, done) => member.propose(field, request, done),
-    });
+    this.downgrades = new Downgrades(member);
     this.leadership = new Leadership({ ...shared, transfer: (target) => raft.transferLeader(target) });
     this.leaders = new LeaderHistory({ ...shared, unknownDeadlines });
     this.#versions = new VersionMonitor({
@@ -283,15 +280,12 @@ function isVoter({ membership, memberId }: MemberCore): boolean {
 /** Returns the inputs that most components of `MemberCluster` have in common. */
 function sharedInputsOf(parts: MemberClusterParts) {
   const { member, raft } = parts;
-  const { memberId, membership, options, ids, lifetime, counters } = member;
+  const { memberId, membership, options, counters } = member;
   const { heartbeatMs, electionMs } = options;
   return {
     ...parts,
     ...member.ports,
-    ids,
-    lifetime,
     counters,
-    pending: member.proposer.pending,
     timeoutMs: requestTimeoutMs(options),
     memberId,
     membership,

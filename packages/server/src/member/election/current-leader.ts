@@ -1,24 +1,9 @@
 /** Tracks the leader, the term and this member's role, as last reported by the Raft core. */
-import { Role, type SoftState } from "@etcd-ts/raft";
-import { formatId } from "../../membership/index.ts";
-import type { Clock, Counter, Logger } from "../../ports/index.ts";
 
-/** Dependencies of `CurrentLeader`, and its change callbacks. */
-export interface CurrentLeaderParts {
-  readonly memberId: bigint;
-  /** The term of the persisted HardState at startup. */
-  readonly term: number;
-  readonly clock: Pick<Clock, "wallMs">;
-  readonly log: Logger;
-  /** Counts the leader changes seen by this member. */
-  readonly changes: Counter;
-  /** Called when a new leader becomes known, before `id` and `isSelf` are updated. */
-  onElected(): void;
-  /** Called when the leader or this member's role has changed. */
-  onChanged(): void;
-  /** Called when the term has changed. */
-  onTerm(): void;
-}
+import { Role, type SoftState } from "@etcd-ts/raft";
+import { assert } from "../../lib/assert.ts";
+import { formatId } from "../../membership/index.ts";
+import type { MemberCore } from "../member-core.ts";
 
 /** Describes a leader change in the wording of etcd's Raft library, which operators search logs for. */
 function changeOfLeader(before: bigint, now: bigint): string {
@@ -29,14 +14,15 @@ function changeOfLeader(before: bigint, now: bigint): string {
 
 /** Tracks the current leader. Without one, `id` is 0n and `isSelf` is false. */
 export class CurrentLeader {
-  readonly #parts: CurrentLeaderParts;
+  readonly #member: MemberCore;
   #soft: SoftState = { leader: 0n, role: Role.follower };
   #term: number;
   #sinceMs = 0;
 
-  constructor(parts: CurrentLeaderParts) {
-    this.#parts = parts;
-    this.#term = parts.term;
+  /** `term` is that of the persisted HardState. */
+  constructor(member: MemberCore, term: number) {
+    this.#member = member;
+    this.#term = term;
   }
 
   /** The leader's member ID, or 0n if there is no leader. */
@@ -61,24 +47,27 @@ export class CurrentLeader {
 
   /** Updates the leader and role from the Raft core's SoftState. */
   update(soft: SoftState): void {
-    const { memberId, clock, log, changes, onElected, onChanged } = this.#parts;
+    const { memberId, counters, events } = this.#member;
+    const { clock, log } = this.#member.ports;
+    assert(soft.role !== Role.leader || soft.leader === memberId, "a leader follows no other member");
     if (soft.leader !== this.#soft.leader) {
       this.#sinceMs = clock.wallMs();
       if (soft.leader !== 0n) {
-        changes.inc();
-        onElected();
+        counters.leaderChanges.inc();
+        events.leaderElected.emit();
       }
       const said = changeOfLeader(this.#soft.leader, soft.leader);
       log.info(`raft.node: ${formatId(memberId)} ${said} at term ${this.#term}`);
     }
     this.#soft = soft;
-    onChanged();
+    events.leaderChanged.emit();
   }
 
-  /** Updates the term, and calls `onTerm` if it changed. */
+  /** Updates the term, and emits `termChanged` if it changed. */
   updateTerm(term: number): void {
     if (term === this.#term) return;
+    assert(term > this.#term, "a term never decreases");
     this.#term = term;
-    this.#parts.onTerm();
+    this.#member.events.termChanged.emit();
   }
 }

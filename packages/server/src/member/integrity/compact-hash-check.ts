@@ -2,31 +2,20 @@
  * The leader's comparison of the hashes that members compute during compaction (`CompactHashCheck`). It is cheap, because it
  * needs no extra hashing. If some member has no hash for a revision, the next older revision is tried.
  */
+
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import { formatId } from "../../membership/index.ts";
-import type { HashKv, MvccStore } from "../../mvcc/index.ts";
-import type { Logger } from "../../ports/index.ts";
+import type { HashKv } from "../../mvcc/index.ts";
 import { findOutvoted, type Vote } from "./outvoted.ts";
-import type { PeerHash, PeerHashes } from "./peer-hashes.ts";
-
-/** Dependencies of `CompactHashCheck`: the local and peer hashes, and a way to raise the alarm. */
-export interface CompactHashCheckParts {
-  readonly memberId: bigint;
-  readonly store: Pick<MvccStore, "compactionHashes">;
-  readonly peers: Pick<PeerHashes, "at">;
-  readonly log: Logger;
-  readonly timeoutMs: number;
-  /** Raises a CORRUPT alarm for a member. ID 0n means that the corrupt member is unknown. */
-  raise(memberId: bigint): void;
-}
+import type { CheckParts, PeerHash } from "./peer-hashes.ts";
 
 /** Compares compaction hashes across members, skipping revisions on which all have already agreed. */
 export class CompactHashCheck {
-  readonly #parts: CompactHashCheckParts;
+  readonly #parts: CheckParts;
   /** The newest revision that all members agreed on. */
   #checkedRevision = 0;
 
-  constructor(parts: CompactHashCheckParts) {
+  constructor(parts: CheckParts) {
     this.#parts = parts;
   }
 

@@ -37,7 +37,7 @@ export class CorruptionMonitor {
     if (corruptCheckMs > 0) {
       const interval = formatGoDuration(corruptCheckMs);
       log.info("enabled corruption checking", { "local-member-id": formatId(memberId), interval });
-      this.#every(corruptCheckMs, () => checkPeriodically({ ...shared, confirmRead: () => this.#confirmRead() }));
+      this.#every(corruptCheckMs, () => checkPeriodically(shared, () => this.#confirmRead()));
     }
     if (compactHashCheckMs > 0) {
       const check = new CompactHashCheck(shared);

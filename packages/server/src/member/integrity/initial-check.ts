@@ -2,23 +2,20 @@
  * The corruption check that runs before a member serves clients (`InitialCorruptCheck`). It compares the hash of the local store
  * with the peers' hashes at the same revision.
  */
+
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import { formatId } from "../../membership/index.ts";
-import { isFailure, type MvccStore } from "../../mvcc/index.ts";
-import type { Logger } from "../../ports/index.ts";
-import type { PeerHash, PeerHashes, PeerHashFailure } from "./peer-hashes.ts";
-
-/** The local store, and access to the peers' hashes. */
-export interface InitialCheckParts {
-  readonly memberId: bigint;
-  readonly store: Pick<MvccStore, "hashKv">;
-  readonly peers: Pick<PeerHashes, "at">;
-  readonly log: Logger;
-  readonly timeoutMs: number;
-}
+import { isFailure } from "../../mvcc/index.ts";
+import type { CheckParts, PeerHash, PeerHashFailure } from "./peer-hashes.ts";
 
 /** Throws if a peer has a different hash at the same revision and compact revision. */
-export async function checkBeforeServing({ memberId, store, peers, log, timeoutMs }: InitialCheckParts): Promise<void> {
+export async function checkBeforeServing({
+  memberId,
+  store,
+  peers,
+  log,
+  timeoutMs,
+}: Omit<CheckParts, "raise">): Promise<void> {
   const self = { "local-member-id": formatId(memberId) };
   log.info("starting initial corruption check", { ...self, timeout: formatGoDuration(timeoutMs) });
   const own = await store.hashKv(0);

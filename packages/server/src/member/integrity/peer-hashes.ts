@@ -127,3 +127,14 @@ function parseObject(body: Uint8Array): Record<string, unknown> | undefined {
     return undefined;
   }
 }
+
+/** The inputs of a corruption check. */
+export interface CheckParts {
+  readonly memberId: bigint;
+  readonly store: MvccStore;
+  readonly peers: PeerHashes;
+  readonly log: Logger;
+  readonly timeoutMs: number;
+  /** Raises a CORRUPT alarm for a member. ID 0n means that the corrupt member is unknown. */
+  raise(memberId: bigint): void;
+}

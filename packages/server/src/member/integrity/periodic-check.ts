@@ -2,23 +2,12 @@
  * The leader's check every `--corrupt-check-time`: it hashes its store and compares the result with the peers' hashes at the same
  * revision. A CORRUPT alarm is raised for each member that differs from the majority, or for member 0 if there is no majority.
  */
+
 import { formatId } from "../../membership/index.ts";
 import { type HashKv, isFailure, type MvccStore } from "../../mvcc/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import { findOutvoted } from "./outvoted.ts";
-import type { MemberHash, PeerHash, PeerHashes } from "./peer-hashes.ts";
-
-/** Dependencies of the periodic check: the local store, the peers' hashes, and a way to raise the alarm. */
-export interface PeriodicCheckParts {
-  readonly memberId: bigint;
-  readonly store: Pick<MvccStore, "hashKv">;
-  readonly peers: Pick<PeerHashes, "at">;
-  readonly log: Logger;
-  /** Resolves when all entries committed before the call are applied. Rejects if the linearizable read fails. */
-  confirmRead(): Promise<void>;
-  /** Raises a CORRUPT alarm for a member. ID 0n means that the corrupt member is unknown. */
-  raise(memberId: bigint): void;
-}
+import type { CheckParts, MemberHash, PeerHash } from "./peer-hashes.ts";
 
 interface Comparison {
   /** The leader's hash at the revision requested from the peers. `later` is its hash after they responded. */
@@ -28,9 +17,9 @@ interface Comparison {
   readonly memberCount: number;
 }
 
-/** Runs one check. Rejects if hashing the local store or the linearizable read fails. */
-export async function checkPeriodically(parts: PeriodicCheckParts): Promise<void> {
-  const { store, peers, log, memberId, confirmRead, raise } = parts;
+/** Runs one check. `confirmRead` is a linearizable read. Rejects if that or hashing the local store fails. */
+export async function checkPeriodically(parts: CheckParts, confirmRead: () => Promise<void>): Promise<void> {
+  const { store, peers, log, memberId, raise } = parts;
   const asked = await hashOf(store);
   const all = await peers.at(asked.hashRevision);
   await confirmRead();
@@ -71,7 +60,7 @@ function changedUnexpectedly(log: Logger, { asked, later }: Comparison): boolean
  * Returns the followers whose revision or compact revision is ahead of the leader's. If a majority is ahead, returns the leader
  * instead.
  */
-function findAhead({ log, memberId }: PeriodicCheckParts, { later, answers, memberCount }: Comparison): bigint[] {
+function findAhead({ log, memberId }: CheckParts, { later, answers, memberCount }: Comparison): bigint[] {
   const ahead: bigint[] = [];
   for (const { id, found } of answers) {
     const follower = { "follower-peer-id": formatId(id) };
@@ -95,10 +84,7 @@ function findAhead({ log, memberId }: PeriodicCheckParts, { later, answers, memb
 }
 
 /** Returns the members whose hash differs from the majority's, or `[0n]` if hashes differ and there is no majority. */
-function findDifferent(
-  { log, memberId }: PeriodicCheckParts,
-  { asked, answers, memberCount }: Comparison,
-): readonly bigint[] {
+function findDifferent({ log, memberId }: CheckParts, { asked, answers, memberCount }: Comparison): readonly bigint[] {
   const comparable = answers.filter(({ found }) => found.compactRevision === asked.compactRevision);
   const different = comparable.filter(({ found }) => found.hash !== asked.hash);
   for (const { id, found } of different)

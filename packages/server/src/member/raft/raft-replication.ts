@@ -160,16 +160,7 @@ function createCore(member: MemberCore, { storage, network }: RaftResources): Ra
   // If the disk hangs, the event loop must still run to send watchers to another member.
   wal.mayBlock = () => state.membership.members.length === 1 || state.watchHub.watchedAtMost(0).others === 0;
   const { term } = raftLog.initialState().hardState;
-  const leader = new CurrentLeader({
-    memberId,
-    term,
-    clock,
-    log,
-    changes: counters.leaderChanges,
-    onElected: events.leaderElected.emit,
-    onChanged: events.leaderChanged.emit,
-    onTerm: events.termChanged.emit,
-  });
+  const leader = new CurrentLeader(member, term);
   const stalls = new StallGuard({
     clock,
     log,

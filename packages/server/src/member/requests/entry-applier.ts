@@ -107,6 +107,8 @@ export class EntryApplier {
 
   /** Resets the applied index and ConfState to those of the snapshot that the log starts from. */
   startAt(index: number, confState: ConfState): void {
+    assert(this.#paused === undefined, "no snapshot is installed in the middle of a batch");
+    assert(index >= this.#appliedIndex, "a snapshot never takes the applied index back");
     this.#appliedIndex = index;
     this.#confState = confState;
   }
@@ -116,6 +118,7 @@ export class EntryApplier {
    * these entries, and starts a Raft snapshot if one is due.
    */
   apply(entries: readonly Entry[]): void {
+    assert(this.#paused === undefined, "a batch is applied only after the one before it");
     this.#applyFrom(entries, 0);
   }
 

@@ -2,23 +2,12 @@
  * Clears the NOSPACE alarm once every member is below its quota again (`--auto-disarm-nospace`). The leader does it. A member that cannot
  * be queried, because it is down or does not report its size, keeps the alarm active: it might be the one that is full.
  */
-import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
-import type { Alarms } from "../../alarm/index.ts";
-import { formatId } from "../../membership/index.ts";
-import type { Counter, Logger, Metrics } from "../../ports/index.ts";
-import type { Propose } from "../requests/proposer.ts";
-import type { PeerSpace } from "./space-report.ts";
 
-/** Dependencies of `AutoDisarm`: the alarms, the log and the peers. */
-export interface AutoDisarmParts {
-  readonly alarms: Pick<Alarms, "get">;
-  readonly log: Logger;
-  readonly metrics: Metrics;
-  readonly propose: Propose;
-  isLeader(): boolean;
-  hasRoom(): boolean;
-  askPeers(): Promise<readonly PeerSpace[]>;
-}
+import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
+import { formatId } from "../../membership/index.ts";
+import type { Counter } from "../../ports/index.ts";
+import type { MemberCore } from "../member-core.ts";
+import type { PeerSpace, SpaceReport } from "./space-report.ts";
 
 const reasons = {
   unsupported: "runs a release that does not report its size; run etcdctl alarm disarm",
@@ -27,27 +16,30 @@ const reasons = {
 
 /** Disarms the NOSPACE alarms of all members, including removed ones. */
 export class AutoDisarm {
-  readonly #parts: AutoDisarmParts;
+  readonly #member: MemberCore;
+  readonly #askPeers: () => Promise<readonly PeerSpace[]>;
   readonly #disarmed: Counter;
   #isChecking = false;
   #loggedReason: string | undefined;
 
-  constructor(parts: AutoDisarmParts) {
-    this.#parts = parts;
-    this.#disarmed = parts.metrics.counter({
+  constructor(member: MemberCore, askPeers: () => Promise<readonly PeerSpace[]>) {
+    this.#member = member;
+    this.#askPeers = askPeers;
+    this.#disarmed = member.ports.metrics.counter({
       name: "etcd_server_auto_disarm_total",
       help: "NOSPACE alarms that this member cleared automatically.",
     });
   }
 
   /** Disarms an active NOSPACE alarm if every member is well below its quota. Call it about once a second; it never rejects. */
-  async check(): Promise<void> {
-    const { alarms, isLeader, hasRoom, askPeers, log } = this.#parts;
+  async check(own: SpaceReport): Promise<void> {
+    const { alarms, isLeader } = this.#member;
+    const { log } = this.#member.ports;
     const active = alarms.get(AlarmType.NOSPACE);
     if (active.length === 0) this.#loggedReason = undefined;
-    if (active.length === 0 || this.#isChecking || !isLeader() || !hasRoom()) return;
+    if (active.length === 0 || this.#isChecking || !isLeader || !own.hasRoom) return;
     this.#isChecking = true;
-    const reason = (await askPeers()).map(reasonToWait).find((one) => one !== undefined);
+    const reason = (await this.#askPeers()).map(reasonToWait).find((one) => one !== undefined);
     if (reason === undefined) await Promise.all(active.map(({ memberId }) => this.#disarm(memberId)));
     else if (reason !== this.#loggedReason) log.warn("cannot disarm the NOSPACE alarm automatically", { reason });
     this.#loggedReason = reason;
@@ -55,10 +47,10 @@ export class AutoDisarm {
   }
 
   #disarm(memberId: bigint): Promise<void> {
-    const { propose, log } = this.#parts;
+    const { log } = this.#member.ports;
     const request = AlarmRequest.create({ action: AlarmAction.DEACTIVATE, memberId, alarm: AlarmType.NOSPACE });
     return new Promise((resolve) => {
-      propose("alarm", AlarmRequest.encode(request), (error) => {
+      this.#member.propose("alarm", AlarmRequest.encode(request), (error) => {
         resolve();
         if (error !== undefined) return;
         this.#disarmed.inc();

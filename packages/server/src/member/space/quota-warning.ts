@@ -1,6 +1,5 @@
 /** Logs a warning with the largest key prefixes when the store reaches 80 % of its quota, and hourly while it stays there. */
-import type { Clock, Logger } from "../../ports/index.ts";
-import type { UsageScanner } from "../../quota/index.ts";
+import type { MemberCore } from "../member-core.ts";
 
 const warningShare = 0.8;
 /** The warning is cleared below this fraction of the quota, so that a store that hovers at the threshold does not repeat it. */
@@ -19,33 +18,25 @@ export interface PrefixSize {
   readonly historyBytes: number;
 }
 
-/** Dependencies of `QuotaWarning`: the size of the store and of its prefixes. */
-export interface QuotaWarningParts {
-  readonly clock: Pick<Clock, "nowMs">;
-  readonly log: Logger;
-  readonly quotaBytes: number | undefined;
-  usedBytes(): number;
-  readonly scanner: Pick<UsageScanner, "scan">;
-}
-
 /** Warns before the quota is reached. */
 export class QuotaWarning {
   /** Whether the store has reached the warning threshold and not fallen clearly below it since. */
   isActive = false;
   /** The largest prefixes at the last warning, largest first; empty while there is no warning. */
   largest: readonly PrefixSize[] = [];
-  readonly #parts: QuotaWarningParts;
+  readonly #member: MemberCore;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
   #pauseMs = intervalMsMin;
 
-  constructor(parts: QuotaWarningParts) {
-    this.#parts = parts;
+  constructor(member: MemberCore) {
+    this.#member = member;
   }
 
   /** Logs the quota warning if it is due. Call it about once a second; it never rejects. */
   async check(): Promise<void> {
-    const { clock, log, quotaBytes = Number.POSITIVE_INFINITY } = this.#parts;
-    const usedBytes = this.#parts.usedBytes();
+    const { clock, log } = this.#member.ports;
+    const quotaBytes = this.#member.options.quotaBackendBytes ?? Number.POSITIVE_INFINITY;
+    const usedBytes = this.#member.quotaUsage.bytes;
     this.isActive = usedBytes >= (this.isActive ? clearedShare : warningShare) * quotaBytes;
     if (!this.isActive) [this.largest, this.#pauseMs] = [[], intervalMsMin];
     if (!this.isActive || clock.nowMs() < this.#warnedAtMs + this.#pauseMs) return;
@@ -66,7 +57,7 @@ export class QuotaWarning {
 
   /** Returns the largest key prefixes, two levels deep because one top directory often holds everything. Flat keys share the empty prefix. */
   async #largestPrefixes(): Promise<PrefixSize[]> {
-    const { total, rows } = await this.#parts.scanner.scan({ prefix: new Uint8Array(0), depth: 2, limit: prefixesMax });
+    const { total, rows } = await this.#member.usage.scan({ prefix: new Uint8Array(0), depth: 2, limit: prefixesMax });
     return (rows.length > 0 ? rows : [total]).map((row) => ({
       ...row,
       prefix: new TextDecoder().decode(row.prefix.subarray(0, prefixBytesMax)),

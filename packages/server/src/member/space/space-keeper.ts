@@ -39,7 +39,7 @@ export class SpaceKeeper {
     const { ports, options, state, quotaUsage: usage, lifetime } = member;
     this.#member = member;
     const shared = { ...ports, quotaBytes: options.quotaBackendBytes, askPeers: () => this.#askPeers() };
-    this.#warning = new QuotaWarning({ ...shared, scanner: member.usage, usedBytes: () => usage.bytes });
+    this.#warning = new QuotaWarning(member);
     this.#grace = new CompactionGrace({ ...shared, usage, isCompacting: () => state.store.isCompacting });
     this.#defrag = new AutoDefrag({
       ...shared,
@@ -50,13 +50,7 @@ export class SpaceKeeper {
       isStopped: () => lifetime.isOver,
       defragment: () => this.#grace.during(() => this.defragment()),
     });
-    this.#disarm = new AutoDisarm({
-      ...shared,
-      alarms: member.alarms,
-      propose: (field, raw, done) => member.propose(field, raw, done),
-      isLeader: () => member.isLeader,
-      hasRoom: () => this.report.hasRoom,
-    });
+    this.#disarm = new AutoDisarm(member, shared.askPeers);
     const name = "etcd_server_quota_backend";
     ports.metrics.gaugeOf({ name: `${name}_used_bytes`, help: "Bytes that count against the quota." }, () =>
       lifetime.isOver ? 0 : usage.bytes,
@@ -95,7 +89,7 @@ export class SpaceKeeper {
       void this.#checkDisk();
       void this.#warning.check();
       if (options.autoDefrag === true && this.#runningCount === 0) void this.#defrag.check();
-      if (options.autoDisarmNospace === true) void this.#disarm.check();
+      if (options.autoDisarmNospace === true) void this.#disarm.check(this.report);
     });
   }
 

@@ -29,12 +29,11 @@ import {
   SlicedPairs,
   sliced,
 } from "../../ports/index.ts";
-import { V2Store } from "../../v2/index.ts";
+import { firstReleaseWithoutTree, recordIndexMarker, V2Store } from "../../v2/index.ts";
 import type { LocalPorts } from "../member-options.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { writeRefused } from "../requests/refused-changes.ts";
-import { markImportedTree } from "./mark-imported-tree.ts";
 import { takeMembers } from "./members-in-tree.ts";
 import { missingLog } from "./missing-log.ts";
 import type { MemberStorage } from "./open-storage.ts";
@@ -268,4 +267,14 @@ async function* nothing(): AsyncGenerator<BackendPair> {}
 
 function encodeText(text: string): Uint8Array {
   return new TextEncoder().encode(text);
+}
+
+/** Sets and commits the index marker (`v2/index-marker.ts`) in a committed store, unless the cluster has one member or etcd maintained the v2 tree. */
+async function markImportedTree(backend: Backend): Promise<void> {
+  const { members, clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
+  if (members.length < 2 || compareMinor(clusterVersion ?? "", firstReleaseWithoutTree) < 0) return;
+  const v2 = V2Store.open({ backend });
+  if (v2.hasKeys) return;
+  v2.apply(recordIndexMarker("local"));
+  await backend.commit();
 }

@@ -6,15 +6,17 @@
  * A database that matches the log has already been imported (`import-database.ts`). One that does not match and contains v3 data
  * is an error, because that data would be lost silently.
  */
+
+import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
 import { Membership } from "../../membership/index.ts";
 import { readAppliedIndex, writeApplied } from "../../mvcc/index.ts";
+import type { DiskFile } from "../../ports/index.ts";
 import { type Backend, StoreCorruptionError } from "../../ports/index.ts";
 import { V2Store } from "../../v2/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { takeMembers, versionPath } from "./members-in-tree.ts";
 import type { MemberStorage } from "./open-storage.ts";
-import { holdsV3State } from "./v3-database.ts";
 
 /** The opened data directory to import from. */
 export interface Import {
@@ -67,5 +69,25 @@ async function checkNoV3(v2: V2Store, { ports, options }: Pick<Import, "ports" |
     throw new Error(`${path} contains v3 data that is older than the WAL: the entries in between are missing`);
   } finally {
     await file.close();
+  }
+}
+
+/** Buckets that every database has, without user data: the applied index, the membership and the auth revision. */
+const harmless: ReadonlySet<string> = new Set(["meta", "auth", "cluster", "members", "members_removed"]);
+
+/** Returns whether a bbolt file contains keys, leases, users, roles or alarms. A corrupt file is assumed to contain some. */
+async function holdsV3State(file: DiskFile): Promise<boolean> {
+  try {
+    const { root } = await BoltFile.open(file);
+    for await (const buckets of root.slices()) {
+      for (const bucket of buckets) {
+        if (harmless.has(new TextDecoder().decode(bucket.key))) continue;
+        for await (const entries of root.open(bucket).slices()) if (entries.length > 0) return true;
+      }
+    }
+    return false;
+  } catch (error) {
+    if (error instanceof BoltCorruptionError) return true;
+    throw error;
   }
 }

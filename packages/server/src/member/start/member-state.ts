@@ -9,6 +9,7 @@ import type { CoreState } from "../../apply/index.ts";
 import { Extensions, StateMachine } from "../../apply/index.ts";
 import { openAuth, reloadAuth } from "../../auth/index.ts";
 import { Lessor, minLeaseTtl } from "../../lease/index.ts";
+import { assert } from "../../lib/assert.ts";
 import { Membership } from "../../membership/index.ts";
 import { MvccStore, type StoreOptions } from "../../mvcc/index.ts";
 import { WatchHub } from "../../mvcc/watch/index.ts";
@@ -107,6 +108,7 @@ export function openState(ports: StatePorts, options: StateOptions, source: Stat
 /** Reloads all state after a snapshot has replaced the live store's content. Watchers resume from their current revisions. */
 export function reloadState(state: MemberState): void {
   const { store, lessor, alarms, membership, v2, auth, extensions, watchHub } = state;
+  assert(!store.isWriteSuspended, "the state is not reloaded in the middle of an entry");
   store.reload();
   lessor.reload();
   attachLeases(store, lessor);
