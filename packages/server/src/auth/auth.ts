@@ -19,7 +19,7 @@ export interface Auth {
 export interface AuthParts {
   readonly backend: Backend;
   readonly leases: LeasedKeys;
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly clock: Clock;
   readonly log: Logger;
   /** For members before 3.5, which leave hashing to the others; absent: users whom those add cannot log in here. */
   readonly passwords?: Pick<Passwords, "hash"> | undefined;

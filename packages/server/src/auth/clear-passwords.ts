@@ -8,8 +8,8 @@ import type { AuthStore } from "./auth-store.ts";
 
 /** The parts that hash passwords and keep them. */
 export interface ClearPasswordsParts {
-  readonly backend: Pick<Backend, "beforeCommit">;
-  readonly auth: Pick<AuthStore, "settlePassword">;
+  readonly backend: Backend;
+  readonly auth: AuthStore;
   readonly log: Logger;
   hash(password: string): Promise<string>;
 }

@@ -40,10 +40,7 @@ export function fieldsOf(body: Uint8Array): Record<string, unknown> {
 }
 
 /** Requests a member's report. Resolves with undefined if there is no valid one, or another member responds at its URL. */
-export async function requestHealthReport(
-  network: Pick<PeerNetwork, "request">,
-  memberId: bigint,
-): Promise<HealthReport | undefined> {
+export async function requestHealthReport(network: PeerNetwork, memberId: bigint): Promise<HealthReport | undefined> {
   const request = { method: "GET", path: healthReportPath, body: new Uint8Array(0) } as const;
   const answer = await network.request(memberId, request).catch(() => undefined);
   const fields = answer?.status === 200 ? fieldsOf(answer.body) : {};

@@ -18,7 +18,7 @@ import type { ArchiveProgress } from "./archive-progress.ts";
 
 /** The store to upload, and the limits on its growth. */
 export interface CheckpointParts {
-  readonly backend: Pick<Backend, "view" | "sizeBytes" | "sizeInUseBytes">;
+  readonly backend: Backend;
   readonly quota: Quota;
   readonly clock: Clock;
   readonly settings: ApplySettings;

@@ -21,7 +21,7 @@ export interface TimelineRecord {
 }
 
 /** Returns the timeline record in the v2 tree, or an empty one. */
-export function readTimelineRecord(v2: Pick<V2Store, "peek">): TimelineRecord {
+export function readTimelineRecord(v2: V2Store): TimelineRecord {
   return JSON.parse(v2.peek(timelineRecordPath)?.value ?? "{}") as TimelineRecord;
 }
 

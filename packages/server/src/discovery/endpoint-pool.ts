@@ -20,11 +20,11 @@ const unweightedShare = 100;
 /** Chooses endpoints and remembers which ones did not respond. */
 export class EndpointPool {
   readonly #endpoints: readonly ClientEndpoint[];
-  readonly #random: Pick<Random, "below">;
+  readonly #random: Random;
   readonly #silent = new Set<ClientEndpoint>();
   #turn = 0;
 
-  constructor(endpoints: readonly ClientEndpoint[], { random }: { random: Pick<Random, "below"> }) {
+  constructor(endpoints: readonly ClientEndpoint[], { random }: { random: Random }) {
     this.#endpoints = endpoints;
     this.#random = random;
   }

@@ -28,7 +28,7 @@ const retryMsMax = 250;
 
 /** Dependencies and callbacks of `Appender`. */
 export interface AppenderParts {
-  readonly database: Pick<JournalDatabase, "append">;
+  readonly database: JournalDatabase;
   readonly clock: Clock;
   readonly openDigest: OpenDigest;
   readonly clusterId: bigint;

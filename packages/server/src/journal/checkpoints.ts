@@ -7,7 +7,7 @@ const chunkBytes = 1024 * 1024;
 
 /** Writes the chunks of a draft and returns their extent. Returns undefined if the draft stops being valid. */
 export async function writeChunks(
-  database: Pick<JournalDatabase, "writeChunk">,
+  database: JournalDatabase,
   { draft, content }: { readonly draft: CheckpointDraft; readonly content: AsyncIterable<Uint8Array> },
 ): Promise<Omit<Checkpoint, "index"> | undefined> {
   let chunkCount = 0;
@@ -21,7 +21,7 @@ export async function writeChunks(
 
 /** Yields the content of a checkpoint. Throws `JournalUnavailableError` if a newer checkpoint replaces it meanwhile. */
 export async function* readChunks(
-  database: Pick<JournalDatabase, "readChunk">,
+  database: JournalDatabase,
   { id, chunkCount }: Checkpoint,
 ): AsyncGenerator<Uint8Array> {
   for (let number = 0; number < chunkCount; number++) {

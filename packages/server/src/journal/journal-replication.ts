@@ -271,7 +271,7 @@ const cachedDigestsMax = 10_000;
  * Returns the digests that keep simple tokens out of the journal's tables: a login's entry carries only the SHA-256 of the token's random
  * part. They are in use while every live server can check a token against one.
  */
-function createTokenDigests(openDigest: OpenDigest, servers: Pick<LiveServers, "others">): TokenDigests {
+function createTokenDigests(openDigest: OpenDigest, servers: LiveServers): TokenDigests {
   const cache = new Map<string, string>();
   return {
     isInUse: () => [...servers.others.values()].every(({ knowsTokenDigests }) => knowsTokenDigests === true),

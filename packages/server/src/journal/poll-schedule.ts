@@ -16,7 +16,7 @@ const activeMs = 1_000;
 
 /** Dependencies of `PollSchedule`, and the read that it triggers. */
 export interface PollScheduleParts {
-  readonly clock: Pick<Clock, "nowMs" | "setTimer">;
+  readonly clock: Clock;
   /** Returns whether this server receives hints. */
   hasHints(): boolean;
   /** Returns the number of live servers, including this one. */

@@ -29,8 +29,8 @@ export interface VerifiedBatch extends JournalPosition, JournalTerm {
 
 /** Dependencies and callbacks of `Tail`. */
 export interface TailParts {
-  readonly database: Pick<JournalDatabase, "read" | "stopJournal" | "location">;
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly database: JournalDatabase;
+  readonly clock: Clock;
   readonly openDigest: OpenDigest;
   readonly clusterId: bigint;
   /** Names this server in the stop reason. */

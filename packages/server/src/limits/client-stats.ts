@@ -20,14 +20,14 @@ const reportedMax = 1_000;
 
 /** The recent activity of clients at one member. */
 export class ClientStats {
-  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #clock: Clock;
   readonly #startedMs: number;
   /** Request counts by client name for each second, oldest first. */
   readonly #seconds = new Map<number, Map<string, Activity>>();
   readonly #unfolded = new Map<Client, Activity>();
   #second = 0;
 
-  constructor(clock: Pick<Clock, "nowMs">) {
+  constructor(clock: Clock) {
     this.#clock = clock;
     this.#startedMs = clock.nowMs();
   }

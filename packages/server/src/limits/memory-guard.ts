@@ -58,7 +58,7 @@ export interface BufferingConnections {
 /** Dependencies of `MemoryGuard`. Without `memory` there is no limit, and the guard does nothing. */
 export interface MemoryGuardParts {
   readonly memory?: ProcessMemory | undefined;
-  readonly clock: Pick<Clock, "nowMs" | "setTimer">;
+  readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
 }

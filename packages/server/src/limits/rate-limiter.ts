@@ -26,7 +26,7 @@ import type { Obstacle, WaitQueue } from "./wait-queue.ts";
 /** Dependencies of `RateLimiter`, including the configured rate limits. */
 export interface RateLimiterParts {
   readonly rules: Pick<QuotaStore, "rateLimits" | "changeCount">;
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly clock: Clock;
   readonly metrics: Metrics;
   readonly queue: WaitQueue;
   isRoot(user: string): boolean;

@@ -52,7 +52,7 @@ interface Lane {
 
 /** The waiting requests of one member. */
 export class WaitQueue {
-  readonly #clock: Pick<Clock, "nowMs" | "setTimer">;
+  readonly #clock: Clock;
   readonly #bytesMax: number;
   readonly #lanes = new Map<string, Lane>();
   #count = 0;
@@ -60,7 +60,7 @@ export class WaitQueue {
   #delayedCount = 0;
   #isStopped = false;
 
-  constructor(clock: Pick<Clock, "nowMs" | "setTimer">, bytesMax: number) {
+  constructor(clock: Clock, bytesMax: number) {
     this.#clock = clock;
     this.#bytesMax = bytesMax;
   }

@@ -14,14 +14,14 @@ const messageBytes = 40;
 const entryBytes = 12;
 
 export class PeerStats {
-  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #clock: Clock;
   readonly #followers = new Map<bigint, FollowerCounters>();
   readonly #sent = new RateWindow();
   readonly #received = new RateWindow();
   #sentCount = 0;
   #receivedCount = 0;
 
-  constructor(clock: Pick<Clock, "nowMs">) {
+  constructor(clock: Clock) {
     this.#clock = clock;
   }
 

@@ -33,7 +33,7 @@ export interface RaftEndpointParts {
   readonly self: PeerIdentity;
   readonly clock: Clock;
   readonly log: Logger;
-  readonly stats: Pick<PeerStats, "received">;
+  readonly stats: PeerStats;
   peer(id: bigint): Peer | undefined;
   /** Adds a peer with the URLs that it reported itself. */
   learn(id: bigint, urls: readonly string[]): void;

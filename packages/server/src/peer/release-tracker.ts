@@ -12,7 +12,7 @@ const retryMs = 200;
 
 /** Gives the tracker its timer and its view of the peer. */
 export interface ReleaseTrackerParts {
-  readonly clock: Pick<Clock, "setTimer">;
+  readonly clock: Clock;
   /** Probes the peer; resolves with whether it is this server, and rejects when it does not respond. */
   isOurs(): Promise<boolean>;
   isConnected(): boolean;

@@ -15,7 +15,7 @@ import { IntervalSet, intervalOf, type KeyInterval, type MvccStore } from "../mv
 import { PrefixTable } from "./prefix-table.ts";
 
 /** The part of the store that quotas read and observe. */
-export type CountedStore = Pick<MvccStore, "countKeys" | "countBytes" | "newest" | "onResize">;
+export type CountedStore = MvccStore;
 
 interface Quota extends quotapb.PrefixQuota {
   /** The quota with the longest prefix that encloses this one. */

@@ -30,7 +30,7 @@ export interface QuotaRules {
 }
 
 /** Reads the rules of a store. */
-export function readQuotaRules(backend: Pick<Backend, "slice">): QuotaRules {
+export function readQuotaRules(backend: Backend): QuotaRules {
   const records = backend.slice(buckets.meta, { ...prefixRange(encoder.encode(quotaKeyPrefix)), limit: 2 * rulesMax });
   const below = (prefix: Uint8Array): BackendEntry[] => records.filter(({ key }) => hasPrefix(key, prefix));
   return {

@@ -39,7 +39,7 @@ const sliceBatchesMax = 64;
 
 /** Runs the usage scans of one member. */
 export class UsageScanner {
-  readonly #store: Pick<MvccStore, "scanSizes">;
+  readonly #store: MvccStore;
   readonly #clock: Pick<Clock, "nowMs" | "endOfTurn">;
   readonly #turns = new Semaphore({
     runningMax: 1,
@@ -47,7 +47,7 @@ export class UsageScanner {
     tooMany: () => etcdError("requestTooManyRequests"),
   });
 
-  constructor(store: Pick<MvccStore, "scanSizes">, clock: Pick<Clock, "nowMs" | "endOfTurn">) {
+  constructor(store: MvccStore, clock: Pick<Clock, "nowMs" | "endOfTurn">) {
     this.#store = store;
     this.#clock = clock;
   }

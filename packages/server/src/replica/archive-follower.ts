@@ -35,7 +35,7 @@ export interface ArchiveFollowerParts {
   /** The primary's archive; undefined if this member was started without `--replica-of`. */
   readonly source: ReplicaSource | undefined;
   readonly machine: ReplicaMachine;
-  readonly clock: Pick<Clock, "nowMs" | "wallMs" | "setTimer">;
+  readonly clock: Clock;
   readonly log: Logger;
   /** Proposes commands in order, and resolves when all are applied. Rejects if any fails, or leadership is lost. */
   propose(commands: readonly Command[]): Promise<void>;

@@ -41,7 +41,7 @@ interface Verdict {
 /** Watches one timeline for a replica's leader. */
 export class PrimaryWatch {
   readonly timeline: Timeline;
-  readonly #clock: Pick<Clock, "nowMs" | "wallMs">;
+  readonly #clock: Clock;
   /** Whether the operator named a timeline, so that it need not be the default. */
   readonly #isChosen: boolean;
   readonly #heartbeats: HeartbeatWatcher;
@@ -52,7 +52,7 @@ export class PrimaryWatch {
   #listedMs = Number.NEGATIVE_INFINITY;
   #needsListing = true;
 
-  constructor(timeline: Timeline, { clock, isChosen }: { clock: Pick<Clock, "nowMs" | "wallMs">; isChosen: boolean }) {
+  constructor(timeline: Timeline, { clock, isChosen }: { clock: Clock; isChosen: boolean }) {
     this.timeline = timeline;
     this.#clock = clock;
     this.#isChosen = isChosen;

@@ -56,7 +56,7 @@ export async function removeSyncMark(disk: Disk, dir: string): Promise<void> {
 
 /** Keeps the mark of an open log up to date. It never fails: the log works without it. */
 export class SyncMark {
-  readonly #deps: { readonly disk: Disk; readonly clock: Pick<Clock, "nowMs">; readonly log: Logger };
+  readonly #deps: { readonly disk: Disk; readonly clock: Clock; readonly log: Logger };
   readonly #log: MarkedLog;
   /** Opened with the first sync, so that merely reading a log leaves its directory unchanged. */
   #file: DiskFile | undefined;
@@ -66,7 +66,7 @@ export class SyncMark {
   #dueMs = Number.NEGATIVE_INFINITY;
   #hasWarned = false;
 
-  constructor(deps: { disk: Disk; clock: Pick<Clock, "nowMs">; log: Logger }, log: MarkedLog) {
+  constructor(deps: { disk: Disk; clock: Clock; log: Logger }, log: MarkedLog) {
     this.#deps = deps;
     this.#log = log;
   }

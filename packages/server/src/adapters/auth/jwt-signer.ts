@@ -12,7 +12,7 @@ type Jose = typeof import("jose");
 /** Configuration and dependencies of a `JwtSigner`. */
 export interface JwtSignerParts {
   readonly config: SigningConfig;
-  readonly clock: Pick<Clock, "nowMs" | "wallMs">;
+  readonly clock: Clock;
   readonly log: Logger;
 }
 

@@ -28,7 +28,7 @@ const internalError = {
 /** The request handler, dependencies and progress callbacks of a fast-path connection. */
 export interface PlainConnectionParts {
   readonly handler: HttpHandler;
-  readonly clock: Pick<Clock, "wallMs" | "afterTurn">;
+  readonly clock: Clock;
   readonly log: Logger;
   readonly bodyBytesMax: number;
   /** Called when a request has been received. */

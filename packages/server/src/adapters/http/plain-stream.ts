@@ -34,7 +34,7 @@ const roomBytesMin = 16 * 1024;
 export interface PlainStreamRequest {
   readonly where: Partial<TcpNetConnectOpts & IpcNetConnectOpts>;
   /** Connects over TLS and verifies the server before anything is written. If omitted, the connection is plaintext. */
-  readonly tls?: Pick<PeerTlsMaterial, "connect"> | undefined;
+  readonly tls?: PeerTlsMaterial | undefined;
   /** Value of the `Host` header. */
   readonly host: string;
   readonly path: string;

@@ -29,7 +29,7 @@ const headroom = { bytesMin: 8 * 1024 * 1024, bytesMax: 80 * 1024 * 1024 } as co
 /** The store that an online copy reads from. */
 export interface CopySource {
   /** Reads the latest commit of the store. */
-  readonly reader: Pick<RecordReader, "get" | "scanStored">;
+  readonly reader: RecordReader;
   readonly compresses: boolean;
   /** Makes the copy reject with the signal's reason. */
   readonly signal: AbortSignal;

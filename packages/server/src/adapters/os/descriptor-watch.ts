@@ -12,7 +12,7 @@ const shareMax = 0.8;
 
 /** Dependencies of `watchDescriptors`. `used` and `limit` default to the values of this process. */
 export interface DescriptorWatch {
-  readonly clock: Pick<Clock, "setTimer">;
+  readonly clock: Clock;
   readonly log: Pick<Logger, "warn">;
   readonly used?: () => number;
   readonly limit?: () => number;

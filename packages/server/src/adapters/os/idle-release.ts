@@ -14,7 +14,7 @@ const growthBytesMin = 32 * 1024 * 1024;
 
 /** The clock, memory and load that `releaseMemoryWhenIdle` watches. */
 export interface IdleReleaseParts {
-  readonly clock: Pick<Clock, "setTimer">;
+  readonly clock: Clock;
   readonly memory: Pick<NodeMemory, "measure" | "collectIncrementally">;
   /** Returns the time that the event loop has been active so far. Default: that of this process. */
   readonly activeMs?: () => number;

@@ -119,12 +119,12 @@ export class HeartbeatWatcher {
   /** The timelines whose notice arrived between two polls in close succession. */
   readonly witnessed = new Set<string>();
   readonly #timeline: Timeline;
-  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #clock: Clock;
   #polledMs = Number.NEGATIVE_INFINITY;
   #beatMs: number;
   #listedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(timeline: Timeline, clock: Pick<Clock, "nowMs">) {
+  constructor(timeline: Timeline, clock: Clock) {
     this.#timeline = timeline;
     this.#clock = clock;
     this.#beatMs = clock.nowMs();

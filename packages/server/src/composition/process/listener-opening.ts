@@ -5,11 +5,11 @@ import type { ClientServer } from "../client/client-server.ts";
 /** Decides when a starting server begins to accept clients. */
 export class ListenerOpening {
   readonly #cluster: FullMember["cluster"];
-  readonly #clients: Pick<ClientServer, "open">;
+  readonly #clients: ClientServer;
   #opening: Promise<void> | undefined;
   #stopWatching: () => void = () => {};
 
-  constructor({ cluster }: FullMember, clients: Pick<ClientServer, "open">) {
+  constructor({ cluster }: FullMember, clients: ClientServer) {
     this.#cluster = cluster;
     this.#clients = clients;
   }

@@ -14,7 +14,7 @@ export interface ExtensionFenceParts {
   readonly extensions: Extensions;
   readonly network: Pick<PeerNetwork, "releaseOf">;
   readonly snapshots: { isSendingTo(id: bigint): boolean; send(message: Message): void };
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly clock: Clock;
   readonly log: Logger;
 }
 

@@ -12,7 +12,7 @@ import { namespaces } from "../../v2/index.ts";
 export interface IsolationParts {
   readonly memberId: bigint;
   readonly membership: Pick<Membership, "member" | "clusterVersion">;
-  readonly raftLog: Pick<MemoryStorage, "entries" | "lastIndex">;
+  readonly raftLog: MemoryStorage;
   readonly log: Logger;
   appliedIndex(): number;
 }

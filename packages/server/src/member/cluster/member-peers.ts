@@ -17,10 +17,10 @@ export interface MemberPeersParts extends PeerResponseParts {
   readonly memberId: bigint;
   readonly network: PeerNetwork;
   readonly membership: Membership;
-  readonly raft: Pick<RaftControl, "step" | "reportUnreachable" | "reportSnapshot">;
-  readonly snapshots: Pick<SnapshotExchange, "receive" | "sent" | "send" | "isSendingTo">;
-  readonly earlyElection: Pick<EarlyElection, "gone">;
-  readonly fence: Pick<ExtensionFence, "filter" | "paused">;
+  readonly raft: RaftControl;
+  readonly snapshots: SnapshotExchange;
+  readonly earlyElection: EarlyElection;
+  readonly fence: ExtensionFence;
   /** Called when a peer reports that this member was removed. */
   onRemoved(): void;
 }

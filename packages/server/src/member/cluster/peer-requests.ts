@@ -20,11 +20,11 @@ export interface PeerResponseParts {
   readonly membership: Pick<Membership, "members" | "clusterVersion" | "downgrade">;
   /** The version that this member reports. */
   readonly version: string;
-  readonly store: Pick<MvccStore, "hashKv">;
-  readonly v2: Pick<V2Store, "hasKeys">;
+  readonly store: MvccStore;
+  readonly v2: V2Store;
   spaceReport(): SpaceReport;
   linearizableRead(done: ReadDone): void;
-  readonly leases: Pick<LeaseCalls, "renewHere" | "timeToLiveHere">;
+  readonly leases: LeaseCalls;
   readonly changes: Pick<MembershipChanges, "promoteHere">;
 }
 

@@ -17,7 +17,7 @@ const spreadPerElection = 0.1;
 /** Dependencies of `EarlyElection`: a clock, randomness, and operations on the Raft core. */
 export interface EarlyElectionParts {
   readonly memberId: bigint;
-  readonly clock: Pick<Clock, "setTimer">;
+  readonly clock: Clock;
   readonly random: Pick<Random, "below">;
   readonly log: Logger;
   readonly options: Pick<MemberOptions, "electionMs" | "preVote">;

@@ -20,7 +20,7 @@ const triesMax = 8;
 
 /** Dependencies of `ElectionRetry`: a clock, randomness, and operations on the Raft core. */
 export interface ElectionRetryParts {
-  readonly clock: Pick<Clock, "setTimer">;
+  readonly clock: Clock;
   readonly random: Pick<Random, "below">;
   readonly options: Pick<MemberOptions, "electionMs" | "preVote">;
   /** Returns the leader's ID, or 0n if there is no leader. */

@@ -8,7 +8,7 @@ import type { Clock, Counter, Logger } from "../../ports/index.ts";
 
 /** The clock that times heartbeats, and the counter and logger for late ones. */
 export interface HeartbeatMonitorParts {
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly clock: Clock;
   readonly log: Logger;
   readonly heartbeatMs: number;
   readonly failures: Counter;

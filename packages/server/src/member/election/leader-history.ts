@@ -14,7 +14,7 @@ export interface LeaderHistoryParts {
   readonly memberId: bigint;
   readonly membership: Pick<Membership, "members">;
   readonly network: Pick<PeerNetwork, "activeSinceMs">;
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly clock: Clock;
   readonly electionMs: number;
   /** Whether a request that times out without a leader fails with gRPC code Unknown, as in etcd 3.4. */
   readonly unknownDeadlines?: boolean | undefined;

@@ -15,7 +15,7 @@ const massDeletionKeys = 20_000;
 
 /** Dependencies of `StallGuard`: a clock, the leadership state and the transfer operation. */
 export interface StallGuardParts {
-  readonly clock: Pick<Clock, "nowMs" | "leaptMs">;
+  readonly clock: Clock;
   readonly log: Logger;
   readonly electionMs: number;
   isLeader(): boolean;

@@ -35,7 +35,7 @@ export async function checkPeriodically(parts: CheckParts, confirmRead: () => Pr
   log.info("finished peer corruption check", { "number-of-peers-checked": answers.length });
 }
 
-async function hashOf(store: Pick<MvccStore, "hashKv">): Promise<HashKv> {
+async function hashOf(store: MvccStore): Promise<HashKv> {
   const outcome = await store.hashKv(0);
   if (isFailure(outcome)) throw new Error(`failed to hash the local key-value store: ${outcome.error}`);
   return outcome;

@@ -11,7 +11,7 @@ const graceMsMin = 30_000;
 
 /** Dependencies of `CatchUps`: a clock and the state of each peer. */
 export interface CatchUpsParts {
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly clock: Clock;
   isSendingTo(id: bigint): boolean;
   /** Returns whether this member leads, and the peer lacks more entries than a compaction of the log would keep. */
   isFarBehind(id: bigint): boolean;

@@ -20,7 +20,7 @@ import { assert } from "../../lib/assert.ts";
 
 /** The Raft core of this member, and its log as loaded at startup. */
 export interface ChangeCommitsParts {
-  readonly node: Pick<RawNode, "limitCommit" | "status">;
+  readonly node: RawNode;
   readonly memberId: bigint;
   readonly raftLog: MemoryStorage;
 }

@@ -43,7 +43,7 @@ export interface RaftDriverParts {
   /** The peer transport. It may drop messages, and never blocks. */
   readonly network: Pick<PeerNetwork, "send" | "flush">;
   readonly heartbeats: Pick<HeartbeatMonitor, "sending">;
-  readonly clock: Pick<Clock, "endOfTurn" | "afterTurn" | "nowMs" | "setTimer" | "isBusy">;
+  readonly clock: Clock;
   readonly leader: Pick<CurrentLeader, "update" | "updateTerm">;
   /** Notified of the start and end of every WAL append and every apply, to detect stalls. */
   readonly stalls: Pick<StallGuard, "appendBegan" | "appendEnded" | "applyBegan" | "applyEnded" | "arePeersBusy">;

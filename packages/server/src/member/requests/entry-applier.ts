@@ -53,7 +53,7 @@ export interface EntryApplierParts {
   readonly answerTimes: Pick<RequestTimes, "observe">;
   readonly raft: Pick<RaftControl, "applyConfChange">;
   /** Stores the Raft ConfState and the indexes of rejected membership changes. */
-  readonly backend: Pick<Backend, "get" | "put">;
+  readonly backend: Backend;
   /** This member's proposals that are waiting to be applied. */
   readonly pending: Pick<PendingRequests, "requestOf" | "settle">;
   readonly membership: Pick<Membership, "members">;

@@ -6,7 +6,7 @@ import type { PeerNetwork, PeerRelease } from "../../ports/index.ts";
 /** The members and their releases, as this member sees them. */
 export interface ClusterReleases {
   readonly memberId: bigint;
-  readonly membership: Pick<Membership, "members">;
+  readonly membership: Membership;
   readonly network: Pick<PeerNetwork, "releaseOf">;
 }
 

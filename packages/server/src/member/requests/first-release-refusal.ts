@@ -9,7 +9,7 @@ import type { Logger, PeerNetwork } from "../../ports/index.ts";
 
 /** The members, their releases, and a logger to report which member needs an upgrade. */
 export interface FirstReleaseSurroundings {
-  readonly membership: Pick<Membership, "members">;
+  readonly membership: Membership;
   readonly network: Pick<PeerNetwork, "releaseOf">;
   readonly log: Logger;
 }

@@ -4,7 +4,7 @@ import { indexMarkerPath, recordIndexMarker, type V2Store } from "../../v2/index
 
 /** Returns a function that proposes the marker while it is local, one proposal at a time; `propose` calls `done` whatever the outcome. */
 export function createIndexMarkerSharing(
-  v2: Pick<V2Store, "peek">,
+  v2: V2Store,
   propose: (request: Request, done: () => void) => void,
 ): () => void {
   let isPending = false;

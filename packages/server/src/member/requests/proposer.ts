@@ -48,9 +48,9 @@ export type Propose = <Field extends RequestField>(field: Field, raw: Uint8Array
 
 /** Dependencies of `Proposer`: the replicated log that takes the batches, and the state that gates them. */
 export interface ProposerParts {
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly clock: Clock;
   readonly replicatedLog: Pick<ReplicatedLog, "propose" | "withNextBatch" | "countProposal" | "applyLag">;
-  readonly lifetime: Pick<Lifetime, "isOver">;
+  readonly lifetime: Lifetime;
   readonly leader: Pick<LeaderView, "id">;
   readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
   /** Records the latency of v3 requests that time out. */

@@ -12,22 +12,22 @@ const keptMax = 1_000;
 const key = (): Uint8Array => new TextEncoder().encode("refusedChanges");
 
 /** Returns whether the membership change at this log index was rejected. */
-export function wasRefused(backend: Pick<Backend, "get">, index: number): boolean {
+export function wasRefused(backend: Backend, index: number): boolean {
   return readRefused(backend).includes(index);
 }
 
 /** Stages a record that the membership change at this log index was rejected. */
-export function writeRefused(backend: Pick<Backend, "get" | "put">, index: number): void {
+export function writeRefused(backend: Backend, index: number): void {
   const indexes = [...readRefused(backend), index].slice(-keptMax);
   backend.put(buckets.meta, key(), new TextEncoder().encode(JSON.stringify(indexes)));
 }
 
 /** Stages the deletion of all records of rejected changes, for a store that continues with a different Raft log. */
-export function forgetRefused(backend: Pick<Backend, "delete">): void {
+export function forgetRefused(backend: Backend): void {
   backend.delete(buckets.meta, key());
 }
 
-function readRefused(backend: Pick<Backend, "get">): number[] {
+function readRefused(backend: Backend): number[] {
   const stored = backend.get(buckets.meta, key());
   return stored === undefined ? [] : (JSON.parse(new TextDecoder().decode(stored)) as number[]);
 }

@@ -8,7 +8,7 @@ import type { Propose } from "./proposer.ts";
 
 /** The subset of `Member` needed to raise the alarm. */
 export interface SpaceAlarmMember {
-  readonly alarms: Pick<Alarms, "get">;
+  readonly alarms: Alarms;
   readonly memberId: bigint;
   readonly propose: Propose;
 }

@@ -34,7 +34,7 @@ const treeBytesMax = 500 * 1024 * 1024;
 /** The view of the store to send, and the versions that determine its encoding. */
 export interface SentState {
   readonly view: BackendView;
-  readonly clock: Pick<Clock, "nowMs" | "setTimer">;
+  readonly clock: Clock;
   /** The receiver's release, which determines the content of the v2 tree. */
   readonly release: string;
   readonly clusterVersion: string | undefined;

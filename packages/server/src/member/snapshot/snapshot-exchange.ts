@@ -30,11 +30,11 @@ export interface SnapshotExchangeParts {
   readonly state: MemberState;
   readonly storage: MemberStorage;
   readonly network: PeerNetwork;
-  readonly commitScheduler: Pick<CommitScheduler, "commit">;
+  readonly commitScheduler: CommitScheduler;
   readonly inbox: SnapshotInbox;
   readonly log: Logger;
-  readonly clock: Pick<Clock, "nowMs" | "setTimer" | "endOfTurn">;
-  readonly counters: Pick<MemberCounters, "snapshotApplying" | "snapshotSendSeconds">;
+  readonly clock: Clock;
+  readonly counters: MemberCounters;
   /** Returns the current ConfState, as a fallback for older stores that do not record it. */
   confState(): ConfState;
   /** Passes a snapshot message to the Raft core, once its content is durable. */

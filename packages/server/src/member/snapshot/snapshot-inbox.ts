@@ -37,7 +37,7 @@ const pattern = /^[0-9a-f]{16}-([0-9a-f]{16})$/;
 export interface SnapshotInboxParts {
   readonly disk: Disk;
   readonly log: Logger;
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly clock: Clock;
   readonly metrics: Metrics;
   /** The directory that contains the snapshot files. */
   readonly dir: string;
@@ -156,7 +156,7 @@ function nameOf({ metadata: { term, index } }: Snapshot): string {
 
 /** Durably writes the `.snap` file, the WAL's snapshot record and the HardState, in that order. */
 export async function recordSnapshot(
-  { wal, files }: { readonly wal: Pick<Wal, "append" | "saveSnapshot">; readonly files: Pick<SnapshotFiles, "save"> },
+  { wal, files }: { readonly wal: Wal; readonly files: SnapshotFiles },
   snapshot: Snapshot,
   hardState: HardState,
 ): Promise<void> {

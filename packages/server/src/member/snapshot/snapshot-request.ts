@@ -14,7 +14,7 @@ export const snapshotOnItsWay = 202;
 /** The responding member, and its snapshot sender. */
 export interface SnapshotRequestParts {
   readonly memberId: bigint;
-  readonly membership: Pick<Membership, "member">;
+  readonly membership: Membership;
   readonly snapshots: { isSendingTo(id: bigint): boolean; send(message: Message): void };
 }
 

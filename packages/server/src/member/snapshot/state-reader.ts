@@ -20,7 +20,7 @@ export interface StateReaderParts {
   readonly backend: Pick<Backend, "view">;
   readonly commitScheduler: Pick<CommitScheduler, "commit">;
   readonly v2: Pick<V2Store, "stats">;
-  readonly clock: Pick<Clock, "nowMs" | "setTimer">;
+  readonly clock: Clock;
   /** Records how long clients take to download a snapshot of the store. */
   readonly snapshotSeconds: Histogram;
 }

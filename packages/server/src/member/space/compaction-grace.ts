@@ -13,7 +13,7 @@ const catchUpMsMax = 60_000;
 export interface CompactionGraceParts {
   readonly clock: Pick<Clock, "nowMs">;
   readonly quotaBytes: number | undefined;
-  readonly usage: Pick<QuotaUsage, "bytes" | "discount">;
+  readonly usage: QuotaUsage;
   isCompacting(): boolean;
 }
 

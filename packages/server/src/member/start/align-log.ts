@@ -20,7 +20,7 @@ export interface OpenedMember {
   readonly ports: Pick<MemberPorts, "log">;
   readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "forceNewCluster">;
   readonly storage: MemberStorage;
-  readonly state: Pick<MemberState, "backend" | "store" | "membership">;
+  readonly state: MemberState;
 }
 
 /** Durably raises the log's commit index to the store's applied index. Throws `WalCorruptionError` if the log ends before the store. */

@@ -17,7 +17,7 @@ export interface FetchParts {
   readonly log: Logger;
   /** The peer network, which must not have been started yet. */
   readonly network: PeerNetwork;
-  readonly inbox: Pick<SnapshotInbox, "receive">;
+  readonly inbox: SnapshotInbox;
   /** The snapshot must cover the log up to this index. */
   readonly neededIndex: number;
 }

@@ -42,7 +42,7 @@ import type { MemberStorage } from "./open-storage.ts";
 export interface DatabaseImport {
   readonly ports: Pick<LocalPorts, "disk" | "log" | "extensions">;
   readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "maxLearners" | "version">;
-  readonly storage: Pick<MemberStorage, "snapshot" | "snapshots" | "raftLog">;
+  readonly storage: MemberStorage;
   readonly backend: Backend;
 }
 

@@ -22,7 +22,7 @@ import type { MemberStorage } from "./open-storage.ts";
 export interface Import {
   readonly ports: Pick<MemberPorts, "disk" | "clock" | "log" | "metrics">;
   readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "maxLearners">;
-  readonly storage: Pick<MemberStorage, "snapshot" | "snapshots">;
+  readonly storage: MemberStorage;
   readonly backend: Backend;
 }
 

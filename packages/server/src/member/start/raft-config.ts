@@ -17,7 +17,7 @@ const inflightMessagesMax = 512;
 export interface RaftConfigParts {
   readonly ports: Pick<MemberPorts, "random">;
   readonly options: MemberOptions;
-  readonly storage: Pick<MemberStorage, "identity" | "raftLog">;
+  readonly storage: MemberStorage;
 }
 
 /** Returns the configuration of a member's Raft core, which resumes from the member's log. */

@@ -21,7 +21,7 @@ export class DataFileBuilder {
   }
 
   /** Returns the writer of one named database. */
-  tree(name: string): Pick<TreeWriter, "add" | "accepts"> {
+  tree(name: string): TreeWriter {
     return this.#trees.get(name)!;
   }
 

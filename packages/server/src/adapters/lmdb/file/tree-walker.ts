@@ -26,7 +26,7 @@ export interface TreeWalk {
   /** Flags of every leaf node, apart from the overflow flag. */
   readonly leafFlags: number;
   /** Takes the overflow pages of each value, whose header is then not read. The value is visited as empty. */
-  readonly deferred?: Pick<OverflowCheck, "add"> | undefined;
+  readonly deferred?: OverflowCheck | undefined;
   /** Compares two keys in the order of the tree. */
   compare?(a: Uint8Array, b: Uint8Array): number;
   /** Called for each entry in key order; the arrays are valid until it returns. */
