@@ -49,6 +49,8 @@ export interface Exported {
     readonly quotas: readonly { readonly prefix: Uint8Array }[];
     readonly rateLimits: readonly { readonly name: string }[];
   };
+  /** Other state that was left out, one sentence each. */
+  readonly warnings?: readonly string[];
   /** Set if the file is a snapshot to restore: the number of its entries that came from the WAL. */
   readonly walEntryCount?: number;
 }

@@ -227,11 +227,15 @@ create a new journal when the database is lost.`,
     const exporting = { dataDir, walDir: flags.text("wal-dir") || undefined, dropsV2: flags.isOn("drop-v2") };
     const snapshot = { snapshotPath: flags.text("snapshot") || undefined, skipsWal: flags.isOn("skip-wal") };
     if (snapshot.skipsWal && snapshot.snapshotPath === undefined) throw refuse("--skip-wal requires --snapshot");
-    const { path, clusterVersion, dropped, walEntryCount } = await files
-      .exportStore({ ...exporting, ...snapshot }, flags.durationMs("timeout"))
-      .catch((error) => {
-        throw failed(error);
-      });
+    const {
+      path,
+      clusterVersion,
+      dropped,
+      warnings = [],
+      walEntryCount,
+    } = await files.exportStore({ ...exporting, ...snapshot }, flags.durationMs("timeout")).catch((error) => {
+      throw failed(error);
+    });
     if (walEntryCount !== undefined) {
       const origin = walEntryCount === 0 ? "" : `, with ${walEntryCount} entries that were only in the WAL`;
       return shell.err(`saved a snapshot to ${path}${origin}; restore it with "etcdutl snapshot restore"\n`);
@@ -239,6 +243,7 @@ create a new journal when the database is lost.`,
     const release = clusterVersion === undefined ? "etcd" : `etcd ${clusterVersion.replace(/\.0$/, "")}`;
     shell.err(`exported the store to ${path}, for ${release}\n`);
     shell.err(describeDropped(dropped));
+    for (const warning of warnings) shell.err(`${warning}\n`);
   },
 };
 
