@@ -6,23 +6,20 @@
  *
  * The journal is polled on every tick. `PollSchedule` decides what makes that faster: hints or further polls.
  */
+
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
 import type { LogConsumer, ReplicatedLog } from "../member/index.ts";
-import type { Clock, Logger, OpenDigest } from "../ports/index.ts";
+import { type MemberCore, requestTimeoutMs } from "../member/index.ts";
+import type { OpenDigest } from "../ports/index.ts";
 import type { WantedEntries } from "../wal/index.ts";
 import { Appender } from "./appender.ts";
-import { decodeBatch, recordKinds } from "./batch.ts";
-import type {
-  JournalDatabase,
-  JournalHead,
-  JournalOrigin,
-  JournalPosition,
-  JournalUnavailableError,
-} from "./database.ts";
-import type { JournalLeader } from "./journal-leader.ts";
+import { decodeBatch, initialHash, recordKinds } from "./batch.ts";
+import type { JournalDatabase, JournalHead, JournalPosition, JournalUnavailableError } from "./database.ts";
+import { JournalLeader } from "./journal-leader.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
 import { PollSchedule } from "./poll-schedule.ts";
+import { readOrigin, readPosition, writeOrigin, writePosition } from "./position-record.ts";
 import { Tail, type VerifiedBatch } from "./tail.ts";
 import { WriteMonitor } from "./write-monitor.ts";
 
@@ -40,44 +37,23 @@ interface Delivery {
   readonly committedAfterMs: number;
 }
 
-/** Reads and writes the journal position of the local state, which is stored together with that state. */
-export interface PositionRecord {
-  read(): JournalPosition;
-  write(position: JournalPosition, origin: JournalOrigin | undefined): void;
+/** Returns how long a server counts as live after a heartbeat, and keeps its leader without contact with the database. */
+export function livenessMs({ electionMs }: { readonly electionMs: number }): number {
+  return 2 * electionMs;
 }
 
 /** Dependencies and callbacks of `JournalLog`. */
 export interface JournalLogParts {
+  readonly member: MemberCore;
   readonly database: JournalDatabase;
-  readonly clock: Clock;
-  readonly log: Logger;
   readonly openDigest: OpenDigest;
   readonly metrics: JournalMetrics;
-  readonly leader: JournalLeader;
-  readonly position: PositionRecord;
   /** The journal head when this server started. Messages up to it are not delivered. */
   readonly head: JournalHead;
-  readonly serverName: string;
-  /** A random ID of this process. */
-  readonly writer: bigint;
-  /** Without a successful read, or without a commit, for this long, the server has no leader. */
-  readonly contactTimeoutMs: number;
-  readonly requestTimeoutMs: number;
-  /** Returns whether the local store is behind, so that little more should be read. */
-  isPaused(): boolean;
-  /** Returns the database that the last applied batch came from, if that is known. */
-  appliedOrigin(): JournalOrigin | undefined;
-  /** Must run `apply`, which applies entries that were committed at some time after `timeMs`. */
-  asCommittedAfter(timeMs: number, apply: () => void): void;
-  /** Called when this server has not committed for a while. The promise resolves when it has. */
-  onCommitDue(committed: Promise<void>): void;
   /** Returns the number of live servers, including this one. */
   serverCount(): number;
   /** Receives a message from a server. The entries before it are applied, unless they wait for a large one. */
   onMessage(data: Uint8Array): void;
-  /** Called when proposals that were dropped because the queue was full can be retried. */
-  onReady(): void;
-  onFatal(error: Error): void;
 }
 
 /** One server's view of the journal. `ReplicatedLog` documents the methods that it declares. */
@@ -111,46 +87,56 @@ export class JournalLog implements ReplicatedLog {
 
   constructor(parts: JournalLogParts) {
     this.#parts = parts;
-    this.leader = parts.leader;
+    const { member, database, metrics } = parts;
+    const { ports, options, state, memberId } = member;
+    this.leader = new JournalLeader(member, parts.head);
     this.verified = new Promise((resolve) => {
       this.#onVerified = resolve;
     });
     this.#head = parts.head;
-    this.#positionBefore = parts.position.read();
-    this.#milestone = { index: parts.head.index, timeMs: parts.clock.nowMs() };
-    const { database, writer, metrics } = parts;
+    this.#positionBefore = this.#storedPosition;
+    this.#milestone = { index: parts.head.index, timeMs: ports.clock.nowMs() };
+    const writer = ports.random.uint64();
     const shared = {
       ...parts,
+      clock: ports.clock,
+      onFatal: member.events.failed.emit,
       clusterId: parts.head.clusterId,
       onUnavailable: (error: JournalUnavailableError) => this.reportUnavailable(error),
     };
-    this.#polls = new PollSchedule({ ...parts, hasHints: () => database.hasHints, poll: () => this.#tail.poll() });
+    this.#polls = new PollSchedule({ ...shared, hasHints: () => database.hasHints, poll: () => this.#tail.poll() });
     this.#tail = new Tail(
       {
         ...shared,
+        serverName: `${options.name} (${memberId.toString(16)})`,
+        appliedOrigin: () => readOrigin(state.backend),
         isPaused: () => this.#isBusy && this.#busyBytes >= busyBytesMax,
         deliver: (batches) => this.#deliverInParts(batches),
         loadCheckpoint: (head) => this.#loadCheckpoint(head),
         onHead: (head, askedMs) => this.#onHead(head, askedMs),
         readBytes: metrics.readBytes,
       },
-      parts.position.read(),
+      this.#storedPosition,
     );
     this.#writes = new WriteMonitor({
       ...shared,
-      timeoutMs: parts.contactTimeoutMs,
+      timeoutMs: livenessMs(options),
+      // Keep-alives of other servers need commits, so time without any must not count against a lease.
+      onCommitDue: (committed) => void state.lessor.clock.during(committed),
       isAppending: () => !this.#appender.isIdle,
       appendEmptyEntry: () => this.propose([noBytes]),
     });
     this.#appender = new Appender({
       ...shared,
-      giveUpMs: parts.requestTimeoutMs,
+      writer,
+      giveUpMs: requestTimeoutMs(options),
       readIndex: () => this.#tail.knownIndex,
       origin: () => this.#tail.origin,
       sendsHint: () => this.#polls.sendsHint,
       onOutcome: (isCommitted) => this.#writes.onAppend(isCommitted),
       onAppended: (batch, tookMs) => {
-        parts.onReady();
+        // Proposals that were dropped because the queue was full can be retried.
+        member.proposer.schedule();
         if (batch === undefined) return this.#tail.poll();
         metrics.appendSeconds.observe(tookMs / 1000);
         metrics.appendedBytes.inc(batch.data.length);
@@ -191,8 +177,20 @@ export class JournalLog implements ReplicatedLog {
     return this.#attached;
   }
 
+  /** The journal position of the local state, which is stored together with that state. */
+  get #storedPosition(): JournalPosition {
+    const { member, openDigest, head } = this.#parts;
+    return readPosition(member.state.backend) ?? { index: 0, hash: initialHash(openDigest, head.clusterId) };
+  }
+
+  #storePosition(position: JournalPosition): void {
+    const { backend } = this.#parts.member.state;
+    writePosition(backend, position);
+    writeOrigin(backend, this.#tail.origin);
+  }
+
   get #isBusy(): boolean {
-    return this.#deliveries.length > 0 || this.#parts.isPaused();
+    return this.#deliveries.length > 0 || this.#parts.member.commitScheduler.overloaded;
   }
 
   attach(consumer: LogConsumer): void {
@@ -234,7 +232,7 @@ export class JournalLog implements ReplicatedLog {
   }
 
   atEndOfTurn(input: () => void): void {
-    this.#parts.clock.endOfTurn(input);
+    this.#parts.member.ports.clock.endOfTurn(input);
   }
 
   tick(): void {
@@ -270,7 +268,8 @@ export class JournalLog implements ReplicatedLog {
 
   /** Counts a failed database operation, and logs it unless another was logged recently. */
   reportUnavailable(error: JournalUnavailableError): void {
-    const { clock, log, metrics, database } = this.#parts;
+    const { clock, log } = this.#parts.member.ports;
+    const { metrics, database } = this.#parts;
     if (this.#isStopped) return;
     metrics.failures.inc();
     if (this.#warnedMs !== undefined && clock.nowMs() - this.#warnedMs < warningPauseMs) return;
@@ -279,8 +278,8 @@ export class JournalLog implements ReplicatedLog {
   }
 
   #checkContact(): void {
-    const { clock, contactTimeoutMs } = this.#parts;
-    const hasContact = clock.nowMs() - this.#contactMs <= contactTimeoutMs && this.isWritable;
+    const { ports, options } = this.#parts.member;
+    const hasContact = ports.clock.nowMs() - this.#contactMs <= livenessMs(options) && this.isWritable;
     if (this.leader.isCurrent && !hasContact) this.#lose();
   }
 
@@ -294,7 +293,7 @@ export class JournalLog implements ReplicatedLog {
     this.#checkContact();
     this.#parts.metrics.reads.inc();
     this.#head = head;
-    this.#contactMs = this.#parts.clock.nowMs();
+    this.#contactMs = this.#parts.member.ports.clock.nowMs();
     const { index } = this.#tail.position;
     this.#passMilestone(index);
     this.#milestone ??= { index: head.index, timeMs: askedMs };
@@ -333,7 +332,7 @@ export class JournalLog implements ReplicatedLog {
     else for (const { data } of entries) this.#busyBytes += data.length + entryOverheadBytes;
     if (this.#deliveries.push({ entries, last, committedAfterMs: this.#completeMs }) === 1) {
       this.#applyQueued();
-      this.#consumer.paused?.()?.catch(this.#parts.onFatal);
+      this.#consumer.paused?.()?.catch(this.#parts.member.events.failed.emit);
     }
     if (this.#isStopped) return;
     this.leader.observe(last);
@@ -342,26 +341,25 @@ export class JournalLog implements ReplicatedLog {
   }
 
   #applyQueued(): void {
-    const { position } = this.#parts;
     while (this.#deliveries.length > 0 && !this.#isStopped) {
       const { entries, last } = this.#deliveries[0]!;
-      this.#positionBefore = position.read();
+      this.#positionBefore = this.#storedPosition;
       // A backend commit can begin as soon as the last entry is applied, but not before.
-      position.write(last, this.#tail.origin);
+      this.#storePosition(last);
       if (!this.#applyFirst(() => this.#consumer.apply(entries))) return;
     }
   }
 
   /** Begins or continues the first delivery, and returns whether all of it is applied. */
   #applyFirst(apply: () => void): boolean {
-    const { position, asCommittedAfter } = this.#parts;
     const { last, committedAfterMs } = this.#deliveries[0]!;
     try {
-      asCommittedAfter(committedAfterMs, apply);
+      // A login carries no time, so its token's TTL counts from the earliest moment at which it can have been committed.
+      this.#parts.member.auth.tokens.backdate(committedAfterMs, apply);
     } finally {
       // An entry could not be applied. The next start must read its batch again.
       if (this.#consumer.appliedIndex() !== last.index && this.#consumer.paused?.() === undefined)
-        position.write(this.#positionBefore, this.#tail.origin);
+        this.#storePosition(this.#positionBefore);
     }
     if (this.#consumer.appliedIndex() !== last.index) return false;
     this.#deliveries.shift();
@@ -377,7 +375,7 @@ export class JournalLog implements ReplicatedLog {
     await this.#consumer.paused?.();
     const snapshot = { data: noBytes, metadata: { index, term, confState: emptyConfState() } };
     await this.#consumer.installSnapshot(snapshot, { term, vote: noNode, commit: index });
-    return this.#parts.position.read();
+    return this.#storedPosition;
   }
 }
 

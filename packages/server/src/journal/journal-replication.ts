@@ -15,18 +15,17 @@ import {
   StoreContentError,
 } from "../member/index.ts";
 import type { OpenDigest } from "../ports/index.ts";
-import { initialHash, sha256 } from "./batch.ts";
+import { sha256 } from "./batch.ts";
 import { Checkpointer } from "./checkpointer.ts";
 import { readChunks } from "./checkpoints.ts";
 import { type JournalDatabase, JournalError, type JournalHead } from "./database.ts";
 import { JournalCluster, releaseIn } from "./journal-cluster.ts";
-import { JournalLeader } from "./journal-leader.ts";
-import { JournalLog } from "./journal-log.ts";
+import { JournalLog, livenessMs } from "./journal-log.ts";
 import { declareJournalGauges, declareJournalMetrics, type JournalMetrics } from "./journal-metrics.ts";
 import type { LiveMembership } from "./live-membership.ts";
 import { LiveServers } from "./live-servers.ts";
 import { Mailbox } from "./mailbox.ts";
-import { readOrigin, readPosition, writeOrigin, writePosition } from "./position-record.ts";
+import { readPosition } from "./position-record.ts";
 
 const startPollMs = 5;
 
@@ -41,28 +40,29 @@ export interface JournalResources {
   readonly checkpointIntervalMs: number;
 }
 
-/** Returns how long a server counts as live after a heartbeat, and keeps its leader without contact with the database. */
-export function livenessMs({ electionMs }: { readonly electionMs: number }): number {
-  return 2 * electionMs;
-}
-
 /** The components that use the journal to talk to other servers. */
 interface Peers {
   readonly servers: LiveServers;
   readonly mailbox: Mailbox;
   readonly cluster: JournalCluster;
-  onReady(): void;
 }
 
-type LogInputs = JournalResources & { readonly member: MemberCore; readonly metrics: JournalMetrics };
-type JournalParts = LogInputs & { readonly journal: JournalLog };
+interface JournalParts extends JournalResources {
+  readonly member: MemberCore;
+  readonly metrics: JournalMetrics;
+  readonly journal: JournalLog;
+}
 
 /** Returns the replication of a journal server. */
 export function journalReplication(resources: JournalResources): CreateReplication {
   return (member) => {
     const inputs = { ...resources, member, metrics: declareJournalMetrics(member.ports.metrics) };
     let peers: Peers;
-    const journal = createLog(inputs, () => peers);
+    const journal = new JournalLog({
+      ...inputs,
+      serverCount: () => peers.servers.others.size + 1,
+      onMessage: (data) => peers.mailbox.receive(data),
+    });
     return {
       replicatedLog: journal,
       network: { releaseOf: (id) => releaseIn(peers.servers.others.get(id)) },
@@ -81,46 +81,9 @@ export function journalReplication(resources: JournalResources): CreateReplicati
   };
 }
 
-function createLog(inputs: LogInputs, peers: () => Peers): JournalLog {
-  const { member, database, openDigest, head, metrics } = inputs;
-  const { ports, options, memberId, state, events } = member;
-  const { clock, log, random } = ports;
-  const start = { index: 0, hash: initialHash(openDigest, head.clusterId) };
-  return new JournalLog({
-    database,
-    clock,
-    log,
-    openDigest,
-    metrics,
-    head,
-    leader: new JournalLeader(member, head),
-    position: {
-      read: () => readPosition(state.backend) ?? start,
-      write: (position, origin) => {
-        writePosition(state.backend, position);
-        writeOrigin(state.backend, origin);
-      },
-    },
-    appliedOrigin: () => readOrigin(state.backend),
-    // A login carries no time, so its token's TTL counts from the earliest moment at which it can have been committed.
-    asCommittedAfter: (timeMs, apply) => state.auth.tokens.backdate(timeMs, apply),
-    serverName: `${options.name} (${memberId.toString(16)})`,
-    writer: random.uint64(),
-    contactTimeoutMs: livenessMs(options),
-    requestTimeoutMs: requestTimeoutMs(options),
-    // Keep-alives of other servers need commits, so time without any must not count against a lease.
-    onCommitDue: (committed) => void state.lessor.clock.during(committed),
-    isPaused: () => member.commitScheduler.overloaded,
-    serverCount: () => peers().servers.others.size + 1,
-    onMessage: (data) => peers().mailbox.receive(data),
-    onReady: () => peers().onReady(),
-    onFatal: events.failed.emit,
-  });
-}
-
 function createPeers(parts: JournalParts, space: SpaceKeeper): Peers {
   const { member, database, journal, membership } = parts;
-  const { ports, options, memberId, proposer } = member;
+  const { ports, options, memberId } = member;
   const { clock, random } = ports;
   const mailbox: Mailbox = new Mailbox({
     memberId,
@@ -143,7 +106,7 @@ function createPeers(parts: JournalParts, space: SpaceKeeper): Peers {
   const timeoutMs = requestTimeoutMs(options);
   const tokenDigests = createTokenDigests(parts.openDigest, servers);
   const cluster = new JournalCluster({ member, space, ports, journal, servers, mailbox, tokenDigests, timeoutMs });
-  return { mailbox, servers, cluster, onReady: () => proposer.schedule() };
+  return { mailbox, servers, cluster };
 }
 
 function connect(parts: JournalParts & Peers): Replication {

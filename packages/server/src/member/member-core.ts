@@ -30,8 +30,6 @@ import type { LeaderView, OpenedLog, ReplicatedLog } from "./replicated-log.ts";
 import { Admission } from "./requests/admission.ts";
 import { CommitScheduler, commitSchedule } from "./requests/commit-scheduler.ts";
 import { EntryApplier } from "./requests/entry-applier.ts";
-import { refusalOfExtension } from "./requests/extension-refusal.ts";
-import { type FirstReleaseSurroundings, refusalForFirstRelease } from "./requests/first-release-refusal.ts";
 import { createIndexMarkerSharing } from "./requests/index-marker-sharing.ts";
 import type { ProposalDone, RequestIds } from "./requests/pending-requests.ts";
 import { Proposer, type RequestDone } from "./requests/proposer.ts";
@@ -39,6 +37,7 @@ import { Quota } from "./requests/quota.ts";
 import { QuotaUsage } from "./requests/quota-usage.ts";
 import type { ReadDone } from "./requests/read-queue.ts";
 import { ReadRounds } from "./requests/read-rounds.ts";
+import { type ClusterReleases, refusalForFirstRelease, refusalOfExtension } from "./requests/release-refusals.ts";
 import { declareApplyTimes, declareResponseTimes, type RequestTimes } from "./requests/request-times.ts";
 import { refusalOfV2 } from "./requests/v2-refusal.ts";
 import { StateReader } from "./snapshot/state-reader.ts";
@@ -99,7 +98,7 @@ export class MemberCore {
   readonly reads: ReadRounds;
   readonly applier: EntryApplier;
   protected readonly shareIndexMarker: () => void;
-  readonly #surroundings: FirstReleaseSurroundings;
+  readonly #releases: ClusterReleases;
   readonly #leaderHint: LeaderHint;
 
   /** `openLog` may use the fields that are declared before `replicatedLog` at once, and the others once the member runs. */
@@ -145,7 +144,7 @@ export class MemberCore {
     this.reads = new ReadRounds({ clock, replicatedLog, lifetime, counters, nonce: random.uint64() }, limits);
     this.applier = this.#createApplier(opened, answerTimes);
     this.shareIndexMarker = createIndexMarkerSharing(state.v2, (request, done) => this.#addV2(request, done));
-    this.#surroundings = { membership: state.membership, network, log };
+    this.#releases = { memberId: this.memberId, membership: state.membership, network, log };
     this.#leaderHint = createLeaderHint(options.version);
   }
 
@@ -160,28 +159,21 @@ export class MemberCore {
   }
 
   #createApplier(opened: OpenedLog, answerTimes: RequestTimes): EntryApplier {
-    const { ports, options, state, counters, events, lifetime, replicatedLog, leader, reads } = this;
+    const { ports, options, state, counters, events, lifetime, reads, commitScheduler } = this;
     return new EntryApplier({
-      ...state,
-      raft: opened,
+      state,
       clock: ports.clock,
-      onFatal: events.failed.emit,
+      events,
+      lifetime,
+      opened,
       pending: this.proposer.pending,
       reads,
-      commitScheduler: this.commitScheduler,
-      snapshotter: { applied: opened.onApplied },
+      commitScheduler,
       warningApplyMs: options.warningApplyMs,
       slowApplies: counters.slowApplies,
       applyTimes: declareApplyTimes(ports.metrics),
       answerTimes,
-      // Behind an entry of an earlier term, the previous leader's revocations may still be waiting.
-      afterSlice: ({ term }) => (term === leader.term ? reads.releaseUrgent() : undefined),
-      resumeBatch: replicatedLog.resumeBatch?.bind(replicatedLog) ?? ((applyRest) => applyRest()),
-      abandonsBatch: () => lifetime.isOver && replicatedLog.resumeBatch === undefined,
       beforeEntry: () => this.beforeEntry(),
-      onApplied: events.entriesApplied.emit,
-      onEmptyEntry: events.emptyEntryApplied.emit,
-      onMembersChanged: events.membersChanged.emit,
     });
   }
 
@@ -249,7 +241,7 @@ export class MemberCore {
     done: RequestDone<Field>,
     { username, authRevision }: Requester = nobody,
   ): void {
-    const refusal = refusalForFirstRelease(field, this.#surroundings);
+    const refusal = refusalForFirstRelease(field, this.#releases);
     if (refusal !== undefined) return done(refusal);
     const id = this.ids.next();
     const data = wrapInternalRequest({ headerId: id, username, authRevision, field, raw });
@@ -258,7 +250,7 @@ export class MemberCore {
 
   /** Returns an error that names a member which cannot apply extension requests of this kind; undefined if all can. */
   refusalOfExtension(kind: string): EtcdError | undefined {
-    return refusalOfExtension(kind, { ...this.#surroundings, memberId: this.memberId });
+    return refusalOfExtension(kind, this.#releases);
   }
 
   /** Proposes a new value of a replicated setting. Fails at once if a member cannot apply it. */

@@ -11,10 +11,14 @@ import {
   noBytes,
 } from "@etcd-ts/raft";
 import type { StateMachine } from "../../apply/index.ts";
-import type { MvccStore } from "../../mvcc/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
+import { Lifetime } from "../lifetime.ts";
+import { MemberEvents } from "../member-events.ts";
+import type { OpenedLog } from "../replicated-log.ts";
+import type { MemberState } from "../start/member-state.ts";
 import { EntryApplier } from "./entry-applier.ts";
+import type { ReadRounds } from "./read-rounds.ts";
 
 /** An applier over `backend` whose store holds everything up to `held`; the core's node ids are written down. */
 function applier(backend: MemoryBackend, { held, refuses }: { held: number; refuses: readonly bigint[] }) {
@@ -29,29 +33,25 @@ function applier(backend: MemoryBackend, { held, refuses }: { held: number; refu
   };
   const store = { appliedIndex: held, setApplied: () => {} };
   const parts = {
-    machine: { applyChange, stage: () => {} } as unknown as StateMachine,
-    store: store as unknown as MvccStore,
+    state: {
+      machine: { applyChange, stage: () => {} },
+      store,
+      backend,
+      membership: { members: [] },
+      watchHub: { flush: () => {} },
+      log: silentLogger,
+    } as unknown as MemberState,
     clock: new FakeClock(),
-    log: silentLogger,
+    events: new MemberEvents(),
+    lifetime: new Lifetime(),
     warningApplyMs: 100,
     slowApplies: new RecordedMetrics().counter({ name: "slow", help: "" }),
-    raft: { applyConfChange },
-    backend,
+    opened: { applyConfChange, onApplied: () => {} } as unknown as OpenedLog,
     applyTimes: { observe: () => {} },
     answerTimes: { observe: () => {} },
     pending: { requestOf: () => undefined, settle: () => undefined },
-    membership: { members: [] },
-    watchHub: { flush: () => {} },
     commitScheduler: { staged: () => {} },
-    reads: { release: () => {} },
-    snapshotter: { applied: () => {} },
-    onApplied: () => {},
-    afterSlice: () => {},
-    resumeBatch: () => {},
-    abandonsBatch: () => false,
-    onMembersChanged: () => {},
-    onEmptyEntry: () => {},
-    onFatal: () => {},
+    reads: { release: () => {} } as unknown as ReadRounds,
   };
   return { applier: new EntryApplier(parts), nodes };
 }

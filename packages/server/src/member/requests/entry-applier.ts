@@ -6,6 +6,7 @@
  * Invariant: `appliedIndex` grows by one per entry. Replaying an entry that the store already contained at startup changes only
  * state outside the store (the Raft core's membership).
  */
+
 import { EtcdError } from "@etcd-ts/proto";
 import {
   ConfChangeType,
@@ -15,35 +16,29 @@ import {
   EntryType,
   emptyConfState,
 } from "@etcd-ts/raft";
-import {
-  type AppliedRequest,
-  decodeCommittedChange,
-  describeEntry,
-  type StateMachine,
-  UnknownRequestError,
-} from "../../apply/index.ts";
+import { type AppliedRequest, decodeCommittedChange, describeEntry, UnknownRequestError } from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
 import type { Slices } from "../../lib/slices.ts";
 import { waitMs } from "../../lib/wait.ts";
-import type { Membership, ReadonlyMember } from "../../membership/index.ts";
-import type { MvccStore } from "../../mvcc/index.ts";
-import type { WatchHub } from "../../mvcc/watch/index.ts";
-import type { Backend, Clock, Counter, Logger } from "../../ports/index.ts";
-import type { RaftControl } from "../raft/raft-control.ts";
-import type { Snapshotter } from "../snapshot/snapshotter.ts";
+import type { Clock, Counter } from "../../ports/index.ts";
+import type { Lifetime } from "../lifetime.ts";
+import type { MemberEvents } from "../member-events.ts";
+import type { OpenedLog } from "../replicated-log.ts";
+import type { MemberState } from "../start/member-state.ts";
 import type { CommitScheduler } from "./commit-scheduler.ts";
 import { writeConfState } from "./conf-state-record.ts";
 import type { PendingRequests } from "./pending-requests.ts";
-import type { ReadQueue } from "./read-queue.ts";
+import type { ReadRounds } from "./read-rounds.ts";
 import { wasRefused, writeRefused } from "./refused-changes.ts";
 import type { RequestTimes } from "./request-times.ts";
 
 /** Dependencies of `EntryApplier`: the state that entries modify, and the components to notify afterwards. */
 export interface EntryApplierParts {
-  readonly machine: StateMachine;
-  readonly store: MvccStore;
+  readonly state: MemberState;
   readonly clock: Clock;
-  readonly log: Logger;
+  readonly events: MemberEvents;
+  readonly lifetime: Lifetime;
+  readonly opened: OpenedLog;
   /** Entries that take longer to apply than `warningApplyMs` are logged and counted. */
   readonly warningApplyMs: number;
   readonly slowApplies: Counter;
@@ -51,32 +46,12 @@ export interface EntryApplierParts {
   readonly applyTimes: Pick<RequestTimes, "observe">;
   /** Records the latency from proposal to response, for requests proposed on this member. */
   readonly answerTimes: Pick<RequestTimes, "observe">;
-  readonly raft: Pick<RaftControl, "applyConfChange">;
-  /** Stores the Raft ConfState and the indexes of rejected membership changes. */
-  readonly backend: Backend;
   /** This member's proposals that are waiting to be applied. */
   readonly pending: Pick<PendingRequests, "requestOf" | "settle">;
-  readonly membership: Pick<Membership, "members">;
-  readonly watchHub: Pick<WatchHub, "flush">;
   readonly commitScheduler: Pick<CommitScheduler, "staged">;
-  readonly reads: Pick<ReadQueue, "release">;
-  readonly snapshotter: Pick<Snapshotter, "applied">;
+  readonly reads: ReadRounds;
   /** Starts work that must finish before the next entry is applied; returns undefined if there is none. */
   beforeEntry?(): Promise<void> | undefined;
-  /** Called after each slice of a large entry but the last. */
-  afterSlice(entry: Entry): void;
-  /** Must run `applyRest`, which continues a batch after a pause. */
-  resumeBatch(applyRest: () => void): void;
-  /** Returns whether the entries after a pause are left to the next start, because the member is stopping. */
-  abandonsBatch(): boolean;
-  /** Receives every entry once, in the turn in which it was applied. The state is that after the last one. */
-  onApplied(entries: readonly Entry[]): void;
-  /** Called after entries changed the membership; `before` is the previous member list. */
-  onMembersChanged(before: readonly ReadonlyMember[]): void;
-  /** Called after an empty entry is applied. Any earlier proposal that has not been applied by then is lost. */
-  onEmptyEntry(): void;
-  /** Called when an entry cannot be applied, which also blocks all later entries. */
-  onFatal(error: Error): void;
 }
 
 /** Applies committed entries and completes the matching local proposals. */
@@ -124,13 +99,14 @@ export class EntryApplier {
 
   /** Like `apply`, where the entries before position `first` have just been completed. */
   #applyFrom(entries: readonly Entry[], first: number): void {
-    const { machine, membership, watchHub, commitScheduler, reads, snapshotter, onMembersChanged } = this.#parts;
+    const { machine, membership, watchHub } = this.#parts.state;
+    const { commitScheduler, reads, opened, events } = this.#parts;
     const before = membership.members;
     try {
       this.#applyAll(entries, first);
     } catch (error) {
       if (!(error instanceof UnknownRequestError)) throw error;
-      this.#parts.onFatal(
+      events.failed.emit(
         new Error(
           `entry ${this.#appliedIndex + 1} of the log is ${error.message}, which this release cannot apply. Skipping it ` +
             "would make this member diverge from the cluster: upgrade this member, or remove it from the cluster",
@@ -139,17 +115,18 @@ export class EntryApplier {
     }
     // Staging once per batch is enough: a backend commit cannot start before this event-loop turn ends.
     machine.stage();
-    if (membership.members !== before) onMembersChanged(before);
+    if (membership.members !== before) events.membersChanged.emit(before);
     watchHub.flush();
     commitScheduler.staged();
     reads.release(this.#appliedIndex);
-    snapshotter.applied(this.#appliedIndex, () => this.#confState);
+    opened.onApplied(this.#appliedIndex, () => this.#confState);
     const isWhole = entries.at(-1)?.index === this.#appliedIndex;
-    this.#parts.onApplied(isWhole ? entries : entries.filter(({ index }) => index <= this.#appliedIndex));
+    events.entriesApplied.emit(isWhole ? entries : entries.filter(({ index }) => index <= this.#appliedIndex));
   }
 
   #applyAll(entries: readonly Entry[], first: number): void {
-    const { clock, machine, store, pending, onEmptyEntry } = this.#parts;
+    const { clock, pending, events } = this.#parts;
+    const { machine, store } = this.#parts.state;
     let startMs = clock.nowMs();
     for (let at = first; at < entries.length; at++) {
       const entry = entries[at]!;
@@ -159,7 +136,7 @@ export class EntryApplier {
       const held = entry.index <= store.appliedIndex;
       let applied: AppliedRequest | undefined;
       if (entry.type !== EntryType.normal) this.#changeMembership(entry, held);
-      else if (entry.data.length === 0) onEmptyEntry();
+      else if (entry.data.length === 0) events.emptyEntryApplied.emit();
       else if (!held) {
         const begun = machine.begin(entry, pending);
         if (!Array.isArray(begun)) {
@@ -177,23 +154,25 @@ export class EntryApplier {
    * no backend commit falls between two entries of a batch.
    */
   async #applySlices(entries: readonly Entry[], slices: Slices<AppliedRequest>, startMs: number): Promise<void> {
-    const { clock, afterSlice, resumeBatch, abandonsBatch } = this.#parts;
+    const { clock, reads, opened } = this.#parts;
     const entry = entries[0]!;
     let step: IteratorResult<undefined, AppliedRequest>;
     do {
-      afterSlice(entry);
+      // Behind an entry of an earlier term, the previous leader's revocations may still be waiting.
+      if (entry.term === opened.replicatedLog.leader.term) reads.releaseUrgent();
       await waitMs(clock, 0);
       step = slices.next();
     } while (step.done !== true);
     this.#paused = undefined;
     this.#complete(entry, step.value, startMs);
-    resumeBatch(() => this.#applyFrom(abandonsBatch() ? [entry] : entries, 1));
+    this.#resume(() => this.#applyFrom(this.#abandonsBatch ? [entry] : entries, 1));
     return this.paused;
   }
 
   /** Settles the entry's proposal, advances the applied index and records the metrics. Returns the time. */
   #complete(entry: Entry, applied: AppliedRequest | undefined, startMs: number): number {
-    const { clock, log, store, pending, slowApplies, applyTimes, answerTimes, warningApplyMs } = this.#parts;
+    const { clock, pending, slowApplies, applyTimes, answerTimes, warningApplyMs } = this.#parts;
+    const { log, store } = this.#parts.state;
     const proposedMs = applied && pending.settle(applied[0], applied[1]);
     if (entry.index > store.appliedIndex) store.setApplied(entry.index, entry.term);
     this.#appliedIndex = entry.index;
@@ -219,19 +198,32 @@ export class EntryApplier {
   #pause(work: Promise<void>, rest: readonly Entry[]): void {
     this.#paused = work.then(() => {
       this.#paused = undefined;
-      if (!this.#parts.abandonsBatch()) this.#parts.resumeBatch(() => this.apply(rest));
+      if (!this.#abandonsBatch) this.#resume(() => this.apply(rest));
       return this.paused;
     });
   }
 
+  /** Continues a batch after a pause. */
+  #resume(applyRest: () => void): void {
+    const { replicatedLog } = this.#parts.opened;
+    if (replicatedLog.resumeBatch === undefined) applyRest();
+    else replicatedLog.resumeBatch(applyRest);
+  }
+
+  /** Whether the entries after a pause are left to the next start, because the member is stopping. */
+  get #abandonsBatch(): boolean {
+    return this.#parts.lifetime.isOver && this.#parts.opened.replicatedLog.resumeBatch === undefined;
+  }
+
   #changeMembership(entry: Entry, held: boolean): void {
-    const { backend, machine, raft, pending } = this.#parts;
+    const { backend, machine } = this.#parts.state;
+    const { opened, pending } = this.#parts;
     const committed = decodeCommittedChange(entry);
     const outcome = held ? undefined : machine.applyChange(committed);
     if (outcome?.error !== undefined) writeRefused(backend, entry.index);
     // A rejected change must not take effect in the Raft core either. The core treats node ID 0 as a no-op.
     const isRefused = wasRefused(backend, entry.index) || removesOnlyVoter(committed.raft, this.#confState);
-    this.#confState = raft.applyConfChange(isRefused ? withoutNodes(committed.raft) : committed.raft);
+    this.#confState = opened.applyConfChange(isRefused ? withoutNodes(committed.raft) : committed.raft);
     if (!held) writeConfState(backend, this.#confState);
     if (outcome !== undefined) pending.settle(committed.id, outcome);
   }
