@@ -1,4 +1,4 @@
-/** Checks that what a release offered still exists: exports, flags, commands and routes. The lists are read from the release itself. */
+/** Checks that what a release offered still exists: exports, flags, commands, routes and metrics. The lists are read from the release itself. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
@@ -8,13 +8,14 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import type { MethodInfo } from "@etcd-ts/proto";
+import ts from "typescript";
 import { type Message, ServerProcess } from "../harness/index.ts";
 import { type Release, workingTree } from "./releases.ts";
 
 const runFile = promisify(execFile);
 const load = (path: string): Promise<Message> => import(pathToFileURL(path).href);
 
-/** Throws when an entry point, an exported name or a method of an exported class is gone. */
+/** Throws when an entry point, an exported name or type, or a method of an exported class is gone. */
 export async function checkExports({ root }: Release): Promise<string> {
   const [before, now] = [await exportsOf(root), new Set(await exportsOf(workingTree))];
   assert.deepEqual(
@@ -27,21 +28,33 @@ export async function checkExports({ root }: Release): Promise<string> {
 async function exportsOf(root: string): Promise<string[]> {
   const { exports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   // The first release had these libraries as workspace packages only.
-  const entries: Record<string, { default?: string }> =
+  const entries: Record<string, { default?: string; types?: string | { default: string } }> =
     exports ??
     Object.fromEntries(
       ["raft", "wire", "proto"].map((name) => [`./${name}`, { default: `packages/${name}/dist/index.js` }]),
     );
   const names: string[] = [];
-  for (const [entry, { default: file }] of Object.entries(entries)) {
+  for (const [entry, { default: file, types }] of Object.entries(entries)) {
     if (file === undefined) continue;
+    const declarations = typeof types === "object" ? types.default : types;
+    for (const name of declarations === undefined ? [] : declaredIn(join(root, declarations)))
+      names.push(`${entry} type ${name}`);
     for (const [name, value] of Object.entries<Message>(await load(join(root, file)))) {
-      const members = typeof value === "function" ? [value, value.prototype ?? {}] : [];
+      // The internal entry point is not a public API (ADR 0025), so the members of its classes may change.
+      const isPublic = !entry.startsWith("./internal/");
+      const members = isPublic && typeof value === "function" ? [value, value.prototype ?? {}] : [];
       const suffixes = ["", ...members.flatMap((one) => Object.getOwnPropertyNames(one).map((key) => `.${key}`))];
       names.push(...suffixes.map((suffix) => `${entry} ${name}${suffix}`));
     }
   }
   return names;
+}
+
+/** Returns the names that a declaration file exports. */
+function declaredIn(path: string): string[] {
+  const program = ts.createProgram([path], { noLib: true, types: [], module: ts.ModuleKind.NodeNext });
+  const checker = program.getTypeChecker();
+  return checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(path)!)!).map(({ name }) => name);
 }
 
 /** Throws when a flag or a subcommand is gone from the help of any command. */
@@ -124,13 +137,17 @@ export async function checkRoutes({ root }: Release): Promise<string> {
 
 /** Returns every string literal of the release's server that looks like an HTTP path. */
 function pathsIn(root: string): string[] {
-  const sources = join(root, "packages/server/src");
-  const files = readdirSync(sources, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
-  const literals = files.flatMap((name) => [
-    ...readFileSync(join(sources, name), "utf8").matchAll(/"(\/[a-z][\w/.-]*)"/g),
+  const literals = serverSourcesOf(root).flatMap((path) => [
+    ...readFileSync(path, "utf8").matchAll(/"(\/[a-z][\w/.-]*)"/g),
   ]);
   // Profiles and event streams do not end soon.
   return literals.map(([, path]) => path!).filter((path) => !/pprof|watch|changes/.test(path));
+}
+
+function serverSourcesOf(root: string): string[] {
+  const sources = join(root, "packages/server/src");
+  const names = readdirSync(sources, { recursive: true, encoding: "utf8" });
+  return names.filter((name) => name.endsWith(".ts")).map((name) => join(sources, name));
 }
 
 /** Calls each method with a message that cannot be decoded, which has no effect; returns the paths that are not UNIMPLEMENTED. */
@@ -154,4 +171,29 @@ async function implementedMethods(server: ServerProcess, methods: readonly { pat
   } finally {
     session.destroy();
   }
+}
+
+/**
+ * Throws when a metric of the release is gone. A scrape shows that a plain member still serves its metrics, with the same types. Names in
+ * the sources add those of optional features, and of events that have not occurred.
+ */
+export async function checkMetrics({ root }: Release): Promise<string> {
+  const metricsOf = async (tree: string): Promise<Set<string>> => {
+    const server = await ServerProcess.start({ binary: join(tree, "bin/etcd"), flags: ["--metrics", "extensive"] });
+    const page = await fetch(`http://${server.endpoint}/metrics`)
+      .then((response) => response.text())
+      .finally(() => server.stop());
+    const sources = serverSourcesOf(tree).filter((path) => !/\.test\.ts$|\/testing\//.test(path));
+    const named = sources.flatMap(
+      (path) => readFileSync(path, "utf8").match(/(?<=["`])(etcd|grpc)_[a-z_]+(?=["`])/g) ?? [],
+    );
+    return new Set([...(page.match(/^# TYPE .*$/gm) ?? []), ...named]);
+  };
+  const [before, now] = await Promise.all([metricsOf(root), metricsOf(workingTree)]);
+  assert.ok(before.has("# TYPE etcd_server_has_leader gauge"), "the metrics were misread");
+  assert.deepEqual(
+    [...before].filter((metric) => !now.has(metric)),
+    [],
+  );
+  return `${before.size} served or named metrics`;
 }

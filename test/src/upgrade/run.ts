@@ -4,7 +4,7 @@ import { checkArchiveUpgrade } from "./archive-upgrade.ts";
 import { checkDataDirectory } from "./data-directory.ts";
 import { checkJournalUpgrade } from "./journal-upgrade.ts";
 import { checkNodeUpdate } from "./node-update.ts";
-import { checkExports, checkFlags, checkRoutes } from "./public-surface.ts";
+import { checkExports, checkFlags, checkMetrics, checkRoutes } from "./public-surface.ts";
 import { buildRelease, type Release, releasedCommits } from "./releases.ts";
 import { checkRollingUpgrade } from "./rolling-upgrade.ts";
 
@@ -17,6 +17,7 @@ const checks: Readonly<Record<string, Check>> = {
   exports: checkExports,
   flags: checkFlags,
   routes: checkRoutes,
+  metrics: checkMetrics,
 };
 /** Checks of what only some releases have: a compile cache, continuous backup, replicas and the journal. */
 const particularChecks: Readonly<Record<string, Record<string, Check>>> = {
