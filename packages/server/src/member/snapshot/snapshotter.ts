@@ -55,6 +55,8 @@ const treeAheadMs = 5_000;
 const waitFactorMax = 10;
 /** Backoff after a snapshot failed for lack of a resource. */
 const retryMs = 1_000;
+/** Minimum interval between removals of old snapshot files, as in etcd. A copy of the data directory fails if a listed file vanishes. */
+const pruneIntervalMs = 30_000;
 
 type Metadata = Snapshot["metadata"];
 
@@ -77,6 +79,7 @@ export class Snapshotter {
   #isGivenUp = false;
   /** The time at which the cost of past v2 tree serializations will be back within the 1% budget. */
   #paidMs = Number.NEGATIVE_INFINITY;
+  #pruneAtMs = Number.NEGATIVE_INFINITY;
   #retryAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: SnapshotterParts, options: SnapshotterOptions) {
@@ -169,7 +172,8 @@ export class Snapshotter {
       raftLog.compact(compactIndex);
       log.info("compacted Raft logs", { "compact-index": compactIndex });
     }
-    if (maxSnapshots > 0) await this.#optional(files.prune(maxSnapshots));
+    if (maxSnapshots === 0 || clock.nowMs() < this.#pruneAtMs) return;
+    if (await this.#optional(files.prune(maxSnapshots))) this.#pruneAtMs = clock.nowMs() + pruneIntervalMs;
   }
 
   /** Awaits a step that a later snapshot can redo. Returns false if it failed from resource exhaustion, and rethrows other errors. */

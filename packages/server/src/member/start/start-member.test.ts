@@ -72,12 +72,16 @@ test("raft snapshots let go of the log, and a member starts from the last one", 
   const options = { snapshotCount: 20, snapshotCatchupEntries: 5, maxSnapshots: 2 };
   const first = await host.start(options);
   for (let i = 0; i < 120; i++) await put(host, first, `key ${i % 7}`);
-  const files = (await host.disk.readdir("m1.etcd/member/snap")).filter((name) => name.endsWith(".snap"));
-  assert.equal(files.length, 2);
+  const files = async () => (await host.disk.readdir("m1.etcd/member/snap")).filter((name) => name.endsWith(".snap"));
+  assert.ok((await files()).length >= 5, "no file vanishes during a burst of snapshots, when a copy may be running");
+  await host.pass(30_000);
+  for (let i = 0; i < 20; i++) await put(host, first, `key ${i % 7}`);
+  await host.pass(1_000);
+  assert.equal((await files()).length, 2);
   host.disk = host.disk.cutPower();
   const second = await host.start(options);
   await host.done((done) => second.linearizableRead(done));
-  assert.deepEqual([countOf(second), second.store.currentRevision], [7, 121]);
+  assert.deepEqual([countOf(second), second.store.currentRevision], [7, 141]);
   await second.stop();
 });
 
