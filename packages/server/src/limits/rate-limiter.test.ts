@@ -6,18 +6,12 @@ import {
   PutRequest,
   quotapb,
   RangeRequest,
+  type RequestKind,
   RequestOp,
   services,
   TxnRequest,
 } from "@etcd-ts/proto";
-import {
-  type Client,
-  type ClientRequest,
-  clientAddressOf,
-  isDelay,
-  type Refusal,
-  type RequestKind,
-} from "../member/index.ts";
+import { type Client, type ClientRequest, clientAddressOf, isDelay, type Refusal } from "../member/index.ts";
 import { FakeClock, RecordedMetrics } from "../testing/index.ts";
 import { ClientStats } from "./client-stats.ts";
 import { RateLimiter } from "./rate-limiter.ts";

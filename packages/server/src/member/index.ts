@@ -27,7 +27,6 @@ export {
   type Delay,
   isDelay,
   type Refusal,
-  type RequestKind,
   type RequestObserver,
   type RequestRecorder,
   type RequestResult,

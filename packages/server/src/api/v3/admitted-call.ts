@@ -1,5 +1,5 @@
 /** Wrappers that present a v3 call to `Admission` as a `ClientRequest`, and report its result when the handler responds. */
-import { grpcCodes } from "@etcd-ts/proto";
+import { grpcCodes, type RequestKind } from "@etcd-ts/proto";
 import type {
   EncodeMessage,
   GrpcStatus,
@@ -9,14 +9,7 @@ import type {
   StreamCall,
   UnaryCall,
 } from "@etcd-ts/wire";
-import type {
-  Admission,
-  Client,
-  ClientRequest,
-  RequestKind,
-  RequestRecorder,
-  RequestResult,
-} from "../../member/index.ts";
+import type { Admission, Client, ClientRequest, RequestRecorder, RequestResult } from "../../member/index.ts";
 import type { CallPeer } from "./caller.ts";
 import { statusOfRefusal } from "./fail-call.ts";
 

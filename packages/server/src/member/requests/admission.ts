@@ -3,6 +3,8 @@
  * and JSON calls here, and `api/v2/http-admission.ts` the other HTTP requests. Features add checks, which may delay or refuse a
  * request, and observers, which see its result.
  */
+
+import type { RequestKind } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 
 /** The sender of a request. A field that does not apply is empty. */
@@ -14,13 +16,6 @@ export interface Client {
   /** The IP address, without port or brackets; `local` for a Unix socket or an in-process client. */
   readonly address: string;
 }
-
-/**
- * The effect of a request. `write`: changes keys or leases. `read`: reads keys or leases. `watch`: opens a watch stream or a long poll.
- * `keepAlive`: renews leases. `login`: Authenticate. `health`: health, version and metrics. `status`: lists members or reports
- * their status. `admin`: everything else, whether it reads or changes (auth, membership, maintenance, quotas).
- */
-export type RequestKind = "write" | "read" | "watch" | "keepAlive" | "login" | "health" | "status" | "admin";
 
 /** A request that is about to be served. Checks and observers get the same object, so it can serve as a key. */
 export interface ClientRequest {
