@@ -3,13 +3,14 @@
  * stops at the first that fails, with the command that repeats it and its steps, as few as were found to be enough. With
  * `--all` it goes on, and names each that fails with its first complaint. With `--quotas` it runs the schedules of
  * `quota-simulation.ts` instead, and with `--journal` the members run on a journal in place of Raft.
- * `--operator` and `--journal-operator` run the operator models for backup and for the journal.
+ * `--operator`, `--journal-operator` and `--joining` run the operator models for backup, the journal and joining.
  * `--bystander` runs the schedules of `bystander-simulation.ts`.
  */
 import { numberOption, parseOptions } from "../harness/index.ts";
 import { runBackupOperatorSeeds } from "./backup-operator.ts";
 import { runBystanderSeeds } from "./bystander-simulation.ts";
 import { createPlan, type PlanOptions } from "./create-plan.ts";
+import { runJoiningSeeds } from "./joining-operator.ts";
 import { runJournalOperatorSeeds } from "./journal-operator.ts";
 import { runQuotaSeeds } from "./quota-simulation.ts";
 import { runSeeds } from "./run-seeds.ts";
@@ -35,6 +36,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
     "journal",
     "operator",
     "journal-operator",
+    "joining",
   ]);
   const seed = numberOption(options, "seed", 1);
   const seeds = numberOption(options, "seeds", 1);
@@ -44,6 +46,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
   if (options["bystander"] === true) return runBystanderSeeds({ seed, seeds }, print);
   if (options["quotas"] === true) return runQuotaSeeds({ seed, seeds, seconds }, print);
   if (options["operator"] === true) return runBackupOperatorSeeds({ seed, seeds }, print);
+  if (options["joining"] === true) return runJoiningSeeds({ seed, seeds }, print);
   if (options["journal-operator"] === true) return runJournalOperatorSeeds({ seed, seeds }, print);
   if (seeds === 1) return runOne({ seed, seconds, hosts, journal }, print);
   const begunMs = performance.now();

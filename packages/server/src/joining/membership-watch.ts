@@ -1,12 +1,12 @@
 /**
  * Keeps a running member with `--join` attached to its cluster. It replaces the member's peer URLs in the member list when they have
- * changed, and asks the listed peers for help while there is no leader. Otherwise it sends nothing.
+ * changed, and asks the listed peers for help while it is a learner or has no leader. Otherwise it sends nothing.
  */
 import { waitMs } from "../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../member/index.ts";
-import { formatId, parseId } from "../membership/index.ts";
+import { formatId, type ReadonlyMember } from "../membership/index.ts";
 import type { PeerClient, PeerNetwork } from "../ports/index.ts";
-import { hasSameItems, type PeerStatus, requestStatus, surveyPeers } from "./protocol.ts";
+import { hasSameItems, memberOf, type PeerStatus, requestStatus, surveyPeers } from "./protocol.ts";
 
 const intervalMs = 1_000;
 
@@ -22,12 +22,21 @@ export interface WatchOptions {
 export async function watchMembership(member: Member, options: WatchOptions): Promise<void> {
   const { clock, log } = member.ports;
   let logged: string | undefined;
+  let moved: ReadonlyMember[] = [];
+  // Every change of the member list resets the URLs that the network dials.
+  member.events.membersChanged.subscribe(() => {
+    moved = dialMoved(member, options.network, moved);
+  });
   await waitMs(clock, intervalMs);
-  while (!member.stopping && member.failure === undefined) {
-    if ((member.leaderId === 0n || hasMoved(member)) && (await consultPeers(member, options)) === "removed") {
-      log.warn("the leader reports that this member is not in the cluster", { advice: "restart it to join again" });
+  while (!member.lifetime.isOver) {
+    const peers = isFollowing(member) && !hasMoved(member) ? [] : await consultPeers(member, options);
+    if (member.lifetime.isOver) return;
+    if (peers.some(({ isRequesterRemoved }) => isRequesterRemoved)) {
+      log.warn("a peer reports that this member is not in the cluster", { advice: "restart it to join again" });
       return options.onRemoved();
     }
+    const advertised = peers.flatMap(({ self }) => (self ? memberOf(self) : []));
+    if (advertised.length > 0) moved = dialMoved(member, options.network, advertised);
     const problem = member.serving && hasMoved(member) ? await updateUrls(member, options.client) : undefined;
     if (problem !== undefined && problem !== logged) log.warn("cannot update the peer URLs yet", { reason: problem });
     logged = problem;
@@ -40,21 +49,34 @@ export function isCopyOf({ self }: PeerStatus, own: { id: string; peerUrls: read
   return self?.id === own.id && !hasSameItems(self.peerUrls, own.peerUrls);
 }
 
+/** Returns whether a leader is known to count this member. A learner cannot tell: it never times out on its leader. */
+function isFollowing({ leaderId, membership, memberId }: Member): boolean {
+  return leaderId !== 0n && membership.member(memberId)?.isLearner === false;
+}
+
 function hasMoved({ membership, memberId, options }: Member): boolean {
   const recorded = membership.member(memberId)?.peerUrls;
   return recorded !== undefined && !hasSameItems(recorded, options.advertisePeerUrls);
 }
 
-/** Dials the listed members at the URLs that they advertise now. If a majority has moved, no update can commit without that. */
-async function consultPeers(member: Member, { urls, client, network }: WatchOptions): Promise<"removed" | undefined> {
+/** Returns the statuses of the listed peers that belong to this member's cluster. */
+async function consultPeers(member: Member, { urls, client }: WatchOptions): Promise<PeerStatus[]> {
   const requester = { id: formatId(member.memberId), clusterId: formatId(member.clusterId) };
-  for (const { status } of await surveyPeers(client, { urls, requester })) {
-    if (status?.self === undefined || status.clusterId !== requester.clusterId || member.stopping) continue;
-    if (status.isRequesterRemoved) return "removed";
-    const id = parseId(status.self.id)!;
-    if (!member.membership.isRemoved(id)) network.addPeer(id, status.self.peerUrls);
-  }
-  return undefined;
+  const responses = await surveyPeers(client, { urls, requester });
+  return responses.flatMap(({ status }) => (status?.clusterId === requester.clusterId ? status : []));
+}
+
+/**
+ * Dials peers also at advertised URLs that the member list lacks, and returns those peers. If a majority has moved, no update can
+ * commit without that.
+ */
+function dialMoved({ membership }: Member, network: PeerNetwork, peers: readonly ReadonlyMember[]): ReadonlyMember[] {
+  const recordedOf = (id: bigint) => membership.member(id)?.peerUrls ?? [];
+  const moved = peers.filter(
+    ({ id, peerUrls }) => !membership.isRemoved(id) && !hasSameItems(recordedOf(id), peerUrls),
+  );
+  for (const { id, peerUrls } of moved) network.addPeer(id, [...new Set([...recordedOf(id), ...peerUrls])]);
+  return moved;
 }
 
 /** Proposes this member's new peer URLs. Returns the problem, if there is one. */

@@ -27,11 +27,9 @@ export async function finishSettingAside(disk: Disk, { dataDir, walDir }: Member
   if (name === undefined) return;
   const target = removed + name.slice(removing.length);
   if (walDir !== undefined && (await disk.stat(walDir)) !== undefined) {
-    // The directory may be a mount point, so its files move into a subdirectory.
-    await disk.mkdir(`${walDir}/${target}`);
+    // The directory may be a mount point, so its files are renamed in place.
     for (const file of await disk.readdir(walDir))
-      if (file.endsWith(".wal")) await disk.rename(`${walDir}/${file}`, `${walDir}/${target}/${file}`);
-    await disk.syncDirectory(`${walDir}/${target}`);
+      if (file.endsWith(".wal")) await disk.rename(`${walDir}/${file}`, `${walDir}/${file}.${target}`);
     await disk.syncDirectory(walDir);
   }
   await disk.rename(`${dataDir}/${name}`, `${dataDir}/${target}`);

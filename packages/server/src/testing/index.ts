@@ -15,6 +15,7 @@ export type { FakeDiskOptions } from "./fake-disk.ts";
 export { FakeDisk } from "./fake-disk.ts";
 export type { Survival } from "./fake-file.ts";
 export { survivals } from "./fake-file.ts";
+export { type JoiningHost, JoiningWorld, simulateJoining } from "./joining/index.ts";
 export { LifeClock } from "./life-clock.ts";
 export { LonelyNetwork } from "./lonely-network.ts";
 export { MemoryArchive } from "./memory-archive.ts";

@@ -1,0 +1,215 @@
+/** The hosts of one run of the joining model, the passing of time, a writing client, and the invariants that hold at every moment. */
+import { PutRequest, RangeRequest } from "@etcd-ts/proto";
+import type { FullMember } from "../../features/index.ts";
+import type { JoiningOptions } from "../../joining/index.ts";
+import { formatId } from "../../membership/index.ts";
+import { isFailure } from "../../mvcc/index.ts";
+import type { LogFields, PeerIdentity } from "../../ports/index.ts";
+import { FakeClock } from "../fake-clock.ts";
+import { SeededRandom } from "../seeded-random.ts";
+import { AddressNetwork } from "./address-network.ts";
+import { type HostSurroundings, JoiningHost } from "./joining-host.ts";
+
+const stepMs = 50;
+/** Microtask turns per step of the clock. */
+const hopsMax = 40;
+/** The time that a leader may take to notice that a member has failed. */
+const noticeMs = 4_000;
+const text = (value: string) => new TextEncoder().encode(value);
+
+/** A set of hosts that all list each other in `--join`. `complaints` collects the violations. */
+export class JoiningWorld implements HostSurroundings {
+  readonly clock = new FakeClock();
+  readonly random: SeededRandom;
+  readonly network: AddressNetwork;
+  readonly complaints: string[] = [];
+  /** The hosts that all others list in `--join`. */
+  readonly hosts: JoiningHost[] = [];
+  /** Hosts that no other host lists. */
+  readonly strays: JoiningHost[] = [];
+  /** The acknowledged writes, each with a log index at or after its own. */
+  acknowledged: { readonly key: string; readonly clusterId: bigint; readonly index: number }[] = [];
+  /** The members that the operator has asked to leave. */
+  readonly leaving = new Set<bigint>();
+  /** How often each automatic action was taken. */
+  readonly actions: Record<string, number> = {};
+  /** The flags that all hosts have, apart from `--join`. */
+  options: Partial<JoiningOptions> = { heartbeatMs: 200, snapshotCount: 40, snapshotCatchupEntries: 10 };
+  /** Receives the log of every host, if set. */
+  print: ((line: string) => void) | undefined;
+  /** Called before each step of the clock. */
+  onStep: () => void = () => {};
+  readonly #clusterIds = new Set<bigint>();
+  /** The stores of the disk on which each ID first ran. */
+  readonly #disks = new Map<bigint, unknown>();
+  readonly #leaders = new Map<string, bigint>();
+  /** When each pair of members was last connected, and last not. */
+  readonly #links = new Map<string, { upMs: number; downMs: number }>();
+  #urlCount = 0;
+  #writeCount = 0;
+
+  constructor(seed: number) {
+    this.random = new SeededRandom(seed);
+    this.network = new AddressNetwork(this.random);
+  }
+
+  get members(): FullMember[] {
+    return [...this.hosts, ...this.strays].flatMap(({ member }) => member ?? []);
+  }
+
+  /** Returns a URL that has not been used. */
+  newUrl(): string {
+    return `http://h${this.#urlCount++}:2380`;
+  }
+
+  /** Adds a host, which the others list from their next start on. */
+  addHost(): JoiningHost {
+    const host = new JoiningHost(this, { name: `m${this.hosts.length}`, url: this.newUrl() });
+    this.hosts.push(host);
+    return host;
+  }
+
+  /** Adds a host that the others do not list. */
+  addStray(name: string): JoiningHost {
+    const host = new JoiningHost(this, { name, url: this.newUrl() });
+    this.strays.push(host);
+    return host;
+  }
+
+  /** Returns one of the items, which must not be empty. */
+  pick<Item>(items: readonly Item[]): Item {
+    return items[this.random.below(items.length)]!;
+  }
+
+  optionsOf(): Partial<JoiningOptions> {
+    return { ...this.options, join: { urls: this.hosts.map(({ url }) => url), bootstrapExpect: this.hosts.length } };
+  }
+
+  log(host: JoiningHost, { message, fields }: { message: string; fields: LogFields | undefined }): void {
+    this.note(`${host.name} ${host.url} ${message}`, fields);
+  }
+
+  /** Adds a line to the printed log. */
+  note(message: string, fields?: LogFields): void {
+    const plain = (_key: string, value: unknown) => (typeof value === "bigint" ? formatId(value) : value);
+    this.print?.(`${Math.round(this.clock.nowMs())} ${message} ${JSON.stringify(fields ?? {}, plain)}`);
+  }
+
+  identified(host: JoiningHost, { memberId, clusterId }: PeerIdentity): void {
+    if ((this.#disks.get(memberId) ?? host.stores) !== host.stores)
+      this.complaints.push(`${host.name} uses ID ${formatId(memberId)} again after losing its data`);
+    this.#disks.set(memberId, host.stores);
+    const isNew = !this.#clusterIds.has(clusterId);
+    this.#clusterIds.add(clusterId);
+    const isElsewhere = ({ intent }: JoiningHost) =>
+      intent.includes("clusterId") && !intent.includes(formatId(clusterId));
+    const other = isNew ? this.hosts.find(isElsewhere) : undefined;
+    if (other !== undefined) this.complaints.push(`two clusters: ${host.name} starts one while ${other.name} has data`);
+  }
+
+  started(_host: JoiningHost, member: FullMember): void {
+    member.events.acted.subscribe(({ action, error }) => {
+      if (error === undefined) this.actions[action] = (this.actions[action] ?? 0) + 1;
+    });
+    const { changes } = member.cluster;
+    const [remove, promote] = [changes.remove.bind(changes), changes.promote.bind(changes)];
+    Object.assign(changes, {
+      remove: (...args: Parameters<typeof remove>) => {
+        this.#checkChange(member, { removed: args[0] });
+        return remove(...args);
+      },
+      promote: (...args: Parameters<typeof promote>) => {
+        this.#checkChange(member, { promoted: args[0] });
+        return promote(...args);
+      },
+    });
+  }
+
+  /** Lets time pass until the condition holds or the time is over. Returns whether it holds. */
+  async until(condition: () => boolean, limitMs: number): Promise<boolean> {
+    for (let leftMs = limitMs; leftMs > 0 && this.complaints.length === 0 && !condition(); leftMs -= stepMs) {
+      this.onStep();
+      if (this.clock.nowMs() % 500 === 0) this.#observe();
+      this.clock.advance(stepMs);
+      for (let hop = 0; hop < hopsMax; hop++) await undefined;
+    }
+    return condition();
+  }
+
+  /** Lets this much time pass. */
+  async pass(durationMs: number): Promise<void> {
+    await this.until(() => false, durationMs);
+  }
+
+  /** Sends a write of a new key to one of the members. */
+  write(): void {
+    const { members } = this;
+    const member = members.length > 0 ? this.pick(members) : undefined;
+    if (member?.serving !== true) return;
+    const key = `k${this.#writeCount++}`;
+    member.propose("put", PutRequest.encode(PutRequest.create({ key: text(key) })), (error) => {
+      if (error === undefined)
+        this.acknowledged.push({ key, clusterId: member.clusterId, index: member.appliedIndex + 1 });
+    });
+  }
+
+  /** Returns an acknowledged key of the member's cluster that the member does not have. */
+  missingKey({ store, clusterId }: FullMember): string | undefined {
+    return this.acknowledged.find((write) => {
+      const result = store.range(RangeRequest.create({ key: text(write.key), countOnly: true }));
+      return write.clusterId === clusterId && (isFailure(result) || result.count === 0);
+    })?.key;
+  }
+
+  /** Returns whether the listed hosts are exactly the voters of one cluster, at their current URLs, and all have a leader. */
+  isConverged(): boolean {
+    const isListed = (member: FullMember | undefined) =>
+      member?.serving === true &&
+      member.membership.members.length === this.hosts.length &&
+      this.hosts.every(({ member: other, url }) => {
+        const entry = other && member.membership.member(other.memberId);
+        return entry?.isLearner === false && entry.peerUrls[0] === url && entry.clientUrls.length > 0;
+      });
+    return this.hosts.every(({ member }) => isListed(member));
+  }
+
+  #observe(): void {
+    const nowMs = this.clock.nowMs();
+    for (const leader of this.members.filter(({ isLeader }) => isLeader)) {
+      const term = `${leader.clusterId} ${leader.term}`;
+      if ((this.#leaders.get(term) ?? leader.memberId) !== leader.memberId)
+        this.complaints.push(`two leaders in term ${leader.term}`);
+      this.#leaders.set(term, leader.memberId);
+      for (const { id } of leader.membership.members) {
+        const link = this.#linkOf(leader, id);
+        link[leader.cluster.connectionOf(id).isConnected ? "upMs" : "downMs"] = nowMs;
+      }
+    }
+  }
+
+  #linkOf(leader: FullMember, id: bigint): { upMs: number; downMs: number } {
+    const key = `${leader.memberId} ${leader.term} ${id}`;
+    const link = this.#links.get(key) ?? { upMs: Number.NEGATIVE_INFINITY, downMs: this.clock.nowMs() };
+    this.#links.set(key, link);
+    return link;
+  }
+
+  /** Complains if a change loses a quorum or removes a live member, unless a fault was too recent to notice. */
+  #checkChange(leader: FullMember, { removed, promoted }: { removed?: bigint; promoted?: bigint }): void {
+    const sinceMs = this.clock.nowMs() - noticeMs;
+    const isUp = (id: bigint) => id === leader.memberId || leader.cluster.connectionOf(id).isConnected;
+    const wasUp = (id: bigint) => isUp(id) || this.#linkOf(leader, id).upMs >= sinceMs;
+    const before = leader.membership.voters.map(({ id }) => id);
+    const after = [...before.filter((id) => id !== removed), ...(promoted === undefined ? [] : [promoted])];
+    const change = `the ${promoted === undefined ? "removal" : "promotion"} of ${formatId(removed ?? promoted!)}`;
+    if (before.filter(isUp).length > before.length / 2 && after.filter(wasUp).length <= after.length / 2)
+      this.complaints.push(`${change} loses the quorum`);
+    if (
+      removed !== undefined &&
+      !this.leaving.has(removed) &&
+      isUp(removed) &&
+      this.#linkOf(leader, removed).downMs < sinceMs
+    )
+      this.complaints.push(`${change} hits a live member`);
+  }
+}
