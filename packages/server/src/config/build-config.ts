@@ -9,6 +9,7 @@ import { isIp, isSecure, quote } from "../membership/index.ts";
 import type { LogLevel, TlsConfig, TlsVersion } from "../ports/index.ts";
 import { readAudit } from "./audit-config.ts";
 import { parseAuthToken } from "./auth-token.ts";
+import { readAutopilot } from "./autopilot-config.ts";
 import { readBackup } from "./backup-config.ts";
 import { openSslCipherName } from "./cipher-suites.ts";
 import { compats, findCompat, isLegacy, reportedVersions } from "./compat.ts";
@@ -61,6 +62,8 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
   if (!backup.ok) return backup;
   const replica = readReplica(settings);
   if (!replica.ok) return replica;
+  const autopilot = readAutopilot(settings);
+  if (!autopilot.ok) return autopilot;
   const stray = strayQuery(settings);
   if (stray !== undefined) return refuse(stray);
   noteDoubts(settings, options.warn);
@@ -72,6 +75,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
       ...readLimits(settings, options),
       ...readTimes(settings),
       ...readChecks(settings),
+      ...autopilot.value,
       listenClientUrls: listenClientUrls.value,
       listenClientHttpUrls: listenClientHttpUrls.value,
       autoCompaction: autoCompaction.value,

@@ -336,6 +336,30 @@ const clustering: FlagGroup = {
       "",
       "DNS servers for SRV and reverse lookups: IP[:port] (empty: the system's). Hostnames always use the system resolver.",
     ),
+    row(
+      "leader-priority",
+      "uint32",
+      "1",
+      "Leadership moves to the healthy voter with the highest priority (0: lead only if no other member can).",
+    ),
+    row(
+      "dead-member-timeout",
+      "text",
+      "off",
+      "Remove a member that has been unreachable for this long, such as 10m. Set it alike on all members.",
+    ),
+    row(
+      "min-voters",
+      "uint32",
+      "3",
+      "Number of voters that --dead-member-timeout always leaves. Set it alike on all members.",
+    ),
+    row(
+      "slow-disk-timeout",
+      "text",
+      "off",
+      "Transfer leadership once the leader's fsyncs have been much slower than a follower's for this long, such as 1m. Set it alike on all members.",
+    ),
     row("strict-reconfig-check", "switch", "true", "Reject membership changes that would cause quorum loss.", {
       value23: "false",
     }),

@@ -13,7 +13,16 @@ export interface JournalConfig {
 /** Flags that request something that a journal server cannot do. */
 const conflicting = ["force-new-cluster", "discovery", "discovery-srv", "discovery-token", "discovery-endpoints"];
 /** Flags that only configure Raft. Manifests often set them, so they are accepted. */
-const raftOnly = ["listen-peer-urls", "initial-advertise-peer-urls", "initial-cluster", "wal-dir"];
+const raftOnly = [
+  "listen-peer-urls",
+  "initial-advertise-peer-urls",
+  "initial-cluster",
+  "wal-dir",
+  "leader-priority",
+  "dead-member-timeout",
+  "min-voters",
+  "slow-disk-timeout",
+];
 
 /** Returns the journal's settings, or `undefined` if the member uses Raft. */
 export function readJournal(settings: Settings, warn: (line: string) => void): Parsed<JournalConfig | undefined> {

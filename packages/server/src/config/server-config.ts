@@ -2,6 +2,7 @@
  * Everything a member needs to know before it starts, in the types it works with: the result of reading flags,
  * environment and config file. Immutable; times in milliseconds, sizes in bytes.
  */
+import type { AutopilotSettings } from "../member/index.ts";
 import type { MemberUrl } from "../membership/index.ts";
 import type { LogLevel, LogRotation, TlsConfig } from "../ports/index.ts";
 import type { AuditConfig } from "./audit-config.ts";
@@ -82,6 +83,8 @@ export interface ServerConfig {
   /** The first configuration of a cluster of a release before 2.0. */
   readonly legacyCluster: LegacyClusterConfig;
   readonly strictReconfigCheck: boolean;
+  readonly leaderPriority: number;
+  readonly autopilot: AutopilotSettings;
   readonly maxLearners: number;
   /** `undefined` where there is no quota. */
   readonly quotaBackendBytes: number | undefined;

@@ -1,0 +1,30 @@
+/** Reads the flags of the leader's automatic actions. */
+import { parseWithDays } from "../lib/go-duration.ts";
+import type { Parsed } from "../membership/index.ts";
+import type { ServerConfig } from "./server-config.ts";
+import type { Settings } from "./settings.ts";
+
+/** Shorter periods would act on an ordinary restart or a burst of writes. */
+const timeoutMsMin = 10_000;
+
+/** Returns this member's priority and the settings that all members must share. */
+export function readAutopilot(settings: Settings): Parsed<Pick<ServerConfig, "leaderPriority" | "autopilot">> {
+  const deadMemberMs = readTimeout(settings, "dead-member-timeout");
+  if (!deadMemberMs.ok) return deadMemberMs;
+  const slowDiskMs = readTimeout(settings, "slow-disk-timeout");
+  if (!slowDiskMs.ok) return slowDiskMs;
+  const minVoters = settings.number("min-voters");
+  if (minVoters < 1) return { ok: false, error: "--min-voters must be at least 1" };
+  const autopilot = { deadMemberMs: deadMemberMs.value, minVoters, slowDiskMs: slowDiskMs.value };
+  return { ok: true, value: { leaderPriority: settings.number("leader-priority"), autopilot } };
+}
+
+function readTimeout(settings: Settings, name: string): Parsed<number> {
+  const text = settings.text(name);
+  const ms = text === "" || text.toLowerCase() === "off" ? 0 : parseWithDays(text);
+  if (ms !== undefined && (ms === 0 || ms >= timeoutMsMin)) return { ok: true, value: ms };
+  return {
+    ok: false,
+    error: `invalid value "${text}" for --${name}: use off, or a duration of at least 10s, such as 10m or 1d`,
+  };
+}
