@@ -54,6 +54,9 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
   Backup: {
     Status: { permission: "root", kind: "admin", ...reads },
   },
+  Doctor: {
+    Examine: { permission: "root", kind: "admin", ...reads, allowsLocalLogin: true, allowsLearner: true, ...forwarded },
+  },
   KV: {
     Range: { permission: "handler", kind: "read", ...reads, allowsLocalLogin: true },
     RangeStream: {

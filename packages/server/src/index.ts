@@ -35,6 +35,15 @@ export {
   startEmbedded,
 } from "./composition/index.ts";
 export { type FlagKind, parseFlagValue, parseSubcommandLine } from "./config/index.ts";
+export {
+  type CheckName,
+  catchUpMsMax,
+  certificateWarningMsDefault,
+  checkNames,
+  type Diagnosis,
+  diagnose,
+  examinationMsMax,
+} from "./doctor/index.ts";
 export { FullMember as Member, type FullMemberPorts as MemberPorts, startMember } from "./features/index.ts";
 export type { MemberOptions } from "./member/index.ts";
 export {

@@ -45,6 +45,10 @@ export const operationsScenario: Scenario = {
       await writeFile(folder, "a file in place of the archive");
       await client.call("KV.Put", { key: podKey(0), value: encodePod(0) });
       await page.getByRole("heading", { name: /Continuous backup fails on/ }).waitFor();
+      await goTo(page, "operations/doctor");
+      await page.getByText("The backup fails on n1").waitFor();
+      await page.getByText("etcdutl snapshot verify").waitFor();
+      await shoot(page, "doctor");
       await closePage(watched);
     } finally {
       client.close();

@@ -40,7 +40,7 @@ const serverLevels: readonly (readonly string[])[] = [
   ["apply", "discovery"],
   ["member"],
   // Optional features, which the core of a member must not import.
-  ["backup", "journal", "limits", "joining"],
+  ["backup", "doctor", "journal", "limits", "joining"],
   ["autopilot", "replica"],
   ["features"],
   ["witness"],

@@ -3,6 +3,7 @@
  * for: most commands need none.
  */
 import { readFileSync } from "node:fs";
+import type { TLSSocket } from "node:tls";
 import type { PageAnswer, PageQuestion, PageTls } from "../ports/index.ts";
 
 /** Node runs a timer with a longer delay at once. */
@@ -17,6 +18,8 @@ export async function askPage(question: PageQuestion): Promise<PageAnswer> {
   return new Promise((resolve, reject) => {
     const asked = request(url, options, (response) => {
       clearTimeout(timer);
+      const validTo = isSecure ? (response.socket as TLSSocket).getPeerCertificate().valid_to : undefined;
+      const certificateExpiresMs = validTo === undefined ? undefined : Date.parse(validTo);
       let text = "";
       response.setEncoding("utf8");
       response.on("data", (chunk: string) => {
@@ -24,7 +27,7 @@ export async function askPage(question: PageQuestion): Promise<PageAnswer> {
       });
       response.on("end", () => {
         const pairs = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
-        resolve({ status: response.statusCode ?? 0, headers: Object.fromEntries(pairs), text });
+        resolve({ status: response.statusCode ?? 0, headers: Object.fromEntries(pairs), text, certificateExpiresMs });
       });
       response.on("error", reject);
     });

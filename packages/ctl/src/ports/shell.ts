@@ -107,6 +107,8 @@ export interface PageAnswer {
   /** Values by names in small letters. */
   readonly headers: Readonly<Record<string, string>>;
   readonly text: string;
+  /** When the server's certificate expires, in Unix milliseconds; undefined without TLS. */
+  readonly certificateExpiresMs?: number | undefined;
 }
 
 /** Ends the program with an exit code and `Error: message` on stderr; without a message it only ends. */

@@ -6,6 +6,7 @@ import type { Shell } from "../ports/index.ts";
 import { authCommand, roleCommand } from "./auth.ts";
 import { checkCommand } from "./check.ts";
 import { deleteCommand } from "./del.ts";
+import { doctorCommand } from "./doctor/doctor.ts";
 import { endpointCommand } from "./endpoint.ts";
 import { completionCommand, helpCommand, optionsCommand, versionCommand } from "./general.ts";
 import { getCommand } from "./get.ts";
@@ -59,6 +60,7 @@ const rootCommand: Command<Session> = {
     historyCommand,
     rollbackCommand,
     topCommand,
+    doctorCommand,
     usageCommand,
     quotaCommand,
     rateLimitCommand,

@@ -26,15 +26,27 @@ export async function readMemberFigures(session: Session): Promise<MemberFigures
   return found.filter((one) => one !== undefined);
 }
 
+/** One line of a page of metrics. `labels` is the text between the braces. */
+export interface Sample {
+  readonly name: string;
+  readonly labels: string;
+  readonly value: number;
+}
+
+/** Returns the samples of a page of metrics, in order. */
+export function samplesOf(text: string): Sample[] {
+  return [...text.matchAll(line)].map(([, name = "", labels = "", value]) => ({ name, labels, value: Number(value) }));
+}
+
 /** Reads the figures out of a page of metrics. */
 export function parseFigures(endpoint: string, text: string): MemberFigures {
   const requests = new Map<string, number>();
   const single = new Map<string, number>();
-  for (const [, name = "", labels = "", value = ""] of text.matchAll(line)) {
+  for (const { name, labels, value } of samplesOf(text)) {
     const method = /grpc_method="([^"]*)"/.exec(labels)?.[1];
     if (name === "grpc_server_handled_total" && method !== undefined) {
-      requests.set(method, (requests.get(method) ?? 0) + Number(value));
-    } else if (labels === "") single.set(name, Number(value));
+      requests.set(method, (requests.get(method) ?? 0) + value);
+    } else if (labels === "") single.set(name, value);
   }
   const watchers = single.get("etcd_debugging_mvcc_watcher_total") ?? 0;
   return { endpoint, requests, watchers, keys: single.get("etcd_debugging_mvcc_keys_total") ?? 0 };

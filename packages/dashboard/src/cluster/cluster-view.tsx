@@ -4,6 +4,7 @@ import { formatCount, formatMoment, formatTime } from "../lib/format.ts";
 import { Command, Notice, StateMark } from "../ui/index.ts";
 import { alarmAdvice } from "./alarm-advice.ts";
 import { assessCluster } from "./assess-cluster.ts";
+import { DoctorNotice } from "./doctor-view.tsx";
 import { LatencyTable } from "./latency-table.tsx";
 import { MemberTable } from "./member-table.tsx";
 import { Pulse } from "./pulse.tsx";
@@ -41,6 +42,7 @@ export function ClusterView({ cluster }: { readonly cluster: ClusterAnswer }) {
       {kinds.map((kind) => (
         <AlarmHelp key={kind} kind={kind} cluster={cluster} />
       ))}
+      {state === "good" && <DoctorNotice />}
       <ReplicaNotice cluster={cluster} />
       <MemberTable cluster={cluster} />
       <Pulse cluster={cluster} />

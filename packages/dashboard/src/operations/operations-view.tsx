@@ -1,6 +1,7 @@
-/** Storage, clients, limits and backup. Only the visible part sends requests. */
+/** Storage, clients, limits, backup and the diagnosis. Only the visible part sends requests. */
 import type { ClusterAnswer } from "@etcd-ts/server";
 import { moveTo } from "../adapters/index.ts";
+import { DoctorView } from "../cluster/index.ts";
 import { Choice, type Place } from "../ui/index.ts";
 import { BackupView } from "./backup-view.tsx";
 import { ClientsView } from "./clients-view.tsx";
@@ -12,6 +13,7 @@ const parts = [
   ["clients", "Clients"],
   ["limits", "Limits"],
   ["backup", "Backup"],
+  ["doctor", "Doctor"],
 ] as const;
 
 /** Shows the part that the address names. */
@@ -27,6 +29,7 @@ export function OperationsView({ cluster, place }: { readonly cluster: ClusterAn
       {part === "clients" && <ClientsView cluster={cluster} />}
       {part === "limits" && <LimitsView cluster={cluster} />}
       {part === "backup" && <BackupView cluster={cluster} />}
+      {part === "doctor" && <DoctorView />}
     </>
   );
 }

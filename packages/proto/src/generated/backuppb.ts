@@ -145,15 +145,15 @@ export function writeBackupStatusResponse(message: BackupStatusResponse, bytes: 
   return p;
 }
 
-export function readBackupStatusResponse(r: Reader, end: number): BackupStatusResponse {
-  let url: string = "";
-  let timeline: string = "";
-  let uploading: boolean = false;
-  let newestRestorable: BackupPoint | undefined = undefined;
-  let oldestRestorable: BackupPoint | undefined = undefined;
-  let lastSnapshot: BackupPoint | undefined = undefined;
-  let lagMs: number = 0;
-  let error: string = "";
+export function readBackupStatusResponse(r: Reader, end: number, base?: BackupStatusResponse): BackupStatusResponse {
+  let url: string = base === undefined ? "" : base.url;
+  let timeline: string = base === undefined ? "" : base.timeline;
+  let uploading: boolean = base === undefined ? false : base.uploading;
+  let newestRestorable: BackupPoint | undefined = base?.newestRestorable;
+  let oldestRestorable: BackupPoint | undefined = base?.oldestRestorable;
+  let lastSnapshot: BackupPoint | undefined = base?.lastSnapshot;
+  let lagMs: number = base === undefined ? 0 : base.lagMs;
+  let error: string = base === undefined ? "" : base.error;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {

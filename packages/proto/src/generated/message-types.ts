@@ -2,6 +2,7 @@
 import type { MessageType } from "../codec/index.ts";
 import * as authpb from "./authpb.ts";
 import * as backuppb from "./backuppb.ts";
+import * as doctorpb from "./doctorpb.ts";
 import * as etcdserverpb from "./etcdserverpb.ts";
 import * as healthpb from "./healthpb.ts";
 import * as inspectpb from "./inspectpb.ts";
@@ -25,6 +26,17 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   backuppb.BackupStatusRequest,
   backuppb.BackupPoint,
   backuppb.BackupStatusResponse,
+  doctorpb.ExamineRequest,
+  doctorpb.Examination,
+  doctorpb.ExaminedMember,
+  doctorpb.ClockOffset,
+  doctorpb.MemberReport,
+  doctorpb.PeerLink,
+  doctorpb.ActiveAlarm,
+  doctorpb.Setting,
+  doctorpb.Certificate,
+  doctorpb.Space,
+  doctorpb.Problem,
   etcdserverpb.ResponseHeader,
   etcdserverpb.RangeRequest,
   etcdserverpb.RangeResponse,

@@ -101,6 +101,11 @@ export class BackupMachine {
     return this.#state.name === "choosing" ? undefined : this.#state.target.progress;
   }
 
+  /** The ID of the key that encrypts new objects, if there is one. */
+  get keyId(): string | undefined {
+    return this.#keys.ids[0];
+  }
+
   /** Why this member cannot vouch that a default restore gives the cluster's state as of the lag; undefined if it can. */
   get problem(): string | undefined {
     const state = this.#state;

@@ -1,5 +1,6 @@
 /** The state of a member's continuous backup, for `etcdctl snapshot backup-status`, the dashboard and the metrics. */
 
+import { backuppb } from "@etcd-ts/proto";
 import type { Clock, Counter, Metrics } from "../ports/index.ts";
 import type { ArchivePoint } from "./archive/index.ts";
 
@@ -17,6 +18,14 @@ export interface BackupStatus {
   readonly lagMs: number;
   /** Why a default restore may not give the cluster's state as of the lag; undefined if it would. */
   readonly error: string | undefined;
+  /** The ID of the key that encrypts, which every object carries in clear; undefined without a key, or until it is read. */
+  readonly keyId: string | undefined;
+}
+
+/** Returns a status as the API reports it; undefined stands for a member without continuous backup. */
+export function backupStatusResponse(status: BackupStatus | undefined): backuppb.BackupStatusResponse {
+  if (status === undefined) return backuppb.BackupStatusResponse.create({});
+  return { ...status, uploading: status.isUploading, lagMs: Math.round(status.lagMs), error: status.error ?? "" };
 }
 
 /** The counters of continuous backup. */

@@ -78,7 +78,7 @@ export class Backup implements Service {
 
   /** Returns what this member knows about the archive. */
   status(): BackupStatus {
-    const { progress, isUploading, lag, problem } = this.#machine;
+    const { progress, isUploading, lag, problem, keyId } = this.#machine;
     const isSuspended = this.#parts.isSuspended();
     return {
       url: this.#parts.options.store.url,
@@ -89,6 +89,7 @@ export class Backup implements Service {
       lastSnapshot: progress?.checkpoints.at(-1),
       lagMs: isSuspended ? 0 : lag.ms,
       error: isSuspended ? undefined : (this.#failures.error ?? problem),
+      keyId,
     };
   }
 

@@ -4,6 +4,7 @@ import type { Extension } from "../apply/index.ts";
 import { Autopilot } from "../autopilot/index.ts";
 import type { BackupOptions, BackupStatus } from "../backup/index.ts";
 import { type Backup, createBackup } from "../backup/index.ts";
+import { Doctor } from "../doctor/index.ts";
 import type { JournalStart } from "../journal/index.ts";
 import { startJournalServer } from "../journal/index.ts";
 import type { ClientTraffic, Overload } from "../limits/index.ts";
@@ -47,6 +48,7 @@ export class FullMember extends Member {
   readonly replica: Replica;
   /** The leader's automatic actions; undefined on a journal, which has no membership to manage. */
   readonly autopilot: Autopilot | undefined;
+  readonly doctor = new Doctor(this);
   readonly #backup: Backup | undefined;
 
   /** Admission checks run in the order in which the features are created here. */
@@ -60,7 +62,7 @@ export class FullMember extends Member {
     this.replica = new Replica(this, ports.replicaSource);
     this.#backup = ports.backup && createBackup(this, ports.backup, (parent) => this.replica.isPromotedFrom(parent));
     this.autopilot = this.cluster instanceof MemberCluster ? new Autopilot(this, this.cluster) : undefined;
-    this.addServices([this.autopilot, memory, this.replica, this.#backup]);
+    this.addServices([this.autopilot, memory, this.replica, this.#backup, this.doctor]);
   }
 
   override get isReadOnly(): boolean {

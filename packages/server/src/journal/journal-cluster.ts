@@ -73,6 +73,7 @@ export class JournalCluster implements ClusterOperations {
       this.#relayed = handler;
     },
   };
+  #served: ((request: PeerRequest) => Promise<PeerAnswer> | undefined) | undefined;
   #relayed: Parameters<PeerRelay["serve"]>[0] | undefined;
   readonly #parts: JournalClusterParts;
   readonly #leaseCalls: LeaseCalls;
@@ -148,6 +149,10 @@ export class JournalCluster implements ClusterOperations {
     return false;
   }
 
+  serve(handler: (request: PeerRequest) => Promise<PeerAnswer> | undefined): void {
+    this.#served = handler;
+  }
+
   /** Handles a request from another server. */
   async answer(request: PeerRequest): Promise<PeerAnswer> {
     const { member } = this.#parts;
@@ -155,7 +160,11 @@ export class JournalCluster implements ClusterOperations {
     const operations = { leases: this.#leaseCalls, changes: { promoteHere: noMembershipChange } };
     const linearizableRead = member.linearizableRead.bind(member);
     const state = { membership, store, v2, version: options.version, spaceReport: () => this.#parts.space.report };
-    return this.#relayed?.(request) ?? answerPeer({ ...state, linearizableRead, ...operations }, request);
+    return (
+      this.#served?.(request) ??
+      this.#relayed?.(request) ??
+      answerPeer({ ...state, linearizableRead, ...operations }, request)
+    );
   }
 
   /** Gets a lease's TTL from the leader. Its keys stay out of the journal: they are read locally, once all earlier entries are applied. */

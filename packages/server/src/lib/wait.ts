@@ -12,3 +12,15 @@ export function waitMs(clock: { setTimer(delayMs: number, run: () => void): unkn
 export function endOfTurn(clock: { endOfTurn(run: () => void): void }): Promise<void> {
   return new Promise((resolve) => clock.endOfTurn(resolve));
 }
+
+/** Settles like `work`, or resolves with undefined after `timeoutMs`. The work itself goes on. */
+export function within<T>(
+  clock: { setTimer(delayMs: number, run: () => void): { cancel(): void } },
+  timeoutMs: number,
+  work: Promise<T>,
+): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.setTimer(timeoutMs, () => resolve(undefined));
+    void work.then(resolve, reject).finally(() => timer.cancel());
+  });
+}

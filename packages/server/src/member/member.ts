@@ -28,7 +28,7 @@ export interface Service {
   ready?(): Promise<void>;
   /** Called once per heartbeat interval, until the shutdown. */
   tick?(): void;
-  /** Handles a peer's request, or returns undefined if the path is not this service's. Only members on Raft get such requests. */
+  /** Handles a peer's request, or returns undefined if the path is not this service's. */
   answerPeer?(request: PeerRequest): Promise<PeerAnswer> | undefined;
   /** Called when the shutdown begins, after a leader has transferred its leadership. Entries may still be applied. */
   stop?(): void;
@@ -64,7 +64,7 @@ export class Member extends MemberCore {
     this.space = new SpaceKeeper(this);
     this.#replication = opened!.connect(this.space);
     this.cluster = this.#replication.cluster;
-    this.cluster.serve?.((request) => this.#answerPeer(request));
+    this.cluster.serve((request) => this.#answerPeer(request));
     this.replicatedLog.attach(this.#createConsumer());
     this.addServices([
       this.#createAutoCompactor(),

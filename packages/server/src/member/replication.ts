@@ -39,8 +39,8 @@ export interface ClusterOperations {
   readonly witness?: WitnessLink;
   /** Absent if members reach each other at their peer URLs. */
   readonly relay?: PeerRelay;
-  /** Sets the handler that sees each request on the peer port first. Absent if there is no peer port. */
-  serve?(handler: (request: PeerRequest) => Promise<PeerAnswer> | undefined): void;
+  /** Sets the handler that sees each request of a peer first. */
+  serve(handler: (request: PeerRequest) => Promise<PeerAnswer> | undefined): void;
   /** Returns the median latency of this member's last WAL fsyncs, if there were enough. Absent if it has no WAL. */
   fsyncMs?(): number | undefined;
   /** Called when this member becomes the leader. */

@@ -1,5 +1,6 @@
 /** The routes below `api/` that the page requests, but for those of v3 and v2. With `member=ID`, some are forwarded to another member. */
 import { grpcCodes, KeyValue } from "@etcd-ts/proto";
+import { diagnose } from "../../doctor/index.ts";
 import { joined } from "../../lib/bytes.ts";
 import { keysBelow } from "../../lib/prefix.ts";
 import { formatId, parseId } from "../../membership/index.ts";
@@ -49,6 +50,7 @@ export class DashboardApi {
     ["clients", (request, query) => this.#forRoot("clients", request, query)],
     ["backup", (request, query) => this.#forRoot("backup", request, query)],
     ["holders", (request, query) => this.#forRoot("holders", request, query)],
+    ["doctor", (request) => this.#doctor(request)],
     ["search", (request, query) => this.#search(request, query)],
     ["children", (request, query) => this.#children(request, query)],
     ["changes", (request, query) => this.#changes(request, query)],
@@ -152,6 +154,11 @@ export class DashboardApi {
 
   async #forRoot(topic: ActivityTopic, request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
     return (await this.#parts.guard.refusalUnlessRoot(request)) ?? this.#activity(topic, query, (all) => all);
+  }
+
+  async #doctor(request: HttpRequest): Promise<HttpResponse> {
+    const { guard, member } = this.#parts;
+    return (await guard.refusalUnlessRoot(request)) ?? jsonAnswer(diagnose(await member.doctor.examine()));
   }
 
   #slow(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {

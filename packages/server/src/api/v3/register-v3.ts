@@ -9,6 +9,7 @@ import { CallGate, type V3Methods } from "./call-gate.ts";
 import { type CallerTokens, SignedTokens, SimpleCallerTokens } from "./caller-tokens.ts";
 import { Callers } from "./callers.ts";
 import { clusterHandlers } from "./cluster.ts";
+import { doctorHandlers } from "./doctor.ts";
 import { electionHandlers } from "./election.ts";
 import { healthHandlers } from "./health.ts";
 import { inspectHandlers } from "./inspect.ts";
@@ -81,6 +82,7 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
     Audit: auditHandlers(member, parts.searchAudit),
     Quota: quotaHandlers(router, member),
     Backup: backupHandlers(member),
+    Doctor: doctorHandlers(member),
     Replica: replicaHandlers(router, member),
     Lock: lockHandlers(calls),
     Election: electionHandlers(calls),

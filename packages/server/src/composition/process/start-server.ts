@@ -24,6 +24,7 @@ import { PeerServer, type PeerSide } from "../peer/peer-server.ts";
 import { noPeers, startOnJournal } from "./journal-server.ts";
 import { recordLegacyMachine } from "./legacy-machine-record.ts";
 import { ListenerOpening } from "./listener-opening.ts";
+import { localFacts } from "./local-facts.ts";
 import { openAudit } from "./open-audit.ts";
 import { openBackup } from "./open-backup.ts";
 import { replicaSourceOf } from "./replica-source-of.ts";
@@ -109,6 +110,8 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   const clientPorts = { ...ports, metrics, clock: parts.place?.connectionClock ?? ports.clock };
   const apis = { login, v2, opsFor, searchAudit: audit?.search, auditFailure: audit?.failure };
   const clients = new ClientServer({ config, ports: clientPorts, member, peers: peers.client, ...apis });
+  const accessWarnings = () => clients.access.warnings();
+  member.doctor.addFacts(() => localFacts(config, { member, auditFailure: audit?.failure, accessWarnings }));
   const isReached = (id: bigint) => peers.reaches(id);
   const keeper = config.compat === "0.4" ? new MachineKeeper({ ...ports, member: v2Member, isReached }) : undefined;
   const stop = async (graceMs: number): Promise<void> => {

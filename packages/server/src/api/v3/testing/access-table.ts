@@ -156,6 +156,7 @@ const operations = [
   row("-?xxx+", services.Replica.Promote),
   row("-?xxx+", services.Audit.FindChanges),
   row("-?xxx+", services.Backup.Status),
+  row("-?xxx+", services.Doctor.Examine),
   // Without a prefix, Usage reads the whole key space.
   row("-?xxx+", services.Quota.Usage),
   row("-?xxx+", services.Quota.Clients),

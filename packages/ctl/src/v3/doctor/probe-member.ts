@@ -1,0 +1,138 @@
+/** Assembles the report of a member from what every etcd serves: Status, a linearizable read, `/version` and `/metrics`. */
+import { EtcdError, services } from "@etcd-ts/client";
+import { doctorpb, grpcCodes, type StatusResponse } from "@etcd-ts/proto";
+import { type CheckName, catchUpMsMax } from "@etcd-ts/server";
+import { bytesOf } from "../../text/index.ts";
+import { type Sample, samplesOf } from "../member-figures.ts";
+import type { Session } from "../session.ts";
+
+/** A member that has responded to Status. */
+export interface ProbeTarget {
+  readonly member: doctorpb.ExaminedMember;
+  readonly endpoint: string;
+  readonly status: StatusResponse;
+  /** An index that the cluster had committed before the probe. */
+  readonly commitIndex: number;
+}
+
+const pollMs = 100;
+
+/** Resolves with the member's report, and with its clock's offset from the local one. What fails is listed as unchecked. */
+export async function probeMember(
+  session: Session,
+  target: ProbeTarget,
+): Promise<{ report: doctorpb.MemberReport; clock: doctorpb.ClockOffset | undefined }> {
+  const { member, endpoint } = target;
+  const [{ status, isCurrent }, backup, version, metrics] = await Promise.all([
+    catchUp(session, target),
+    backupOf(session, endpoint),
+    timedPage(session, { endpoint, path: "/version" }),
+    timedPage(session, { endpoint, path: "/metrics" }),
+  ]);
+  const samples = metrics?.status === 200 ? samplesOf(metrics.text) : [];
+  const metric = (name: string) => samples.find((sample) => sample.name === name)?.value;
+  const quotaBytes = Math.max(0, status.dbSizeQuota || (metric("etcd_server_quota_backend_bytes") ?? 0));
+  const usedBytes = metric("etcd_server_quota_backend_used_bytes") ?? status.dbSize;
+  const usesTls = [...member.peerUrls, ...member.clientUrls].some((url) => /^(https|unixs):/.test(url));
+  const fsyncMs = medianFsyncMs(samples);
+  const expiresMs = version?.certificateExpiresMs;
+  const unchecked: CheckName[] = ["space", "settings"];
+  if (usesTls) unchecked.push("certificates");
+  if (backup === undefined) unchecked.push("backup");
+  if (fsyncMs === undefined) unchecked.push("fsync");
+  if (samples.length === 0) unchecked.push("members");
+  const report = doctorpb.MemberReport.create({
+    leaderId: status.leader,
+    isCurrent,
+    commitIndex: status.raftIndex,
+    appliedIndex: status.raftAppliedIndex,
+    revision: status.header?.revision ?? 0,
+    links: linksOf(samples),
+    alarms: status.errors.flatMap(alarmOf),
+    settings: quotaBytes > 0 ? [{ name: "quota-backend-bytes", value: String(quotaBytes) }] : [],
+    certificates: expiresMs === undefined ? [] : [doctorpb.Certificate.create({ flag: "cert-file", expiresMs })],
+    fsyncMs: fsyncMs ?? 0,
+    space: { usedBytes, quotaBytes, fileBytes: status.dbSize, freeDiskBytes: -1 },
+    backup,
+    unchecked,
+  });
+  return { report, clock: version?.clock };
+}
+
+/** Waits for the member to catch up. A learner rejects linearizable reads, so its applied index is polled. */
+async function catchUp(session: Session, { endpoint, status: first, commitIndex }: ProbeTarget) {
+  const client = await session.client();
+  const { shell } = session;
+  const options = { endpoint, timeoutMs: catchUpMsMax };
+  const refresh = () => client.call(services.Maintenance.Status, {}, options).catch(() => first);
+  if (!first.isLearner) {
+    const isCurrent = await client.call(services.KV.Range, { key: bytesOf("health"), countOnly: true }, options).then(
+      () => true,
+      // Listing the members is linearizable too, and needs no permission for a key.
+      (error) => isCode(error, grpcCodes.permissionDenied) && listsMembers(session, endpoint),
+    );
+    return { status: await refresh(), isCurrent };
+  }
+  for (const endMs = shell.elapsedMs() + catchUpMsMax; ; await shell.sleep(pollMs)) {
+    const status = await refresh();
+    const isCurrent = status.leader !== 0n && status.raftAppliedIndex >= commitIndex;
+    if (isCurrent || shell.elapsedMs() >= endMs) return { status, isCurrent };
+  }
+}
+
+async function listsMembers(session: Session, endpoint: string): Promise<boolean> {
+  const client = await session.client();
+  return client.call(services.Cluster.MemberList, { linearizable: true }, { endpoint, timeoutMs: catchUpMsMax }).then(
+    () => true,
+    () => false,
+  );
+}
+
+/** Resolves with undefined if the status is unknown. Go etcd has no continuous backup. */
+async function backupOf(session: Session, endpoint: string) {
+  const client = await session.client();
+  const method = services.Backup.Status;
+  return client
+    .call(method, {}, { endpoint, timeoutMs: session.timeoutMs })
+    .catch((error) => (isCode(error, grpcCodes.unimplemented) ? method.response.create({}) : undefined));
+}
+
+function isCode(error: unknown, code: number): boolean {
+  return error instanceof EtcdError && error.grpc === code;
+}
+
+/** Gets a page, and the clock's offset from its Date header, which has a resolution of one second. */
+async function timedPage(session: Session, { endpoint, path }: { readonly endpoint: string; readonly path: string }) {
+  const { shell, timeoutMs } = session;
+  const tls = await session.cluster();
+  const isSecure = tls.cert !== "" || tls.cacert !== "" || tls.insecureSkipVerify || !tls.isInsecure;
+  const scheme = endpoint.includes("://") ? "" : isSecure ? "https://" : "http://";
+  const sentMs = shell.nowMs();
+  const url = `${scheme}${endpoint.replace(/\/$/, "")}${path}`;
+  const page = await shell.askPage({ url, tls, timeoutMs }).catch(() => undefined);
+  const dateMs = Date.parse(page?.headers["date"] ?? "");
+  const clock = Number.isNaN(dateMs) ? undefined : { minMs: dateMs - shell.nowMs(), maxMs: dateMs + 1_000 - sentMs };
+  return page && { ...page, clock };
+}
+
+/** Returns the lower bound of the bucket that holds the median of all fsyncs since the member started. */
+function medianFsyncMs(samples: readonly Sample[]): number | undefined {
+  const buckets = samples.filter(({ name }) => name === "etcd_disk_wal_fsync_duration_seconds_bucket");
+  const total = buckets.at(-1)?.value;
+  if (total === undefined) return undefined;
+  const below = buckets.findLast(({ value }) => 2 * value < total);
+  return Math.round(1_000 * Number(/le="([^"]+)"/.exec(below?.labels ?? "")?.[1] ?? 0));
+}
+
+function linksOf(samples: readonly Sample[]): doctorpb.PeerLink[] {
+  return samples.flatMap(({ name, labels, value }) => {
+    const id = name === "etcd_network_active_peers" ? /Remote="([0-9a-f]+)"/.exec(labels)?.[1] : undefined;
+    return id === undefined ? [] : [{ id: BigInt(`0x${id}`), isConnected: value > 0, missingEntries: 0 }];
+  });
+}
+
+/** Status lists an alarm as `memberID:123 alarm:NOSPACE`. The Alarm call would need a quorum, and writes to the log. */
+function alarmOf(text: string): doctorpb.ActiveAlarm[] {
+  const name = /\balarm:\s*([A-Z]+)/.exec(text)?.[1];
+  return name === undefined ? [] : [{ name, memberId: BigInt(/memberID:\s*(\d+)/.exec(text)?.[1] ?? 0) }];
+}

@@ -1,0 +1,39 @@
+/** Reads when the certificates in a TLS configuration expire. The files are read anew, because listeners reload them too. */
+import type { X509Certificate } from "node:crypto";
+import type { doctorpb } from "@etcd-ts/proto";
+import type { TlsConfig } from "../../ports/index.ts";
+import { readCertificates, readKeyPair } from "./tls-files.ts";
+
+/** Returns one entry for each configured file. `prefix` is that of the flags. Self-signed certificates renew themselves, and are left out. */
+export function certificateExpiries(config: TlsConfig, prefix: "" | "peer-"): doctorpb.Certificate[] {
+  const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = config;
+  let own: X509Certificate | undefined;
+  const entry = (flag: string, file: string, read: () => number): doctorpb.Certificate[] => {
+    if (file === "") return [];
+    try {
+      return [{ flag: prefix + flag, file, expiresMs: read(), error: "" }];
+    } catch (error) {
+      return [{ flag: prefix + flag, file, expiresMs: 0, error: (error as Error).message }];
+    }
+  };
+  return [
+    ...entry("cert-file", certFile, () => {
+      const { chain } = readKeyPair({ certFile, keyFile });
+      own = chain.at(-1);
+      return Math.min(...chain.map(expiryOf));
+    }),
+    ...entry("client-cert-file", clientCertFile, () =>
+      Math.min(...readKeyPair({ certFile: clientCertFile, keyFile: clientKeyFile }).chain.map(expiryOf)),
+    ),
+    // A bundle keeps old CAs during a rotation, so the one that counts is the issuer of this member's certificate.
+    ...entry("trusted-ca-file", trustedCaFile, () => {
+      const all = readCertificates(trustedCaFile);
+      const issuers = all.filter((ca) => own?.checkIssued(ca) === true && own.verify(ca.publicKey));
+      return Math.max(...(issuers.length > 0 ? issuers : all).map(expiryOf));
+    }),
+  ];
+}
+
+function expiryOf({ validTo }: X509Certificate): number {
+  return Date.parse(validTo);
+}

@@ -1,0 +1,76 @@
+/** The part of a member's report for `etcdctl doctor` that comes from its configuration and its optional features. */
+import type { doctorpb } from "@etcd-ts/proto";
+import { certificateExpiries } from "../../adapters/index.ts";
+import { backupStatusResponse } from "../../backup/index.ts";
+import type { ServerConfig } from "../../config/index.ts";
+import type { FullMember } from "../../features/index.ts";
+import { formatGoDuration } from "../../lib/go-duration.ts";
+
+/** The sources of the facts, other than the configuration. */
+export interface FactSources {
+  readonly member: FullMember;
+  /** Returns why the audit log makes the member refuse requests, if it does. */
+  readonly auditFailure: (() => string | undefined) | undefined;
+  /** Returns the warnings about APIs that are open without a login. */
+  accessWarnings(): readonly string[];
+}
+
+const replicaLagMsMax = 120_000;
+
+/** Returns the current facts. They contain no secret, and no key or prefix of the store. */
+export function localFacts(config: ServerConfig, sources: FactSources): Partial<doctorpb.MemberReport> {
+  const backup = sources.member.backupStatus();
+  const settings = {
+    ...settingsOf(config),
+    "backup-url": backup?.url ?? "",
+    ...(backup && { "backup-key-file": backup.keyId === undefined ? "" : `key ID ${backup.keyId}` }),
+  };
+  return {
+    settings: Object.entries(settings).map(([name, value]) => ({ name, value: String(value) })),
+    certificates: [...certificateExpiries(config.clientTls, ""), ...certificateExpiries(config.peerTls, "peer-")],
+    // A replica starts its backup when it is promoted.
+    backup: backupStatusResponse(sources.member.isReadOnly ? undefined : backup),
+    backupIntervalMs: Math.round(config.backup?.intervalMs ?? 0),
+    problems: [...problemsOf(sources)],
+  };
+}
+
+/** Returns the settings whose difference makes the cluster's behaviour depend on the leader or the endpoint. */
+function settingsOf(config: ServerConfig): Record<string, string | number | boolean> {
+  const { autoCompaction: compaction, backup } = config;
+  const retention = (ms: number) => (Number.isFinite(ms) ? formatGoDuration(ms) : "off");
+  return {
+    "quota-backend-bytes": config.quotaBackendBytes ?? "no quota",
+    "auto-compaction-retention":
+      compaction.mode === "off"
+        ? "off"
+        : compaction.mode === "periodic"
+          ? retention(compaction.retentionMs)
+          : `${compaction.retentionRevisions} revisions`,
+    "heartbeat-interval": config.heartbeatMs,
+    "election-timeout": config.electionMs,
+    "pre-vote": config.preVote,
+    "max-request-bytes": config.maxRequestBytes,
+    "max-txn-ops": config.maxTxnOps,
+    "auth-token": config.authToken.kind,
+    "client-cert-auth": config.clientTls.clientCertAuth,
+    ...(backup && { "backup-retention": retention(backup.retentionMs) }),
+  };
+}
+
+function* problemsOf({ member, auditFailure, accessWarnings }: FactSources): Iterable<doctorpb.Problem> {
+  const audit = auditFailure?.();
+  if (audit !== undefined) yield { message: audit, command: "df -h AUDIT_LOG_DIR", isCritical: true };
+  if (member.overload.memory.state.pressure > 0) {
+    const message = "It is near its memory limit, and sheds load. Find the busiest clients, or raise --memory-limit.";
+    yield { message, command: "etcdctl top", isCritical: false };
+  }
+  const { problem, lagMs } = member.replica.status();
+  if (member.isLeader && (problem !== "" || lagMs > replicaLagMsMax)) {
+    const message = `The replica does not keep up with its primary: ${problem || `it is ${formatGoDuration(lagMs)} behind`}`;
+    yield { message, command: "etcdctl replica status", isCritical: false };
+  }
+  // These follow from the replicated auth state, so one member's report is enough.
+  if (member.isLeader)
+    for (const message of accessWarnings()) yield { message, command: "etcdctl auth status", isCritical: false };
+}

@@ -1,0 +1,60 @@
+/** The checks of how members are set up: settings, certificates and clocks. */
+import { type doctorpb, formatGoDuration } from "@etcd-ts/proto";
+import { type Finding, nameOf, namesOf, type Reporting, reporting, shellWord } from "./finding.ts";
+
+type Members = readonly doctorpb.ExaminedMember[];
+
+const dayMs = 86_400_000;
+/** The drift at which etcd logs a warning. */
+const skewMsMax = 1_000;
+
+/** Finds settings that differ between the members that report them. */
+export function* checkSettings(members: Members): Iterable<Finding> {
+  const groupsByName = new Map<string, Map<string, Reporting[]>>();
+  for (const member of reporting(members))
+    for (const { name, value } of member.report.settings) {
+      const groups = groupsByName.get(name) ?? new Map<string, Reporting[]>();
+      groupsByName.set(name, groups.set(value, [...(groups.get(value) ?? []), member]));
+    }
+  for (const [name, groups] of groupsByName) {
+    if (groups.size === 1) continue;
+    const sorted = [...groups].sort(([, a], [, b]) => b.length - a.length);
+    const values = sorted.map(([value, group]) => `${value || "unset"} on ${namesOf(group)}`).join("; ");
+    const message = `--${name} differs: ${values}. Restart the members with one value, one at a time.`;
+    yield { check: "settings", severity: "warning", message, commands: [`etcd --${name}=VALUE ...`] };
+  }
+}
+
+/** Finds certificates that cannot be loaded, have expired or expire within `warningMs`. */
+export function* checkCertificates(
+  members: Members,
+  { nowMs, warningMs }: { readonly nowMs: number; readonly warningMs: number },
+): Iterable<Finding> {
+  for (const member of reporting(members))
+    for (const { flag, file, expiresMs, error } of member.report.certificates) {
+      const subject = `The certificate in --${flag} of ${nameOf(member)}`;
+      const commands = [`openssl x509 -noout -subject -enddate -in ${shellWord(file || "FILE")}`];
+      const finding = { check: "certificates", severity: "warning", commands } as const;
+      const leftMs = expiresMs - nowMs;
+      if (error !== "") {
+        yield { ...finding, message: `${subject} cannot be loaded, so the member cannot restart: ${error}` };
+      } else if (leftMs < warningMs) {
+        const date = new Date(expiresMs).toISOString();
+        const advice = "Replace the file; no restart is needed.";
+        yield leftMs <= 0
+          ? { ...finding, severity: "critical", message: `${subject} expired at ${date}. ${advice}` }
+          : { ...finding, message: `${subject} expires in ${(leftMs / dayMs).toFixed(1)} days, at ${date}. ${advice}` };
+      }
+    }
+}
+
+/** Finds the two clocks that are furthest apart, if the difference exceeds the limit whatever the network latency was. */
+export function* checkClocks(members: Members): Iterable<Finding> {
+  const clocks = members.flatMap((member) => (member.clock === undefined ? [] : [{ ...member.clock, member }]));
+  const [ahead] = clocks.toSorted((a, b) => b.minMs - a.minMs);
+  const [behind] = clocks.toSorted((a, b) => a.maxMs - b.maxMs);
+  if (ahead === undefined || behind === undefined || ahead.minMs - behind.maxMs <= skewMsMax) return;
+  const skew = formatGoDuration(ahead.minMs - behind.maxMs);
+  const message = `The clock of ${nameOf(ahead.member)} is at least ${skew} ahead of that of ${nameOf(behind.member)}. Certificates, tokens and backup times depend on it: synchronize the clocks with NTP.`;
+  yield { check: "clock", severity: "warning", message, commands: ["timedatectl set-ntp true"] };
+}

@@ -1,0 +1,96 @@
+/** The diagnosis of situations that are hard to produce with processes; `test/src/cluster/doctor.test.ts` has the others. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { backuppb, doctorpb } from "@etcd-ts/proto";
+import fc from "fast-check";
+import { diagnose } from "./diagnose.ts";
+
+type Member = doctorpb.ExaminedMember;
+
+function member(id: number, report: Partial<doctorpb.MemberReport> = {}, rest: Partial<Member> = {}): Member {
+  return doctorpb.ExaminedMember.create({
+    id: BigInt(id),
+    name: `m${id}`,
+    peerUrls: [`http://m${id}:2380`],
+    clientUrls: [`http://m${id}:2379`],
+    report: doctorpb.MemberReport.create({ leaderId: 1n, isCurrent: true, ...report }),
+    clock: { minMs: 0, maxMs: 0 },
+    ...rest,
+  });
+}
+
+const examine = (...members: Member[]) => diagnose({ members, startedMs: 0, finishedMs: 0 });
+const link = (id: number, rest: Partial<doctorpb.PeerLink>) => ({
+  links: [doctorpb.PeerLink.create({ id: BigInt(id), isConnected: true, ...rest })],
+});
+
+test("a cluster survives any failures that it is said to tolerate, and is ok only if every member is sound", () => {
+  const states = fc.array(fc.constantFrom("sound", "sound", "down", "lagging", "learner"), {
+    minLength: 1,
+    maxLength: 7,
+  });
+  fc.assert(
+    fc.property(states, (all) => {
+      const members = all.map((state, at) =>
+        state === "down"
+          ? member(at + 1, {}, { report: undefined, error: "refused" })
+          : member(at + 1, { isCurrent: state !== "lagging" }, { isLearner: state === "learner" }),
+      );
+      const { status, failuresTolerated } = examine(...members);
+      const sound = all.filter((state) => state === "sound").length;
+      const voters = all.filter((state) => state !== "learner").length;
+      assert.ok(failuresTolerated === 0 || 2 * (sound - failuresTolerated) > voters);
+      assert.ok(2 * (sound - failuresTolerated - 1) <= voters);
+      assert.equal(status === "ok", sound === all.length && sound !== 2);
+    }),
+  );
+});
+
+test("two followers that cannot reach each other leave no margin, because they cannot elect a leader", () => {
+  const { failuresTolerated, findings } = examine(member(1), member(2, link(3, { isConnected: false })), member(3));
+  assert.equal(failuresTolerated, 0);
+  assert.match(findings[0]!.message, /^m2 has no peer connection to m3/);
+});
+
+test("a member without a report is unchecked, and lagging if the leader says so", () => {
+  const foreign = member(3, {}, { report: undefined, clock: undefined });
+  const { status, unchecked } = examine(member(1), member(2), foreign);
+  assert.equal(status, "unknown");
+  assert.deepEqual(
+    unchecked.map(({ check }) => check),
+    ["space", "backup", "certificates", "settings", "clock", "fsync"],
+  );
+  const { findings } = examine(member(1, link(3, { missingEntries: 7 })), member(2), foreign);
+  assert.match(findings[0]!.message, /^m3 is lagging by 7 log entries/);
+});
+
+test("a learner that remembers a leader is no proof of a quorum", () => {
+  const learner = member(2, { unchecked: ["settings"] }, { isLearner: true });
+  assert.equal(examine(member(1, {}, { report: undefined, error: "refused" }), learner).status, "critical");
+});
+
+test("network latency is not mistaken for clock skew", () => {
+  const withClock = (minMs: number, maxMs: number) =>
+    examine(member(1), member(2), member(3, {}, { clock: { minMs, maxMs } })).status;
+  assert.deepEqual(
+    [withClock(-4_000, 4_000), withClock(1_001, 1_002), withClock(-1_002, -1_001)],
+    ["ok", "warning", "warning"],
+  );
+});
+
+test("a backup that is behind or has no snapshot is reported, although it has no error", () => {
+  const point = { revision: 1, timeMs: 1 };
+  const messageOf = (status: Partial<backuppb.BackupStatusResponse>, backupIntervalMs = 1_000) => {
+    const backup = backuppb.BackupStatusResponse.create({ url: "s3://b", uploading: true, ...status });
+    return examine(member(1, { backup, backupIntervalMs })).findings[0]?.message;
+  };
+  assert.match(messageOf({})!, /no restorable snapshot/);
+  assert.match(messageOf({ newestRestorable: point, lagMs: 120_000 })!, /last 2m0s cannot be restored/);
+  assert.equal(messageOf({ newestRestorable: point, lagMs: 120_000 }, 300_000), undefined);
+});
+
+test("a URL that a member has chosen stays one word in a command", () => {
+  const down = member(3, {}, { report: undefined, error: "refused", clientUrls: ["http://a/$(id)'"] });
+  const [command] = examine(member(1), member(2), down).findings[0]!.commands;
+  assert.equal(command, `etcdctl --endpoints 'http://a/$(id)'\\''' endpoint status`);
+});

@@ -1,0 +1,147 @@
+/**
+ * Collects the facts for a diagnosis: this member's report, and those of the others over the peer port. It changes nothing, needs no
+ * quorum, and every wait is bounded.
+ */
+import { AlarmType, doctorpb } from "@etcd-ts/proto";
+import { alarmName } from "../alarm/index.ts";
+import { waitMs, within } from "../lib/wait.ts";
+import { type Member, memberPaths, type Service } from "../member/index.ts";
+import type { ReadonlyMember } from "../membership/index.ts";
+import type { PeerAnswer, PeerRequest } from "../ports/index.ts";
+import { catchUpMsMax, examinationMsMax } from "./finding.ts";
+
+const reportPath = "/raft/doctor";
+const pollMs = 20;
+
+type Facts = () => Partial<doctorpb.MemberReport>;
+
+/** Examines the cluster of one member. */
+export class Doctor implements Service {
+  readonly #member: Member;
+  readonly #facts: Facts[] = [];
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  /** Adds a source of the report's fields that come from the configuration or from an optional feature. */
+  addFacts(facts: Facts): void {
+    this.#facts.push(facts);
+  }
+
+  /** Resolves with the facts about every member, ordered by name. Never rejects because of a member that is down. */
+  async examine(): Promise<doctorpb.Examination> {
+    const { membership, ports } = this.#member;
+    const startedMs = Math.floor(ports.clock.wallMs());
+    const sorted = membership.members.toSorted((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)));
+    const members = await Promise.all(sorted.map((one) => this.#examineMember(one)));
+    return { startedMs, finishedMs: Math.ceil(ports.clock.wallMs()), members };
+  }
+
+  answerPeer({ method, path }: PeerRequest): Promise<PeerAnswer> | undefined {
+    if (method !== "GET" || path !== reportPath) return undefined;
+    const headers = { "Content-Type": "application/protobuf" };
+    return this.#report().then((report) => ({ status: 200, headers, body: doctorpb.MemberReport.encode(report) }));
+  }
+
+  async #examineMember({
+    id,
+    name,
+    peerUrls,
+    clientUrls,
+    isLearner,
+  }: ReadonlyMember): Promise<doctorpb.ExaminedMember> {
+    const { clock } = this.#member.ports;
+    const known = doctorpb.ExaminedMember.create({
+      id,
+      name,
+      isLearner,
+      peerUrls: [...peerUrls],
+      clientUrls: [...clientUrls],
+    });
+    const sentMs = Math.floor(clock.wallMs());
+    try {
+      const report = id === this.#member.memberId ? await this.#report() : await this.#requestReport(id);
+      if (report === undefined) return known;
+      const offset = { minMs: report.finishedMs - Math.ceil(clock.wallMs()), maxMs: report.startedMs - sentMs };
+      return { ...known, report, clock: offset };
+    } catch (error) {
+      return { ...known, error: (error as Error).message || "no response" };
+    }
+  }
+
+  /** Resolves with undefined if the member runs, but has no report. */
+  async #requestReport(id: bigint): Promise<doctorpb.MemberReport | undefined> {
+    const { cluster, clusterId, network, ports } = this.#member;
+    const request = { method: "GET", path: reportPath, body: new Uint8Array(0) } as const;
+    const response = await within(ports.clock, examinationMsMax, (cluster.relay ?? network).request!(id, request));
+    if (response === undefined) throw new Error("no response on the peer port");
+    if (response.status !== 200) {
+      // Anything may listen at the address of a dead member.
+      if (!cluster.connectionOf(id).isConnected) throw new Error("no peer connection");
+      return undefined;
+    }
+    const report = doctorpb.MemberReport.decode(response.body);
+    if (report.clusterId !== clusterId || report.memberId !== id)
+      throw new Error(
+        `its peer URL leads to member ${report.memberId.toString(16)} of cluster ${report.clusterId.toString(16)}`,
+      );
+    return report;
+  }
+
+  async #report(): Promise<doctorpb.MemberReport> {
+    const member = this.#member;
+    const { clock, disk } = member.ports;
+    const startedMs = Math.ceil(clock.wallMs());
+    const read = new Promise<boolean>((resolve) => member.linearizableRead((error) => resolve(error === undefined)));
+    const [isCurrent = false, links, freeDiskBytes = -1] = await Promise.all([
+      within(clock, catchUpMsMax, read),
+      this.#links(),
+      within(clock, catchUpMsMax, disk.freeBytes(memberPaths(member.options).member)).catch(() => undefined),
+    ]);
+    const { commit, applied } = member.raftStatus();
+    const facts: Partial<doctorpb.MemberReport> = Object.assign({}, ...this.#facts.map((read) => read()));
+    return doctorpb.MemberReport.create({
+      ...facts,
+      // While a member starts, its server has not added the facts yet.
+      unchecked: facts.settings === undefined ? ["backup", "certificates", "settings"] : [],
+      clusterId: member.clusterId,
+      memberId: member.memberId,
+      startedMs,
+      finishedMs: Math.floor(clock.wallMs()),
+      leaderId: member.leaderId,
+      isCurrent,
+      commitIndex: commit,
+      appliedIndex: applied,
+      revision: member.store.currentRevision,
+      links,
+      alarms: member.alarms.get(AlarmType.NONE).map(({ memberId, alarm }) => ({ memberId, name: alarmName(alarm) })),
+      fsyncMs: Math.round(member.cluster.fsyncMs?.() ?? 0),
+      space: {
+        usedBytes: member.space.state.usedBytes,
+        quotaBytes: member.quota.quotaBytes ?? 0,
+        fileBytes: member.sizes.sizeBytes,
+        freeDiskBytes: Math.min(freeDiskBytes, Number.MAX_SAFE_INTEGER),
+      },
+    });
+  }
+
+  /** On the leader, waits for the connected members to acknowledge what is committed now. Under load, they are always a little behind. */
+  async #links(): Promise<doctorpb.PeerLink[]> {
+    const member = this.#member;
+    const { clock } = member.ports;
+    const { commit } = member.raftStatus();
+    for (const endMs = clock.nowMs() + catchUpMsMax; ; await waitMs(clock, pollMs)) {
+      const held = member.isLeader ? member.cluster.heldIndexes() : undefined;
+      const links = member.membership.members
+        .filter(({ id, peerUrls }) => id !== member.memberId && peerUrls.length > 0)
+        .map(({ id }) => ({
+          id,
+          isConnected: member.cluster.connectionOf(id).isConnected,
+          missingEntries: Math.max(0, commit - (held?.get(id) ?? commit)),
+        }));
+      const isWaiting = links.some(({ isConnected, missingEntries }) => isConnected && missingEntries > 0);
+      if (!isWaiting || clock.nowMs() >= endMs) return links;
+    }
+  }
+}

@@ -1,0 +1,81 @@
+/** The result of a diagnosis, as `etcdctl doctor -w json` prints it, and the vocabulary of the checks. */
+import type { doctorpb } from "@etcd-ts/proto";
+
+/** The names of the checks, which `--skip` accepts. */
+export const checkNames = [
+  "quorum",
+  "members",
+  "learners",
+  "alarms",
+  "space",
+  "backup",
+  "certificates",
+  "settings",
+  "clock",
+  "fsync",
+] as const;
+
+/** The name of one check. */
+export type CheckName = (typeof checkNames)[number];
+
+/** A member that needs longer than this to catch up is lagging. */
+export const catchUpMsMax = 3_000;
+/** A member that needs longer than this to send its report is unreachable. */
+export const examinationMsMax = catchUpMsMax + 1_500;
+
+/** A problem, and what to do about it. */
+export interface Finding {
+  readonly check: CheckName;
+  /** `critical`: requests fail, or data is at risk now. */
+  readonly severity: "critical" | "warning";
+  readonly message: string;
+  /** Shell commands, in order. Words in capitals are placeholders. */
+  readonly commands: readonly string[];
+}
+
+/** A check that lacks the data of some members. */
+export interface Unchecked {
+  readonly check: CheckName;
+  readonly members: readonly string[];
+}
+
+/** The state of a cluster. It is `ok` only if every check that is not skipped ran on every member and found nothing. */
+export interface Diagnosis {
+  readonly status: "ok" | "warning" | "critical" | "unknown";
+  readonly summary: string;
+  /** The number of further members that can fail, whichever they are, without making the cluster unavailable. */
+  readonly failuresTolerated: number;
+  /** The critical findings come first. */
+  readonly findings: readonly Finding[];
+  readonly unchecked: readonly Unchecked[];
+  /** Risks that the operator has chosen, such as running without a backup. They do not affect the status. */
+  readonly notes: readonly string[];
+}
+
+/** A member that has sent a report. */
+export type Reporting = doctorpb.ExaminedMember & { readonly report: doctorpb.MemberReport };
+
+/** Returns the members that have sent a report. */
+export function reporting(members: readonly doctorpb.ExaminedMember[]): Reporting[] {
+  return members.filter((member): member is Reporting => member.report !== undefined);
+}
+
+/** Returns a member's name or, if it has never started, its ID. */
+export function nameOf({ name, id }: doctorpb.ExaminedMember): string {
+  return name || id.toString(16);
+}
+
+/** Returns the names of members, separated by commas. */
+export function namesOf(members: readonly doctorpb.ExaminedMember[]): string {
+  return members.map(nameOf).join(", ");
+}
+
+/** Returns a word as a shell must see it. Members choose their own URLs and paths, and operators paste the commands. */
+export function shellWord(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}
+
+/** Returns the start of an `etcdctl` command that goes to this member. */
+export function etcdctlAt({ clientUrls: [url] }: doctorpb.ExaminedMember): string {
+  return url === undefined ? "etcdctl" : `etcdctl --endpoints ${shellWord(url)}`;
+}

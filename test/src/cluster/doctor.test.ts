@@ -1,0 +1,219 @@
+/** `etcdctl doctor` on real clusters: it finds each problem, and nothing on a healthy cluster. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, type TestContext, test } from "node:test";
+import { runInProcess } from "@etcd-ts/ctl/testing";
+import type { Diagnosis } from "@etcd-ts/server";
+import { type ClusterMember, eventually, makeSmallDisk, ProcessCluster, ServerProcess } from "../harness/index.ts";
+import { makeCa, makeCert } from "../process/index.ts";
+import { workingTree } from "../upgrade/index.ts";
+
+const dir = mkdtempSync(join(tmpdir(), "etcd-doctor-"));
+after(() => rmSync(dir, { recursive: true, force: true }));
+const binary = join(workingTree, "bin/etcd");
+/** The disk of a busy test machine may really be slow. */
+const anyDisk = ["--skip", "fsync"];
+
+async function etcdctl(endpoints: string, ...args: string[]) {
+  const { code, stdout, stderr } = await runInProcess({ args: ["--endpoints", endpoints, ...args] });
+  return { code, text: new TextDecoder().decode(stdout) + stderr };
+}
+
+async function doctor(endpoints: string, ...args: string[]): Promise<Diagnosis> {
+  const { code, text } = await etcdctl(endpoints, "doctor", "-w", "json", ...args);
+  const diagnosis = JSON.parse(text) as Diagnosis;
+  assert.equal(code, ["ok", "warning", "critical", "unknown"].indexOf(diagnosis.status));
+  for (const { commands } of diagnosis.findings) assert.notEqual(commands.length, 0);
+  return diagnosis;
+}
+
+/** Resolves with the first diagnosis whose findings match all patterns, or that has none if there is no pattern. */
+function expectFindings(endpoints: string, patterns: readonly RegExp[], args = anyDisk): Promise<Diagnosis> {
+  return eventually("the findings are as expected", async () => {
+    const diagnosis = await doctor(endpoints, ...args);
+    const lines = diagnosis.findings.map(({ severity, message }) => `${severity}: ${message}`).join("\n");
+    for (const pattern of patterns.length > 0 ? patterns : [/^$/]) assert.match(lines, pattern);
+    return diagnosis;
+  });
+}
+
+const endpointOf = ({ ports }: ClusterMember) => `127.0.0.1:${ports[0]}`;
+const put = ({ client }: ClusterMember, bytes = 1) =>
+  client.call("KV.Put", { key: Buffer.from("key"), value: Buffer.alloc(bytes) });
+
+function keyFile(name: string): string {
+  writeFileSync(join(dir, name), `secret-${name}`.repeat(8));
+  return join(dir, name);
+}
+
+/** Delays every fdatasync of a running member, until the returned function is called. */
+async function slowDisk({ process }: ClusterMember, delayMs: number): Promise<() => Promise<unknown>> {
+  const inject = `inject=fdatasync:delay_enter=${delayMs * 1000}`;
+  const strace = spawn("strace", [
+    "-f",
+    "-o",
+    "/dev/null",
+    "-e",
+    "trace=fdatasync",
+    "-e",
+    inject,
+    "-p",
+    `${process!.pid}`,
+  ]);
+  assert.match(String((await once(strace.stderr, "data"))[0]), /attached/);
+  return () => (strace.kill() ? once(strace, "exit") : Promise.resolve());
+}
+
+async function startCluster(t: TestContext, flags: readonly string[] = []) {
+  const cluster = await ProcessCluster.start(3, { flags });
+  t.after(() => cluster.stop());
+  const [m1, m2, m3] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  await cluster.lead(m1);
+  return { cluster, m1, m2, m3, at: endpointOf(m1) };
+}
+
+test("a healthy cluster has no findings, also under load; a misconfigured member and a lost backup have", async (t) => {
+  const archive = join(dir, "archive");
+  const flags = [`--backup-url=file://${archive}`, `--backup-key-file=${keyFile("a")}`];
+  const { cluster, m1, m3, at } = await startCluster(t, flags);
+  await expectFindings(at, []);
+  let isLoaded = true;
+  const writers = Array.from({ length: 32 }, async () => {
+    while (isLoaded) await put(m1);
+  });
+  const loaded = [];
+  for (const member of cluster.members) loaded.push(await etcdctl(endpointOf(member), "doctor", ...anyDisk));
+  isLoaded = false;
+  await Promise.all(writers);
+  for (const result of loaded)
+    assert.deepEqual(result, { code: 0, text: "OK: The cluster tolerates 1 failure. Available voters: 3 of 3.\n" });
+
+  await m3.process!.stop();
+  const fastClock = "--import=data:text/javascript,{const{now}=Date;Date.now=()=>now()+5000}";
+  Object.assign(m3.place, { env: { NODE_OPTIONS: fastClock } });
+  const differing = ["--quota-backend-bytes=1000000000", "--auto-compaction-retention=1h", "--election-timeout=2000"];
+  await cluster.run(m3, "existing", { flags: [...differing, `--backup-key-file=${keyFile("b")}`] });
+  const diagnosis = await expectFindings(at, [
+    /--quota-backend-bytes differs: 2147483648 on m1, m2; 1000000000 on m3/,
+    /--auto-compaction-retention differs: off on m1, m2; 1h0m0s on m3/,
+    /--election-timeout differs/,
+    /--backup-key-file differs: key ID \w+ on m1, m2; key ID \w+ on m3/,
+    /The clock of m3 is at least [45]\S*s ahead/,
+  ]);
+  assert.doesNotMatch(JSON.stringify(diagnosis), /secret-/);
+
+  renameSync(archive, `${archive}.gone`);
+  writeFileSync(archive, "a file in place of the archive");
+  await put(m1);
+  await expectFindings(at, [/critical: The backup fails on m1/]);
+});
+
+test("it finds a slow disk, a lagging member, a stuck learner, a dead member and quorum loss", async (t) => {
+  const { m1, m2, m3, at } = await startCluster(t);
+  let restore = await slowDisk(m3, 40);
+  try {
+    await eventually("the disk is found to be slow", async () => {
+      for (let count = 0; count < 20; count++) await put(m3);
+      return (await doctor(at)).findings.find(({ message }) => message.includes("WAL fsync of m3"));
+    });
+    await restore();
+    restore = await slowDisk(m3, 60_000);
+    await put(m1);
+    assert.equal((await expectFindings(at, [/m3 is (lagging by \d+ log|unreachable)/])).failuresTolerated, 0);
+  } finally {
+    await restore();
+  }
+
+  await eventually("a learner is added", () =>
+    m1.client.call("Cluster.MemberAdd", { peerURLs: ["http://127.0.0.1:1"], isLearner: true }),
+  );
+  const { findings } = await expectFindings(at, [/The learner \w+ was added, but has never started/]);
+  const [, ...removal] = findings.find(({ check }) => check === "learners")!.commands[0]!.split(" ");
+  assert.equal((await etcdctl(at, ...removal)).code, 0);
+  await expectFindings(at, []);
+
+  const quick = [...anyDisk, "--command-timeout=1s"];
+  await m3.process!.kill();
+  assert.equal((await expectFindings(at, [/warning: m3 is unreachable/], quick)).failuresTolerated, 0);
+  await m2.process!.kill();
+  await expectFindings(at, [/critical: No member can serve/], quick);
+  await m1.process!.kill();
+  assert.match((await doctor(at, ...quick)).summary, /^No endpoint responds/);
+});
+
+test("it finds a full disk, a full store and its alarm, and its commands clear the alarm", async (t) => {
+  const disk = makeSmallDisk(join(dir, "disk"), 512 * 2 ** 20);
+  const flags = ["--quota-backend-bytes=4000000", "--auto-defrag=false", "--auto-disarm-nospace=false"];
+  const server = await ServerProcess.start({ binary, flags, env: disk.env, dataDir: join(disk.dir, "data") });
+  t.after(() => server.stop().finally(disk.remove));
+  const { endpoint: at } = server;
+  await eventually(
+    "the store is full",
+    async () => (await etcdctl(at, "put", "k", "v".repeat(100_000))).code || undefined,
+  );
+  const { findings } = await expectFindings(at, [/critical: The NOSPACE alarm is active for n1/, /n1 uses \d+ % of/]);
+  for (const command of findings[0]!.commands)
+    assert.equal((await etcdctl(at, ...command.split(" ").slice(1))).code, 0);
+  await expectFindings(at, []);
+  disk.fill(100 * 2 ** 20);
+  await expectFindings(at, [/n1 has \d+ MiB of free disk space/]);
+});
+
+test("it finds certificates that expire or cannot be loaded, and shows details only to root", async (t) => {
+  await makeCa(dir, "ca");
+  await makeCert(dir, "peer", "ca", { days: 1 });
+  const file = (name: string) => join(dir, `${name}.pem`);
+  const flags = [`--peer-cert-file=${file("peer")}`, `--peer-key-file=${file("peer-key")}`];
+  const server = await ServerProcess.start({ binary, flags: [...flags, `--peer-trusted-ca-file=${file("ca")}`] });
+  t.after(() => server.stop());
+  const { endpoint: at } = server;
+  await expectFindings(at, [
+    /--peer-cert-file of n1 expires in 1.0 days/,
+    /--peer-trusted-ca-file of n1 expires in 2.0/,
+  ]);
+  await expectFindings(at, [], [...anyDisk, "--cert-expiry-warning=1h"]);
+  await makeCert(dir, "peer", "ca", { days: -1 });
+  await expectFindings(at, [/critical: The certificate in --peer-cert-file of n1 expired/]);
+  writeFileSync(file("peer"), "");
+
+  for (const command of ["user add root:r", "user add tenant:t", "user grant-role root root", "auth enable"])
+    await etcdctl(at, ...command.split(" "));
+  await expectFindings(at, [/--peer-cert-file of n1 cannot be loaded/], [...anyDisk, "--user=root:r"]);
+  const ofTenant = await doctor(at, ...anyDisk, "--user=tenant:t");
+  assert.deepEqual([ofTenant.status, ofTenant.findings], ["unknown", []]);
+  for (const login of [[], ["--user=root:wrong"], ["--allow-unchecked"]])
+    assert.match((await doctor(at, ...login)).summary, /^The request was refused/);
+  const dashboard = async (name: string, password: string) => {
+    const login = { method: "POST", body: JSON.stringify({ name, password }) };
+    const { token } = (await (await fetch(`http://${at}/v3/auth/authenticate`, login)).json()) as { token: string };
+    return fetch(`http://${at}/dashboard/api/doctor`, { headers: { authorization: token } });
+  };
+  assert.equal((await dashboard("tenant", "t")).status, 403);
+  assert.match(await (await dashboard("root", "r")).text(), /cannot be loaded/);
+});
+
+test("with Go etcd it reports what it can, and says what it could not check", async (t) => {
+  const cluster = new ProcessCluster({ binary: "etcd" });
+  t.after(() => cluster.stop());
+  const [go1, go2, ours] = [await cluster.plan("go1"), await cluster.plan("go2"), await cluster.plan("ours")];
+  await Promise.all([cluster.run(go1), cluster.run(go2, "new", { flags: ["--quota-backend-bytes=1000000000"] })]);
+  const [at, quick] = [endpointOf(go1), [...anyDisk, "--command-timeout=1s"]];
+  await expectFindings(at, [/1000000000 on go2/, /was added, but has never started|ours is unreachable/], quick);
+  await cluster.run(ours, "new", { binary });
+  const args = ["--skip", "fsync,settings"];
+  const { status, failuresTolerated, unchecked } = await expectFindings(at, [], args);
+  assert.deepEqual([status, failuresTolerated], ["unknown", 1]);
+  assert.deepEqual(unchecked, [{ check: "space", members: ["go1", "go2"] }]);
+  assert.equal((await etcdctl(at, "doctor", ...args, "--allow-unchecked")).code, 0);
+  await go1.client.call("Maintenance.Alarm", { action: 1, alarm: 2, memberID: "1" });
+  await ours.process!.kill();
+  await expectFindings(at, [/critical: The CORRUPT alarm is active/], quick);
+
+  const other = await ServerProcess.start({ binary });
+  t.after(() => other.stop());
+  assert.match((await doctor(`${at},${other.endpoint}`)).summary, /belong to different clusters/);
+});
