@@ -18,6 +18,17 @@ test("the simulation notices transactions that bypass quotas, and use that is no
     member: ({ quotas }) => void Object.assign(quotas.prefixes, { refusalOfOperations: () => undefined }),
   });
   assert.match(unchecked.complaints.join("\n"), /a quota is exceeded/);
-  const stale = await simulateQuotas(1, 12, { member: ({ quotas }) => void Object.assign(quotas, { reload() {} }) });
+  const stale = await simulateQuotas(1, 12, {
+    member: (member) => {
+      Object.assign(member.quotas, { reload() {} });
+      // Hides the tracked use from the member's own assertion, so that the simulation has to find the difference.
+      const { prefixes } = member.quotas;
+      const set = prefixes.set.bind(prefixes);
+      prefixes.set = (quota) => {
+        prefixes.delete(quota.prefix);
+        set(quota);
+      };
+    },
+  });
   assert.match(stale.complaints.join("\n"), /are tracked/);
 });

@@ -171,3 +171,14 @@ test("a name of an unknown kind is rejected for a new limit, and still names a s
   }
   for (const name of ["user:role:app", "cn:web", "system:node:a", "default"]) assert.equal(newLimitName(name), name);
 });
+
+test("a quota that has missed a change of the store stops the member", () => {
+  const { store, set, write } = fixture();
+  set("a", { maxKeys: 5 });
+  const { onResize } = store;
+  store.onResize = undefined;
+  write(put("a1", 1));
+  assert.throws(() => set("a", { maxKeys: 6 }), /a quota's use is what the store holds/);
+  store.onResize = onResize;
+  assert.throws(() => write(del("a1")), /a quota loses only what it has counted/);
+});
