@@ -37,7 +37,7 @@ export function localFacts(config: ServerConfig, sources: FactSources): Partial<
 
 /** Returns the settings whose difference makes the cluster's behaviour depend on the leader or the endpoint. */
 function settingsOf(config: ServerConfig): Record<string, string | number | boolean> {
-  const { autoCompaction: compaction, backup } = config;
+  const { autoCompaction: compaction, autopilot, backup } = config;
   const retention = (ms: number) => (Number.isFinite(ms) ? formatGoDuration(ms) : "off");
   return {
     "quota-backend-bytes": config.quotaBackendBytes ?? "no quota",
@@ -54,6 +54,9 @@ function settingsOf(config: ServerConfig): Record<string, string | number | bool
     "max-txn-ops": config.maxTxnOps,
     "auth-token": config.authToken.kind,
     "client-cert-auth": config.clientTls.clientCertAuth,
+    "dead-member-timeout": formatGoDuration(autopilot.deadMemberMs),
+    "min-voters": autopilot.minVoters,
+    "slow-disk-timeout": formatGoDuration(autopilot.slowDiskMs),
     ...(backup && { "backup-retention": retention(backup.retentionMs) }),
   };
 }
