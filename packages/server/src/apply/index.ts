@@ -20,7 +20,6 @@ export {
 export { readLogRequest } from "./log-request.ts";
 export { type CommittedChange, decodeCommittedChange } from "./membership-change.ts";
 export { replicatedSetting, type Setting } from "./replicated-setting.ts";
-export type { AppliedRequest } from "./state-machine.ts";
-export { StateMachine } from "./state-machine.ts";
+export { type AppliedRequest, StateMachine } from "./state-machine.ts";
 export { UnknownRequestError } from "./unknown-request.ts";
 export { isV2Change } from "./v2-change.ts";

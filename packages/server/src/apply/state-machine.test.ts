@@ -4,8 +4,7 @@ import { EMPTY_BYTES, wrapInternalRequest } from "@etcd-ts/proto";
 import type { Auth } from "../auth/index.ts";
 import { Membership } from "../membership/index.ts";
 import { fromHex, MemoryBackend, recordedEntries } from "../testing/index.ts";
-import type { CoreState } from "./extension.ts";
-import { Extensions } from "./extension.ts";
+import { type CoreState, Extensions } from "./extension.ts";
 import { StateMachine } from "./state-machine.ts";
 import { UnknownRequestError } from "./unknown-request.ts";
 

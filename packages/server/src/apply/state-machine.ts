@@ -34,11 +34,12 @@ import { keyBytes } from "../lib/key-string.ts";
 import { keysBelow } from "../lib/prefix.ts";
 import { atOnce, type Slices } from "../lib/slices.ts";
 import { formatId, refusalForClients } from "../membership/index.ts";
-import type { Applied, Failure } from "../mvcc/index.ts";
 import {
+  type Applied,
   applyDeleteRangeInSlices,
   applyPut,
   applyTxnInSlices,
+  type Failure,
   intervalOf,
   isFailure,
   sortInSlices,

@@ -21,8 +21,8 @@ import {
   type TimelineReason,
 } from "./archive/index.ts";
 import { ArchiveProgress } from "./archive-progress.ts";
+import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts";
 import { BackupLag } from "./backup-lag.ts";
-import type { BackupContext } from "./backup-parts.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
 import { DisplacedError, missingKeyProblem, type Target, Uploader } from "./uploader.ts";
@@ -81,7 +81,8 @@ export class BackupMachine {
   #hadOutage = false;
 
   constructor(context: BackupContext) {
-    const { ports, options, state } = context;
+    const { member, options } = context;
+    const { ports, state } = member;
     const { store, v2 } = state;
     this.#context = context;
     this.lag = new BackupLag(ports.clock);
@@ -89,7 +90,7 @@ export class BackupMachine {
     const isEmpty = store.appliedIndex === 0 && store.currentRevision === 1 && v2.index === 0;
     this.#emptyAtMs = isEmpty ? Math.floor(ports.clock.wallMs()) : undefined;
     this.#state = { name: "choosing", branch: undefined, sinceMs: ports.clock.nowMs() };
-    if (context.isForced) this.#leave("forced");
+    if (context.member.options.forceNewCluster === true) this.#leave("forced");
   }
 
   get isUploading(): boolean {
@@ -113,7 +114,7 @@ export class BackupMachine {
     if (state.name === "choosing")
       return this.#lacksRequiredKey() ? missingKeyProblem : "the cluster has no backup timeline yet";
     const problem = state.name === "uploading" ? state.uploader.problem : standbyProblem(state);
-    if (problem !== undefined || this.#context.replicated.leader.id !== 0n) return problem;
+    if (problem !== undefined || this.#context.member.leader.id !== 0n) return problem;
     return "this member has no leader, so it cannot tell whether the archive is complete";
   }
 
@@ -140,7 +141,7 @@ export class BackupMachine {
   }
 
   async #round({ isLast }: { isLast: boolean }): Promise<void> {
-    if (this.#context.isSuspended()) return;
+    if (this.#context.member.isReadOnly) return;
     try {
       await this.#reloadKeys();
       if (this.#state.name !== "choosing" && !this.#state.target.isCurrent()) this.#choose(undefined);
@@ -166,7 +167,7 @@ export class BackupMachine {
   }
 
   #choose(branch: Choosing["branch"]): void {
-    this.#enter({ name: "choosing", branch, sinceMs: this.#context.ports.clock.nowMs() });
+    this.#enter({ name: "choosing", branch, sinceMs: this.#context.member.ports.clock.nowMs() });
   }
 
   #enterStandby(target: Target): void {
@@ -185,7 +186,8 @@ export class BackupMachine {
   }
 
   #lacksRequiredKey(): boolean {
-    const { state, options } = this.#context;
+    const { member, options } = this.#context;
+    const { state } = member;
     return (
       this.#keys.ids.length === 0 &&
       options.allowsPlaintext !== true &&
@@ -195,18 +197,18 @@ export class BackupMachine {
 
   /** Follows the timeline record, and proposes one if there is none that this cluster may use. */
   async #findTimeline({ branch, sinceMs }: Choosing, isLast: boolean): Promise<void> {
-    const { state, replicated, clusterId, ports } = this.#context;
+    const { member } = this.#context;
+    const { state, clusterId, ports } = member;
     const isUsable = ({ timeline }: TimelineRecord) =>
       timeline?.startsWith(`${formatId(clusterId)}/`) === true && timeline !== branch?.from;
     if (!isUsable(readTimelineRecord(state.v2))) {
-      const isDue =
-        replicated.leader.isSelf || branch !== undefined || ports.clock.nowMs() - sinceMs >= this.#takeOverMs;
+      const isDue = member.leader.isSelf || branch !== undefined || ports.clock.nowMs() - sinceMs >= this.#takeOverMs;
       if (isLast || !isDue || this.#lacksRequiredKey()) return;
-      await replicated.catchUp();
+      await caughtUp(member);
       const found = readTimelineRecord(state.v2);
       if (!isUsable(found)) {
         const record = branch !== undefined && branch.from === found.timeline ? branch.to : this.#leave(undefined);
-        await replicated.propose(recordTimeline({ ...record, isEncrypted: this.#keys.ids.length > 0 }));
+        await proposeRecord(member, recordTimeline({ ...record, isEncrypted: this.#keys.ids.length > 0 }));
         ports.log.info("started a new backup timeline", {
           timeline: record.timeline,
           parent: record.parent?.timeline,
@@ -220,7 +222,8 @@ export class BackupMachine {
 
   /** Decides on a new timeline in place of the recorded one. `shared` is the last point that the two have in common. */
   #leave(why: TimelineReason | undefined, shared?: Omit<TimelineParent, "timeline">): TimelineRecord {
-    const { state, clusterId, ports, isPromotedFrom } = this.#context;
+    const { member, isPromotedFrom } = this.#context;
+    const { state, clusterId, ports } = member;
     const { index, revision } = shared ?? { index: state.store.appliedIndex, revision: state.store.currentRevision };
     const recorded = readTimelineRecord(state.v2);
     const from = recorded.timeline;
@@ -237,12 +240,16 @@ export class BackupMachine {
     { reason, detail }: { reason: TimelineReason; detail: string },
   ): void {
     if (!isCurrent()) return this.#choose(undefined);
-    this.#context.ports.log.warn("leaving the backup timeline", { timeline: progress.timeline.path, reason: detail });
+    this.#context.member.ports.log.warn("leaving the backup timeline", {
+      timeline: progress.timeline.path,
+      reason: detail,
+    });
     this.#leave(reason, reason === "fork" ? ownPoint : undefined);
   }
 
   #targetOf(record: TimelineRecord): Target {
-    const { ports, options, state } = this.#context;
+    const { member, options } = this.#context;
+    const { ports, state } = member;
     assert(record.timeline !== undefined, "a usable record names a timeline");
     const timeline = new Timeline(options.store, record.timeline);
     const progress = new ArchiveProgress(timeline);
@@ -264,7 +271,7 @@ export class BackupMachine {
     else {
       const { uploader, leaderId } = state;
       const isSame =
-        (isLast || leaderId === this.#context.replicated.leader.id) && uploader.keyId === (this.#keys.ids[0] ?? "");
+        (isLast || leaderId === this.#context.member.leader.id) && uploader.keyId === (this.#keys.ids[0] ?? "");
       if (!(await uploader.keepsTimeline()) || !isSame) this.#enterStandby(target);
     }
     const { newest } = target.heartbeats;
@@ -287,7 +294,8 @@ export class BackupMachine {
 
   /** Keeps track of the archive, and takes over if no other member uploads. */
   async #standBy(state: Standby, isLast: boolean): Promise<void> {
-    const { ports, replicated, options, state: member } = this.#context;
+    const { member, options } = this.#context;
+    const { ports } = member;
     const { target } = state;
     const { ids } = this.#keys;
     const timelineKey = target.heartbeats.newest?.keyId;
@@ -295,12 +303,12 @@ export class BackupMachine {
       return this.#leaveBecause(target, { reason: "key change", detail: "it is not encrypted" });
     if (timelineKey !== undefined) state.keyProblem = keyProblemOf(timelineKey, ids);
     if (ids.length === 0 && readTimelineRecord(member.v2).isEncrypted === true) state.keyProblem = missingKeyProblem;
-    await this.#list(state, isLast || (replicated.leader.isSelf && state.keyProblem === undefined));
+    await this.#list(state, isLast || (member.leader.isSelf && state.keyProblem === undefined));
     const stalledMs = state.stalledSinceMs === undefined ? -1 : ports.clock.nowMs() - state.stalledSinceMs;
     if (state.keyProblem === undefined) {
       if (this.#shouldUpload(target, { stalledMs, isLast })) await this.#takeOver(state);
     } else if (!isLast && (ids.length > 0 || options.allowsPlaintext === true)) {
-      const isAlone = member.membership.voters.length === 1 && replicated.leader.isSelf;
+      const isAlone = member.membership.voters.length === 1 && member.leader.isSelf;
       if (isAlone || stalledMs >= keyChangeIntervals * options.intervalMs)
         this.#leaveBecause(target, { reason: "key change", detail: state.keyProblem });
     }
@@ -308,7 +316,8 @@ export class BackupMachine {
 
   /** Lists what the uploader has added, as rarely as the status allows, and notes whether the archive is stalled. */
   async #list(state: Standby, isUrgent: boolean): Promise<void> {
-    const { ports, options } = this.#context;
+    const { member, options } = this.#context;
+    const { ports } = member;
     const { progress, heartbeats } = state.target;
     const nowMs = ports.clock.nowMs();
     const before = progress.archivedIndex;
@@ -331,7 +340,8 @@ export class BackupMachine {
   }
 
   #shouldUpload({ progress }: Target, { stalledMs, isLast }: { stalledMs: number; isLast: boolean }): boolean {
-    const { replicated, state, recent } = this.#context;
+    const { member, recent } = this.#context;
+    const { state } = member;
     const waiting = recent.stampOf((progress.archivedIndex ?? 0) + 1);
     if (isLast) return waiting !== undefined && progress.archivedIndex !== undefined;
     // After an outage, a member that has not restarted in the meantime knows the times of the waiting entries better.
@@ -341,13 +351,14 @@ export class BackupMachine {
       progress.tail !== undefined &&
       state.membership.voters.length !== 1;
     if (defers) return stalledMs >= 2 * this.#takeOverMs;
-    return replicated.leader.isSelf || stalledMs >= this.#takeOverMs;
+    return member.leader.isSelf || stalledMs >= this.#takeOverMs;
   }
 
   async #takeOver(state: Standby): Promise<void> {
-    const { replicated, recent, ports } = this.#context;
+    const { member, recent } = this.#context;
+    const { ports } = member;
     const { target } = state;
-    const leaderId = replicated.leader.id;
+    const leaderId = member.leader.id;
     const uploader = new Uploader(this.#context, { target, keyId: this.#keys.ids[0] ?? "" });
     // If entry 1 was applied to an empty store here, later entries that memory has dropped are in the log.
     const obstacle = await uploader.begin(recent.hasSeenAll ? this.#emptyAtMs : undefined);

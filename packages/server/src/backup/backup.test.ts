@@ -18,7 +18,7 @@ import type { MemberOptions } from "../member/index.ts";
 import { FakeHost, put, text } from "../member/testing/index.ts";
 import { type Backend, buckets, ObjectStoreError } from "../ports/index.ts";
 import { MemoryArchive, type ObjectOperation } from "../testing/index.ts";
-import type { BackupOptions } from "./backup-options.ts";
+import type { BackupOptions } from "./backup-context.ts";
 import { withoutSecrets } from "./without-secrets.ts";
 
 const hourMs = 3_600_000;

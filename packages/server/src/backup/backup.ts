@@ -2,10 +2,10 @@
 
 import type { Entry } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
-import type { Service } from "../member/index.ts";
+import type { Member, Service } from "../member/index.ts";
 import type { Timer } from "../ports/index.ts";
+import type { BackupContext, BackupOptions } from "./backup-context.ts";
 import { BackupMachine } from "./backup-machine.ts";
-import type { BackupParts } from "./backup-parts.ts";
 import { type BackupStatus, declareBackupMetrics } from "./backup-status.ts";
 import { FailureLog } from "./failure-log.ts";
 import { RecentEntries } from "./recent-entries.ts";
@@ -23,31 +23,34 @@ const [startMsMax, stopMsMax] = [1_000, 3_000];
 
 /** Runs a member's continuous backup, which keeps the archive up to date. */
 export class Backup implements Service {
-  readonly #parts: BackupParts;
+  readonly #member: Member;
+  readonly #options: BackupOptions;
   readonly #recent: RecentEntries;
   readonly #failures: FailureLog;
   readonly #machine: BackupMachine;
   #phase: Phase = { name: "catchingUp" };
 
-  constructor(parts: BackupParts) {
-    const { ports, options } = parts;
+  constructor(member: Member, options: BackupOptions, isPromotedFrom: BackupContext["isPromotedFrom"]) {
+    const { ports, events } = member;
     const counters = declareBackupMetrics(ports, () => this.status());
-    this.#parts = parts;
+    this.#member = member;
+    this.#options = options;
     this.#recent = new RecentEntries(options.recentLimits ?? recentLimits);
     this.#failures = new FailureLog({ ...ports, failures: counters.failures }, "backup");
-    this.#machine = new BackupMachine({ ...parts, recent: this.#recent, counters });
+    this.#machine = new BackupMachine({ member, options, isPromotedFrom, recent: this.#recent, counters });
+    events.entriesApplied.subscribe((entries) => this.#applied(entries));
   }
 
-  /** Buffers a batch of entries for upload. Call it right after they are applied. */
-  applied(entries: readonly Entry[]): void {
-    const { ports, state } = this.#parts;
+  /** Buffers a batch of entries for upload, right after they are applied. */
+  #applied(entries: readonly Entry[]): void {
+    const { ports, state } = this.#member;
     const index = entries.at(-1)?.index;
     if (index === undefined || index > state.store.appliedIndex) return;
     const phase = this.#phase;
     const revision = index === state.store.appliedIndex ? state.store.currentRevision : 0;
     const timeMs = Math.floor(ports.clock.wallMs());
     this.#recent.add(entries, { index, timeMs, revision, isLate: phase.name === "catchingUp" });
-    if (!this.#parts.isSuspended()) this.#machine.lag.applied(entries[0]!.index, index);
+    if (!this.#member.isReadOnly) this.#machine.lag.applied(entries[0]!.index, index);
     // Entries that the buffer drops have to be read from the log, which costs far more than an early upload.
     const isUploading = this.#machine.isUploading && this.#failures.error === undefined;
     if (!this.#recent.isHalfFull || !isUploading || phase.name !== "waiting") return;
@@ -58,7 +61,7 @@ export class Backup implements Service {
   /** Starts the backup once the member has caught up. Waits briefly for the first round, so that the first snapshot precedes client writes. */
   async ready(): Promise<void> {
     if (this.#phase.name !== "catchingUp") return;
-    this.#parts.ports.log.info("starting continuous backup", { url: this.#parts.options.store.url });
+    this.#member.ports.log.info("starting continuous backup", { url: this.#options.store.url });
     await this.#within(startMsMax, this.#runRound(Promise.resolve()));
   }
 
@@ -73,15 +76,15 @@ export class Backup implements Service {
     };
     if (phase.name === "waiting" || phase.name === "inRound") await this.#within(stopMsMax, lastRound());
     this.#machine.abort();
-    this.#parts.options.store.close();
+    this.#options.store.close();
   }
 
   /** Returns what this member knows about the archive. */
   status(): BackupStatus {
     const { progress, isUploading, lag, problem, keyId } = this.#machine;
-    const isSuspended = this.#parts.isSuspended();
+    const isSuspended = this.#member.isReadOnly;
     return {
-      url: this.#parts.options.store.url,
+      url: this.#options.store.url,
       timeline: progress?.timeline.path ?? "",
       isUploading,
       newestRestorable: progress?.restorable,
@@ -96,8 +99,8 @@ export class Backup implements Service {
   /** Runs a round once `ready` resolves, and schedules the next. The result never rejects. */
   #runRound(ready: Promise<void>): Promise<void> {
     assert(this.#phase.name === "catchingUp" || this.#phase.name === "waiting", "backup rounds never overlap");
-    const { clock } = this.#parts.ports;
-    const dueMs = clock.nowMs() + this.#parts.options.intervalMs;
+    const { clock } = this.#member.ports;
+    const dueMs = clock.nowMs() + this.#options.intervalMs;
     const succeeded = () => {
       if (this.#failures.error !== undefined) this.#machine.resumed();
       this.#failures.succeeded();
@@ -119,7 +122,7 @@ export class Backup implements Service {
 
   #within(timeoutMs: number, work: Promise<void>): Promise<void> {
     return new Promise((resolve) => {
-      const timer = this.#parts.ports.clock.setTimer(timeoutMs, resolve);
+      const timer = this.#member.ports.clock.setTimer(timeoutMs, resolve);
       void work.then(() => {
         timer.cancel();
         resolve();

@@ -6,7 +6,7 @@
 import { ObjectStoreError } from "../ports/index.ts";
 import { type CheckpointInfo, checkParts, isArchiveDamage, partName } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
-import type { BackupContext } from "./backup-parts.ts";
+import type { BackupContext } from "./backup-context.ts";
 import type { Obstacle } from "./segment-writer.ts";
 
 /** In intervals: the pause after each LIST request of a check. A check makes three, and one more per thousand segments. */
@@ -38,7 +38,8 @@ export class ChainCheck {
 
   /** Does the checks that are due. Returns an obstacle if the timeline holds objects that this member's keys cannot read. */
   async step(): Promise<Obstacle | undefined> {
-    const { ports, options } = this.#context;
+    const { member, options } = this.#context;
+    const { ports } = member;
     const progress = this.#progress;
     const nowMs = ports.clock.nowMs();
     if (this.#base !== undefined && nowMs >= this.#listAtMs) await progress.readAll();

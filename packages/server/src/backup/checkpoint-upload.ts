@@ -3,10 +3,9 @@
  * destination would make it grow. The upload is aborted before that growth endangers the disk or the quota.
  */
 
-import type { Quota } from "../member/index.ts";
-import { encodeContent } from "../member/index.ts";
+import { encodeContent, type Member } from "../member/index.ts";
 import { encodeRevisionKey, readAppliedIndex, readCompactRevision } from "../mvcc/index.ts";
-import { type Backend, type BackendView, buckets, type Clock, type Timer } from "../ports/index.ts";
+import { type BackendView, buckets, type Timer } from "../ports/index.ts";
 import {
   type ApplySettings,
   checkpointName,
@@ -16,18 +15,6 @@ import {
 } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
 
-/** The store to upload, and the limits on its growth. */
-export interface CheckpointParts {
-  readonly backend: Backend;
-  readonly quota: Quota;
-  readonly clock: Clock;
-  readonly settings: ApplySettings;
-  /** Makes the staged writes visible to a view. */
-  commit(): Promise<void>;
-  /** Returns the free space of the data directory's file system. */
-  freeBytes(): Promise<number>;
-}
-
 const growthCheckMs = 200;
 /** How much a small store may grow during an upload. A larger store may double. */
 const growthBytesMin = 256 * 1024 * 1024;
@@ -36,7 +23,7 @@ const growthBytesMin = 256 * 1024 * 1024;
 export class CheckpointUpload {
   /** The name of the checkpoint's manifest. */
   readonly name: string;
-  readonly #parts: CheckpointParts;
+  readonly #member: Member;
   readonly #timeline: Timeline;
   readonly #view: BackendView;
   #isViewOpen = true;
@@ -44,19 +31,17 @@ export class CheckpointUpload {
   #timer: Timer | undefined;
 
   /** Commits the store and opens a view of it. Call `run` afterwards. */
-  static async open(parts: CheckpointParts, progress: ArchiveProgress): Promise<CheckpointUpload> {
-    const freeBytes = await parts.freeBytes();
-    await parts.commit();
-    return new CheckpointUpload(parts, { progress, freeBytes });
+  static async open(member: Member, progress: ArchiveProgress): Promise<CheckpointUpload> {
+    const freeBytes = await member.ports.disk.freeBytes(member.options.dataDir);
+    await member.commitScheduler.commit();
+    return new CheckpointUpload(member, { progress, freeBytes });
   }
 
-  private constructor(
-    parts: CheckpointParts,
-    { progress, freeBytes }: { progress: ArchiveProgress; freeBytes: number },
-  ) {
+  private constructor(member: Member, { progress, freeBytes }: { progress: ArchiveProgress; freeBytes: number }) {
     const { timeline } = progress;
-    const { backend, clock } = parts;
-    this.#parts = parts;
+    const { backend } = member.state;
+    const { clock } = member.ports;
+    this.#member = member;
     this.#timeline = timeline;
     this.#view = backend.view();
     const index = readAppliedIndex(this.#view);
@@ -71,7 +56,7 @@ export class CheckpointUpload {
 
   /** Uploads the checkpoint, and closes the store view as soon as it is read. */
   async run(parent: TimelineParent | undefined): Promise<void> {
-    const { settings } = this.#parts;
+    const settings = applySettingsOf(this.#member);
     try {
       await writeCheckpoint(this.#timeline.store, { name: this.name, content: this.#content(), parent, settings });
     } finally {
@@ -106,7 +91,9 @@ export class CheckpointUpload {
   }
 
   #watchGrowth(start: { readonly unusedBytes: number; readonly growthBytesMax: number }): void {
-    const { backend, quota, clock } = this.#parts;
+    const { backend } = this.#member.state;
+    const { quota } = this.#member;
+    const { clock } = this.#member.ports;
     this.#timer = clock.setTimer(growthCheckMs, () => {
       const growthBytes = backend.sizeBytes - backend.sizeInUseBytes - start.unusedBytes;
       const quotaBytes = quota.quotaBytes ?? Number.POSITIVE_INFINITY;
@@ -119,6 +106,11 @@ export class CheckpointUpload {
       );
     });
   }
+}
+
+/** Returns the settings that a checkpoint records, because they change the result of applying an entry. */
+export function applySettingsOf({ options: { heartbeatMs, electionMs, maxLearners } }: Member): ApplySettings {
+  return { heartbeatMs, electionMs, maxLearners };
 }
 
 /** Returns the revision of the store in a view. A view cannot be read backwards, so the last record is found by bisection. */

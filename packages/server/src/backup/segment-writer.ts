@@ -1,10 +1,11 @@
 /** Appends this member's entries to a timeline, after checking that the timeline holds the same history. */
+
 import type { Entry } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
 import { ObjectStoreError } from "../ports/index.ts";
 import { fingerprintOf, type Heartbeat, isArchiveDamage, type SegmentLink } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
-import type { BackupContext } from "./backup-parts.ts";
+import { type BackupContext, caughtUp } from "./backup-context.ts";
 import { withoutSecrets } from "./without-secrets.ts";
 
 /** A reason not to continue a timeline. */
@@ -52,8 +53,9 @@ export class SegmentWriter {
   }
 
   async #hasApplied(index: number): Promise<boolean> {
-    const { state, replicated } = this.#context;
-    if (index > state.store.appliedIndex) await replicated.catchUp();
+    const { member } = this.#context;
+    const { state } = member;
+    if (index > state.store.appliedIndex) await caughtUp(member);
     return index <= state.store.appliedIndex;
   }
 
@@ -66,7 +68,7 @@ export class SegmentWriter {
     const endIndex = Math.max(tail?.index ?? 0, checkpoint?.index ?? 0);
     if (!(await this.#hasApplied(endIndex)))
       return { reason: "divergence", detail: "the archive has entries that this cluster does not have" };
-    this.#startIndex = this.#context.state.store.appliedIndex + 1;
+    this.#startIndex = this.#context.member.state.store.appliedIndex + 1;
     const own = tail && (await this.#entryAt(tail.index));
     let continuity: Continuity = "continues";
     let fingerprint = own && fingerprintOf(own);
@@ -80,7 +82,9 @@ export class SegmentWriter {
       if (!isArchiveDamage(error)) throw error;
       if (error instanceof ObjectStoreError && error.failure === "wrongKey")
         return { reason: "key change", detail: error.message };
-      this.#context.ports.log.warn("found a damaged backup object; uploading a new snapshot", { error: error.message });
+      this.#context.member.ports.log.warn("found a damaged backup object; uploading a new snapshot", {
+        error: error.message,
+      });
       continuity = "damaged";
     }
     this.#link = tail && { name: tail.name, fingerprint: fingerprint ?? "" };
@@ -89,7 +93,8 @@ export class SegmentWriter {
 
   /** Uploads the entries that are applied now and not archived yet. Skips those that neither memory nor the log has any more. */
   async upload(): Promise<void> {
-    const { recent, replicated, ports, counters } = this.#context;
+    const { member, recent, counters } = this.#context;
+    const { ports } = member;
     const progress = this.#progress;
     const { lastIndex } = recent;
     const nextIndex = () => (progress.archivedIndex ?? this.#startIndex - 1) + 1;
@@ -100,7 +105,7 @@ export class SegmentWriter {
         continue;
       }
       const consume = (entries: readonly Entry[]) => this.#append(entries);
-      await replicated.readEarlier({ firstIndex, lastIndex: recent.firstIndex - 1, consume });
+      await member.readEarlier({ firstIndex, lastIndex: recent.firstIndex - 1, consume });
       if (nextIndex() > firstIndex) continue;
       const resumed = recent.from(recent.firstIndex, segmentBytesMax);
       if (resumed.length === 0) return;
@@ -115,7 +120,8 @@ export class SegmentWriter {
 
   /** Deletes a corrupt last segment if this member can upload its entries again. Some S3-compatible servers keep partial objects after a crash. */
   async #removeDamagedTail(): Promise<void> {
-    const { ports, options } = this.#context;
+    const { member, options } = this.#context;
+    const { ports } = member;
     const progress = this.#progress;
     const { tail, timeline } = progress;
     if (tail === undefined || options.retentionMs === Number.POSITIVE_INFINITY) return;
@@ -133,7 +139,8 @@ export class SegmentWriter {
   }
 
   async #append(entries: readonly Entry[]): Promise<void> {
-    const { recent, ports } = this.#context;
+    const { member, recent } = this.#context;
+    const { ports } = member;
     const progress = this.#progress;
     const hash = (password: string) => ports.passwords?.hash(password) ?? Promise.resolve("");
     const [first, last] = [entries[0]!, entries.at(-1)!];
@@ -153,8 +160,7 @@ export class SegmentWriter {
     const consume = async (entries: readonly Entry[]) => {
       entry = entries[0];
     };
-    if (entry === undefined)
-      await this.#context.replicated.readEarlier({ firstIndex: index, lastIndex: index, consume });
+    if (entry === undefined) await this.#context.member.readEarlier({ firstIndex: index, lastIndex: index, consume });
     return entry;
   }
 }

@@ -11,8 +11,8 @@ import {
   writeCheckpoint,
 } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
-import type { BackupContext } from "./backup-parts.ts";
-import { CheckpointUpload } from "./checkpoint-upload.ts";
+import type { BackupContext } from "./backup-context.ts";
+import { applySettingsOf, CheckpointUpload } from "./checkpoint-upload.ts";
 import { FailureLog } from "./failure-log.ts";
 import type { TimelineRecord } from "./timeline-record.ts";
 
@@ -48,7 +48,7 @@ export class Upkeep {
   constructor(context: BackupContext, target: Maintained) {
     this.#context = context;
     this.#target = target;
-    const logging = { ...context.ports, failures: context.counters.failures };
+    const logging = { ...context.member.ports, failures: context.counters.failures };
     this.#snapshotFailures = new FailureLog(logging, "backup snapshot");
     this.#pruneFailures = new FailureLog(logging, "backup pruning");
   }
@@ -82,7 +82,8 @@ export class Upkeep {
 
   /** Starts the tasks that are due. Resolves once a checkpoint that it starts has its view of the store. */
   async startDue(): Promise<void> {
-    const { ports, options, checkpoints } = this.#context;
+    const { member, options } = this.#context;
+    const { ports } = member;
     const { progress } = this.#target;
     const nowMs = ports.clock.nowMs();
     if (this.#isStopped) return;
@@ -90,7 +91,7 @@ export class Upkeep {
     if (!this.#isPruning && nowMs >= this.#pruneAtMs && options.retentionMs !== Number.POSITIVE_INFINITY)
       void this.#prune();
     if (this.isUploading || nowMs < this.#snapshotAtMs || !this.#isDue()) return;
-    const task = await CheckpointUpload.open(checkpoints, progress);
+    const task = await CheckpointUpload.open(member, progress);
     if (this.#isStopped) return task.abort(new Error("the member no longer uploads"));
     this.#isRequested = false;
     this.#upload = { task, done: this.#run(task) };
@@ -100,7 +101,7 @@ export class Upkeep {
   async writeEmptyCheckpoint(timeMs: number): Promise<void> {
     const { store, path } = this.#target.progress.timeline;
     const name = checkpointName(path, { index: 0, revision: 1, timeMs });
-    const { settings } = this.#context.checkpoints;
+    const settings = applySettingsOf(this.#context.member);
     await writeCheckpoint(store, { name, content: encodePairs(noPairs()), parent: undefined, settings });
   }
 
@@ -117,7 +118,7 @@ export class Upkeep {
   }
 
   #noteCheckpoints(): void {
-    const { clock } = this.#context.ports;
+    const { clock } = this.#context.member.ports;
     // The difference is negative if the clock of the checkpoint was ahead.
     const observationOf = ({ name, timeMs }: CheckpointInfo) =>
       this.#observations.get(name) ?? { atMs: clock.nowMs(), ageMs: Math.abs(clock.wallMs() - timeMs) };
@@ -128,12 +129,13 @@ export class Upkeep {
   }
 
   #knownForMs({ name }: CheckpointInfo): number {
-    const nowMs = this.#context.ports.clock.nowMs();
+    const nowMs = this.#context.member.ports.clock.nowMs();
     return nowMs - (this.#observations.get(name)?.atMs ?? nowMs);
   }
 
   #isDue(): boolean {
-    const { options, state } = this.#context;
+    const { member, options } = this.#context;
+    const { state } = member;
     const { checkpoints, isBroken } = this.#target.progress;
     const newest = checkpoints.at(-1);
     if (newest === undefined || isBroken || this.#isRequested) return true;
@@ -142,7 +144,8 @@ export class Upkeep {
   }
 
   async #run(upload: CheckpointUpload): Promise<void> {
-    const { ports, counters } = this.#context;
+    const { member, counters } = this.#context;
+    const { ports } = member;
     try {
       await upload.run(this.#target.record.parent);
       ports.log.info("uploaded a backup snapshot", { object: upload.name });
@@ -162,10 +165,8 @@ export class Upkeep {
   }
 
   async #prune(): Promise<void> {
-    const {
-      ports: { clock, log },
-      options,
-    } = this.#context;
+    const { member, options } = this.#context;
+    const { clock, log } = member.ports;
     const {
       progress: { timeline },
       heartbeats,

@@ -18,7 +18,7 @@ import {
   whyNotDefault,
 } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
-import type { BackupContext } from "./backup-parts.ts";
+import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts";
 import { ChainCheck } from "./chain-check.ts";
 import type { Obstacle, SegmentWriter } from "./segment-writer.ts";
 import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
@@ -79,7 +79,7 @@ export class Uploader {
     this.keyId = keyId;
     this.#context = context;
     this.#target = target;
-    this.#incarnation = context.ports.random.uint64().toString(16);
+    this.#incarnation = context.member.ports.random.uint64().toString(16);
     this.#upkeep = new Upkeep(context, target);
     this.#chain = new ChainCheck(context, target.progress);
   }
@@ -98,7 +98,8 @@ export class Uploader {
    * checkpoint of the empty store.
    */
   async begin(emptyAtMs: number | undefined): Promise<Obstacle | undefined> {
-    const { ports, options, state, replicated } = this.#context;
+    const { member, options } = this.#context;
+    const { ports, state } = member;
     const { progress, writer, heartbeats, record } = this.#target;
     const previous = heartbeats.newest;
     await progress.readAll();
@@ -112,7 +113,7 @@ export class Uploader {
     if (wouldExpose && progress.archivedIndex === undefined && others.some(({ isEncrypted }) => isEncrypted))
       return this.#missingKey();
     if (this.keyId !== "" && readTimelineRecord(state.v2).isEncrypted !== true && this.#target.isCurrent())
-      await replicated.propose(recordTimeline({ ...record, isEncrypted: true }));
+      await proposeRecord(member, recordTimeline({ ...record, isEncrypted: true }));
     if (!this.#target.isCurrent()) return undefined;
     await this.#beat({ activity: "writing" }, previous === undefined ? this.#firstHeader(all) : {});
     if (record.reason !== undefined && others.length > 0) {
@@ -137,7 +138,8 @@ export class Uploader {
 
   /** Uploads what is new, and does the periodic work that is due. Returns an obstacle if the cluster must leave the timeline. */
   async step({ isLast }: { readonly isLast: boolean }): Promise<Obstacle | undefined> {
-    const { ports, options, state } = this.#context;
+    const { member, options } = this.#context;
+    const { ports, state } = member;
     const { progress, heartbeats, writer } = this.#target;
     // A listing has found that objects were deleted, or added by a release that writes no heartbeats.
     const continuity = writer.isAtTail ? "continues" : await writer.check();
@@ -184,12 +186,13 @@ export class Uploader {
 
   #firstHeader(all: readonly TimelineOverview[]): TimelineHeader {
     const { record, progress } = this.#target;
-    const { appliedIndex } = this.#context.state.store;
+    const { appliedIndex } = this.#context.member.state.store;
     return headerOf({ path: progress.timeline.path, parent: record.parent, reason: record.reason, appliedIndex }, all);
   }
 
   async #uploadSegments(): Promise<void> {
-    const { ports, options, recent } = this.#context;
+    const { member, options, recent } = this.#context;
+    const { ports } = member;
     const { progress, writer, isCurrent } = this.#target;
     if (recent.lastIndex <= (progress.archivedIndex ?? 0)) return;
     if (ports.clock.nowMs() - this.#wroteMs >= quietIntervals * options.intervalMs)
@@ -201,16 +204,17 @@ export class Uploader {
   }
 
   #position(): Heartbeat["complete"] {
-    const { ports, state } = this.#context;
+    const { ports, state } = this.#context.member;
     return { index: state.store.appliedIndex, timeMs: Math.floor(ports.clock.wallMs()) };
   }
 
   /** Writes a heartbeat that a quorum backs: a member that is cut off must not call the timeline complete, or outlive another. */
   async #proveComplete(): Promise<void> {
-    const { ports, replicated } = this.#context;
+    const { member } = this.#context;
+    const { ports } = member;
     const { heartbeats, progress } = this.#target;
     const [startedMs, { timeMs }] = [ports.clock.nowMs(), this.#position()];
-    await replicated.catchUp();
+    await caughtUp(member);
     const { index } = this.#position();
     await this.#uploadSegments();
     const isKept = (path: string) => !this.#lineage.deleted?.includes(path);
@@ -223,7 +227,8 @@ export class Uploader {
   }
 
   async #compareTimelines(): Promise<void> {
-    const { ports, options } = this.#context;
+    const { member, options } = this.#context;
+    const { ports } = member;
     const { progress } = this.#target;
     const all = await findTimelines(options.store);
     const own = all.find(({ timeline }) => timeline.path === progress.timeline.path);
@@ -247,7 +252,8 @@ export class Uploader {
 
   /** Repeats the notices that got no response: a notice is lost if a heartbeat with the same number is written at the same moment. */
   async #repeatNotices(all: readonly TimelineOverview[]): Promise<void> {
-    const { ports, options } = this.#context;
+    const { member, options } = this.#context;
+    const { ports } = member;
     const notified = this.#notified;
     if (notified === undefined || ports.clock.nowMs() < notified.atMs + options.intervalMs) return;
     const { path } = this.#target.progress.timeline;
@@ -261,7 +267,8 @@ export class Uploader {
 
   /** Writes a heartbeat, unless the timeline is no longer this member's. It keeps the header of a notice that has just arrived. */
   async #beat(changes: Partial<Heartbeat>, headerChanges: Partial<TimelineHeader> = {}): Promise<void> {
-    const { ports, options } = this.#context;
+    const { member, options } = this.#context;
+    const { ports } = member;
     const { heartbeats, writer, progress, isCurrent } = this.#target;
     if (!(await this.keepsTimeline())) throw new DisplacedError("another member has begun to upload");
     if (!isCurrent()) return;

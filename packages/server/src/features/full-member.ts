@@ -2,27 +2,30 @@
 
 import type { Extension } from "../apply/index.ts";
 import { Autopilot } from "../autopilot/index.ts";
-import type { BackupOptions, BackupStatus } from "../backup/index.ts";
-import { type Backup, createBackup } from "../backup/index.ts";
+import { Backup, type BackupOptions, type BackupStatus } from "../backup/index.ts";
 import { Doctor } from "../doctor/index.ts";
-import type { JournalStart } from "../journal/index.ts";
-import { startJournalServer } from "../journal/index.ts";
-import type { ClientTraffic, Overload } from "../limits/index.ts";
-import { createOverload, limitPendingWrites, trackTraffic } from "../limits/index.ts";
-import type {
-  CreateMember,
-  CreateReplication,
-  LocalPorts,
-  MemberCallbacks,
-  MemberOptions,
-  MemberPorts,
-  MemberStart,
+import { type JournalStart, startJournalServer } from "../journal/index.ts";
+import {
+  type ClientTraffic,
+  createOverload,
+  limitPendingWrites,
+  type Overload,
+  trackTraffic,
+} from "../limits/index.ts";
+import {
+  type CreateMember,
+  type CreateReplication,
+  type LocalPorts,
+  Member,
+  type MemberCallbacks,
+  MemberCluster,
+  type MemberOptions,
+  type MemberPorts,
+  type MemberStart,
+  startRaftMember,
 } from "../member/index.ts";
-import { Member, MemberCluster, startRaftMember } from "../member/index.ts";
-import type { ReplicaSource } from "../replica/index.ts";
-import { installCheckpoint, Replica } from "../replica/index.ts";
-import type { ExtensionStates } from "./extensions.ts";
-import { extensions, statesOf } from "./extensions.ts";
+import { installCheckpoint, Replica, type ReplicaSource } from "../replica/index.ts";
+import { type ExtensionStates, extensions, statesOf } from "./extensions.ts";
 
 /** The ports that only optional features use. */
 export interface FeaturePorts {
@@ -60,7 +63,7 @@ export class FullMember extends Member {
     this.traffic = trackTraffic(this, memory.queue);
     limitPendingWrites(this.admission, { memory, proposals: this.proposer.pending });
     this.replica = new Replica(this, ports.replicaSource);
-    this.#backup = ports.backup && createBackup(this, ports.backup, (parent) => this.replica.isPromotedFrom(parent));
+    this.#backup = ports.backup && new Backup(this, ports.backup, (parent) => this.replica.isPromotedFrom(parent));
     this.autopilot = this.cluster instanceof MemberCluster ? new Autopilot(this, this.cluster) : undefined;
     this.addServices([this.autopilot, memory, this.replica, this.#backup, this.doctor]);
   }

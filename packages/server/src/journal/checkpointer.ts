@@ -103,8 +103,8 @@ export class Checkpointer {
 
   /** Returns the index to trim the journal to. Keeps entries for servers that lag or restart, but none from before the previous checkpoint. */
   #trimmedIndexFor(index: number): number {
-    const { journal, servers } = this.#parts;
-    const { options } = this.#parts.member;
+    const { member, journal, servers } = this.#parts;
+    const { options } = member;
     const needed = Math.min(
       index - options.snapshotCatchupEntries,
       ...Array.from(servers.others.values(), ({ appliedIndex }) => appliedIndex),

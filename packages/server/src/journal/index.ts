@@ -1,20 +1,22 @@
-export type {
-  AppendRequest,
-  AppendResult,
-  Checkpoint,
-  CheckpointDraft,
-  CheckpointPublication,
-  Heartbeat,
-  JournalDatabase,
-  JournalHead,
-  JournalOrigin,
-  JournalPosition,
-  JournalReading,
-  JournalTerm,
-  ServerRecord,
-  StoredBatch,
+export {
+  type AppendRequest,
+  type AppendResult,
+  type Checkpoint,
+  type CheckpointDraft,
+  type CheckpointPublication,
+  type Heartbeat,
+  type JournalDatabase,
+  JournalError,
+  type JournalHead,
+  type JournalOrigin,
+  type JournalPosition,
+  type JournalReading,
+  type JournalTerm,
+  JournalUnavailableError,
+  journalFormat,
+  type ServerRecord,
+  type StoredBatch,
 } from "./database.ts";
-export { JournalError, JournalUnavailableError, journalFormat } from "./database.ts";
 export { JournalLog } from "./journal-log.ts";
 export { readPosition } from "./position-record.ts";
 export { checkRestorable, restoreJournal } from "./restore-journal.ts";

@@ -7,14 +7,17 @@ import { type EtcdError, etcdError, membershippb } from "@etcd-ts/proto";
 import type { TokenDigests } from "../auth/index.ts";
 import { ended } from "../lib/ended.ts";
 import { waitMs } from "../lib/wait.ts";
-import type { ClusterOperations, MemberPorts, PeerConnection, PeerRelay } from "../member/index.ts";
 import {
   answerPeer,
+  type ClusterOperations,
   catchUp,
   LeaderHistory,
   LeaseCalls,
   type MemberCore,
+  type MemberPorts,
+  type PeerConnection,
   PeerHashes,
+  type PeerRelay,
   type SpaceKeeper,
   VersionMonitor,
 } from "../member/index.ts";

@@ -9,8 +9,7 @@
 
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
-import type { LogConsumer, ReplicatedLog } from "../member/index.ts";
-import { type MemberCore, requestTimeoutMs } from "../member/index.ts";
+import { type LogConsumer, type MemberCore, type ReplicatedLog, requestTimeoutMs } from "../member/index.ts";
 import type { OpenDigest } from "../ports/index.ts";
 import type { WantedEntries } from "../wal/index.ts";
 import { Appender } from "./appender.ts";

@@ -4,11 +4,12 @@ import { type BasicStatus, emptyConfState, noNode, Role } from "@etcd-ts/raft";
 import { digestPrefix, type TokenDigests } from "../auth/index.ts";
 import { assert } from "../lib/assert.ts";
 import { waitMs } from "../lib/wait.ts";
-import type { CreateReplication, Replication } from "../member/index.ts";
 import {
+  type CreateReplication,
   catchUp,
   decodeContent,
   type MemberCore,
+  type Replication,
   reloadState,
   requestTimeoutMs,
   type SpaceKeeper,

@@ -90,8 +90,8 @@ export class LiveServers {
 
   /** Stops the heartbeats, deletes this server's row and announces that. */
   async leave(): Promise<void> {
-    const { database, session, announce } = this.#parts;
-    const { memberId } = this.#parts.member;
+    const { member, database, session, announce } = this.#parts;
+    const { memberId } = member;
     this.stop();
     await this.#beating;
     // The row expires if it cannot be deleted.
@@ -110,8 +110,8 @@ export class LiveServers {
 
   async #beatOnce(): Promise<boolean> {
     const { clock } = this.#parts.member.ports;
-    const { ttlMs, journal } = this.#parts;
-    const { events } = this.#parts.member;
+    const { member, ttlMs, journal } = this.#parts;
+    const { events } = member;
     if (this.#isStopped) return false;
     this.#timer?.cancel();
     try {
@@ -152,8 +152,8 @@ export class LiveServers {
   /** Of two processes with one ID, the established one takes its row back, and the one that has just taken it over stops. */
   #onTaken(): Promise<void> {
     const { clock, log } = this.#parts.member.ports;
-    const { memberId } = this.#parts.member;
-    const { ttlMs } = this.#parts;
+    const { member, ttlMs } = this.#parts;
+    const { memberId } = member;
     const problem = `another server has started with this server's ID ${formatId(memberId)}, on a copy of its data directory`;
     if (clock.nowMs() - (this.#tookOverMs ?? 0) < ttlMs)
       throw new JournalError(`${problem}. Start each server with an empty data directory of its own`);
@@ -168,8 +168,8 @@ export class LiveServers {
   }
 
   #updateMembership(): void {
-    const { membership } = this.#parts;
-    const { memberId } = this.#parts.member;
+    const { member, membership } = this.#parts;
+    const { memberId } = member;
     const { log } = this.#parts.member.ports;
     const before = membership.members;
     const ready = [...this.#others].filter(([, { clientUrls }]) => clientUrls !== undefined);

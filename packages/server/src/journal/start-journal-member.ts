@@ -4,11 +4,12 @@
  */
 
 import { waitMs } from "../lib/wait.ts";
-import type { CreateMember, Member } from "../member/index.ts";
 import {
+  type CreateMember,
   type Identity,
   journalMarkerPath,
   type LocalPorts,
+  type Member,
   type MemberOptions,
   memberPaths,
   openState,

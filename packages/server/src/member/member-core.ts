@@ -8,8 +8,7 @@
 
 import { type EtcdError, Request, type ResponseHeader, wrapInternalRequest } from "@etcd-ts/proto";
 import type { Alarms } from "../alarm/index.ts";
-import type { RequestField } from "../apply/index.ts";
-import { encodeExtension, type Setting, snapshotPrefixesOf } from "../apply/index.ts";
+import { encodeExtension, type RequestField, type Setting, snapshotPrefixesOf } from "../apply/index.ts";
 import { type Auth, nobody, type Requester, rootName } from "../auth/index.ts";
 import { chooseLeaseId, type Lessor } from "../lease/index.ts";
 import type { Membership } from "../membership/index.ts";
@@ -21,10 +20,8 @@ import { isReadAlike, type V2Store, v2Methods } from "../v2/index.ts";
 import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
 import { Lifetime } from "./lifetime.ts";
 import { MemberEvents } from "./member-events.ts";
-import type { MemberCounters } from "./member-metrics.ts";
-import { createCounters } from "./member-metrics.ts";
-import type { LocalPorts } from "./member-options.ts";
-import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
+import { createCounters, type MemberCounters } from "./member-metrics.ts";
+import { type LocalPorts, type MemberOptions, requestTimeoutMs } from "./member-options.ts";
 import { memoryBudgets } from "./memory-budgets.ts";
 import type { LeaderView, OpenedLog, ReplicatedLog } from "./replicated-log.ts";
 import { Admission } from "./requests/admission.ts";

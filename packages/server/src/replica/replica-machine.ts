@@ -11,8 +11,14 @@
 import { type EtcdError, etcdError, Request, replicapb } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import { Alarms } from "../alarm/index.ts";
-import type { CoreState, Extension, ExtensionState } from "../apply/index.ts";
-import { decodeCommittedChange, type Extensions, StateMachine } from "../apply/index.ts";
+import {
+  type CoreState,
+  decodeCommittedChange,
+  type Extension,
+  type ExtensionState,
+  type Extensions,
+  StateMachine,
+} from "../apply/index.ts";
 import type { Requester } from "../auth/index.ts";
 import { recordBranch } from "../backup/index.ts";
 import { assert } from "../lib/assert.ts";

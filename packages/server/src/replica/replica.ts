@@ -7,8 +7,7 @@ import type { TimelineParent } from "../backup/archive/index.ts";
 import { ended } from "../lib/ended.ts";
 import { waitMs } from "../lib/wait.ts";
 import type { ClientRequest, Member, Refusal, Service } from "../member/index.ts";
-import type { ReplicaSource } from "./archive-follower.ts";
-import { ArchiveFollower } from "./archive-follower.ts";
+import { ArchiveFollower, type ReplicaSource } from "./archive-follower.ts";
 import { clockSkewMsMax } from "./primary-watch.ts";
 import { type ReplicaMachine, replicaExtension } from "./replica-machine.ts";
 

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
-import type { CoreState } from "../../apply/index.ts";
-import { Extensions } from "../../apply/index.ts";
+import { type CoreState, Extensions } from "../../apply/index.ts";
 import { quotaExtension } from "../../limits/index.ts";
 import { type PeerRelease, silentLogger } from "../../ports/index.ts";
 import { type ReplicaMachine, replicaExtension } from "../../replica/index.ts";

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage, noBytes } from "@etcd-ts/raft";
-import type { CoreState } from "../../apply/index.ts";
-import { Extensions } from "../../apply/index.ts";
+import { type CoreState, Extensions } from "../../apply/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { type ReplicaMachine, replicaExtension } from "../../replica/index.ts";
 import { FakeClock, FakeDisk, MemoryBackend, RecordedMetrics, SeededRandom } from "../../testing/index.ts";

@@ -13,8 +13,7 @@
  */
 
 import { type Entry, EntryType } from "@etcd-ts/raft";
-import type { Extension } from "../../apply/index.ts";
-import { entriesForRelease, isV2Change, unsupportedExtensionIn } from "../../apply/index.ts";
+import { type Extension, entriesForRelease, isV2Change, unsupportedExtensionIn } from "../../apply/index.ts";
 import { storageVersionOf, writeDatabase } from "../../bolt/index.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { ended } from "../../lib/ended.ts";

@@ -11,8 +11,7 @@ import {
   MemoryStorage,
   noBytes,
 } from "@etcd-ts/raft";
-import type { ReadonlyMember } from "../../membership/index.ts";
-import { encodeMember } from "../../membership/index.ts";
+import { encodeMember, type ReadonlyMember } from "../../membership/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import type { WalBatch } from "../../wal/index.ts";
 import type { Member } from "../member.ts";

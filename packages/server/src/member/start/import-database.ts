@@ -12,8 +12,7 @@
 
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
 import { type Entry, emptyConfState, type MemoryStorage } from "@etcd-ts/raft";
-import type { Extension } from "../../apply/index.ts";
-import { ClusterReplay, snapshotPrefixesOf } from "../../apply/index.ts";
+import { ClusterReplay, type Extension, snapshotPrefixesOf } from "../../apply/index.ts";
 import { readDatabase, UnsupportedDatabaseError } from "../../bolt/index.ts";
 import { successor } from "../../lib/bytes.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
@@ -30,8 +29,7 @@ import {
   sliced,
 } from "../../ports/index.ts";
 import { firstReleaseWithoutTree, recordIndexMarker, V2Store } from "../../v2/index.ts";
-import type { LocalPorts } from "../member-options.ts";
-import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
+import { type LocalPorts, type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { writeRefused } from "../requests/refused-changes.ts";
 import { takeMembers } from "./members-in-tree.ts";

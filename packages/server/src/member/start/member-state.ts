@@ -5,8 +5,7 @@
 
 import { KeyValue } from "@etcd-ts/proto";
 import { Alarms } from "../../alarm/index.ts";
-import type { CoreState } from "../../apply/index.ts";
-import { Extensions, StateMachine } from "../../apply/index.ts";
+import { type CoreState, Extensions, StateMachine } from "../../apply/index.ts";
 import { openAuth, reloadAuth } from "../../auth/index.ts";
 import { Lessor, minLeaseTtl } from "../../lease/index.ts";
 import { assert } from "../../lib/assert.ts";
@@ -17,8 +16,7 @@ import type { Backend } from "../../ports/index.ts";
 import { declareQuotaMetrics, QuotaStore } from "../../quota/index.ts";
 import { declareV2Metrics, V2Store } from "../../v2/index.ts";
 import { createLeaderHint } from "../election/leader-hint.ts";
-import type { LocalPorts } from "../member-options.ts";
-import { electionTicks, type MemberOptions } from "../member-options.ts";
+import { electionTicks, type LocalPorts, type MemberOptions } from "../member-options.ts";
 import type { Identity } from "./open-storage.ts";
 
 /** The replicated state, opened and consistent. */

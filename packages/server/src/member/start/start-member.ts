@@ -8,8 +8,13 @@ import type { PeerNetwork } from "../../ports/index.ts";
 import { checkBeforeServing } from "../integrity/initial-check.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
 import type { CreateMember, Member } from "../member.ts";
-import type { LocalPorts } from "../member-options.ts";
-import { type MemberOptions, type MemberPorts, memberPaths, requestTimeoutMs } from "../member-options.ts";
+import {
+  type LocalPorts,
+  type MemberOptions,
+  type MemberPorts,
+  memberPaths,
+  requestTimeoutMs,
+} from "../member-options.ts";
 import { raftReplication } from "../raft/raft-replication.ts";
 import { RequestIds } from "../requests/pending-requests.ts";
 import { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";

@@ -3,8 +3,7 @@
  * share one clock and one network. Tests can stall disks, and kill and restart members. Time advances only while a test waits.
  */
 import assert from "node:assert/strict";
-import type { FullMember, FullMemberPorts } from "../../features/index.ts";
-import { startMember } from "../../features/index.ts";
+import { type FullMember, type FullMemberPorts, startMember } from "../../features/index.ts";
 import { type Logger, silentLogger } from "../../ports/index.ts";
 import {
   type DiskOperation,

@@ -5,8 +5,7 @@
 import assert from "node:assert/strict";
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
 import type { BackupOptions } from "../../backup/index.ts";
-import type { FullMember } from "../../features/index.ts";
-import { startMember } from "../../features/index.ts";
+import { type FullMember, startMember } from "../../features/index.ts";
 import { isFailure } from "../../mvcc/index.ts";
 import {
   type Backend,
