@@ -75,9 +75,7 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
   for (const warning of warnings) log.warn(warning);
   logConfiguration(log, config, { runtime: process.version, os: process.platform, arch: process.arch });
   switchLevelOnSignal(log, config.log.level);
-  const metrics = new PromMetrics({ process: true, olderNames: olderMetricNames(config) });
-  const help = "The version and commit of etcd-ts, as labels. Always 1.";
-  metrics.gauge({ name: "etcd_ts_build_info", help, labels: readBuild() }).set(1);
+  let metrics = openMetrics(config);
   const clock = new NodeClock();
   const disk = new NodeDisk({ syncs: !config.unsafeNoFsync });
   const ports = {
@@ -85,7 +83,6 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
     random: new NodeRandom(),
     disk,
     log,
-    metrics,
     memory: openProcessMemory(config.memoryLimit, log),
   };
   const tell = (state: ServiceState) => notifyServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
@@ -111,7 +108,14 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
   const onRemoved = () => void stop({ graceMs: stopGraceMs, exitCode: 0 });
   try {
     const start = isLegacy(config.compat) ? startLegacyMachine : startServer;
-    server = await start({ config, ports, log, metrics, runtime: process.version, onFatal, onRemoved });
+    const attempt = () =>
+      start({ config, ports: { ...ports, metrics }, log, metrics, runtime: process.version, onFatal, onRemoved });
+    server = await attempt().catch((error) => {
+      if (!(error instanceof RemovedError) || config.join === undefined) throw error;
+      // With --join, a second start sets the data aside and joins again, if a peer confirms the removal.
+      metrics = openMetrics(config);
+      return attempt();
+    });
   } catch (error) {
     if (error instanceof RemovedError) process.exit(0);
     log.error("failed to start etcd", { error: reasonOf(error) });
@@ -125,6 +129,13 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
     // `bin/launch.cjs` tunes V8 for a long-running process on this event.
     (process as EventEmitter).emit("settled");
   });
+}
+
+function openMetrics(config: ServerConfig): PromMetrics {
+  const metrics = new PromMetrics({ process: true, olderNames: olderMetricNames(config) });
+  const help = "The version and commit of etcd-ts, as labels. Always 1.";
+  metrics.gauge({ name: "etcd_ts_build_info", help, labels: readBuild() }).set(1);
+  return metrics;
 }
 
 /** Opens the log's outputs; on failure, prints the reason to stderr and exits with status 1. */

@@ -15,6 +15,7 @@ import { openSslCipherName } from "./cipher-suites.ts";
 import { compats, findCompat, isLegacy, reportedVersions } from "./compat.ts";
 import { discovers, joins, readDiscovery } from "./discovery-config.ts";
 import { noteGates, readFeatures } from "./feature-gates.ts";
+import { readJoin, readPeerAuth } from "./join-config.ts";
 import { readJournal } from "./journal-config.ts";
 import { readLogRotation } from "./log-rotation.ts";
 import { readReplica } from "./replica-config.ts";
@@ -64,6 +65,8 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
   if (!replica.ok) return replica;
   const autopilot = readAutopilot(settings);
   if (!autopilot.ok) return autopilot;
+  const join = readJoin(settings, options.warn);
+  if (!join.ok) return join;
   const stray = strayQuery(settings);
   if (stray !== undefined) return refuse(stray);
   noteDoubts(settings, options.warn);
@@ -88,6 +91,8 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
       log: log.value,
       tracing: tracing.value,
       audit: readAudit(settings),
+      join: join.value,
+      peerAuth: readPeerAuth(settings),
       replica: replica.value,
       journal: journal.value,
       backup: backup.value,

@@ -243,6 +243,24 @@ const clustering: FlagGroup = {
       "Client URLs of this member to advertise to clients.",
       clientPorts,
     ),
+    row(
+      "join",
+      "urls",
+      "",
+      "Peer URLs of the cluster to join, in place of --initial-cluster. They may include this member's. The same flags work for every later start.",
+    ),
+    row(
+      "bootstrap-expect",
+      "uint32",
+      "0",
+      "Bootstrap a cluster when all members in --join are empty, and there are at least this many, counting this one. 0 only joins.",
+    ),
+    row(
+      "join-token-file",
+      "text",
+      "",
+      "File with the shared token that joining and leaving require. With several lines, the first is sent and all are accepted.",
+    ),
     row("discovery", "text", "", "URL of a v2 discovery service to bootstrap the cluster with."),
     row("discovery-token", "text", "", "v3 discovery: token of the cluster to bootstrap.", inDiscovery("token")),
     row(

@@ -2,6 +2,8 @@
  * Everything a member needs to know before it starts, in the types it works with: the result of reading flags,
  * environment and config file. Immutable; times in milliseconds, sizes in bytes.
  */
+
+import type { JoinConfig, PeerAuthConfig } from "../joining/index.ts";
 import type { AutopilotSettings } from "../member/index.ts";
 import type { MemberUrl } from "../membership/index.ts";
 import type { LogLevel, LogRotation, TlsConfig } from "../ports/index.ts";
@@ -75,6 +77,9 @@ export interface ServerConfig {
   readonly initialCluster: string;
   /** Undefined: `initialCluster` names the founders. */
   readonly discovery: DiscoveryConfig | undefined;
+  /** The peers to join; undefined without `--join`. */
+  readonly join: JoinConfig | undefined;
+  readonly peerAuth: PeerAuthConfig;
   readonly initialClusterState: "new" | "existing";
   readonly initialClusterToken: string;
   readonly forceNewCluster: boolean;

@@ -8,14 +8,13 @@ import { createLegacyPeerHandler } from "../../api/legacy/index.ts";
 import { createOpsRoutes, type OpsOptions } from "../../api/ops/index.ts";
 import { createPeerMembers, type V2Auth, type V2Member, withBusyResponse } from "../../api/v2/index.ts";
 import { isLegacy, type ServerConfig } from "../../config/index.ts";
-import { isSecure } from "../../membership/index.ts";
 import { type HttpHandler, type HttpRequest, type HttpRoute, releaseHeader } from "../../ports/index.ts";
 import type { Dashboard } from "../client/dashboard.ts";
 import type { RouteProtection } from "../client/http-access.ts";
 
 const trafficPaths = /^\/(?:raft\/|leases(?:\/|$)|members\/(?:promote\/|hashkv$)|downgrade\/|v2\/held$)/;
 
-type PeerPagesConfig = Pick<ServerConfig, "compat" | "legacyCluster" | "listenPeerUrls" | "peerTls">;
+type PeerPagesConfig = Pick<ServerConfig, "compat" | "legacyCluster" | "peerAuth">;
 
 /** Dependencies of the peer routes: the member, the release it reports to peers, and its dashboard. */
 export interface PeerPagesParts {
@@ -56,7 +55,6 @@ export function createPeerPages(
 }
 
 /** Returns the route rules. If every peer listener requires mTLS, the client certificate authenticates `/join`. */
-function rulesOf({ listenPeerUrls, peerTls }: PeerPagesConfig): readonly RouteRule[] {
-  const hasMutualTls = listenPeerUrls.every(isSecure) && (peerTls.clientCertAuth || peerTls.trustedCaFile !== "");
+function rulesOf({ peerAuth: { hasMutualTls } }: PeerPagesConfig): readonly RouteRule[] {
   return hasMutualTls ? [{ path: "/join", read: "public", write: "public" }, ...peerRouteRules] : peerRouteRules;
 }

@@ -20,10 +20,12 @@ import type {
   LinkResponse,
   Logger,
   Metrics,
+  PeerAnswer,
   PeerClient,
   PeerEndpoint,
   PeerIdentity,
   PeerNetwork,
+  PeerRequest,
 } from "../../ports/index.ts";
 
 /** Configuration and dependencies of a `PeerServer`. */
@@ -42,6 +44,12 @@ const plainText = { "Content-Type": "text/plain; charset=utf-8" };
 /** Handles the HTTP routes of the peer port. Returns undefined for peer protocol traffic. */
 type PeerPages = (request: HttpRequest) => ReturnType<HttpHandler> | undefined;
 
+/** Handles requests that do not need the peer transport. Returns undefined for all others. */
+type EarlyRoutes = (request: PeerRequest) => Promise<PeerAnswer> | undefined;
+
+/** No browser has a reason to send these requests, and a website must not change the membership through one. */
+const membershipPaths = /^\/(?:cluster|raft)\//;
+
 /** The subset of `PeerServer` that a member and its HTTP routes use. */
 export type PeerSide = Pick<PeerServer, "client" | "openNetwork" | "reaches" | "stats" | "showPages" | "close">;
 
@@ -51,6 +59,7 @@ export class PeerServer {
   readonly #connector: HttpPeerConnector;
   readonly #listeners: PeerListener[] = [];
   #pages: PeerPages | undefined;
+  #earlyRoutes: EarlyRoutes | undefined;
   #network: PeerTransport | undefined;
 
   private constructor(parts: PeerServerParts, tls: PeerTlsMaterial | undefined) {
@@ -104,14 +113,13 @@ export class PeerServer {
 
   /** Responds to all later requests with 404, for standby mode. */
   serveNothing(): void {
-    const refusal: LinkResponse = {
-      status: 404,
-      headers: plainText,
-      body: new TextEncoder().encode("404 page not found\n"),
-    };
-    const refuse = async (): Promise<LinkResponse> => refusal;
-    const endpoint: PeerEndpoint = { onStream: () => ({ refusal }), onUpload: refuse, onRequest: refuse };
-    for (const listener of this.#listeners) listener.serve(endpoint);
+    for (const listener of this.#listeners) listener.serve(refusing(404, "404 page not found"));
+  }
+
+  /** Serves these routes from now on. Call it before `openNetwork`; until then, other requests get 503. */
+  serveEarly(routes: EarlyRoutes): void {
+    this.#earlyRoutes = routes;
+    for (const listener of this.#listeners) listener.serve(this.#withPages(refusing(503, "the member is starting")));
   }
 
   /** Returns true if there is an active connection to this member. */
@@ -134,6 +142,11 @@ export class PeerServer {
       onStream: (request) => endpoint.onStream(request),
       onUpload: (request, body) => endpoint.onUpload(request, body),
       onRequest: async (request, body) => {
+        const { method, path, headers } = request;
+        if (headers["origin"] !== undefined && membershipPaths.test(path))
+          return textResponse(403, "requests from browsers are not accepted");
+        const early = method === "POST" ? this.#earlyRoutes?.({ method, path, body }) : undefined;
+        if (early !== undefined) return early;
         // These routes never block for long, so client disconnects are not signaled.
         const { signal } = new AbortController();
         const response = this.#pages?.({ ...request, query: "", body, tls: undefined, signal });
@@ -151,6 +164,16 @@ export class PeerServer {
     this.#connector.close();
     await Promise.all(this.#listeners.map((listener) => listener.close()));
   }
+}
+
+function textResponse(status: number, text: string): LinkResponse {
+  return { status, headers: plainText, body: new TextEncoder().encode(`${text}\n`) };
+}
+
+function refusing(status: number, text: string): PeerEndpoint {
+  const refusal = textResponse(status, text);
+  const refuse = async (): Promise<LinkResponse> => refusal;
+  return { onStream: () => ({ refusal }), onUpload: refuse, onRequest: refuse };
 }
 
 /** Returns the check of a peer's source address against its certificate's SANs; undefined if it is disabled. */

@@ -13,6 +13,7 @@ import { createV2Auth, createV2Member } from "../../api/v2/index.ts";
 import { isLegacy, reportedVersions, type ServerConfig } from "../../config/index.ts";
 import type { FullMemberPorts } from "../../features/index.ts";
 import { type FullMember, startMember } from "../../features/index.ts";
+import { Joining, type JoiningOptions } from "../../joining/index.ts";
 import type { MemberOptions, MemberPorts } from "../../member/index.ts";
 import type { Clock, Passwords } from "../../ports/index.ts";
 import { ClientServer } from "../client/client-server.ts";
@@ -95,8 +96,10 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   const passwords = new PasswordChecks(new BcryptPasswords({ cost: config.bcryptCost }));
   const options = { ...memberOptions(config), walTuning: parts.place?.walTuning ?? {} };
   const removal = new Removal(() => parts.onRemoved());
-  const member = await startMemberBehind(peers, { ...parts, passwords, options, onRemoved: () => removal.happened() });
+  const onRemoved = () => removal.happened();
+  const { member, joining } = await startMemberBehind(peers, { ...parts, passwords, options, onRemoved });
   audit?.observe(member);
+  joining?.run(member, onRemoved);
 
   const trustsCertificates = config.clientTls.clientCertAuth;
   const v2Member = createV2Member(member, { clock: ports.clock, stats: peers.stats });
@@ -156,7 +159,7 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
 }
 
 /** Derives the member's options from the configuration, including the version it reports to peers. */
-function memberOptions(config: ServerConfig): MemberOptions {
+function memberOptions(config: ServerConfig): JoiningOptions {
   const { compat, reportedVersion } = config;
   // Report the real version to peers, which would reject a release before 3.0 as too old.
   const version = compat === "3.4" || compat === "3.7" ? reportedVersion : reportedVersions["3.7"];
@@ -166,8 +169,8 @@ function memberOptions(config: ServerConfig): MemberOptions {
 /** Starts the member with its backend and peer transport. Closes the peer listeners if the start fails. */
 async function startMemberBehind(
   peers: PeerSide,
-  parts: ServerParts & { readonly passwords: Passwords; readonly options: MemberOptions },
-): Promise<FullMember> {
+  parts: ServerParts & { readonly passwords: Passwords; readonly options: JoiningOptions },
+): Promise<{ readonly member: FullMember; readonly joining?: Joining<FullMemberPorts, FullMember> }> {
   const { config, ports, passwords, options, onFatal, onRemoved } = parts;
   const memberPorts: FullMemberPorts = {
     ...ports,
@@ -180,8 +183,11 @@ async function startMemberBehind(
   };
   try {
     const all = { ...memberPorts, backup: await openBackup(config) };
-    if (config.journal !== undefined) return await startOnJournal(config.journal, { ports: all, options, onFatal });
-    return await startMember(all, options, { onFatal, onRemoved });
+    if (config.journal !== undefined)
+      return { member: await startOnJournal(config.journal, { ports: all, options, onFatal }) };
+    const joining = new Joining<FullMemberPorts, FullMember>(startMember, { ports: all, options });
+    if (peers instanceof PeerServer) peers.serveEarly((request) => joining.respond(request));
+    return { member: await joining.start({ onFatal, onRemoved }), joining };
   } catch (error) {
     await peers.close();
     throw error;
