@@ -76,7 +76,7 @@ function useHalf(raft: Raft): void {
   respondToConfirmedReads(raft);
 }
 
-function takeGrant(raft: Raft, witness: WitnessState, { type }: WitnessRequest): void {
+function takeGrant(raft: Raft, witness: WitnessState, { type, supporters }: WitnessRequest): void {
   switch (type) {
     case "preVote":
       witness.isPreVoteGranted = true;
@@ -85,6 +85,9 @@ function takeGrant(raft: Raft, witness: WitnessState, { type }: WitnessRequest):
     case "vote":
       if (raft.role !== Role.candidate) fail(`${raft.role} ${raft.id} awaited the witness's vote`);
       becomeLeader(raft);
+      // A new leader otherwise presumes a healthy majority, and would accept a membership change that needs one.
+      for (const voter of raft.tracker.voters())
+        if (!supporters.includes(voter.id)) voter.silentTicks = raft.config.electionTick;
       witness.role = "holding";
       broadcastAppend(raft);
       break;

@@ -1,0 +1,171 @@
+// What a witness does in each failure. Safety under all interleavings is left to the model and the simulations.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type ConfChange, ConfChangeType, decodeConfChange } from "../conf-change/index.ts";
+import { Group } from "../testing/group.ts";
+import { noBytes, Role } from "../types.ts";
+
+const data = Uint8Array.of(1);
+
+/** Returns a group that node 1 leads, with a released witness. Nodes beyond `voters` are learners. */
+function witnessed(voters: number, learners = 0): Group {
+  const group = new Group({ voters: voters + learners, config: { preVote: true, checkQuorum: true } });
+  for (const node of group.nodes) {
+    for (let id = voters + 1; id <= voters + learners; id++) node.applyConfChange(change("addLearnerNode", id));
+    node.setWitness(1);
+  }
+  group.elect(1);
+  group.tickAll(3);
+  assert.equal(group.node(1).witnessRole, "released");
+  return group;
+}
+
+function change(type: keyof typeof ConfChangeType, id: number): ConfChange {
+  return { id: 0n, type: ConfChangeType[type], nodeId: BigInt(id), context: noBytes };
+}
+
+function commits(group: Group, id: number): boolean {
+  const before = group.node(id).basicStatus().commit;
+  group.node(id).propose(data);
+  group.settle();
+  return group.node(id).basicStatus().commit > before;
+}
+
+function reads(group: Group, id: number): boolean {
+  const before = group.readStates[id - 1]!.length;
+  group.node(id).readIndex(data);
+  group.settle();
+  return group.readStates[id - 1]!.length > before;
+}
+
+/** Lets time pass for some nodes only; the others are paused. */
+function tickOnly(group: Group, ...ids: number[]): void {
+  for (let i = 0; i < 50; i++) {
+    for (const id of ids) group.node(id).tick();
+    group.settle();
+  }
+}
+
+function writes(group: Group): string[] {
+  return group.witnessRequests.filter(({ type }) => type !== "preVote").map(({ type, from }) => `${type} ${from}`);
+}
+
+test("a failure and the recovery cost one write each, and requests cost none", () => {
+  const group = witnessed(2);
+  group.cut(2);
+  assert.ok(!commits(group, 1) && !reads(group, 1));
+  group.tickAll(12);
+  for (let i = 0; i < 50; i++) {
+    assert.ok(commits(group, 1) && reads(group, 1));
+    group.tickAll(1);
+  }
+  assert.equal(group.node(2).basicStatus().role, Role.preCandidate);
+  group.cut();
+  group.tickAll(15);
+  assert.equal(group.node(1).witnessRole, "released");
+  assert.deepEqual(writes(group), ["release 1", "hold 1", "release 1"]);
+});
+
+test("a follower takes over, and the old leader then commits and reads nothing", () => {
+  const group = witnessed(2);
+  group.cut(1);
+  tickOnly(group, 2);
+  assert.ok(commits(group, 2));
+  assert.ok(!commits(group, 1) && !reads(group, 1));
+  group.tickAll(12);
+  assert.notEqual(group.node(1).basicStatus().role, Role.leader);
+});
+
+test("a node that missed commits is not elected, and does not raise its term", () => {
+  const group = witnessed(2);
+  group.cut(2);
+  tickOnly(group, 1);
+  assert.ok(commits(group, 1));
+  tickOnly(group, 2);
+  const { role, term } = group.node(2).basicStatus();
+  assert.deepEqual([role, term], [Role.preCandidate, 2]);
+});
+
+test("without the witness a majority goes on and a half stops", () => {
+  const group = witnessed(2);
+  group.isWitnessUp = false;
+  group.tickAll(50);
+  assert.ok(commits(group, 1));
+  group.cut(2);
+  group.tickAll(50);
+  assert.ok(group.nodes.every((node) => node.basicStatus().role !== Role.leader));
+  group.isWitnessUp = true;
+  group.tickAll(30);
+  assert.equal(group.nodes.filter((node) => node.witnessRole === "holding").length, 1);
+});
+
+test("either site of two survives the other, and can transfer leadership within itself", () => {
+  for (const [first, second] of [
+    [1, 2],
+    [3, 4],
+  ] as const) {
+    const group = witnessed(4);
+    group.split(first, second);
+    tickOnly(group, first, second);
+    const [leader, other] = group.node(first).witnessRole === "holding" ? [first, second] : [second, first];
+    assert.ok(commits(group, leader) && reads(group, leader) && reads(group, other));
+    group.node(leader).transferLeader(BigInt(other));
+    group.settle();
+    group.tickAll(3);
+    assert.ok(commits(group, other));
+  }
+});
+
+test("one of four is no half, and leaves the witness alone", () => {
+  const group = witnessed(4);
+  group.cut(1);
+  tickOnly(group, 1);
+  assert.deepEqual(writes(group), ["release 1"]);
+});
+
+test("a half removes a lost voter, and drops the changes that it could not commit", () => {
+  const group = witnessed(2);
+  group.cut(2);
+  tickOnly(group, 1);
+  for (const dropped of [change("addNode", 3), change("removeNode", 1), change("updateNode", 0)])
+    assert.equal(group.node(1).proposeConfChange(dropped), "dropped");
+  group.node(1).proposeConfChange(change("removeNode", 2));
+  group.settle();
+  group.node(1).applyConfChange(decodeConfChange(group.applied[0]!.at(-1)!.data)!);
+  assert.equal(group.node(1).witnessRole, "none");
+  assert.ok(commits(group, 1));
+});
+
+test("a leader that the witness has just elected drops such changes too", () => {
+  const group = witnessed(2);
+  group.cut(1);
+  for (let i = 0; i < 50 && group.node(2).witnessRole !== "holding"; i++) {
+    group.node(2).tick();
+    group.settle();
+  }
+  assert.equal(group.node(2).proposeConfChange(change("updateNode", 0)), "dropped");
+  assert.ok(commits(group, 2));
+});
+
+test("a promotion in the log needs the learner's vote too, and then does not block a half", () => {
+  const group = witnessed(2, 1);
+  group.node(1).proposeConfChange(change("addNode", 3));
+  group.work(group.node(1));
+  // Node 2 stores the change, and node 1 fails before it learns of that.
+  group.cut(1, 3);
+  group.node(2).step(group.sent.findLast(({ to }) => to === 2n)!);
+  tickOnly(group, 2);
+  assert.equal(group.node(2).witnessRole, "none");
+  group.cut(1);
+  group.node(3).forgetLeader();
+  tickOnly(group, 2);
+  assert.equal(group.applied[1]!.filter(({ type }) => type !== 0).length, 1);
+});
+
+test("a witness does not count with an odd number of voters", () => {
+  const group = new Group({ voters: 3 });
+  for (const node of group.nodes) node.setWitness(1);
+  group.cut(1, 2);
+  group.tickAll(50);
+  assert.deepEqual(group.witnessRequests, []);
+});
