@@ -5,6 +5,7 @@ import { MemoryStorage } from "../log/index.ts";
 import type { Message } from "../message.ts";
 import { RawNode } from "../raw-node.ts";
 import { type Entry, emptyConfState, noBytes, type ReadState } from "../types.ts";
+import { stepWitness, type WitnessRequest } from "../witness-record.ts";
 import { SeededRandom } from "./simulation/index.ts";
 
 /** A group; the log of each node holds entries of the given terms after the first snapshot, which is index 1, term 1. */
@@ -24,8 +25,13 @@ export class Group {
   readonly readStates: ReadState[][] = [];
   /** Everything that was sent, in order. */
   readonly sent: Message[] = [];
+  /** The stored payload of the witness, and every request to it. */
+  witness = noBytes;
+  readonly witnessRequests: WitnessRequest[] = [];
+  isWitnessUp = true;
   #queue: Message[] = [];
   #cut = new Set<bigint>();
+  #side = new Set<bigint>();
 
   constructor({ voters, logs = [], config = {} }: GroupOptions) {
     const ids = Array.from({ length: voters }, (_, i) => BigInt(i + 1));
@@ -63,6 +69,11 @@ export class Group {
     this.#cut = new Set(ids.map(BigInt));
   }
 
+  /** Cuts the links between these nodes and the others, but not those among them. */
+  split(...ids: number[]): void {
+    this.#side = new Set(ids.map(BigInt));
+  }
+
   /** Lets a node stand for election, and everything follow from it. */
   elect(id: number): void {
     this.node(id).campaign();
@@ -77,6 +88,7 @@ export class Group {
       const messages = this.#queue;
       this.#queue = [];
       for (const message of messages) {
+        if (this.#side.has(message.from) !== this.#side.has(message.to)) continue;
         if (!this.#cut.has(message.from) && !this.#cut.has(message.to)) this.node(Number(message.to)).step(message);
       }
       if (busy.length === 0 && messages.length === 0) return;
@@ -97,6 +109,13 @@ export class Group {
     this.applied[at]!.push(...ready.committedEntries);
     this.readStates[at]!.push(...ready.readStates);
     node.advance(ready);
+    if (ready.witnessRequest !== undefined) this.#askWitness(node, ready.witnessRequest);
+  }
+
+  #askWitness(node: RawNode, request: WitnessRequest): void {
+    this.witnessRequests.push(request);
+    if (this.isWitnessUp) this.witness = stepWitness(this.witness, request) ?? this.witness;
+    node.reportWitness(request, this.isWitnessUp ? this.witness : undefined);
   }
 
   tickAll(ticks: number): void {

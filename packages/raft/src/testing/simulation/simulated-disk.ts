@@ -5,7 +5,7 @@ import { MemoryStorage, type StorageError } from "../../log/index.ts";
 import { type ConfState, type Entry, type HardState, noBytes, type Snapshot } from "../../types.ts";
 
 /** Ways in which a disk, or its user, can be wrong. */
-export type Mutation = "none" | "forget-vote" | "forget-term" | "forget-entries";
+export type Mutation = "none" | "forget-vote" | "forget-term" | "forget-entries" | "roll-back-witness";
 
 /** One batch of writes in flight. */
 export interface Write {

@@ -10,6 +10,7 @@ import { type ConfState, type Entry, EntryType, Role } from "../../types.ts";
 import type { SafetyChecker } from "./safety-checker.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 import type { SimulatedDisk } from "./simulated-disk.ts";
+import type { SimulatedWitness } from "./simulated-witness.ts";
 
 /** Everything around a simulated node. */
 export interface Surroundings {
@@ -18,6 +19,7 @@ export interface Surroundings {
   checker: SafetyChecker;
   random: SeededRandom;
   send: (message: Message) => void;
+  witness: SimulatedWitness | undefined;
 }
 
 /** One node, running or crashed. */
@@ -115,13 +117,19 @@ export class SimulatedNode {
   #start(): RawNode {
     const { config, disk } = this.#around;
     this.#applied = disk.snapshot?.metadata.index ?? 0;
-    return new RawNode({ ...config, id: this.id, storage: disk.storage, applied: this.#applied });
+    const raw = new RawNode({ ...config, id: this.id, storage: disk.storage, applied: this.#applied });
+    this.#followWitness(raw);
+    return raw;
+  }
+
+  #followWitness(raw: RawNode): void {
+    raw.setWitness(this.#around.witness?.epochAt(this.#applied) ?? 0);
   }
 
   #doReady(crash: number): boolean {
     const { disk, random, send } = this.#around;
     const ready = this.#raw.ready();
-    this.#takeReads(ready);
+    this.#takeRequests(ready);
     // What promises nothing may leave before the disk has anything.
     const early = random.percent(50) ? ready.messages.filter((message) => !isPromise(message)) : [];
     for (const message of early) send(message);
@@ -138,7 +146,7 @@ export class SimulatedNode {
 
   #queueReady(crash: number): boolean {
     const ready = this.#raw.ready();
-    this.#takeReads(ready);
+    this.#takeRequests(ready);
     if (crash === 0) return false;
     for (const message of ready.messages) {
       if (!isStorageThread(message.to)) this.#around.send(message);
@@ -180,6 +188,7 @@ export class SimulatedNode {
     if (ready.snapshot === undefined) return;
     this.#applied = ready.snapshot.metadata.index;
     this.#confState = ready.snapshot.metadata.confState;
+    this.#followWitness(this.#raw);
   }
 
   #apply(entries: readonly Entry[]): void {
@@ -192,11 +201,16 @@ export class SimulatedNode {
       if (entry.type === EntryType.normal) continue;
       const change =
         entry.type === EntryType.confChange ? decodeConfChange(entry.data) : decodeConfChangeV2(entry.data);
-      if (change !== undefined) this.#confState = this.#raw.applyConfChange(change);
+      if (change === undefined) continue;
+      const before = this.#confState;
+      this.#confState = this.#raw.applyConfChange(change);
+      this.#around.witness?.applied(entry.index, { context: change.context, before, after: this.#confState });
+      this.#followWitness(this.#raw);
     }
   }
 
-  #takeReads({ readStates }: Ready): void {
+  #takeRequests({ readStates, witnessRequest }: Ready): void {
+    if (witnessRequest !== undefined) this.#around.witness?.send(this.#raw, witnessRequest);
     for (const { index, context } of readStates) {
       this.#around.checker.answersRead(new TextDecoder().decode(context), index);
     }

@@ -13,6 +13,7 @@ import { SeededRandom } from "./seeded-random.ts";
 import { type Mutation, SimulatedDisk } from "./simulated-disk.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
 import { SimulatedNode, type Surroundings } from "./simulated-node.ts";
+import { SimulatedWitness } from "./simulated-witness.ts";
 
 /** The outcome of one schedule. */
 export interface SimulationResult {
@@ -21,6 +22,8 @@ export interface SimulationResult {
   reads: number;
   memberships: number;
   crashes: number;
+  /** Votes and holds that a witness stored. */
+  holds: number;
 }
 
 /** Settings of one simulated schedule. */
@@ -31,6 +34,8 @@ export interface SimulationOptions {
   mutation?: Mutation;
   /** Whether nodes crash and stand for election all the time; by the seed when left out. */
   restless?: boolean;
+  /** Whether the group begins with two or four voters and a witness. */
+  witness?: boolean;
 }
 
 const noCrash = 9;
@@ -43,15 +48,17 @@ export class Simulation {
   readonly #nodes: SimulatedNode[] = [];
   /** In some schedules nodes stand for election, and crash while they do, all the time. */
   readonly #restless: boolean;
+  readonly #witness: SimulatedWitness | undefined;
   #names = 0;
   #memberships = 0;
   #crashes = 0;
 
-  constructor({ seed, mutation = "none", restless }: SimulationOptions) {
+  constructor({ seed, mutation = "none", restless, witness }: SimulationOptions) {
     this.#random = new SeededRandom(seed);
     this.#network = new SimulatedNetwork(this.#random, (message) => this.#report(message, false));
     this.#restless = restless ?? this.#random.percent(25);
-    const count = 3 + this.#random.below(5);
+    this.#witness = witness === true ? new SimulatedWitness(this.#random, mutation === "roll-back-witness") : undefined;
+    const count = 3 + this.#random.below(witness === true ? 3 : 5);
     const first = this.#firstSnapshot(count);
     const config = this.#drawConfig();
     for (let i = 1; i <= count; i++) {
@@ -59,7 +66,14 @@ export class Simulation {
       const disk = new SimulatedDisk(isMember ? first : undefined, mutation);
       const send = (message: Message) => this.#network.send(message);
       this.#nodes.push(
-        new SimulatedNode(BigInt(i), { config, disk, checker: this.#checker, random: this.#random, send }),
+        new SimulatedNode(BigInt(i), {
+          config,
+          disk,
+          checker: this.#checker,
+          random: this.#random,
+          send,
+          witness: this.#witness,
+        }),
       );
     }
   }
@@ -76,6 +90,7 @@ export class Simulation {
       reads: this.#checker.readsAnswered,
       memberships: this.#memberships,
       crashes: this.#crashes,
+      holds: this.#witness?.holds ?? 0,
     };
   }
 
@@ -102,7 +117,8 @@ export class Simulation {
 
   /** Few nodes begin as members; the others join, if at all, by a membership change. */
   #firstSnapshot(count: number): Snapshot {
-    const members = this.#restless ? 3 : 1 + this.#random.below(count);
+    const drawn = this.#restless ? 3 : 1 + this.#random.below(count);
+    const members = this.#witness === undefined ? drawn : Math.max(2, drawn - (drawn % 2));
     const voters = Array.from({ length: members }, (_, i) => BigInt(i + 1));
     return { data: noBytes, metadata: { confState: { ...emptyConfState(), voters }, index: 1, term: 1 } };
   }
@@ -127,6 +143,7 @@ export class Simulation {
   #act(): void {
     const random = this.#random;
     const kind = random.below(1000);
+    if (this.#witness !== undefined) this.#actOnWitness(this.#witness);
     if (this.#restless && kind < 100) this.#stirElection();
     else if (kind < 430) this.#deliverSome();
     else if (kind < 750) this.#workOne();
@@ -140,6 +157,16 @@ export class Simulation {
     else if (kind < 982) this.#running()?.compact();
     else if (kind < 992) this.#read();
     else this.#disturb();
+  }
+
+  /** The witness is needed only after a timeout, so these schedules have more ticks and longer partitions. */
+  #actOnWitness(witness: SimulatedWitness): void {
+    if (this.#random.percent(20)) witness.advance({ faulty: true });
+    if (this.#random.percent(10)) this.#tick();
+    if (this.#random.percent(50)) this.#workOne();
+    if (this.#random.percent(1))
+      this.#network.cut(new Set(this.#nodes.filter(() => this.#random.percent(50)).map(({ id }) => id)));
+    for (const node of this.#nodes) if (node.running) node.observe();
   }
 
   #tick(): void {
@@ -185,6 +212,7 @@ export class Simulation {
   #changeMembership(): void {
     const leader = this.#nodes.find((node) => node.leads);
     if (leader === undefined) return;
+    if (this.#witness !== undefined && this.#random.percent(90)) return this.#changeOne(leader, this.#witness);
     const { confState } = leader;
     const changes: ConfChangeSingle[] = [];
     if (confState.votersOutgoing.length === 0) {
@@ -194,6 +222,16 @@ export class Simulation {
     const transition = explicit ? ConfChangeTransition.jointExplicit : ConfChangeTransition.auto;
     const change = { transition, changes, context: noBytes };
     if (!changeMembership(confState, change).ok) return;
+    if (leader.raw.proposeConfChange(change) === "accepted") this.#memberships++;
+  }
+
+  /** Proposes a change of one node or of the witness, as a server does. A half commits no other kind. */
+  #changeOne(leader: SimulatedNode, witness: SimulatedWitness): void {
+    const { confState } = leader;
+    const isIdle = leader.raw.witnessRole === "none" && confState.voters.length % 2 === 0;
+    const change =
+      isIdle || this.#random.percent(10) ? witness.drawChange() : { ...this.#randomChange(), id: 0n, context: noBytes };
+    if (!changeMembership(confState, change).ok || this.#random.percent(isIdle ? 0 : 50)) return;
     if (leader.raw.proposeConfChange(change) === "accepted") this.#memberships++;
   }
 
@@ -248,6 +286,7 @@ export class Simulation {
   #settle(): void {
     for (let i = 0; i < 400; i++) {
       for (let n = this.#network.size; n > 0; n--) this.#deliver({ faulty: false });
+      while (this.#witness?.isIdle === false) this.#witness.advance({ faulty: false });
       const busy = this.#nodes.filter((node) => node.hasWork);
       for (const node of busy) node.work(noCrash);
       if (busy.length === 0 && this.#network.size === 0) return;

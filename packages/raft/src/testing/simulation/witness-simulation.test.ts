@@ -1,0 +1,31 @@
+// Random schedules with a witness keep Raft's promises through crashes before an fsync, snapshots and membership changes.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { Simulation } from "./index.ts";
+
+const actions = 800;
+const schedules = 500;
+/** Seed of the first schedule; `npm run properties` sets others. */
+const start = fc.readConfigureGlobal()?.seed ?? 1;
+
+test("schedules with a witness keep every promise, and use the witness", () => {
+  let holds = 0;
+  for (let seed = start; seed < start + schedules; seed++) {
+    const simulation = new Simulation({ seed, witness: true });
+    try {
+      holds += simulation.run(actions).holds;
+      if (seed % 10 === 0) assert.ok(simulation.recovers(100), "the group does not recover when all faults end");
+    } catch (error) {
+      throw new Error(`seed ${seed}`, { cause: error });
+    }
+  }
+  assert.ok(holds > schedules, `${holds} holds`);
+});
+
+test("a record that is rolled back breaks the promises, and that is noticed", () => {
+  assert.throws(() => {
+    for (let seed = 1; seed <= schedules; seed++)
+      new Simulation({ seed, witness: true, mutation: "roll-back-witness" }).run(actions);
+  }, /election safety|leader completeness|state machine safety|log matching|linearizable reads/);
+});

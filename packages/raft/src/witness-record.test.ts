@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { noBytes } from "./types.ts";
+import { decodeWitnessRecord, isGranted, stepWitness, type WitnessRequest } from "./witness-record.ts";
+
+const hold: WitnessRequest = { type: "hold", from: 1n, epoch: 7, term: 5, sequence: 2, supporters: [] };
+const vote: WitnessRequest = { type: "vote", from: 2n, epoch: 7, term: 6, sequence: 1, supporters: [2n] };
+const held = stepWitness(noBytes, hold)!;
+const free = stepWitness(held, { ...hold, type: "release", sequence: 3 })!;
+
+function grants(payload: Uint8Array, request: WitnessRequest): boolean {
+  return isGranted(decodeWitnessRecord(stepWitness(payload, request) ?? payload)!, request);
+}
+
+test("the stored form is stable", () => {
+  const hex = [...held].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+  assert.equal(hex, ["0101", ...["7", "5", "2", "1"].map((field) => field.padStart(16, "0"))].join(""));
+  assert.deepEqual(decodeWitnessRecord(held), { epoch: 7, term: 5, sequence: 2, writer: 1n, isHeld: true });
+});
+
+test("a held record grants only a candidate that the holder voted for", () => {
+  for (const type of ["preVote", "vote"] as const) {
+    assert.ok(!grants(held, { ...vote, type }));
+    assert.ok(grants(held, { ...vote, type, supporters: [1n, 2n] }));
+    assert.ok(grants(free, { ...vote, type }));
+  }
+  assert.equal(stepWitness(free, { ...vote, type: "preVote" }), undefined);
+});
+
+test("a term has one writer, and a leader of a later term takes over", () => {
+  assert.ok(!grants(free, { ...vote, term: 5, sequence: 9 }));
+  assert.ok(!grants(free, { ...hold, term: 4, sequence: 9 }));
+  assert.ok(grants(held, { ...hold, from: 2n, term: 6 }));
+});
+
+test("a delayed write changes nothing, and a repeated one is recognized", () => {
+  assert.equal(stepWitness(held, { ...hold, type: "release", sequence: 1 }), undefined);
+  assert.ok(!grants(free, hold));
+  assert.equal(stepWitness(held, hold), undefined);
+  assert.ok(grants(held, hold));
+});
+
+test("an earlier epoch is refused at any term, and a later one begins free", () => {
+  assert.ok(!grants(free, { ...vote, epoch: 6, term: 99 }));
+  assert.ok(grants(held, { ...vote, epoch: 8 }));
+});
+
+test("a corrupt payload grants nothing", () => {
+  for (const payload of [held.subarray(1), held.with(0, 2), held.with(1, 2), held.with(10, 255)]) {
+    assert.equal(decodeWitnessRecord(payload), undefined);
+    assert.throws(() => stepWitness(payload, vote), /corrupt/);
+  }
+});

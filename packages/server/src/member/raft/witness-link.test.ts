@@ -1,0 +1,134 @@
+/** Whole members with a witness in memory. The simulation covers partitions and an unreliable witness. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PutRequest } from "@etcd-ts/proto";
+import { writeDatabase } from "../../bolt/index.ts";
+import { joined } from "../../lib/bytes.ts";
+import { parseId } from "../../membership/index.ts";
+import { buckets } from "../../ports/index.ts";
+import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
+import { text } from "../testing/fake-host.ts";
+import type { WitnessLink } from "./witness-link.ts";
+
+const setting = { id: 0xabcn, url: "file:///witness" };
+
+/** A cluster whose members share one witness record. */
+class Witnessed extends FakeCluster {
+  payload: Uint8Array = new Uint8Array(0);
+
+  override async run(host: ClusterHost, state?: "new" | "existing") {
+    const member = await super.run(host, state);
+    linkOf(host).connect(async (_setting, step) => {
+      this.payload = step(this.payload) ?? this.payload;
+      return this.payload;
+    });
+    return member;
+  }
+
+  released(): Promise<void> {
+    return this.until(() => this.hosts.some((host) => host.member !== undefined && linkOf(host).role === "released"));
+  }
+
+  put(host: ClusterHost): Promise<Error | undefined> {
+    const request = PutRequest.encode(PutRequest.create({ key: text("a") }));
+    return this.finish(new Promise((resolve) => host.member!.propose("put", request, resolve)));
+  }
+}
+
+function linkOf({ member }: ClusterHost): WitnessLink {
+  return member!.cluster.witness!;
+}
+
+async function start(count: number) {
+  const cluster = await new Witnessed({ snapshotCount: 10, snapshotCatchupEntries: 2 }).found(count);
+  const leader = cluster.leader!;
+  const follower = cluster.hosts.find((host) => host !== leader)!;
+  assert.equal(await cluster.finish(linkOf(follower).set(setting)), undefined);
+  if (count % 2 === 0) await cluster.released();
+  return { cluster, leader, follower };
+}
+
+test("the survivor serves, also after its restart, and a member that caught up by snapshot takes over", async () => {
+  const { cluster, leader, follower } = await start(2);
+  await cluster.kill(leader);
+  await cluster.until(() => linkOf(follower).role === "holding");
+  for (let i = 0; i < 40; i++) assert.equal(await cluster.put(follower), undefined);
+  await cluster.kill(follower);
+  await cluster.run(follower);
+  assert.equal(await cluster.put(follower), undefined);
+  await cluster.run(leader);
+  await cluster.released();
+  await cluster.kill(follower);
+  await cluster.until(() => linkOf(leader).role === "holding");
+  assert.equal(await cluster.put(leader), undefined);
+  assert.equal(leader.member!.store.currentRevision, 43);
+});
+
+test("a follower whose disk hangs is left behind like one that is down", async () => {
+  const { cluster, leader, follower } = await start(2);
+  follower.isStuck = true;
+  assert.equal(await cluster.put(leader), undefined);
+  assert.equal(linkOf(leader).role, "holding");
+});
+
+test("a lost member can be removed while the cluster is degraded, but the witness cannot", async () => {
+  const { cluster, leader, follower } = await start(2);
+  const { memberId } = follower.member!;
+  await cluster.kill(follower);
+  await cluster.until(() => linkOf(leader).role === "holding");
+  assert.ok((await cluster.finish(linkOf(leader).remove())) instanceof Error);
+  assert.equal(await cluster.put(leader), undefined);
+  assert.ok(!((await cluster.finish(leader.member!.cluster.changes.remove(memberId))) instanceof Error));
+  assert.deepEqual([linkOf(leader).setting?.id, linkOf(leader).epoch], [setting.id, 0]);
+});
+
+test("the witness is idle with three voters, and counts again with two", async () => {
+  const { cluster, leader, follower } = await start(3);
+  assert.equal(linkOf(follower).epoch, 0);
+  const { memberId } = follower.member!;
+  await cluster.kill(follower);
+  await cluster.finish(leader.member!.cluster.changes.remove(memberId));
+  await cluster.released();
+  assert.ok(linkOf(leader).epoch > 0);
+});
+
+test("a removed witness stays removed: its ID and a bootstrap setting have no effect, also after a restart", async () => {
+  const { cluster, leader, follower } = await start(2);
+  await cluster.finish(linkOf(leader).remove());
+  await cluster.finish(linkOf(leader).set(setting));
+  await cluster.finish(linkOf(leader).set({ ...setting, id: 2n }, { onlyFirst: true }));
+  await cluster.finish(follower.member!.stop());
+  await cluster.run(follower);
+  for (const link of [linkOf(leader), linkOf(follower)])
+    assert.deepEqual([link.setting, link.wasEverSet, link.role], [undefined, true, "none"]);
+});
+
+test("earlier releases cannot read the store until the witness is removed", async () => {
+  const { cluster, leader } = await start(2);
+  const { backend } = leader.member!.state;
+  // They refuse a key in this bucket that is no member ID.
+  const isReadable = () =>
+    backend
+      .slice(buckets.membersRemoved, { start: new Uint8Array(0), limit: 10 })
+      .every(({ key }) => parseId(new TextDecoder().decode(key)) !== undefined);
+  assert.ok(!isReadable());
+  await cluster.finish(linkOf(leader).remove());
+  assert.ok(isReadable());
+});
+
+test("a snapshot file, which restores and Go etcd start from, has no witness", async () => {
+  const { cluster, leader } = await start(2);
+  const { backend } = leader.member!.state;
+  await cluster.finish(backend.commit());
+  const pieces: Uint8Array[] = [];
+  const view = backend.view();
+  Array.from(
+    writeDatabase(
+      { view, storageVersion: undefined, extensionPrefixes: [] },
+      { write: (bytes) => void pieces.push(bytes.slice()) },
+    ),
+  );
+  view.close();
+  const file = new TextDecoder().decode(joined(pieces));
+  assert.ok(file.includes("members_removed") && !file.includes("witness"));
+});
