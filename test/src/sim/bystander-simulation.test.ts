@@ -8,7 +8,7 @@ test("a bystander keeps its lease, lock and events, and probes pass", async () =
 });
 
 /** Faults that released versions had. */
-const mutants: readonly (Required<BystanderPlan> & { name: string; complaint: RegExp })[] = [
+const mutants: readonly (Required<Omit<BystanderPlan, "witness">> & { name: string; complaint: RegExp })[] = [
   {
     name: "a large entry is applied in one step",
     seed: 1,

@@ -3,7 +3,8 @@
  * leadership transfers and maintenance. Besides what they check, health probes must pass whenever no election is due.
  *
  * Deleting a key blocks its member for `deleteMs`, so that a few hundred keys stand for millions. Odd seeds have authentication on,
- * every fourth has a single member, and every fifth runs on a journal.
+ * every fourth has a single member, and every fifth runs on a journal. With a witness there are two or four members, and half of them or
+ * the witness may also fail.
  */
 import { authpb, type MethodInfo, PutRequest, RequestOp, services } from "@etcd-ts/proto";
 import { buckets, createOpsMember, type MemberPorts } from "@etcd-ts/server";
@@ -16,6 +17,8 @@ import { Network } from "./network.ts";
 import type { ProcessClock } from "./process-clock.ts";
 import { memberOptions } from "./simulate.ts";
 import { type Mutation, SimulatedHost } from "./simulated-host.ts";
+import { witnessHosts } from "./witness-plan.ts";
+import { WitnessSimulation } from "./witness-simulation.ts";
 import { World } from "./world.ts";
 
 const { Auth, KV, Lease, Lock, Maintenance } = services;
@@ -41,13 +44,15 @@ const disturbances = [
   "moveLeader",
   "maintenance",
 ] as const;
-type Disturbance = (typeof disturbances)[number];
+const witnessDisturbances = ["halfLoss", "halfLoss", "witnessLoss"] as const;
+type Disturbance = (typeof disturbances | typeof witnessDisturbances)[number];
 
 /** One run. By default the seed chooses eight disturbances. */
 export interface BystanderPlan {
   readonly seed: number;
   readonly disturbances?: readonly Disturbance[];
   readonly mutation?: Mutation;
+  readonly witness?: boolean;
 }
 
 /** Runs a plan up to its first violation, and returns that. */
@@ -57,14 +62,14 @@ export function simulateBystanders(plan: BystanderPlan): Promise<string | undefi
 
 /** Runs the schedules of `npm run sim -- --bystander`, and returns the exit code. */
 export async function runBystanderSeeds(
-  { seed: first, seeds }: { seed: number; seeds: number },
+  { seed: first, seeds, witness }: { seed: number; seeds: number; witness: boolean },
   print: (line: string) => void,
 ): Promise<number> {
   let passed = 0;
   for (let seed = first; seed < first + seeds; seed++) {
-    const complaint = await simulateBystanders({ seed });
+    const complaint = await simulateBystanders({ seed, witness });
     if (complaint === undefined) passed++;
-    else print(`npm run sim -- --bystander --seed ${seed} failed ${complaint}`);
+    else print(`npm run sim -- --bystander${witness ? " --witness" : ""} --seed ${seed} failed ${complaint}`);
   }
   print(`${passed} of ${seeds} schedules passed`);
   return passed === seeds ? 0 : 1;
@@ -75,6 +80,7 @@ class BystanderSimulation {
   readonly #world = new World();
   readonly #random: SeededRandom;
   readonly #hosts: SimulatedHost[];
+  readonly #witness: WitnessSimulation | undefined;
   readonly #bystanders: Bystander[] = [];
   /** Until when each host's fsyncs hang. */
   readonly #hungUntilMs: number[] = [];
@@ -88,11 +94,14 @@ class BystanderSimulation {
     this.#plan = plan;
     this.#random = new SeededRandom(seed);
     const network = new Network(this.#world, seed, peerTimeoutMs);
-    const cluster = { bootstrapMembers: seed % 4 === 0 ? 1 : 3, snapshotCount: 50, tickAdvance: true, preVote: true };
+    const bootstrapMembers = plan.witness === true ? witnessHosts(seed) : seed % 4 === 0 ? 1 : 3;
+    const cluster = { bootstrapMembers, snapshotCount: 50, tickAdvance: true, preVote: true };
     const around = { world: this.#world, hosts: () => this.#hosts, complain: (text: string) => this.#complain(text) };
-    const journal = seed % 5 === 0 ? new JournalSimulation({ ...around, seed }) : undefined;
+    this.#witness = plan.witness === true ? new WitnessSimulation({ ...around, seed }) : undefined;
+    const journal = seed % 5 === 0 && plan.witness !== true ? new JournalSimulation({ ...around, seed }) : undefined;
     journal?.heal();
     this.#hosts = Array.from({ length: cluster.bootstrapMembers }, (_, index) => {
+      const own: Mutation = { ...mutation, ports: (ports) => this.#withHangs(withCostlyDeletes(ports), index) };
       return new SimulatedHost({
         world: this.#world,
         network,
@@ -100,7 +109,7 @@ class BystanderSimulation {
         seed: seed * 16 + index,
         options: { ...memberOptions(cluster, index), walTuning: { segmentSizeBytes: 256 * 1024 } },
         v2Dialect: "3.4",
-        mutation: { ...mutation, ports: (ports) => this.#withHangs(withCostlyDeletes(ports), index) },
+        mutation: this.#witness?.connecting(index, own) ?? own,
         journal,
         onServing() {},
         onEnd() {},
@@ -115,7 +124,8 @@ class BystanderSimulation {
     await this.#recover();
     if (this.#plan.seed % 2 === 1) await this.#enableAuth();
     for (const home of this.#hosts.keys()) await this.#addBystander(home);
-    for (const name of this.#plan.disturbances ?? Array.from({ length: 8 }, () => this.#pick(disturbances))) {
+    const possible = this.#witness === undefined ? disturbances : [...disturbances, ...witnessDisturbances];
+    for (const name of this.#plan.disturbances ?? Array.from({ length: 8 }, () => this.#pick<Disturbance>(possible))) {
       if (this.#complaint !== undefined) break;
       this.#phase = name;
       this.#healthy = this.#hosts;
@@ -132,6 +142,11 @@ class BystanderSimulation {
     const victim = random.below(2) === 0 ? leader : this.#pick(this.#hosts);
     if (name === "delete" || name === "revoke") return this.#deleteMany(name);
     if (name === "maintenance") return this.#maintain();
+    if (name === "halfLoss") return this.#loseHalf(victim);
+    if (name === "witnessLoss") {
+      this.#witness?.do({ kind: "witnessCut", hosts: [...this.#hosts.keys()], forMs: 5_000 }, 0);
+      return this.#pass(5_000);
+    }
     if (name === "shortPause") {
       leader.pause(200 + random.below(500));
       return this.#pass(1_000);
@@ -146,7 +161,8 @@ class BystanderSimulation {
       return void (await this.#call(Maintenance.MoveLeader, { targetId }, { host: leader }));
     }
     const forMs = name === "hungDisk" ? 9_000 : name === "restart" ? random.below(3_000) : 5_000 + random.below(1_500);
-    this.#healthy = victim === leader ? [] : this.#hosts.filter((host) => host !== victim);
+    // One of two members waits an election timeout for the other before it uses the witness.
+    this.#healthy = victim === leader || this.#hosts.length === 2 ? [] : this.#hosts.filter((host) => host !== victim);
     if (this.#hosts.length === 1) {
       // Nobody serves a renewal or a watch meanwhile, and clients' timeouts would expire.
       if (name === "hungDisk") return;
@@ -155,6 +171,15 @@ class BystanderSimulation {
     if (name === "longPause") victim.pause(forMs);
     else if (name === "restart") victim.crash(this.#pick(["stop", "kill", "power"] as const), forMs);
     else this.#hungUntilMs[this.#hosts.indexOf(victim)] = this.#nowMs + forMs;
+    await this.#pass(forMs);
+  }
+
+  /** Cuts the power of a host, and of the next one if there are four, for longer than a bystander's TTL. */
+  async #loseHalf(victim: SimulatedHost): Promise<void> {
+    const hosts = this.#hosts;
+    const forMs = 2 * bystanderTtl * 1000;
+    this.#healthy = [];
+    for (let i = 0; i < hosts.length / 2; i++) hosts[(hosts.indexOf(victim) + i) % hosts.length]!.crash("power", forMs);
     await this.#pass(forMs);
   }
 
@@ -206,6 +231,7 @@ class BystanderSimulation {
     await this.#pass(calmMs);
     if (!(await this.#holds(() => this.#hosts.every(({ life }) => life?.serving === true))))
       this.#complain("a member does not serve again");
+    if (!(await this.#holds(() => this.#witness?.isReleased !== false))) this.#complain("the witness is not released");
   }
 
   async #holds(condition: () => boolean): Promise<boolean> {

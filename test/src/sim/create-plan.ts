@@ -17,6 +17,7 @@ import type {
   WatchSpec,
 } from "./step.ts";
 import { drawV2 } from "./v2-plan.ts";
+import { drawWitness, witnessHosts } from "./witness-plan.ts";
 
 const keys = ["a", "a/", "a/1", "a/2", "b", "b/x", "c", "d", "e"];
 const leaseTtls = [1, 2, 2, 3, 5, 8, 60];
@@ -32,13 +33,15 @@ export interface PlanOptions {
   readonly hosts?: number;
   /** Whether the log is a journal in a database, and not Raft. */
   readonly journal?: boolean;
+  /** Whether the cluster has a witness, and by default two or four hosts. */
+  readonly witness?: boolean;
 }
 
 /** Draws a plan from the seed. */
-export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false }: PlanOptions): Plan {
+export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, witness = false }: PlanOptions): Plan {
   const durationMs = seconds * 1000;
   const draw = new Draw(new SeededRandom(seed));
-  const hosts = wanted > 0 ? wanted : draw.pick(clusterSizes);
+  const hosts = wanted > 0 ? wanted : witness ? witnessHosts(seed) : draw.pick(clusterSizes);
   const steps: Step[] = [];
   const add = (atMs: number, what: Step["what"], host = draw.below(hosts)) => {
     const number = steps.length;
@@ -69,14 +72,18 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false }
   const changes = hosts < 3 ? 0 : draw.below(4);
   for (let i = 0; i < changes; i++) add(draw.below(durationMs), draw.change());
   const snapshotCount = draw.pick([5, 20, 50, 1000]);
-  for (const { atMs, what } of drawV2({ seed, durationMs })) add(atMs, what);
+  // Most schedules with a witness leave out v2, authentication and the last restart, so that many more of them are affordable.
+  const isLean = witness && seed % 8 !== 0;
+  if (!isLean) for (const { atMs, what } of drawV2({ seed, durationMs })) add(atMs, what);
   const ending = drawEnding(new Draw(new SeededRandom(seed * 5 + 7_000_000)), hosts);
   // A forced start may lose users and roles that somebody was told of.
-  const auth = ending.forcedStart === undefined ? drawAuth({ seed, durationMs }) : [];
+  const auth = ending.forcedStart === undefined && !isLean ? drawAuth({ seed, durationMs }) : [];
   for (const [at, { atMs, what }] of auth.entries()) add(atMs, what, at % hosts);
+  if (witness) for (const { atMs, what } of drawWitness({ seed, hosts, durationMs })) add(atMs, what);
   steps.sort((a, b) => a.atMs - b.atMs);
   const v2Dialect = seed % 3 === 0 ? "2.3" : "3.4";
   const plan = { seed, hosts, bootstrapMembers, durationMs, snapshotCount, v2Dialect, ...ending, steps } as const;
+  if (witness) return { ...plan, witness, endsEarly: isLean };
   return journal ? { ...plan, journal, bootstrapMembers: hosts, forcedStart: undefined } : plan;
 }
 

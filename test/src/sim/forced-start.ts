@@ -114,7 +114,8 @@ export class ForcedStart {
   }
 }
 
-const plainPut: PutSpec = {
+/** A put without options, to be given a key and a value. */
+export const plainPut: PutSpec = {
   kind: "put",
   key: "",
   value: "",

@@ -4,7 +4,8 @@
  * `--all` it goes on, and names each that fails with its first complaint. With `--quotas` it runs the schedules of
  * `quota-simulation.ts` instead, and with `--journal` the members run on a journal in place of Raft.
  * `--operator`, `--journal-operator` and `--joining` run the operator models for backup, the journal and joining.
- * `--bystander` runs the schedules of `bystander-simulation.ts`.
+ * `--bystander` runs the schedules of `bystander-simulation.ts`. `--witness` gives those, or the usual schedules, a witness.
+ * `--witness-model` runs the model check of `witness-model.ts`.
  */
 import { numberOption, parseOptions } from "../harness/index.ts";
 import { runBackupOperatorSeeds } from "./backup-operator.ts";
@@ -17,6 +18,7 @@ import { runSeeds } from "./run-seeds.ts";
 import { describeStep, shrink } from "./shrink.ts";
 import { type Report, SimulationThread } from "./simulation-thread.ts";
 import type { Plan } from "./step.ts";
+import { checkWitnessModel } from "./witness-model.ts";
 
 const schedulesPerLine = 100;
 const shrinkRunsMax = 150;
@@ -34,25 +36,30 @@ export async function main(args: readonly string[], print: (line: string) => voi
     "quotas",
     "bystander",
     "journal",
+    "witness",
+    "witness-model",
+    "quick",
     "operator",
     "journal-operator",
     "joining",
   ]);
   const seed = numberOption(options, "seed", 1);
   const seeds = numberOption(options, "seeds", 1);
-  const seconds = numberOption(options, "seconds", 30);
+  const witness = options["witness"] === true;
+  const seconds = numberOption(options, "seconds", witness ? 6 : 30);
   const hosts = numberOption(options, "hosts", 0);
   const journal = options["journal"] === true;
-  if (options["bystander"] === true) return runBystanderSeeds({ seed, seeds }, print);
+  if (options["bystander"] === true) return runBystanderSeeds({ seed, seeds, witness }, print);
+  if (options["witness-model"] === true) return checkWitnessModel({ isQuick: options["quick"] === true }, print);
   if (options["quotas"] === true) return runQuotaSeeds({ seed, seeds, seconds }, print);
   if (options["operator"] === true) return runBackupOperatorSeeds({ seed, seeds }, print);
   if (options["joining"] === true) return runJoiningSeeds({ seed, seeds }, print);
   if (options["journal-operator"] === true) return runJournalOperatorSeeds({ seed, seeds }, print);
-  if (seeds === 1) return runOne({ seed, seconds, hosts, journal }, print);
+  if (seeds === 1) return runOne({ seed, seconds, hosts, journal, witness }, print);
   const begunMs = performance.now();
   const goesOn = options["all"] === true;
   const totals = { schedules: 0, failed: 0, calls: 0, answered: 0, lives: 0, events: 0 };
-  const failed = await runSeeds({ seed, end: seed + seeds, seconds, hosts, journal }, (each, report) => {
+  const failed = await runSeeds({ seed, end: seed + seeds, seconds, hosts, journal, witness }, (each, report) => {
     totals.schedules++;
     if (report.complaints.length > 0) {
       totals.failed++;
@@ -64,7 +71,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
       print(`${totals.schedules - totals.failed} of ${totals.schedules} schedules passed`);
     return true;
   });
-  if (failed !== undefined) return runOne({ seed: failed, seconds, hosts, journal }, print);
+  if (failed !== undefined) return runOne({ seed: failed, seconds, hosts, journal, witness }, print);
   const tookSeconds = (performance.now() - begunMs) / 1000;
   print(
     `${seeds - totals.failed} of ${seeds} schedules of ${seconds} s passed in ${tookSeconds.toFixed(1)} s (${(seeds / tookSeconds).toFixed(1)} a second): ` +
@@ -93,11 +100,11 @@ interface Failure {
 }
 
 async function fail(options: PlanOptions, { report, thread, print }: Failure): Promise<number> {
-  const { seed, seconds, hosts, journal } = options;
+  const { seed, seconds, hosts, journal, witness } = options;
   print(`seed ${seed} failed: ${report.isStuck ? "it has no end" : `history ${report.hash}`}`);
   printComplaints(report.complaints, print);
   print(
-    `repeat with: npm run sim -- --seed ${seed} --seconds ${seconds} --hosts ${hosts}${journal === true ? " --journal" : ""}`,
+    `repeat with: npm run sim -- --seed ${seed} --seconds ${seconds} --hosts ${hosts}${journal === true ? " --journal" : ""}${witness === true ? " --witness" : ""}`,
   );
   // What has no end takes as long each time.
   if (report.isStuck) return 1;

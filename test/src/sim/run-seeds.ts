@@ -10,6 +10,8 @@ export interface SeedRange {
   readonly hosts: number;
   /** Whether the log is a journal in a database, and not Raft. */
   readonly journal?: boolean;
+  /** Whether the cluster has a witness. */
+  readonly witness?: boolean;
   /** Name of the mutation to run with. */
   readonly mutation?: string;
 }

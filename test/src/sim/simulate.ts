@@ -6,7 +6,7 @@ import { services } from "@etcd-ts/proto";
 import type { Member, MemberOptions } from "@etcd-ts/server";
 import { AuthSimulation } from "./auth-simulation.ts";
 import { Clients } from "./clients.ts";
-import { ForcedStart } from "./forced-start.ts";
+import { ForcedStart, plainPut } from "./forced-start.ts";
 import type { History, WatchLog } from "./history.ts";
 import { JournalSimulation } from "./journal-simulation.ts";
 import { Network } from "./network.ts";
@@ -17,12 +17,15 @@ import type { CallSpec, ForcedStartPlan, Plan, RangeSpec, Step, WatchSpec } from
 import type { V2History } from "./v2-history.ts";
 import { V2Simulation } from "./v2-simulation.ts";
 import { WatchClient } from "./watch-client.ts";
+import { WitnessSimulation } from "./witness-simulation.ts";
 import { World } from "./world.ts";
 
 /** Longest time a healed member may need to serve again. */
 const recoveryMs = 20_000;
 /** Longest time an operator may need for one change in a healed cluster. */
 const placingMs = 60_000;
+/** Longest time from the loss of half of the members to the next write, with a witness. */
+const failoverMs = 5_000;
 /** Leases of at most so many seconds have run out when the schedule is over. */
 export const shortTtlSeconds = 8;
 
@@ -76,6 +79,7 @@ class Simulation {
   readonly #v2: V2Simulation;
   readonly #auth: AuthSimulation;
   readonly #journal: JournalSimulation | undefined;
+  readonly #witness: WitnessSimulation | undefined;
   readonly #watches: { client: WatchClient; host: number }[] = [];
   #lastCallMs = 0;
 
@@ -86,6 +90,7 @@ class Simulation {
     this.#clients = new Clients(this.#world, this.#history);
     const around = { world: this.#world, hosts: () => this.#hosts, complain: (text: string) => this.#complain(text) };
     this.#journal = plan.journal === true ? new JournalSimulation({ ...around, seed: plan.seed }) : undefined;
+    this.#witness = plan.witness === true ? new WitnessSimulation({ ...around, seed: plan.seed }) : undefined;
     this.#hosts = Array.from({ length: plan.hosts }, (_, index) => {
       return new SimulatedHost({
         world: this.#world,
@@ -94,7 +99,7 @@ class Simulation {
         seed: plan.seed * 16 + index,
         options: index < plan.bootstrapMembers ? memberOptions(plan, index) : undefined,
         v2Dialect: plan.v2Dialect,
-        mutation,
+        mutation: this.#witness?.connecting(index, mutation) ?? mutation,
         journal: this.#journal,
         onServing: (life) => this.#serving(index, life),
         onEnd: () => this.#ended(index),
@@ -140,21 +145,51 @@ class Simulation {
   async #conclude(): Promise<void> {
     this.#network.heal();
     this.#journal?.heal();
-    for (const host of this.#hosts) {
-      host.heal();
-      host.start();
-    }
+    this.#witness?.heal();
+    this.#restartAll();
     await this.#placeEverybody();
     if (!(await this.#recovered())) return this.#complain("somebody does not serve although everything was healed");
+    if (this.#witness !== undefined) await this.#loseHalf(this.#witness);
     this.#lastCallMs = this.#world.clock.nowMs();
     const isQuiet = () => this.#serve() && this.#shortLeases() === 0 && this.#v2.overdue() === 0;
     await this.#holds(isQuiet, shortTtlSeconds * 1000 + 2 * recoveryMs);
     await this.#readEverything();
+    if (this.#plan.endsEarly === true) return;
     for (const host of this.#hosts) host.crash("stop", 0);
     await this.#pass(100);
     if (!(await this.#recovered())) return this.#complain("somebody does not serve after an orderly restart");
     await this.#readEverything();
     if (this.#plan.forcedStart !== undefined) await this.#forceStart(this.#plan.forcedStart);
+  }
+
+  /** Once the leader reports the witness as released, cuts the power of half of the hosts. The others must then commit a write. */
+  async #loseHalf(witness: WitnessSimulation): Promise<void> {
+    const hosts = this.#hosts;
+    // Changes that the operator has requested may still be in flight.
+    await this.#pass(1_000);
+    if (hosts.some(({ life }) => life?.member?.cluster.witness?.setting === undefined) || hosts.length % 2 === 1)
+      return;
+    if (!(await this.#holds(() => witness.isReleased, recoveryMs)))
+      return this.#complain("the witness is not released");
+    const first = this.#plan.seed % hosts.length;
+    for (let i = 0; i < hosts.length / 2; i++) hosts[(first + i) % hosts.length]!.crash("power", 2 * failoverMs);
+    const host = (first + hosts.length / 2) % hosts.length;
+    const { calls } = this.#history;
+    const before = calls.length;
+    const writes = () => {
+      this.#send({ ...plainPut, key: "a", value: `h${calls.length}` }, { host, step: -1 });
+      return calls.slice(before).some(({ response }) => response !== undefined);
+    };
+    if (!(await this.#holds(writes, failoverMs))) this.#complain("half of the members and the witness commit nothing");
+    this.#restartAll();
+    if (!(await this.#recovered())) this.#complain("somebody does not serve after the loss of a half");
+  }
+
+  #restartAll(): void {
+    for (const host of this.#hosts) {
+      host.heal();
+      host.start();
+    }
   }
 
   /** The histories end before this, because their checks assume that nothing is lost. */
@@ -184,6 +219,8 @@ class Simulation {
       plan,
     );
     if (!(await forced.run())) return;
+    if (this.#hosts[plan.survivor]!.life?.member?.cluster.witness?.setting !== undefined)
+      this.#complain("a forced start has kept the witness");
     await this.#placeEverybody();
     if (!(await this.#recovered())) return this.#complain("somebody does not serve after a forced start");
     await forced.load(20);
@@ -282,6 +319,11 @@ class Simulation {
       case "v2watch":
       case "v2flood":
         return this.#v2.do(what, { host: index, step: number });
+      case "witnessCut":
+      case "witnessWeather":
+      case "witnessSet":
+      case "witnessRemove":
+        return this.#witness?.do(what, index);
       case "auth":
       case "authEnable":
       case "intrusion":

@@ -105,6 +105,12 @@ export type FaultSpec =
   | { readonly kind: "partition"; readonly links: readonly (readonly [number, number])[]; readonly forMs: number }
   | { readonly kind: "weather"; readonly weather: Weather; readonly forMs: number };
 
+/** A fault on the way to the witness, or the operator's change of it. Loss is in thousandths. */
+export type WitnessSpec =
+  | { readonly kind: "witnessCut"; readonly hosts: readonly number[]; readonly forMs: number }
+  | { readonly kind: "witnessWeather"; readonly lossShare: number; readonly delayMs: number; readonly forMs: number }
+  | { readonly kind: "witnessSet" | "witnessRemove" };
+
 /** A request for progress on every open watch. */
 export interface ProgressSpec {
   readonly kind: "progress";
@@ -117,7 +123,7 @@ export interface Step {
   readonly number: number;
   /** Index of the host it concerns. */
   readonly host: number;
-  readonly what: CallSpec | WatchSpec | FaultSpec | ProgressSpec | V2Spec | AuthSpec;
+  readonly what: CallSpec | WatchSpec | FaultSpec | ProgressSpec | V2Spec | AuthSpec | WitnessSpec;
 }
 
 /** Which host is left, how its process ends, and how long it is alone before. */
@@ -146,6 +152,10 @@ export interface Plan {
   readonly forcedStart: ForcedStartPlan | undefined;
   /** Whether the log is a journal in a database, and not Raft. */
   readonly journal?: boolean;
+  /** Whether the cluster has a witness. */
+  readonly witness?: boolean;
+  /** Whether the schedule ends before the graceful restart of all members, and so without a forced start. */
+  readonly endsEarly?: boolean;
   /** Which release's v2 API the members serve. */
   readonly v2Dialect: V2Dialect;
   readonly steps: readonly Step[];

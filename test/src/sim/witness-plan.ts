@@ -1,0 +1,49 @@
+/** The steps that a schedule with a witness adds: partitions of members and witness, a bad network to it, and the operator's changes. */
+import { SeededRandom } from "@etcd-ts/server/testing";
+import type { FaultSpec, WitnessSpec } from "./step.ts";
+
+/** A step before it gets its number and host. */
+interface Drawn {
+  readonly atMs: number;
+  readonly what: FaultSpec | WitnessSpec;
+}
+
+/** Returns the number of hosts: four for every third seed, else two. */
+export function witnessHosts(seed: number): number {
+  return seed % 3 === 0 ? 4 : 2;
+}
+
+/** Draws the steps. The first partition follows from `seed / 3`, so 3,072 consecutive seeds cut every set of links of both sizes. */
+export function drawWitness({ seed, hosts, durationMs }: { seed: number; hosts: number; durationMs: number }): Drawn[] {
+  const random = new SeededRandom(seed * 7 + 9_000_000);
+  const pick = <T>(from: readonly T[]) => from[random.below(from.length)]!;
+  const span = () => ({ atMs: random.below(durationMs), forMs: 500 + random.below(5_000) });
+  const drawn = partition(hosts, Math.floor(seed / 3), { atMs: 2_400 + random.below(500), forMs: 3_500 });
+  for (let i = random.below(Math.ceil(durationMs / 4_000)); i > 0; i--)
+    drawn.push(...partition(hosts, random.below(2 ** 20), span()));
+  for (let i = random.below(3); i > 0; i--) {
+    const { atMs, forMs } = span();
+    const weather = { lossShare: pick([0, 200, 500]), delayMs: pick([50, 700, 5_000]) };
+    drawn.push({ atMs, what: { kind: "witnessWeather", ...weather, forMs } });
+  }
+  for (let i = random.below(4) - 1; i > 0; i--) {
+    const place = { kind: "place", stays: true, asLearner: random.below(2) === 0 } as const;
+    const what = pick([place, place, { kind: "witnessSet" }, { kind: "witnessRemove" }] as const);
+    drawn.push({ atMs: span().atMs, what });
+  }
+  return drawn;
+}
+
+/** Cuts the links that the bits of `mask` select, among the hosts and between them and the witness. */
+function partition(hosts: number, mask: number, { atMs, forMs }: { atMs: number; forMs: number }): Drawn[] {
+  let bit = 0;
+  const isCut = () => (mask >> bit++) % 2 === 1;
+  const links: [number, number][] = [];
+  for (let from = 0; from < hosts; from++)
+    for (let to = 0; to < from; to++) if (isCut()) links.push([from, to], [to, from]);
+  const cutOff = Array.from({ length: hosts }, (_, index) => index).filter(isCut);
+  return [
+    { atMs, what: { kind: "partition", links, forMs } },
+    { atMs, what: { kind: "witnessCut", hosts: cutOff, forMs } },
+  ];
+}

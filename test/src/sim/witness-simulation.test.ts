@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { simulateBystanders } from "./bystander-simulation.ts";
+import { createPlan } from "./create-plan.ts";
+import { plainPut } from "./forced-start.ts";
+import { runPlan } from "./run-plan.ts";
+import type { Mutation } from "./simulated-host.ts";
+import type { Step } from "./step.ts";
+
+test("two and four members with a witness keep their promises, and survive the loss of a half", async () => {
+  // The first 24 seeds cut every set of links of two members and the witness.
+  for (let seed = 1; seed <= 24; seed++) {
+    const { complaints } = await runPlan(createPlan({ seed, seconds: 6, witness: true }));
+    assert.deepEqual(complaints, [], `npm run suite -- sim --witness --seed ${seed}`);
+  }
+});
+
+test("a bystander keeps its lease, lock and events when a half or the witness fails", async () => {
+  const disturbances = ["halfLoss", "witnessLoss", "restart", "hungDisk"] as const;
+  for (const seed of [2, 3]) assert.equal(await simulateBystanders({ seed, witness: true, disturbances }), undefined);
+});
+
+test("the checks notice two leaders that commit when the store enforces no condition", async () => {
+  const mutation: Mutation = {
+    member: ({ cluster }) => cluster.witness!.connect(async (_, step) => step(new Uint8Array(0)) ?? new Uint8Array(0)),
+  };
+  const plan = { ...createPlan({ seed: 1, seconds: 6, witness: true }), preVote: true };
+  const links = [
+    [0, 1],
+    [1, 0],
+  ] as const;
+  const cut: Step = { number: 0, atMs: 2_000, host: 0, what: { kind: "partition", links, forMs: 4_000 } };
+  const putAt = (host: number): Step => ({ number: host + 1, atMs: 5_000, host, what: { ...plainPut, key: "a" } });
+  const steps = [cut, putAt(0), putAt(1)];
+  assert.deepEqual((await runPlan({ ...plan, steps })).complaints, []);
+  assert.match((await runPlan({ ...plan, steps }, { mutation })).complaints.join(), /both committed entry/);
+});

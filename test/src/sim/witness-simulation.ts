@@ -1,0 +1,124 @@
+/**
+ * The witness of a simulated cluster: records in memory behind a network that loses and delays reads, writes and their responses. A
+ * write may land after its sender has given up or crashed. It also checks that no two leaders commit different entries at an index.
+ */
+import type { Member } from "@etcd-ts/server";
+import { SeededRandom } from "@etcd-ts/server/testing";
+import type { Life, Mutation, SimulatedHost } from "./simulated-host.ts";
+import type { WitnessSpec } from "./step.ts";
+import type { World } from "./world.ts";
+
+const latencyMs = 25;
+const bootstrapRetryMs = 100;
+const conflictsMax = 8;
+
+/** The simulation around the witness. */
+export interface WitnessSimulationParts {
+  readonly world: World;
+  readonly seed: number;
+  hosts(): readonly SimulatedHost[];
+  complain(text: string): void;
+}
+
+/** The records of one schedule, and the way to them. */
+export class WitnessSimulation {
+  readonly #parts: WitnessSimulationParts;
+  readonly #random: SeededRandom;
+  readonly #records = new Map<bigint, Uint8Array>();
+  /** The term of every entry that some member has applied, by index. */
+  readonly #applied = new Map<number, number>();
+  readonly #cutUntilMs: number[] = [];
+  #weather = { lossShare: 0, delayMs: 0, untilMs: 0 };
+
+  constructor(parts: WitnessSimulationParts) {
+    this.#parts = parts;
+    this.#random = new SeededRandom(parts.seed + 11_000_000);
+  }
+
+  /** Whether a leader reports that the loss of any half is survived. */
+  get isReleased(): boolean {
+    return this.#parts.hosts().some(({ life }) => life?.member?.cluster.witness?.role === "released");
+  }
+
+  /** Returns the mutation with which a host's members use this witness, and set it as `--witness-url` does. */
+  connecting(index: number, mutation: Mutation | undefined): Mutation {
+    const member: Mutation["member"] = (started, life) => {
+      started.cluster.witness!.connect(({ id }, step) => this.#update({ index, life, id }, step));
+      // A forced start replaces entries that others may have committed.
+      if (started.options.forceNewCluster === true) this.#applied.clear();
+      started.events.entriesApplied.subscribe((entries) => {
+        for (const entry of entries) this.#checkApplied(entry);
+      });
+      this.#bootstrap(started, life);
+      mutation?.member?.(started, life);
+    };
+    return { ...mutation, member };
+  }
+
+  /** Runs a step on a host. */
+  do(spec: WitnessSpec, index: number): void {
+    const nowMs = this.#parts.world.clock.nowMs();
+    const { life } = this.#parts.hosts()[index]!;
+    const link = life?.member?.cluster.witness;
+    if (spec.kind === "witnessCut") for (const host of spec.hosts) this.#cutUntilMs[host] = nowMs + spec.forMs;
+    else if (spec.kind === "witnessWeather") this.#weather = { ...spec, untilMs: nowMs + spec.forMs };
+    else life?.clock.enter(() => void (spec.kind === "witnessSet" ? link?.set(this.#create()) : link?.remove()));
+  }
+
+  /** Ends all faults on the way to the witness. */
+  heal(): void {
+    this.#cutUntilMs.length = 0;
+    this.#weather.untilMs = 0;
+  }
+
+  #checkApplied({ index, term }: { index: number; term: number }): void {
+    const known = this.#applied.get(index) ?? term;
+    if (known !== term) this.#parts.complain(`the leaders of terms ${known} and ${term} both committed entry ${index}`);
+    this.#applied.set(index, term);
+  }
+
+  #create(): { id: bigint; url: string } {
+    const id = BigInt(this.#records.size + 1);
+    this.#records.set(id, new Uint8Array(0));
+    return { id, url: "file:///witness" };
+  }
+
+  #bootstrap(member: Member, life: Life): void {
+    const link = member.cluster.witness!;
+    if (link.wasEverSet) return;
+    if (member.isLeader) void link.set(this.#create(), { onlyFirst: true });
+    life.clock.setTimer(bootstrapRetryMs, () => this.#bootstrap(member, life));
+  }
+
+  async #update(
+    { index, life, id }: { index: number; life: Life; id: bigint },
+    step: (payload: Uint8Array) => Uint8Array | undefined,
+  ): Promise<Uint8Array> {
+    for (let conflicts = 0; conflicts < conflictsMax; conflicts++) {
+      const read = await this.#call({ index, life }, () => this.#records.get(id)!);
+      const next = step(read);
+      if (next === undefined) return read;
+      const swap = () => this.#records.get(id) === read && this.#records.set(id, next).has(id);
+      if (await this.#call({ index, life }, swap)) return next;
+    }
+    throw new Error("too many conflicts");
+  }
+
+  /** Runs something at the witness. Half of the lost calls fail at once, and the others never end. */
+  #call<Result>({ index, life }: { index: number; life: Life }, run: () => Result): Promise<Result> {
+    const { clock } = this.#parts.world;
+    return new Promise((resolve, reject) => {
+      const travel = (arrive: () => void) => {
+        const { lossShare, delayMs } =
+          clock.nowMs() < this.#weather.untilMs ? this.#weather : { lossShare: 0, delayMs: 0 };
+        const isLost = clock.nowMs() < (this.#cutUntilMs[index] ?? 0) || this.#random.below(1000) < lossShare;
+        if (!isLost) clock.setTimer(1 + this.#random.below(latencyMs + delayMs), arrive);
+        else if (this.#random.below(2) === 0) life.clock.setTimer(1, () => reject(new Error("connection reset")));
+      };
+      travel(() => {
+        const result = run();
+        travel(() => life.clock.enter(() => resolve(result)));
+      });
+    });
+  }
+}
