@@ -22,6 +22,12 @@ tests:
       - { series: 'up{job="etcd-journal", instance="a"}', values: 1x30 }
       - { series: 'up{job="etcd-journal", instance="b"}', values: 0x30 }
       - { series: 'etcd_journal_servers{job="etcd-journal", instance="a"}', values: 1x30 }
+      - { series: 'up{job="etcd-witness", instance="a"}', values: 1x30 }
+      - { series: 'up{job="etcd-witness", instance="b"}', values: 0x30 }
+      - { series: 'etcd_witness_degraded{job="etcd-witness", instance="a"}', values: 1x30 }
+      - { series: 'etcd_server_is_leader{job="etcd-witness", instance="a"}', values: 1x30 }
+      - { series: 'etcd_witness_degraded{job="etcd", instance="a"}', values: 1x30 }
+      - { series: 'etcd_server_is_leader{job="etcd", instance="a"}', values: 0x30 }
     promql_expr_test:
       - expr: 'count by (job) (ALERTS{alertname="EtcdQuorumLost", alertstate="firing"})'
         eval_time: 30m
@@ -217,6 +223,24 @@ tests:
       - { series: 'etcd_replica_failing{job="etcd-healthy", instance="a"}', values: 0x27 1x3 }
     promql_expr_test:
       - expr: 'count by (job) (ALERTS{alertname="EtcdReplicaFailing", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdWitnessFailing
+    interval: 1m
+    input_series:
+      - { series: 'etcd_witness_failing{job="etcd", instance="a"}', values: 1x30 }
+      - { series: 'etcd_witness_failing{job="etcd-healthy", instance="a"}', values: 0x29 1 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdWitnessFailing", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdWitnessDegraded
+    interval: 1m
+    input_series:
+      - { series: 'etcd_witness_degraded{job="etcd", instance="a"}', values: 1x30 }
+      - { series: 'etcd_witness_degraded{job="etcd-healthy", instance="a"}', values: 0x27 1x3 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdWitnessDegraded", alertstate="firing"})'
         eval_time: 30m
         exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
   - name: EtcdJournalNotWritable

@@ -9,9 +9,9 @@ groups:
         annotations:
           summary: An etcd member is down.
           description: Restart the member, or replace it if its disk is lost.
-      # Servers on a PostgreSQL journal need no quorum: for them, this fires only when all are down.
+      # Servers on a PostgreSQL journal need no quorum: for them, this fires only when all are down. With a witness, half may be down.
       - alert: EtcdQuorumLost
-        expr: 'sum by (job) (up{job=~".*etcd.*"}) <= count by (job) (up{job=~".*etcd.*"}) / 2 unless on (job) etcd_journal_servers'
+        expr: 'sum by (job) (up{job=~".*etcd.*"}) <= count by (job) (up{job=~".*etcd.*"}) / 2 unless on (job) (etcd_journal_servers or (etcd_witness_degraded == 1 and etcd_server_is_leader == 1))'
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -148,6 +148,20 @@ groups:
         annotations:
           summary: An etcd replica cannot follow its primary.
           description: Run etcdctl replica status for the reason, and see docs/replica.md.
+      - alert: EtcdWitnessFailing
+        expr: 'etcd_witness_failing == 1'
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: An etcd member cannot use the witness.
+          description: The failure of another member may stop the cluster. Run etcdctl witness status for the reason.
+      - alert: EtcdWitnessDegraded
+        expr: 'max by (job) (etcd_witness_degraded) == 1'
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The etcd cluster runs on half of its members and the witness.
+          description: New writes are stored only on that half, and its failure stops the cluster. Bring the other members back; see docs/witness.md.
       - alert: EtcdJournalNotWritable
         expr: 'etcd_journal_writable == 0'
         for: 1m

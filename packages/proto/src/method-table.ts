@@ -174,6 +174,11 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
     Status: { permission: "user", kind: "status", ...reads },
     Promote: { permission: "root", kind: "admin", ...writes },
   },
+  Witness: {
+    Status: { permission: "root", kind: "status", ...reads, allowsLocalLogin: true },
+    Set: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true },
+    Remove: { permission: "root", kind: "admin", ...writes, retry: "repeat", isProposedWithoutUser: true },
+  },
   Election: {
     Campaign: { permission: "handler", kind: "write", ...writes, isComposed: true, isBlocking: true },
     Proclaim: { permission: "handler", kind: "write", ...writes, isComposed: true },

@@ -40,10 +40,10 @@ const serverLevels: readonly (readonly string[])[] = [
   ["apply", "discovery"],
   ["member"],
   // Optional features, which the core of a member must not import.
+  ["witness"],
   ["backup", "doctor", "journal", "limits", "joining"],
   ["autopilot", "replica"],
   ["features"],
-  ["witness"],
   ["peer"],
   ["api"],
   ["adapters"],

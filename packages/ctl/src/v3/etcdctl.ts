@@ -28,6 +28,7 @@ import { topCommand } from "./top.ts";
 import { txnCommand } from "./txn.ts";
 import { userCommand } from "./user.ts";
 import { watchCommand } from "./watch.ts";
+import { witnessCommand } from "./witness.ts";
 
 const rootCommand: Command<Session> = {
   use: "etcdctl",
@@ -50,6 +51,7 @@ const rootCommand: Command<Session> = {
     memberCommand,
     snapshotCommand,
     replicaCommand,
+    witnessCommand,
     makeMirrorCommand,
     lockCommand,
     electCommand,

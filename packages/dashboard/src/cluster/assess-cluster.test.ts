@@ -28,6 +28,7 @@ function clusterOf(members: readonly MemberAnswer[], changes: Partial<ClusterAns
 
 const [a, b, c] = ["a", "b", "c"].map((name) => memberNamed(name)) as [MemberAnswer, MemberAnswer, MemberAnswer];
 const away = (name: string) => memberNamed(name, { isReachable: false, since: now - 12_000 });
+const degraded = memberNamed("a", { witness: { isDegraded: true, isFailing: false } });
 
 const cases: readonly (readonly [cluster: ClusterAnswer, state: string, title: string, detail: RegExp])[] = [
   [
@@ -41,6 +42,19 @@ const cases: readonly (readonly [cluster: ClusterAnswer, state: string, title: s
     "warn",
     `Prefix t\\n uses ${formatShare(0.9)} of its quota`,
     /9 of 10 keys/,
+  ],
+  [clusterOf([degraded, away("b")]), "warn", "Degraded: half of the members run with the witness", /reconnect b/],
+  [
+    clusterOf([degraded, away("b")], { leader: null }),
+    "bad",
+    "This member has no leader, and the witness's vote is taken",
+    /may still accept writes/,
+  ],
+  [
+    clusterOf([a, memberNamed("b", { witness: { isDegraded: false, isFailing: true } })]),
+    "warn",
+    "b cannot use the witness",
+    /witness status/,
   ],
   [clusterOf([a]), "good", "a is healthy", /not replicated/],
   [clusterOf([a, b, c]), "good", "All 3 members are healthy", /^a is the leader/],

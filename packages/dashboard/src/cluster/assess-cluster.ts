@@ -48,6 +48,10 @@ function usesJournal({ members, self }: ClusterAnswer): boolean {
   return members.find(({ id }) => id === self)?.peerUrls.length === 0;
 }
 
+function isDegraded(members: readonly MemberAnswer[]): boolean {
+  return members.some(({ witness }) => witness?.isDegraded === true);
+}
+
 /** Names members by everything that an operator needs to find or replace them. */
 function restartAdvice(members: readonly MemberAnswer[]): string {
   const described = members.map((one) => `${nameOf(one)} (ID ${one.id}, peer URL ${one.peerUrls.join(", ")})`);
@@ -60,11 +64,14 @@ type Rule = (cluster: ClusterAnswer) => Iterable<Assessment>;
 const rules: readonly Rule[] = [
   ofCorruption,
   ofJournal,
+  ofLostVote,
   ofQuorum,
   ofLeader,
   ofSpace,
+  ofDegraded,
   ofAbsence,
   ofMembers,
+  ofWitness,
   ofQuota,
   ofBackup,
   // Last, because one tenant may stay at its quota for good.
@@ -91,7 +98,18 @@ function* ofJournal(cluster: ClusterAnswer): Iterable<Assessment> {
   };
 }
 
-function* ofQuorum({ members }: ClusterAnswer): Iterable<Assessment> {
+function* ofLostVote({ leader, members }: ClusterAnswer): Iterable<Assessment> {
+  const away = members.filter(({ isReachable }) => !isReachable);
+  if (leader !== null || away.length === 0 || !isDegraded(members)) return;
+  yield {
+    state: "bad",
+    title: "This member has no leader, and the witness's vote is taken",
+    detail: `The other half of the cluster may still accept writes, or hold writes that this member lacks. ${restartAdvice(away)}`,
+  };
+}
+
+function* ofQuorum({ leader, members }: ClusterAnswer): Iterable<Assessment> {
+  if (leader !== null && isDegraded(members)) return;
   const voters = members.filter(({ role }) => role !== "learner");
   const needed = Math.floor(voters.length / 2) + 1;
   const there = voters.filter(({ isReachable }) => isReachable).length;
@@ -113,6 +131,28 @@ function* ofSpace({ alarms }: ClusterAnswer): Iterable<Assessment> {
     state: "bad",
     title: "Storage quota exceeded",
     detail: "Writes are rejected on all members; reads and deletes still work.",
+  };
+}
+
+function* ofDegraded({ members }: ClusterAnswer): Iterable<Assessment> {
+  if (!isDegraded(members)) return;
+  const away = members.filter(({ isReachable }) => !isReachable);
+  const advice = away.length === 0 ? "" : ` ${restartAdvice(away)}`;
+  yield {
+    state: "warn",
+    title: "Degraded: half of the members run with the witness",
+    detail: `Clients are served, but the cluster stops if its leader fails before the others have caught up.${advice}`,
+  };
+}
+
+function* ofWitness({ members }: ClusterAnswer): Iterable<Assessment> {
+  const failing = members.filter(({ witness }) => witness?.isFailing === true);
+  if (failing.length === 0) return;
+  yield {
+    state: "warn",
+    title: `${listed(failing.map(nameOf))} cannot use the witness`,
+    detail:
+      "Clients are not affected, but the failure of a member may stop the cluster. Run etcdctl witness status for the reason.",
   };
 }
 

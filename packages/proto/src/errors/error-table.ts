@@ -108,6 +108,7 @@ export const wireErrors = {
   replicaBehind: row(grpcCodes.failedPrecondition, "etcdserver: the replica may not have everything in the archive"),
   notReplica: row(grpcCodes.failedPrecondition, "etcdserver: the cluster is not a replica"),
   invalidRevisionBump: row(grpcCodes.invalidArgument, "etcdserver: the revision bump is negative or too large"),
+  witnessRefused: row(grpcCodes.failedPrecondition, "etcdserver: cannot change the witness"),
   badLeaderTransferee: row(grpcCodes.failedPrecondition, "etcdserver: bad leader transferee"),
 
   wrongDowngradeVersionFormat: row(grpcCodes.invalidArgument, "etcdserver: wrong downgrade target version format"),

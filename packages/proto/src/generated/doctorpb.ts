@@ -22,6 +22,7 @@ import {
   type Reader,
 } from "../codec/index.ts";
 import * as backuppb from "./backuppb.ts";
+import * as witnesspb from "./witnesspb.ts";
 
 /** Message doctorpb.ExamineRequest. */
 export interface ExamineRequest {
@@ -263,6 +264,7 @@ export interface MemberReport {
   backupIntervalMs: number;
   problems: Problem[];
   unchecked: string[];
+  witness: witnesspb.WitnessReport | undefined;
 }
 
 export function createMemberReport(init: Partial<MemberReport> = {}): MemberReport {
@@ -286,6 +288,7 @@ export function createMemberReport(init: Partial<MemberReport> = {}): MemberRepo
     backupIntervalMs: init.backupIntervalMs ?? 0,
     problems: init.problems ?? [],
     unchecked: init.unchecked ?? [],
+    witness: init.witness,
   };
 }
 
@@ -310,11 +313,13 @@ export function sizeMemberReport(message: MemberReport): number {
   { const v = message.backupIntervalMs; if (v !== 0) { size += 2 + sizeOfVarint(v); } }
   for (const v of message.problems) { const n = sizeProblem(v); size += 2 + sizeOfVarint32(n) + n; }
   for (const v of message.unchecked) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; }
+  { const v = message.witness; if (v !== undefined) { const n = witnesspb.sizeWitnessReport(v); size += 2 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeMemberReport(message: MemberReport, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.witness; if (v !== undefined) { const q = p; p = witnesspb.writeWitnessReport(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 162; } }
   for (let i = message.unchecked.length - 1; i >= 0; i--) { const v = message.unchecked[i]!; const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 154; }
   for (let i = message.problems.length - 1; i >= 0; i--) { const v = message.problems[i]!; const q = p; p = writeProblem(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 146; }
   { const v = message.backupIntervalMs; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 1; bytes[--p] = 136; } }
@@ -357,6 +362,7 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
   let backupIntervalMs: number = base === undefined ? 0 : base.backupIntervalMs;
   const problems: Problem[] = base === undefined ? [] : base.problems;
   const unchecked: string[] = base === undefined ? [] : base.unchecked;
+  let witness: witnesspb.WitnessReport | undefined = base?.witness;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -379,10 +385,11 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
       case 136: backupIntervalMs = readInt64(r, end); break;
       case 146: problems.push(readProblem(r, enter(r, end))); leave(r); break;
       case 154: unchecked.push(readString(r, end)); break;
+      case 162: witness = witnesspb.readWitnessReport(r, enter(r, end), witness); leave(r); break;
       default: skipField(r, tag, { end, type: MemberReport });
     }
   }
-  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, };
+  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, };
 }
 
 /** Codec of doctorpb.MemberReport. */
@@ -406,6 +413,7 @@ export const MemberReport: Codec<MemberReport> = defineMessage<MemberReport>("do
   { number: 17, protoName: "backup_interval_ms", localName: "backupIntervalMs", goName: "BackupIntervalMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 18, protoName: "problems", localName: "problems", goName: "Problems", type: "message", repeated: true, packed: false, presence: "implicit", message: () => Problem },
   { number: 19, protoName: "unchecked", localName: "unchecked", goName: "Unchecked", type: "string", repeated: true, packed: false, presence: "implicit" },
+  { number: 20, protoName: "witness", localName: "witness", goName: "Witness", type: "message", repeated: false, packed: false, presence: "implicit", message: () => witnesspb.WitnessReport },
 ], { create: createMemberReport, size: sizeMemberReport, write: writeMemberReport, read: readMemberReport });
 
 /** Message doctorpb.PeerLink. */

@@ -16,6 +16,7 @@ export * as snappb from "./snappb.ts";
 export * as v3electionpb from "./v3electionpb.ts";
 export * as v3lockpb from "./v3lockpb.ts";
 export * as walpb from "./walpb.ts";
+export * as witnesspb from "./witnesspb.ts";
 export {
   AlarmAction,
   AlarmMember,

@@ -16,6 +16,7 @@ import * as snappb from "./snappb.ts";
 import * as v3electionpb from "./v3electionpb.ts";
 import * as v3lockpb from "./v3lockpb.ts";
 import * as walpb from "./walpb.ts";
+import * as witnesspb from "./witnesspb.ts";
 
 /** Every message type of every package, each once. */
 export const messageTypes: readonly MessageType<unknown>[] = [
@@ -215,4 +216,11 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   v3lockpb.UnlockResponse,
   walpb.Record,
   walpb.Snapshot,
+  witnesspb.WitnessStatusRequest,
+  witnesspb.WitnessStatusResponse,
+  witnesspb.WitnessSetRequest,
+  witnesspb.WitnessSetResponse,
+  witnesspb.WitnessRemoveRequest,
+  witnesspb.WitnessRemoveResponse,
+  witnesspb.WitnessReport,
 ];

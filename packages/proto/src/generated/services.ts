@@ -9,6 +9,7 @@ import * as quotapb from "./quotapb.ts";
 import * as replicapb from "./replicapb.ts";
 import * as v3electionpb from "./v3electionpb.ts";
 import * as v3lockpb from "./v3lockpb.ts";
+import * as witnesspb from "./witnesspb.ts";
 
 /** Every gRPC service, by its short name, and its methods by theirs. */
 export const services = {
@@ -122,5 +123,11 @@ export const services = {
   Lock: {
     Lock: { path: "/v3lockpb.Lock/Lock", request: v3lockpb.LockRequest, response: v3lockpb.LockResponse, kind: "unary", gatewayPaths: ["/v3/lock/lock"] } as const satisfies MethodInfo<v3lockpb.LockRequest, v3lockpb.LockResponse>,
     Unlock: { path: "/v3lockpb.Lock/Unlock", request: v3lockpb.UnlockRequest, response: v3lockpb.UnlockResponse, kind: "unary", gatewayPaths: ["/v3/lock/unlock"] } as const satisfies MethodInfo<v3lockpb.UnlockRequest, v3lockpb.UnlockResponse>,
+  },
+  /** witnesspb.Witness */
+  Witness: {
+    Status: { path: "/witnesspb.Witness/Status", request: witnesspb.WitnessStatusRequest, response: witnesspb.WitnessStatusResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<witnesspb.WitnessStatusRequest, witnesspb.WitnessStatusResponse>,
+    Set: { path: "/witnesspb.Witness/Set", request: witnesspb.WitnessSetRequest, response: witnesspb.WitnessSetResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<witnesspb.WitnessSetRequest, witnesspb.WitnessSetResponse>,
+    Remove: { path: "/witnesspb.Witness/Remove", request: witnesspb.WitnessRemoveRequest, response: witnesspb.WitnessRemoveResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<witnesspb.WitnessRemoveRequest, witnesspb.WitnessRemoveResponse>,
   },
 } as const;

@@ -22,6 +22,7 @@ import { readReplica } from "./replica-config.ts";
 import type { AutoCompaction, ClientListenUrl, LogConfig, ServerConfig } from "./server-config.ts";
 import type { Settings } from "./settings.ts";
 import { readTracing } from "./tracing-config.ts";
+import { readWitnessUrl } from "./witness-config.ts";
 
 /** etcd raises a shorter interval of progress notifications to this. */
 const progressIntervalMsMin = 100;
@@ -67,6 +68,8 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
   if (!autopilot.ok) return autopilot;
   const join = readJoin(settings, options.warn);
   if (!join.ok) return join;
+  const witnessUrl = readWitnessUrl(settings);
+  if (!witnessUrl.ok) return witnessUrl;
   const stray = strayQuery(settings);
   if (stray !== undefined) return refuse(stray);
   noteDoubts(settings, options.warn);
@@ -94,6 +97,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
       join: join.value,
       peerAuth: readPeerAuth(settings),
       replica: replica.value,
+      witnessUrl: witnessUrl.value,
       journal: journal.value,
       backup: backup.value,
     },

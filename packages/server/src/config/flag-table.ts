@@ -632,6 +632,18 @@ const replica: FlagGroup = {
   ],
 };
 
+const witness: FlagGroup = {
+  title: "Witness",
+  rows: [
+    row(
+      "witness-url",
+      "text",
+      "",
+      "s3://bucket/prefix or file:///shared/folder: a tie-breaker that lets two members survive the loss of either. Ignored once the cluster has had a witness.",
+    ),
+  ],
+};
+
 const audit: FlagGroup = {
   title: "Audit log",
   rows: [
@@ -957,6 +969,7 @@ export const flagGroups: readonly FlagGroup[] = [
   member,
   clustering,
   replica,
+  witness,
   journal,
   security,
   auth,

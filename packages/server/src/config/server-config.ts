@@ -137,6 +137,8 @@ export interface ServerConfig {
   readonly tracing: TracingConfig | undefined;
   /** The archive to follow; undefined without `--replica-of`. */
   readonly replica: ReplicaConfig | undefined;
+  /** The witness that a cluster gets if it has never had one. */
+  readonly witnessUrl: string | undefined;
   /** Undefined if there is no audit log. */
   readonly audit: AuditConfig | undefined;
   /** The database that holds the log; undefined under Raft. */

@@ -1,5 +1,6 @@
 /** The checks of quorum, members and learners: which members count, and how many more may fail. */
 import type { doctorpb } from "@etcd-ts/proto";
+import { assessWitness, degradedRisk } from "../witness/index.ts";
 import { etcdctlAt, type Finding, nameOf, namesOf, reporting, shellWord } from "./finding.ts";
 
 type Member = doctorpb.ExaminedMember;
@@ -28,7 +29,8 @@ export function availabilityOf(members: readonly Member[]): Availability {
   const hasQuorum = reporting(members).some(
     ({ isLearner, report }) => report.isCurrent && !(isLearner && report.unchecked.length > 0),
   );
-  const needed = usesJournal ? 1 : Math.floor(voters.length / 2) + 1;
+  const hasCastingVote = voters.length % 2 === 0 && isWitnessReady(available);
+  const needed = usesJournal ? 1 : Math.floor(voters.length / 2) + (hasCastingVote ? 0 : 1);
   const failuresTolerated = hasQuorum ? Math.max(0, available.length - needed) : 0;
   return { voters, available, usesJournal, hasQuorum, failuresTolerated };
 }
@@ -44,11 +46,34 @@ export function* checkQuorum(members: readonly Member[]): Iterable<Finding> {
     const message = `No member can serve linearizable reads or writes. ${advice}`;
     const commands = [`${survivor === undefined ? "etcdctl" : etcdctlAt(survivor)} snapshot save last.db`];
     yield { check: "quorum", severity: "critical", message, commands };
-  } else if (failuresTolerated === 0 && voters.length === 2 && !usesJournal) {
-    const message = "With two voters, the failure of either stops the cluster. Add a third.";
-    const commands = ["etcdctl member add NAME --learner --peer-urls URL"];
+  } else if (failuresTolerated === 0 && voters.length === 2 && !usesJournal && witnessIdOf(members) === "") {
+    const message = "With two voters, the failure of either stops the cluster. Add a third, or a witness.";
+    const commands = ["etcdctl member add NAME --learner --peer-urls URL", "etcdctl witness set URL  # instead"];
     yield { check: "quorum", severity: "warning", message, commands };
   }
+}
+
+/** Finds a cluster that relies on its witness now, and a witness that would not help when it is needed. */
+export function* checkWitness(members: readonly Member[]): Iterable<Finding> {
+  const voters = reporting(members).filter(({ isLearner }) => !isLearner);
+  const finding = { check: "witness", commands: ["etcdctl witness status"] } as const;
+  const reports = voters.flatMap(({ report }) => report.witness ?? []);
+  const failing = voters.filter(({ report }) => report.witness?.problem);
+  for (const member of failing)
+    yield {
+      ...finding,
+      severity: "warning",
+      message: `${nameOf(member)} cannot use the witness: ${member.report.witness?.problem}`,
+    };
+  if (reports.some(({ isDegraded }) => isDegraded))
+    yield { ...finding, severity: "critical", message: `Half of the voters rely on the witness: ${degradedRisk}.` };
+  else if (
+    failing.length === 0 &&
+    witnessIdOf(members) !== "" &&
+    availabilityOf(members).voters.length % 2 === 0 &&
+    !isWitnessReady(voters)
+  )
+    yield { ...finding, severity: "warning", message: "The witness is set, but not ready." };
 }
 
 /** Finds voters that are down, lagging or disconnected, and the problems that members report themselves. */
@@ -95,6 +120,16 @@ export function* checkLearners(members: readonly Member[]): Iterable<Finding> {
     const message = `The learner ${nameOf(learner)} ${state}.`;
     yield { check: "learners", severity: "warning", message, commands: [command] };
   }
+}
+
+function witnessIdOf(members: readonly Member[]): string {
+  return members.map(({ report }) => report?.witness?.id).find(Boolean) ?? "";
+}
+
+/** Returns whether any half of the voters that is among these could get the witness's vote. */
+function isWitnessReady(voters: readonly Member[]): boolean {
+  const reports = voters.map(({ id, name, report }) => ({ id, name, report: report?.witness }));
+  return assessWitness(witnessIdOf(voters), reports).state === "ready";
 }
 
 /** Returns why a member cannot be relied on, as a predicate; undefined if it can. */

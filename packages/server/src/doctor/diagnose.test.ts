@@ -1,7 +1,7 @@
 /** The diagnosis of situations that are hard to produce with processes; `test/src/cluster/doctor.test.ts` has the others. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { backuppb, doctorpb } from "@etcd-ts/proto";
+import { backuppb, doctorpb, witnesspb } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { diagnose } from "./diagnose.ts";
 
@@ -93,4 +93,21 @@ test("a URL that a member has chosen stays one word in a command", () => {
   const down = member(3, {}, { report: undefined, error: "refused", clientUrls: ["http://a/$(id)'"] });
   const [command] = examine(member(1), member(2), down).findings[0]!.commands;
   assert.equal(command, `etcdctl --endpoints 'http://a/$(id)'\\''' endpoint status`);
+});
+
+test("a witness adds to the margin only while it is ready", () => {
+  const witness = (fields: Partial<witnesspb.WitnessReport> = {}) => ({
+    witness: witnesspb.WitnessReport.create({ id: "7", isCounted: true, ...fields }),
+  });
+  const down = (id: number) => member(id, {}, { report: undefined, error: "refused" });
+  const [leader, follower] = [member(1, witness({ isReleased: true })), member(2, witness())];
+  const outcomeOf = (...members: Member[]) => {
+    const { status, failuresTolerated, findings } = examine(...members);
+    return [status, failuresTolerated, ...findings.map(({ check }) => check)];
+  };
+  assert.deepEqual(outcomeOf(leader, follower), ["ok", 1]);
+  assert.deepEqual(outcomeOf(leader, member(2, witness({ problem: "refused" }))), ["warning", 0, "witness"]);
+  assert.deepEqual(outcomeOf(member(1, witness()), follower), ["warning", 0, "witness"]);
+  assert.deepEqual(outcomeOf(member(1, witness({ isDegraded: true })), down(2)), ["critical", 0, "witness", "members"]);
+  assert.deepEqual(outcomeOf(leader, follower, member(3, witness()), down(4)), ["warning", 1, "members"]);
 });

@@ -1,6 +1,13 @@
 /** Turns the facts about a cluster into a diagnosis. It is a pure function, which `etcdctl doctor` and the dashboard share. */
 import type { doctorpb } from "@etcd-ts/proto";
-import { type Availability, availabilityOf, checkLearners, checkMembers, checkQuorum } from "./availability.ts";
+import {
+  type Availability,
+  availabilityOf,
+  checkLearners,
+  checkMembers,
+  checkQuorum,
+  checkWitness,
+} from "./availability.ts";
 import { checkCertificates, checkClocks, checkSettings } from "./configuration-checks.ts";
 import { type CheckName, checkNames, type Diagnosis, nameOf, reporting, type Unchecked } from "./finding.ts";
 import { checkAlarms, checkBackup, checkFsync, checkSpace } from "./storage-checks.ts";
@@ -16,7 +23,7 @@ export interface DiagnosisOptions {
 export const certificateWarningMsDefault = 28 * 86_400_000;
 
 /** The checks that other members' reports cover for a member that sends none. */
-const coveredByPeers: readonly CheckName[] = ["quorum", "members", "learners", "alarms"];
+const coveredByPeers: readonly CheckName[] = ["quorum", "members", "learners", "witness", "alarms"];
 
 /** Returns the state of the examined cluster, its problems, and what could not be checked. */
 export function diagnose(
@@ -28,6 +35,7 @@ export function diagnose(
     ...checkQuorum(members),
     ...checkMembers(members),
     ...checkLearners(members),
+    ...checkWitness(members),
     ...checkAlarms(members),
     ...checkSpace(members),
     ...checkBackup(members),

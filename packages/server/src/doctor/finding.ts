@@ -6,6 +6,7 @@ export const checkNames = [
   "quorum",
   "members",
   "learners",
+  "witness",
   "alarms",
   "space",
   "backup",

@@ -4,10 +4,12 @@ import { type Extension, type Extensions, kindsOf, snapshotPrefixesOf } from "..
 import { autopilotExtension } from "../autopilot/index.ts";
 import { quotaExtension } from "../limits/index.ts";
 import { replicaExtension } from "../replica/index.ts";
+import { witnessExtension } from "../witness/index.ts";
 
 const byName = {
   replica: replicaExtension,
   quota: quotaExtension,
+  witness: witnessExtension,
   autopilot: autopilotExtension,
 } as const satisfies Record<string, Extension>;
 

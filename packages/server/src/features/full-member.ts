@@ -25,6 +25,7 @@ import {
   startRaftMember,
 } from "../member/index.ts";
 import { installCheckpoint, Replica, type ReplicaSource } from "../replica/index.ts";
+import { Witness, type WitnessOptions } from "../witness/index.ts";
 import { type ExtensionStates, extensions, statesOf } from "./extensions.ts";
 
 /** The ports that only optional features use. */
@@ -33,6 +34,8 @@ export interface FeaturePorts {
   readonly replicaSource?: ReplicaSource | undefined;
   /** The destination of continuous backup, with its schedule. If absent, backup is off. */
   readonly backup?: BackupOptions | undefined;
+  /** The access to witness stores. If absent, the member cannot use a witness. */
+  readonly witness?: WitnessOptions | undefined;
   /** Replaces the extensions of this release. Only tests set it. */
   readonly extensions?: readonly Extension[];
 }
@@ -52,6 +55,7 @@ export class FullMember extends Member {
   /** The leader's automatic actions; undefined on a journal, which has no membership to manage. */
   readonly autopilot: Autopilot | undefined;
   readonly doctor = new Doctor(this);
+  readonly witness: Witness;
   readonly #backup: Backup | undefined;
 
   /** Admission checks run in the order in which the features are created here. */
@@ -65,7 +69,9 @@ export class FullMember extends Member {
     this.replica = new Replica(this, ports.replicaSource);
     this.#backup = ports.backup && new Backup(this, ports.backup, (parent) => this.replica.isPromotedFrom(parent));
     this.autopilot = this.cluster instanceof MemberCluster ? new Autopilot(this, this.cluster) : undefined;
-    this.addServices([this.autopilot, memory, this.replica, this.#backup, this.doctor]);
+    this.witness = new Witness(this, ports.witness);
+    this.doctor.addFacts(() => ({ witness: this.witness.report() }));
+    this.addServices([this.witness, this.autopilot, memory, this.replica, this.#backup, this.doctor]);
   }
 
   override get isReadOnly(): boolean {

@@ -15,6 +15,7 @@ export type { AutopilotSettings, LocalPorts, MemberOptions, MemberPorts } from "
 export { memberPaths, requestTimeoutMs } from "./member-options.ts";
 export type { MemoryBudgets } from "./memory-budgets.ts";
 export { memoryBudgets } from "./memory-budgets.ts";
+export type { WitnessLink } from "./raft/witness-link.ts";
 export { recordAction } from "./record-action.ts";
 export type { LeaderView, LogConsumer, ReplicatedLog } from "./replicated-log.ts";
 export type { ClusterOperations, CreateReplication, PeerRelay, Replication } from "./replication.ts";

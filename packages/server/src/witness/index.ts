@@ -1,1 +1,3 @@
-export { probeStore } from "./probe-store.ts";
+export { Witness, type WitnessOptions } from "./witness.ts";
+export { witnessExtension } from "./witness-extension.ts";
+export { assessWitness, degradedRisk } from "./witness-status.ts";

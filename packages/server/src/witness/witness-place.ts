@@ -18,9 +18,14 @@ export interface WitnessPlace {
   readonly memberId: bigint;
 }
 
+/** Returns the folder that holds the objects of a witness. */
+export function folderOf(witnessId: bigint): string {
+  return `etcd-witness-${formatId(witnessId)}`;
+}
+
 /** Returns the name of an object of the witness. */
 export function objectName({ witnessId, memberId }: WitnessPlace, kind: "record" | "token" | "probe"): string {
-  return `etcd-witness-${formatId(witnessId)}/${kind}${kind === "record" ? "" : `-${formatId(memberId)}`}`;
+  return `${folderOf(witnessId)}/${kind}${kind === "record" ? "" : `-${formatId(memberId)}`}`;
 }
 
 /**

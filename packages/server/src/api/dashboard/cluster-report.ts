@@ -93,6 +93,7 @@ function memberSummary(one: ReadonlyMember, report: MemberReport | undefined, vi
     alarms: alarms.map(({ alarm }) => alarmName(alarm)),
     errors: known?.errors ?? (isReachable ? [] : [one.name === "" ? "has not started yet" : "unreachable"]),
     isBackupFailing: known?.isBackupFailing === true,
+    witness: known?.witness,
   };
 }
 

@@ -2,7 +2,7 @@
 
 import type { FullMember } from "../../features/index.ts";
 import { formatId } from "../../membership/index.ts";
-import type { MemberResources } from "./reports.ts";
+import type { MemberResources, WitnessHealth } from "./reports.ts";
 
 /** A member by its own word. */
 export interface MemberReport {
@@ -17,6 +17,8 @@ export interface MemberReport {
   readonly resources?: MemberResources;
   /** Absent from the reports of earlier releases. */
   readonly isBackupFailing?: boolean;
+  /** Absent from the reports of earlier releases. */
+  readonly witness?: WitnessHealth;
   /** Way to each other member and back, by id. */
   readonly latenciesMs: Readonly<Record<string, number>>;
   /** Last entry of the log that each member holds, by id; only the leader knows. */
@@ -28,6 +30,7 @@ export function reportOf(member: FullMember, auditFailure?: string): MemberRepor
   const { options, store, cluster, leaderId, membership, memberId } = member;
   const { commit, applied } = member.raftStatus();
   const { sizeBytes, sizeInUseBytes } = member.sizes;
+  const witness = member.witness.report();
   const latencies = membership.members.flatMap(({ id }) => {
     const roundTripMs = id === memberId ? undefined : cluster.connectionOf(id).roundTripMs;
     return roundTripMs === undefined ? [] : [[formatId(id), Math.round(roundTripMs * 100) / 100]];
@@ -42,6 +45,7 @@ export function reportOf(member: FullMember, auditFailure?: string): MemberRepor
     errors: [...(leaderId === 0n ? ["no leader"] : []), ...(auditFailure === undefined ? [] : [auditFailure])],
     resources: resourcesOf(member),
     isBackupFailing: member.backupStatus()?.error !== undefined,
+    witness: { isDegraded: witness.isDegraded, isFailing: witness.problem !== "" },
     latenciesMs: Object.fromEntries(latencies),
     heldIndexes: Object.fromEntries([...cluster.heldIndexes()].map(([id, index]) => [formatId(id), index])),
   };

@@ -77,8 +77,17 @@ export interface MemberAnswer {
   readonly errors: readonly string[];
   /** Whether the member's requests to the backup destination fail. Only root may see the error. */
   readonly isBackupFailing: boolean;
+  /** Absent if the member does not report it. */
+  readonly witness?: WitnessHealth | undefined;
   /** Absent if the member does not report them. */
   readonly resources?: MemberResources | undefined;
+}
+
+/** A member's view of the cluster's witness. Only root may see its URL and errors. */
+export interface WitnessHealth {
+  /** Whether half of the voters rely on its vote. Members that follow a leader leave this to the leader. */
+  readonly isDegraded: boolean;
+  readonly isFailing: boolean;
 }
 
 /** A member's disk space and memory. */

@@ -26,6 +26,7 @@ import { snapshotHandler } from "./snapshot.ts";
 import { type Handlers, registerService } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 import { watchHandlers } from "./watch.ts";
+import { witnessHandlers } from "./witness.ts";
 
 /** The dependencies and settings for authenticating users. */
 export interface LoginParts {
@@ -84,6 +85,7 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
     Backup: backupHandlers(member),
     Doctor: doctorHandlers(member),
     Replica: replicaHandlers(router, member),
+    Witness: witnessHandlers(member),
     Lock: lockHandlers(calls),
     Election: electionHandlers(calls),
   };

@@ -6,7 +6,13 @@
  */
 
 import type { ByteStream } from "@etcd-ts/wire";
-import { BcryptPasswords, declareCommitTimes, LmdbBackend, PasswordChecks } from "../../adapters/index.ts";
+import {
+  BcryptPasswords,
+  declareCommitTimes,
+  LmdbBackend,
+  openWitnessStore,
+  PasswordChecks,
+} from "../../adapters/index.ts";
 import { MachineKeeper } from "../../api/legacy/index.ts";
 import { declareVersionMetrics } from "../../api/ops/index.ts";
 import { createV2Auth, createV2Member } from "../../api/v2/index.ts";
@@ -179,6 +185,10 @@ async function startMemberBehind(
     openNetwork: (self) => peers.openNetwork(self),
     peerClient: peers.client,
     replicaSource: replicaSourceOf(config),
+    witness: {
+      url: config.witnessUrl,
+      open: (url) => openWitnessStore(url, { ownDirs: [config.dataDir, config.walDir ?? config.dataDir] }),
+    },
     ...discoveryPorts(config, { ...ports, client: peers.client }),
   };
   try {

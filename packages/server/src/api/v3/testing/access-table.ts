@@ -156,6 +156,9 @@ const operations = [
   row("-?xxx+", services.Replica.Promote),
   row("-?xxx+", services.Audit.FindChanges),
   row("-?xxx+", services.Backup.Status),
+  row("-?xxx+", services.Witness.Status),
+  row("-?xxx+", services.Witness.Set),
+  row("-?xxx+", services.Witness.Remove),
   row("-?xxx+", services.Doctor.Examine),
   // Without a prefix, Usage reads the whole key space.
   row("-?xxx+", services.Quota.Usage),

@@ -1,0 +1,86 @@
+/** `etcdctl witness`: the tie-breaker of a cluster with an even number of voters. Upstream etcdctl has no such command. */
+import { EtcdError, services } from "@etcd-ts/client";
+import { grpcCodes, type witnesspb } from "@etcd-ts/proto";
+import type { Command } from "../cli/index.ts";
+import { ExitError, exitCodes } from "../ports/index.ts";
+import { helpTitles } from "./help-titles.ts";
+import type { Session } from "./session.ts";
+
+/** The server probes the store with about a dozen round trips, before it proposes the change. */
+const setTimeoutMs = 30_000;
+/** A status waits for each member's check, so a few suffice for the leader's first write to a new record. */
+const settleAttemptsMax = 5;
+
+const setCommand: Command<Session> = {
+  use: "set <url>",
+  short: "Sets or replaces the witness: s3://bucket/prefix or file:///shared/folder",
+  long: `Tests that the store enforces conditional writes, creates a new record in it, and makes that the cluster's witness.
+The members access the store, with their own credentials. A majority of them must be running.
+
+The exit code is 1 if the witness is refused, or is set but a member cannot use it.`,
+  argumentCount: 1,
+  async run(session) {
+    const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : setTimeoutMs;
+    await supported(session.call(services.Witness.Set, { url: session.args[0]! }, { timeoutMs }));
+    let status = await statusOf(session);
+    for (let attempt = 1; attempt < settleAttemptsMax && status.problems.length > 0; attempt++)
+      status = await statusOf(session);
+    show(session, status);
+    if (status.problems.length > 0) throw new ExitError(exitCodes.error, "the witness is set, but is not ready");
+  },
+};
+
+const statusCommand: Command<Session> = {
+  use: "status",
+  short: "Checks the witness from every voting member",
+  long: "Checks the witness from every voting member. The exit code is 0 only in the state ready.",
+  argumentCount: 0,
+  async run(session) {
+    const status = await statusOf(session);
+    show(session, status);
+    if (status.state !== "ready") throw new ExitError(exitCodes.error);
+  },
+};
+
+const removeCommand: Command<Session> = {
+  use: "remove",
+  short: "Stops using the witness",
+  long: "Stops using the witness, without deleting its objects. A majority of the members must be running.",
+  argumentCount: 0,
+  async run(session) {
+    await supported(session.call(services.Witness.Remove, {}));
+    session.show({ simple: () => ["Witness removed\n"], json: () => "{}" });
+  },
+};
+
+/** Describes `etcdctl witness` and runs it. */
+export const witnessCommand: Command<Session> = {
+  use: "witness <subcommand>",
+  short: "Witness related commands. Use `etcdctl witness --help` to see subcommands",
+  long: "Witness related commands",
+  group: helpTitles.cluster,
+  commands: [removeCommand, setCommand, statusCommand],
+};
+
+function statusOf(session: Session): Promise<witnesspb.WitnessStatusResponse> {
+  return supported(session.call(services.Witness.Status, {}));
+}
+
+function supported<Response>(call: Promise<Response>): Promise<Response> {
+  return call.catch((error: unknown) => {
+    if (!(error instanceof EtcdError && error.grpc === grpcCodes.unimplemented)) throw error;
+    throw new ExitError(exitCodes.error, "this server does not support a witness: it needs etcd-ts 1.1 or later");
+  });
+}
+
+function show(session: Session, { state, url, folder, problems }: witnesspb.WitnessStatusResponse): void {
+  const lines = [["state", state], ["url", url], ["folder", folder], ...problems.map((text) => ["problem", text])];
+  session.show({
+    simple: () => lines.filter(([, value]) => value !== "").map(([title, value]) => `${title}: ${value}\n`),
+    table: () => ({
+      titles: ["state", "url", "folder", "problems"],
+      rows: [[state, url, folder, problems.join("; ")]],
+    }),
+    json: () => JSON.stringify({ state, url, folder, problems }),
+  });
+}

@@ -1,0 +1,26 @@
+/**
+ * Advertises to peers that this release counts a witness in quorums, and keeps out members that do not. The setting itself is part of
+ * the membership, so this extension has no entries or records.
+ */
+import { etcdError } from "@etcd-ts/proto";
+import type { Extension, ExtensionState } from "../apply/index.ts";
+
+/** The descriptor of the extension `witness`. */
+export const witnessExtension: Extension<ExtensionState & { isSet(): boolean }> = {
+  kinds: ["witness"],
+  keyPrefix: "witness/",
+  scope: "cluster",
+  fence: {
+    isInUse: (state) => state.isSet(),
+    lack: "use a witness",
+    remedy: 'run "etcdctl witness remove"',
+    snapshotRefusal: "the cluster has a witness, and the member is not known to support that: upgrade that member",
+  },
+  open: ({ membership }) => ({
+    isSet: () => membership.witness !== undefined,
+    reload() {},
+    apply() {
+      throw etcdError("notCapable");
+    },
+  }),
+};

@@ -1,0 +1,196 @@
+/** The witness as a feature of a member: sets and removes it, connects the Raft driver to its record, and reports its state. */
+import { EtcdError, etcdError, witnesspb } from "@etcd-ts/proto";
+import { within } from "../lib/wait.ts";
+import type { Member, Service, WitnessLink } from "../member/index.ts";
+import { formatId, type WitnessSetting } from "../membership/index.ts";
+import type { PeerAnswer, PeerRequest } from "../ports/index.ts";
+import { probeStore } from "./probe-store.ts";
+import { WitnessBootstrap } from "./witness-bootstrap.ts";
+import { witnessExtension } from "./witness-extension.ts";
+import { declareWitnessMetrics } from "./witness-metrics.ts";
+import { type OpenWitnessStore, placeOf, WitnessMonitor } from "./witness-monitor.ts";
+import { folderOf } from "./witness-place.ts";
+import { WitnessRecord } from "./witness-record.ts";
+import { assessWitness } from "./witness-status.ts";
+
+/** The path of a member's report on the peer port. */
+const reportPath = "/raft/witness";
+
+/** Both fit in the default timeout of `etcdctl`. */
+const [checkMsMax, reportMsMax] = [3_000, 4_000];
+const urlBytesMax = 2_048;
+const [kind] = witnessExtension.kinds;
+
+/** The access to witness stores, and the URL of `--witness-url`. */
+export interface WitnessOptions {
+  readonly open: OpenWitnessStore;
+  readonly url?: string | undefined;
+}
+
+const withoutStores: WitnessOptions = { open: () => Promise.reject(new Error("this member has no access to stores")) };
+
+/** The witness of a member's cluster. Without a setting it does nothing. */
+export class Witness implements Service {
+  readonly #member: Member;
+  /** Undefined with a journal. */
+  readonly #link: WitnessLink | undefined;
+  readonly #open: OpenWitnessStore;
+  #monitor: WitnessMonitor | undefined;
+  readonly #bootstrap: WitnessBootstrap | undefined;
+
+  constructor(member: Member, { open, url }: WitnessOptions = withoutStores) {
+    this.#member = member;
+    this.#link = member.cluster.witness;
+    this.#open = open;
+    if (url !== undefined)
+      this.#bootstrap = new WitnessBootstrap(member, this.#newSetting(url), (setting) =>
+        this.#set(setting, { onlyFirst: true }),
+      );
+    this.#link?.connect(async ({ id }, step) => {
+      const monitor = this.#follow();
+      if (monitor?.setting.id !== id) throw new Error("the witness is no longer in use");
+      return await monitor.update(step);
+    });
+    declareWitnessMetrics(member.ports.metrics, () => this.report());
+  }
+
+  tick(): void {
+    this.#follow()?.tick();
+    this.#bootstrap?.tick();
+  }
+
+  async close(): Promise<void> {
+    this.#monitor?.close();
+  }
+
+  /** Returns this member's view, as of its last check. */
+  report(): witnesspb.WitnessReport {
+    const [link, monitor] = [this.#link, this.#monitor];
+    if (link === undefined || monitor === undefined || monitor.setting.id !== link.setting?.id)
+      return witnesspb.WitnessReport.create({ problem: this.#bootstrap?.problem ?? "" });
+    const { role, epoch } = link;
+    const isHeld = monitor.record?.isHeld === true && monitor.record.epoch === epoch;
+    return {
+      id: formatId(monitor.setting.id),
+      isCounted: epoch !== 0,
+      isDegraded: role === "holding" || (isHeld && (role === "recovering" || this.#member.leaderId === 0n)),
+      isReleased: role === "released",
+      problem: monitor.problem,
+    };
+  }
+
+  /** Checks the witness now, and resolves with this member's view. */
+  async checkedReport(): Promise<witnesspb.WitnessReport> {
+    const check = this.#follow()?.check() ?? Promise.resolve();
+    const isDone = await within(
+      this.#member.ports.clock,
+      checkMsMax,
+      check.then(() => true),
+    );
+    const report = this.report();
+    return isDone ? report : { ...report, problem: report.problem || `no response within ${checkMsMax / 1000} s` };
+  }
+
+  answerPeer({ method, path }: PeerRequest): Promise<PeerAnswer> | undefined {
+    if (method !== "GET" || path !== reportPath) return undefined;
+    const headers = { "Content-Type": "application/protobuf" };
+    return this.checkedReport().then((report) => ({
+      status: 200,
+      headers,
+      body: witnesspb.WitnessReport.encode(report),
+    }));
+  }
+
+  /** Makes every voter check the witness, and resolves with the result. Needs no quorum. */
+  async status(): Promise<witnesspb.WitnessStatusResponse> {
+    const member = this.#member;
+    const setting = this.#link?.setting;
+    const voters = this.#link === undefined ? [] : member.membership.voters;
+    const reports = await Promise.all(
+      voters.map(async ({ id, name }) => ({ id, name, report: await this.#reportOf(id) })),
+    );
+    if (setting === undefined) return { ...assessWitness("", reports), url: "", folder: "" };
+    const { state, problems } = assessWitness(formatId(setting.id), reports);
+    const isIncapable = member.membership.members.some(({ id }) => {
+      const release = member.network.releaseOf(id);
+      return release !== undefined && release.extensions?.includes(kind) !== true;
+    });
+    const refusal = isIncapable ? member.refusalOfExtension(kind) : undefined;
+    if (refusal !== undefined) problems.push(refusal.message);
+    return { state, problems, url: setting.url, folder: folderOf(setting.id) };
+  }
+
+  /** Probes the store, creates a new record in it, and makes that the cluster's witness. Rejects with an `EtcdError`. */
+  async set(url: string): Promise<void> {
+    await this.#set(this.#newSetting(url), { onlyFirst: false }).catch((error: Error) => {
+      throw error instanceof EtcdError ? error : refused(error.message);
+    });
+  }
+
+  /** Stops using the witness, if there is one. Rejects with an `EtcdError`. */
+  async remove(): Promise<void> {
+    const failure = await this.#linkForChange().remove();
+    if (failure !== undefined) throw failure;
+  }
+
+  async #set(setting: WitnessSetting, options: { onlyFirst: boolean }): Promise<void> {
+    const member = this.#member;
+    const link = this.#linkForChange();
+    if (setting.url.length > urlBytesMax) throw refused(`the URL is longer than ${urlBytesMax} characters`);
+    if (member.isReadOnly) throw refused("the cluster is a replica; set its witness after the promotion");
+    const refusal = member.refusalOfExtension(kind);
+    if (refusal !== undefined) throw refusal;
+    const store = await this.#open(setting.url);
+    try {
+      const place = placeOf(member, { store, witnessId: setting.id });
+      await probeStore(place);
+      await new WitnessRecord(place).create(new Uint8Array(0));
+    } finally {
+      store.close();
+    }
+    const failure = await link.set(setting, options);
+    if (failure !== undefined) throw failure;
+  }
+
+  /** The leader would drop a change that no majority can commit, and the request would time out. */
+  #linkForChange(): WitnessLink {
+    const { membership, memberId, cluster } = this.#member;
+    if (this.#link === undefined) throw refused("the cluster uses a PostgreSQL journal, which needs no quorum");
+    const { voters } = membership;
+    const connected = voters.filter(({ id }) => id === memberId || cluster.connectionOf(id).isConnected);
+    if (connected.length > voters.length / 2) return this.#link;
+    throw refused(
+      `only ${connected.length} of ${voters.length} voters are connected, and it takes a majority; start the others, or remove them`,
+    );
+  }
+
+  /** Returns the monitor of the current setting, after closing that of an earlier one. */
+  #follow(): WitnessMonitor | undefined {
+    const link = this.#link;
+    const setting = link?.setting;
+    if (setting?.id === this.#monitor?.setting.id) return this.#monitor;
+    this.#monitor?.close();
+    this.#monitor = link && setting && new WitnessMonitor(this.#member, { setting, link, open: this.#open });
+    return this.#monitor;
+  }
+
+  async #reportOf(id: bigint): Promise<witnesspb.WitnessReport | undefined> {
+    const { memberId, network, ports } = this.#member;
+    if (id === memberId) return await this.checkedReport();
+    const request = { method: "GET", path: reportPath, body: new Uint8Array(0) } as const;
+    try {
+      const response = await within(ports.clock, reportMsMax, network.request!(id, request));
+      return response?.status === 200 ? witnesspb.WitnessReport.decode(response.body) : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  #newSetting(url: string): WitnessSetting {
+    return { id: this.#member.ports.random.uint64() | 1n, url };
+  }
+}
+
+function refused(detail: string): EtcdError {
+  return etcdError("witnessRefused", { detail });
+}
