@@ -47,6 +47,8 @@ export const programs = {
     shapes: compiled("bench/dist/shapes/main.js"),
     // [--keys N] [--pods] [--members N] [--exec BINARY]
     store: compiled("bench/dist/store/main.js"),
+    // [--seconds N] [--rounds N] [--latency-ms N]
+    witness: compiled("bench/dist/witness-cost.js"),
   },
   suite: {
     // [--seconds 20] [--seed N] [--exec BINARY]
@@ -77,5 +79,6 @@ export const programs = {
     soak: compiled("test/dist/soak/run.js", withoutBinary),
     traces: script("traces.mjs"),
     upgrade: compiled("test/dist/upgrade/run.js", withoutBinary),
+    witness: script("witness.mjs"),
   },
 };

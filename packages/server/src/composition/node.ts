@@ -2,7 +2,14 @@
  * Entry point `@etcd-ts/server/node`: offline operations on the data directory of a stopped member, and the listener,
  * logger and discovery that a proxy shares with the server.
  */
-export { NodeClock, notifyServiceManager, openArchive, PinoLogger, type ServiceState } from "../adapters/index.ts";
+export {
+  NodeClock,
+  notifyServiceManager,
+  openArchive,
+  openWitnessStore,
+  PinoLogger,
+  type ServiceState,
+} from "../adapters/index.ts";
 export { isArchiveUrl } from "../backup/archive/index.ts";
 export { parseWithDays } from "../lib/go-duration.ts";
 export type { Logger } from "../ports/index.ts";

@@ -15,7 +15,7 @@ export interface WitnessVerdict {
   readonly problems: string[];
 }
 
-/** What the state `degraded` means for an operator. */
+/** The risk of the state `degraded`, as operators are told. */
 export const degradedRisk = "the cluster stops if its leader fails before the other members have caught up";
 
 /** Returns the state of the witness with this ID, which is empty if none is set. */

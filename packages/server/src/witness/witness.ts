@@ -32,7 +32,7 @@ const withoutStores: WitnessOptions = { open: () => Promise.reject(new Error("th
 /** The witness of a member's cluster. Without a setting it does nothing. */
 export class Witness implements Service {
   readonly #member: Member;
-  /** Undefined with a journal. */
+  /** The link to Raft; undefined with a journal. */
   readonly #link: WitnessLink | undefined;
   readonly #open: OpenWitnessStore;
   #monitor: WitnessMonitor | undefined;

@@ -1,0 +1,131 @@
+/** Operators' scenarios on loopback: choosing a store, mistakes, recovery, and a witness together with other features. */
+import assert from "node:assert/strict";
+import { cpSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { openWitnessStore } from "@etcd-ts/server/node";
+import { witnessStoreContract } from "@etcd-ts/server/testing";
+import { attempt, memberFlags, openS3, printed, snapshot } from "../backup/index.ts";
+import { bin, type ClusterMember, type ProcessCluster, ServerProcess } from "../harness/index.ts";
+import { openMinio } from "./minio.ts";
+import { endpointOf, expectStatus, withCluster } from "./with-cluster.ts";
+
+/** MinIO meets the contract of the port and is accepted. rclone, which ignores conditions, is refused. */
+export async function runStores(dir: string): Promise<void> {
+  const [minio, rclone] = await Promise.all([openMinio(dir), openS3(dir)]);
+  try {
+    for (const [at, one] of witnessStoreContract.entries())
+      await one.run(() => openWitnessStore(minio.urlAt(minio.port, `contract${at}`), { ownDirs: [] }), assert);
+    await withCluster({ flags: ["--witness-url", rclone.url] }, async ({ members: [first] }) => {
+      await expectStatus(first!, /state: none.*does not enforce conditional writes/s);
+      await ctl(first!, `witness set ${rclone.url}`, [1, /does not enforce conditional writes/]);
+      await ctl(first!, `witness set ${minio.urlAt(minio.port).replace("bucket", "typo")}`, [1, /NoSuchBucket/]);
+      await ctl(first!, `witness set ${minio.urlAt(minio.port)}`, [0, /state: ready/]);
+      await ctl(first!, "witness remove", [0, /Witness removed/]);
+      await ctl(first!, "witness status", [1, /^state: none\n$/]);
+    });
+  } finally {
+    await Promise.all([minio.stop(), rclone.stop()]);
+  }
+}
+
+/** A clone, a deleted record, the failure that is not survived and the recovery from it, and a Go member. */
+export async function runMistakes(dir: string): Promise<void> {
+  const folder = join(dir, "witness");
+  const url = `file://${folder}`;
+  mkdirSync(folder);
+  await withCluster({ flags: ["--witness-url", url] }, async (cluster) => {
+    const [first, second] = cluster.members as [ClusterMember, ClusterMember];
+    await expectStatus(first, /state: ready/);
+    await refuseClone(cluster, join(dir, "clone"));
+
+    for (const name of readdirSync(folder)) rmSync(join(folder, name), { recursive: true });
+    await ctl(second, "witness status", [1, /state: not-ready.*record .* is missing/s]);
+    await ctl(second, `witness set ${url}`, [0, /state: ready/]);
+
+    await second.process?.kill();
+    await printed(endpointOf(first), "put only first", /OK/);
+    await ctl(first, "witness remove", [1, /only 1 of 2 voters are connected/]);
+    await first.process?.kill();
+    await cluster.spawn(second, "existing");
+    await expectStatus(second, /state: degraded/);
+    await ctl(second, "put only second", [1, /./]);
+    await second.process?.kill();
+    await cluster.run(first);
+    await ctl(first, "get only", [0, /first/]);
+
+    await first.process?.kill();
+    await cluster.run(second, "existing", { flags: ["--force-new-cluster"] });
+    await ctl(second, "get only", [0, /^$/]);
+    await expectStatus(second, /state: none/);
+  });
+  await refuseGoMembers(url);
+}
+
+/** A restored cluster gets a witness of its own, and a lost member is replaced. */
+export async function runFeatures(dir: string): Promise<void> {
+  const [url, archive] = [`file://${dir}/witness`, `file://${dir}/archive`];
+  mkdirSync(join(dir, "witness"));
+  await withCluster({ flags: ["--witness-url", url, "--backup-url", archive] }, async (cluster) => {
+    const [first, second] = cluster.members as [ClusterMember, ClusterMember];
+    await expectStatus(first, /state: ready/);
+    const { header } = await second.client.call("Maintenance.Status", {});
+    await second.process?.kill();
+    await printed(endpointOf(first), "put written degraded", /OK/);
+    await printed(endpointOf(first), "snapshot backup-status", /newest restorable: revision [2-9]/);
+    const dataDir = join(dir, "restored");
+    await snapshot("restore", archive, "--data-dir", dataDir, ...memberFlags("n1", { n1: "http://127.0.0.1:1" }));
+    const restored = await ServerProcess.start({ binary: bin("etcd"), dataDir });
+    await printed(restored.endpoint, "get written", /degraded/)
+      .then(() => printed(restored.endpoint, "witness status", /^state: none\n$/))
+      .finally(() => restored.stop());
+
+    await ctl(first, `member remove ${BigInt(header.memberId).toString(16)}`, [0, /removed/]);
+    cluster.forget(second);
+    const third = await cluster.plan("m3");
+    await ctl(first, `member add m3 --peer-urls ${third.peerUrl}`, [0, /added/]);
+    await cluster.run(third, "existing");
+    await expectStatus(third, /state: ready/);
+    await first.process?.kill();
+    await printed(endpointOf(third), "get written", /degraded/);
+  });
+}
+
+/** The copy runs on other ports, and cannot reach the cluster, which is stopped meanwhile. */
+async function refuseClone(cluster: ProcessCluster, dataDir: string): Promise<void> {
+  const original = cluster.members[0]!;
+  await original.process?.kill("SIGTERM");
+  cpSync(cluster.dataDirOf(original), dataDir, { recursive: true });
+  await cluster.run(original);
+  await expectStatus(original, /state: ready/);
+  await Promise.all(cluster.members.map(({ process }) => process?.kill()));
+  const clone = await ServerProcess.spawn({ binary: bin("etcd"), dataDir });
+  try {
+    await printed(clone.endpoint, "witness status", /is a clone or a restored copy/);
+    assert.equal((await attempt("etcdctl", ["--endpoints", clone.endpoint, "put", "in", "clone"])).code, 1);
+  } finally {
+    await clone.kill();
+  }
+  await Promise.all(cluster.members.map((member) => cluster.run(member)));
+  await expectStatus(original, /state: ready/);
+}
+
+async function refuseGoMembers(url: string): Promise<void> {
+  await withCluster({ flags: ["--strict-reconfig-check=false"] }, async (cluster) => {
+    const first = cluster.members[0]!;
+    await ctl(first, `witness set ${url}`, [0, /state: ready/]);
+    const go = await cluster.plan("go");
+    await ctl(first, `member add go --peer-urls ${go.peerUrl}`, [0, /added/]);
+    await cluster.spawn(go, "existing", { binary: "etcd" });
+    await expectStatus(first, /member .* runs Go etcd/);
+    await ctl(first, "witness remove", [0, /Witness removed/]);
+    await go.process?.waitUntilHealthy(60_000);
+    await ctl(first, `witness set ${url}`, [1, /member go .* runs Go etcd/]);
+  });
+}
+
+/** Runs `etcdctl` once, and checks its exit code and output. */
+async function ctl(member: ClusterMember, line: string, [code, pattern]: readonly [number, RegExp]): Promise<void> {
+  const ran = await attempt("etcdctl", ["--endpoints", endpointOf(member), ...line.split(" ")]);
+  assert.match(ran.output, pattern);
+  assert.equal(ran.code, code, ran.output);
+}

@@ -1,0 +1,29 @@
+/** A cluster of processes for one scenario, and the status of its witness. */
+import { printed } from "../backup/index.ts";
+import { type ClusterMember, type ClusterOptions, ProcessCluster } from "../harness/index.ts";
+
+/** Runs a scenario on a new cluster, and removes the cluster. If the scenario fails, prints the end of each member's log. */
+export async function withCluster(
+  { count = 2, flags = [], ...options }: ClusterOptions & { readonly count?: number },
+  scenario: (cluster: ProcessCluster) => Promise<void>,
+): Promise<void> {
+  const cluster = await ProcessCluster.start(count, { ...options, flags: ["--log-level", "info", ...flags] });
+  try {
+    await scenario(cluster);
+  } catch (error) {
+    for (const { name, process } of cluster.members) console.error(`--- ${name}\n${process?.output.slice(-6_000)}`);
+    throw error;
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** Returns a member's host and client port. */
+export function endpointOf({ place, ports }: ClusterMember): string {
+  return `${place.host}:${ports[0]}`;
+}
+
+/** Waits until `etcdctl witness status` matches at a member. */
+export function expectStatus(member: ClusterMember, pattern: RegExp): Promise<void> {
+  return printed(endpointOf(member), "witness status", pattern);
+}
