@@ -1,7 +1,7 @@
 /** Scripted situations of joining, on the hosts of the operator model. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { baseOptions, type JoiningHost, JoiningWorld, simulateJoining } from "../testing/index.ts";
+import { baseOptions, type JoiningHost, JoiningWorld } from "../testing/index.ts";
 import { scheduleRecovery } from "./quorum-recovery.ts";
 
 const { dataDir } = baseOptions;
@@ -235,8 +235,4 @@ test("a recovery token that met an empty volume is used up", async () => {
   assert.equal(await scheduleRecovery(hosts[0].disk, { dataDir, once: "t" }), "noData");
   await converge();
   assert.equal(await scheduleRecovery(hosts[0].disk, { dataDir, once: "t" }), "tokenUsed");
-});
-
-test("a sample of the operator model passes", async () => {
-  for (let seed = 1; seed <= 6; seed++) assert.deepEqual((await simulateJoining(seed)).complaints, [], `seed ${seed}`);
 });

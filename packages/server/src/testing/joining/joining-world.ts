@@ -39,10 +39,11 @@ export class JoiningWorld implements HostSurroundings {
   print: ((line: string) => void) | undefined;
   /** Called before each step of the clock. */
   onStep: () => void = () => {};
+  /** The leader of each cluster and term. */
+  readonly leaders = new Map<string, bigint>();
   readonly #clusterIds = new Set<bigint>();
   /** The stores of the disk on which each ID first ran. */
   readonly #disks = new Map<bigint, unknown>();
-  readonly #leaders = new Map<string, bigint>();
   /** When each pair of members was last connected, and last not. */
   readonly #links = new Map<string, { upMs: number; downMs: number }>();
   #urlCount = 0;
@@ -177,9 +178,9 @@ export class JoiningWorld implements HostSurroundings {
     const nowMs = this.clock.nowMs();
     for (const leader of this.members.filter(({ isLeader }) => isLeader)) {
       const term = `${leader.clusterId} ${leader.term}`;
-      if ((this.#leaders.get(term) ?? leader.memberId) !== leader.memberId)
+      if ((this.leaders.get(term) ?? leader.memberId) !== leader.memberId)
         this.complaints.push(`two leaders in term ${leader.term}`);
-      this.#leaders.set(term, leader.memberId);
+      this.leaders.set(term, leader.memberId);
       for (const { id } of leader.membership.members) {
         const link = this.#linkOf(leader, id);
         link[leader.cluster.connectionOf(id).isConnected ? "upMs" : "downMs"] = nowMs;

@@ -27,6 +27,10 @@ const faults: Readonly<Record<string, (world: JoiningWorld, host: JoiningHost) =
     for (const host of hosts) host.kill({ isPowerCut: true });
   },
   wipe: (_world, host) => host.wipe(),
+  wipeDuringOutage({ hosts }, host) {
+    for (const each of hosts) each.kill();
+    host.wipe();
+  },
   wipeAndCutPower({ random }, host) {
     host.wipe();
     host.disk.cutPowerAt(1 + random.below(60));
@@ -169,6 +173,8 @@ async function recover(world: JoiningWorld): Promise<void> {
   // The survivor may have applied entries whose commit index it has not written yet.
   await world.pass(1_000);
   world.acknowledged = world.acknowledged.filter(({ index }) => index <= survivor.appliedIndex);
+  // The recovery discards the terms that the survivor has missed.
+  world.leaders.clear();
   host.kill();
   await scheduleRecovery(host.disk, { dataDir: baseOptions.dataDir, once: undefined });
   host.disk.cutPowerAt(host.disk.operationCount + 1 + world.random.below(30));
