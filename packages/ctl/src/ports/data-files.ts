@@ -74,6 +74,11 @@ export interface DataFiles {
   defragment(dataDir: string, timeoutMs: number): Promise<void>;
   /** Makes a member rebuild its store at its next start. Rejects when the member runs for longer than `timeoutMs`. */
   rebuild(dataDir: string, timeoutMs: number): Promise<void>;
+  /** Makes a member force a new cluster at its next start. Rejects when the member runs for longer than `timeoutMs`. */
+  recoverQuorum(
+    dataDir: string,
+    options: { readonly once: string | undefined; readonly timeoutMs: number },
+  ): Promise<"scheduled" | "tokenUsed" | "noData">;
   /** Makes Go's etcd start on the directory of a member. Rejects when the member runs for longer than `timeoutMs`. */
   exportStore(from: Exporting, timeoutMs: number): Promise<Exported>;
   /** Copies what a stopped member has of API 2. */

@@ -13,6 +13,7 @@ import {
 import type { Archives, DataFiles, Shell } from "../ports/index.ts";
 import { formats } from "../print/index.ts";
 import { rebuildCommand } from "./rebuild-command.ts";
+import { recoverQuorumCommand } from "./recover-quorum-command.ts";
 import {
   backupCommand,
   defragCommand,
@@ -48,6 +49,7 @@ const rootCommand: Command<UtlSession> = {
     hashKvCommand,
     exportCommand,
     rebuildCommand,
+    recoverQuorumCommand,
     {
       use: "version",
       short: "Prints the version of etcdutl",

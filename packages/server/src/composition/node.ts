@@ -29,6 +29,7 @@ export {
   exportDirectory,
   type RestoredMember,
   rebuildDirectory,
+  recoverDirectory,
   restoreDirectory,
   restoreToJournal,
 } from "./offline/index.ts";

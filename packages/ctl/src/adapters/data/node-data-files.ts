@@ -10,6 +10,7 @@ import {
   defragmentDirectory,
   exportDirectory,
   rebuildDirectory,
+  recoverDirectory,
   restoreDirectory,
   restoreToJournal,
 } from "@etcd-ts/server/node";
@@ -50,6 +51,8 @@ export const nodeDataFiles: DataFiles = {
   },
 
   rebuild: rebuildDirectory,
+
+  recoverQuorum: recoverDirectory,
 
   exportStore: (from, timeoutMs) => exportDirectory(from, timeoutMs),
 

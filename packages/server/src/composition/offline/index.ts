@@ -2,4 +2,5 @@
 export { backUpDirectory, defragmentDirectory, type RestoredMember, restoreDirectory } from "./data-directory.ts";
 export { exportDirectory } from "./export-directory.ts";
 export { rebuildDirectory } from "./rebuild-directory.ts";
+export { recoverDirectory } from "./recover-directory.ts";
 export { restoreToJournal } from "./restore-to-journal.ts";

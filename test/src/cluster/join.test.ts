@@ -1,0 +1,90 @@
+/** `--join`, `--bootstrap-expect` and `etcdutl recover-quorum` on real processes, with authentication. */
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+
+import { bin, endAll, freePorts, runProgram } from "../harness/index.ts";
+import { EtcdProcess, freshDirectory } from "../process/index.ts";
+
+after(endAll);
+
+interface Node {
+  readonly dataDir: string;
+  readonly peerUrl: string;
+  readonly clientUrl: string;
+  start(...flags: string[]): EtcdProcess;
+}
+
+async function nodesIn(directory: string, count: number): Promise<Node[]> {
+  const urls = (await freePorts(2 * count)).map((port) => `http://127.0.0.1:${port}`);
+  return urls.slice(0, count).map((peerUrl, at) => {
+    const [dataDir, clientUrl] = [join(directory, `m${at}`), urls[count + at]!];
+    const peer = ["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl];
+    const client = ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl];
+    const own = ["--name", `m${at}`, "--data-dir", dataDir, ...client, ...peer];
+    return { dataDir, peerUrl, clientUrl, start: (...flags) => new EtcdProcess([...own, ...flags]) };
+  });
+}
+
+async function etcdctl({ clientUrl }: Node, ...args: string[]): Promise<string> {
+  const flags = ["--endpoints", clientUrl, "--command-timeout=15s"];
+  const { code, stdout, stderr } = await runProgram(bin("etcdctl"), [...flags, ...args]);
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
+
+test("three members bootstrap, replace a wiped one, and recover from quorum loss with one command line", async (t) => {
+  const directory = freshDirectory(t);
+  const nodes = (await nodesIn(directory, 3)) as [Node, Node, Node];
+  const flags = ["--join", nodes.map(({ peerUrl }) => peerUrl).join(","), "--bootstrap-expect", "3"];
+  const processes = nodes.map((node) => node.start(...flags));
+  await Promise.all(processes.map((one) => one.serving()));
+  await etcdctl(nodes[0], "put", "key", "value");
+
+  await processes[2]!.stop();
+  rmSync(nodes[2].dataDir, { recursive: true });
+  processes[2] = nodes[2].start(...flags);
+  await processes[2].serving();
+  assert.equal(await etcdctl(nodes[2], "get", "key", "--consistency=s"), "key\nvalue\n");
+
+  for (const one of processes) one.kill("SIGKILL");
+  await Promise.all(processes.map(({ exited }) => exited));
+  // m1 starts first, so it learns of its removal while it looks for a leader.
+  const returning = nodes[1].start(...flags);
+  await returning.logged("starting local member");
+  const recover = ["recover-quorum", "--data-dir", nodes[0].dataDir, "--once", "1"];
+  assert.match((await runProgram(bin("etcdutl"), recover)).stdout, /only member/);
+  assert.match((await runProgram(bin("etcdutl"), recover)).stdout, /Nothing to do/);
+  const audit = join(directory, "audit.log");
+  const survivor = nodes[0].start(...flags, "--audit-log", audit);
+  await returning.serving();
+  assert.ok(readdirSync(nodes[1].dataDir).some((name) => name.startsWith("removed-")));
+  assert.equal(await etcdctl(nodes[1], "get", "key", "--consistency=s"), "key\nvalue\n");
+  await Promise.all([returning.stop(), survivor.stop()]);
+  assert.match(readFileSync(audit, "utf8"), /recover-quorum.*\n.*add-learner/);
+});
+
+test("with authentication on, joining needs the token", async (t) => {
+  const directory = freshDirectory(t);
+  const [first, second] = (await nodesIn(directory, 2)) as [Node, Node];
+  let server = first.start();
+  await server.serving();
+  const fromBrowser = { method: "POST", headers: { origin: "http://example.com" }, body: "{}" };
+  assert.equal((await fetch(`${first.peerUrl}/cluster/join`, fromBrowser)).status, 403);
+  assert.equal((await fetch(`${first.peerUrl}/cluster/join`, { method: "POST", body: "[" })).status, 400);
+  for (const command of ["user add root:secret", "user grant-role root root", "auth enable"])
+    await etcdctl(first, ...command.split(" "));
+  const refused = second.start("--join", first.peerUrl);
+  assert.equal((await refused.exited).code, 1);
+  assert.match(refused.stderr, /need peer mTLS or --join-token-file/);
+
+  const token = ["--join-token-file", join(directory, "token")];
+  writeFileSync(token[1]!, "shared\n");
+  await server.stop();
+  server = first.start(...token);
+  const joiner = second.start("--join", first.peerUrl, ...token);
+  await joiner.serving();
+  assert.match(await etcdctl(first, "--user=root:secret", "member", "list"), /started, m1,/);
+  await Promise.all([joiner.stop(), server.stop()]);
+});
