@@ -162,6 +162,17 @@ test("a promotion in the log needs the learner's vote too, and then does not blo
   assert.equal(group.applied[1]!.filter(({ type }) => type !== 0).length, 1);
 });
 
+test("a candidate asks the witness once per term, so that it goes on campaigning", () => {
+  const group = new Group({ voters: 2 });
+  group.node(1).setWitness(1);
+  group.isWitnessUp = false;
+  group.cut(2);
+  tickOnly(group, 1);
+  const terms = group.witnessRequests.map(({ term }) => term);
+  assert.ok(terms.length > 1);
+  assert.deepEqual(terms, [...new Set(terms)]);
+});
+
 test("a witness does not count with an odd number of voters", () => {
   const group = new Group({ voters: 3 });
   for (const node of group.nodes) node.setWitness(1);

@@ -59,6 +59,9 @@ export function takeWitnessResponse(raft: Raft, sent: WitnessRequest, record: Wi
   else if (record !== undefined && sent.type === "hold") {
     raft.config.logger?.warn(`${raft.id} stepped down at term ${raft.term}: the witness is at term ${record.term}`);
     becomeFollower(raft, raft.term, noNode);
+  } else if (sent.type === "vote") {
+    // A candidate asks once per term. It does not campaign while it waits, so retries could keep it from ever asking the voters again.
+    witness.waitTicks = Number.POSITIVE_INFINITY;
   } else witness.waitTicks = Math.ceil(raft.config.electionTick / 2);
 }
 
