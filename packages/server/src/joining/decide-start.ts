@@ -42,7 +42,9 @@ export function decideStart(view: StartView): StartDecision {
     return { kind: "bootstrap", placement, reason: `${initial.self?.name} has bootstrapped it with this member` };
   }
   const leader = responses.find(({ status }) => status?.isLeader);
-  return leader ? { kind: "join", leaderUrl: leader.url } : wait(`cluster ${first.clusterId} has no reachable leader`);
+  if (leader !== undefined) return { kind: "join", leaderUrl: leader.url };
+  const failures = responses.flatMap(({ url, error }) => (error === undefined ? [] : `${url}: ${error}`));
+  return wait([`cluster ${first.clusterId} has no reachable leader`, ...failures].join("; "));
 }
 
 function decideBootstrap({ self, bootstrapExpect, hasOldData, responses }: StartView): StartDecision {

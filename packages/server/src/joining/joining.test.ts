@@ -229,6 +229,20 @@ test("quorum recovery on all members at once does not split the cluster", async 
   assert.ok((world.actions["recover-quorum"] ?? 0) <= 1);
 });
 
+test("a recovery that is requested while the member starts does not wait for a later start", async () => {
+  const { world, hosts, logged, converge } = await clusterOf(3);
+  hosts[0].kill();
+  const lock = await hosts[0].disk.lockDirectory(dataDir);
+  hosts[0].start();
+  await logged(/waiting for another process/);
+  await scheduleRecovery(hosts[0].disk, { dataDir, once: undefined });
+  await lock.release();
+  await converge();
+  for (const host of hosts) host.kill();
+  await converge();
+  assert.deepEqual(world.actions, { bootstrap: 3, "cancel-quorum-recovery": 1 });
+});
+
 test("a recovery token that met an empty volume is used up", async () => {
   const { hosts, converge } = hostsOf(1);
   await hosts[0].disk.mkdir(dataDir);

@@ -12,6 +12,7 @@ import {
   type MemberPorts,
   recordAction,
   type StartPlan,
+  whenFree,
 } from "../member/index.ts";
 import { formatId, parseId } from "../membership/index.ts";
 import type { PeerAnswer, PeerClient, PeerIdentity, PeerNetwork, PeerRequest } from "../ports/index.ts";
@@ -107,10 +108,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       this.#earlyActions.push({ action: "set-data-aside", reason: `${error.message}; its data is in ${path}` });
       return this.#startMember(callbacks);
     });
-    if (this.#isRecovering) {
-      await endRecovery(disk, options.dataDir).catch((error) => member.stop().then(() => Promise.reject(error)));
-      this.#earlyActions.push({ action: "recover-quorum", reason: "etcdutl recover-quorum was run on its data" });
-    }
+    await this.#finishRecovery().catch((error) => member.stop().then(() => Promise.reject(error)));
     return member;
   }
 
@@ -190,19 +188,39 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   /** Takes up a scheduled recovery, unless the listed peers show that it would split the cluster. */
   async #checkRecovery(): Promise<void> {
-    const { disk, log } = this.#ports;
+    const { disk } = this.#ports;
     const { dataDir } = this.#options;
-    // Set before asking: of two members that recover at once, at least one then sees the other.
-    this.#isRecovering = await isRecoveryScheduled(disk, dataDir);
-    if (!this.#isRecovering) return;
-    const rival = (await this.#survey({})).find(
-      ({ status }) => status?.isLeader || (status?.state === "recovering" && !this.#isOwn(status)),
-    );
-    if (rival === undefined) return;
-    const reason = `${rival.url} ${rival.status!.isLeader ? "is a leader with a quorum" : "is recovering too"}`;
-    log.error("canceled the quorum recovery", { reason });
-    this.#earlyActions.push({ action: "cancel-quorum-recovery", reason });
+    if (!(await isRecoveryScheduled(disk, dataDir))) return;
+    // Another process on this directory may be carrying the recovery out.
+    const lock = await whenFree(this.#ports, dataDir, () => disk.lockDirectory(dataDir));
+    try {
+      // Set before asking: of two members that recover at once, at least one then sees the other.
+      this.#isRecovering = await isRecoveryScheduled(disk, dataDir);
+      const rival = (this.#isRecovering ? await this.#survey({}) : []).find(
+        ({ status }) => status?.isLeader || (status?.state === "recovering" && !this.#isOwn(status)),
+      );
+      if (rival === undefined) return;
+      const what = rival.status!.isLeader ? "is a leader with a quorum" : "is recovering too";
+      await this.#cancelRecovery(`${rival.url} ${what}`);
+    } finally {
+      await lock.release();
+    }
+  }
+
+  /** Leaves no recovery request behind a member that has started, where it would surprise a later start. */
+  async #finishRecovery(): Promise<void> {
+    const { disk } = this.#ports;
+    const { dataDir } = this.#options;
+    if (!(await isRecoveryScheduled(disk, dataDir))) return;
+    if (!this.#isRecovering) return this.#cancelRecovery("it was requested during this start: stop the member first");
     await endRecovery(disk, dataDir);
+    this.#earlyActions.push({ action: "recover-quorum", reason: "etcdutl recover-quorum was run on its data" });
+  }
+
+  async #cancelRecovery(reason: string): Promise<void> {
+    this.#ports.log.error("canceled the quorum recovery", { reason });
+    this.#earlyActions.push({ action: "cancel-quorum-recovery", reason });
+    await endRecovery(this.#ports.disk, this.#options.dataDir);
     this.#isRecovering = false;
   }
 

@@ -28,6 +28,7 @@ const checkGapMsMax = 15_000;
 
 const failure = (status: number, error: string) => jsonResponse(status, { error });
 const retry = (reason: string) => failure(joinStatuses.retry, reason);
+const requestOf = ({ name, peerUrls }: Participant) => `${name} at ${peerUrls.join(",")} was started with --join`;
 
 /** Handles the join requests that reach one member. */
 export class Registrar {
@@ -54,7 +55,7 @@ export class Registrar {
     if (!(await this.#leads())) return retry("the leader has changed");
     const refusal = await this.#auth.refusal(member, fields["token"]);
     if (refusal !== undefined) {
-      member.ports.log.warn("rejected a join request", { name: joiner.name, reason: refusal });
+      recordAction(member, { action: "add-learner", reason: requestOf(joiner), error: new Error(refusal) });
       return failure(joinStatuses.refused, refusal);
     }
     const problem = await this.#checkUrls(joiner);
@@ -153,8 +154,7 @@ export class Registrar {
       }
       const outcome = await cluster.changes.addLearner(learner);
       if (outcome instanceof Error) return retry(`cannot add a learner: ${outcome.message}`);
-      const reason = `${joiner.name} at ${joiner.peerUrls.join(",")} was started with --join`;
-      recordAction(this.#member, { action: "add-learner", memberId: learner.id, reason });
+      recordAction(this.#member, { action: "add-learner", memberId: learner.id, reason: requestOf(joiner) });
     }
     const members = membership.members.map(participantOf);
     const placement: Placement = { clusterId: formatId(clusterId), members, isBootstrap: false };
