@@ -19,6 +19,7 @@ import {
   watchDescriptors,
 } from "./adapters/index.ts";
 import {
+  leaveCluster,
   logConfiguration,
   olderMetricNames,
   RemovedError,
@@ -45,9 +46,10 @@ function readBuild(): { readonly version: string; readonly commit: string } {
 
 async function main(): Promise<void> {
   if (process.argv[2] === "gateway") return runGateway(process.argv.slice(3));
+  const { leaving, argv } = splitLeave(process.argv.slice(2));
   const { version, commit } = readBuild();
   const parsed = parseConfig({
-    argv: process.argv.slice(2),
+    argv,
     env: process.env,
     readFile: (path) => readFileSync(path),
     parseYaml,
@@ -63,7 +65,7 @@ async function main(): Promise<void> {
   });
   if ("help" in parsed) return void process.stdout.write(parsed.help);
   if ("version" in parsed) return void process.stdout.write(parsed.version);
-  if (parsed.ok) return run(parsed.config, parsed.warnings);
+  if (parsed.ok) return leaving === undefined ? run(parsed.config, parsed.warnings) : runLeave(parsed.config, leaving);
   process.stderr.write(`${parsed.error}\n${parsed.usage ?? ""}`);
   process.exitCode = parsed.exitCode;
 }
@@ -159,6 +161,27 @@ function switchLevelOnSignal(log: PinoLogger, level: LogLevel): void {
     log.info("log level changed", { "log-level": now });
     log.setLevel(now);
   });
+}
+
+/** Splits `leave NAME… FLAGS` into the members and the flags. `leaving` is undefined for any other command line. */
+function splitLeave(words: readonly string[]): { leaving: string[] | undefined; argv: readonly string[] } {
+  if (words[0] !== "leave") return { leaving: undefined, argv: words };
+  const firstFlag = words.findIndex((word) => word.startsWith("-"));
+  const end = firstFlag < 0 ? words.length : firstFlag;
+  return { leaving: words.slice(1, end), argv: words.slice(end) };
+}
+
+/** Runs `etcd leave`. It logs to stderr, because the configured outputs belong to the running member. */
+async function runLeave(config: ServerConfig, members: readonly string[]): Promise<void> {
+  const log = new PinoLogger({ level: "info", format: config.log.format, outputs: ["stderr"] });
+  const ports = { clock: new NodeClock(), disk: new NodeDisk(), metrics: new PromMetrics({ process: false }), log };
+  try {
+    await leaveCluster({ config, ...ports }, members);
+  } catch (error) {
+    log.error("failed to leave the cluster", { error: reasonOf(error) });
+    process.exit(1);
+  }
+  process.exit(0);
 }
 
 /** Runs `etcd gateway …`, which needs no data directory and no member. */

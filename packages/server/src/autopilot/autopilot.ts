@@ -5,6 +5,7 @@
  * Invariants: one action at a time, decided from a survey that began after the previous action ended, in the current term.
  */
 import { encodeExtension, type Setting } from "../apply/index.ts";
+import { jsonResponse, type PeerAuth } from "../joining/index.ts";
 import {
   type AutopilotSettings,
   type Member,
@@ -15,8 +16,9 @@ import {
 import { formatId } from "../membership/index.ts";
 import type { PeerAnswer, PeerRequest, Timer } from "../ports/index.ts";
 import { type Action, type ClusterHealth, decide, isStable, pendingSettings } from "./decide.ts";
-import { type HealthReport, healthReportPath, jsonAnswer } from "./health-report.ts";
+import { type HealthReport, healthReportPath } from "./health-report.ts";
 import { HealthSurvey } from "./health-survey.ts";
+import { answerLeave, leavePath } from "./leave.ts";
 import { defaultPriority, defaultSettings, isSameSettings } from "./settings.ts";
 import { autopilotExtension } from "./stored-settings.ts";
 
@@ -31,6 +33,7 @@ const shortLeadershipMs = 60_000;
 export class Autopilot implements Service {
   readonly #member: Member;
   readonly #cluster: MemberCluster;
+  readonly #auth: PeerAuth | undefined;
   readonly #stored: Setting<AutopilotSettings>;
   /** The time of the last request to leave, by member ID. */
   readonly #leavingMs = new Map<bigint, number>();
@@ -46,7 +49,9 @@ export class Autopilot implements Service {
   #servingSinceMs: number | undefined;
   #lastRefusal: string | undefined;
 
-  constructor(member: Member, cluster: MemberCluster) {
+  /** Without `auth`, peers cannot ask for members to leave. */
+  constructor(member: Member, cluster: MemberCluster, auth: PeerAuth | undefined) {
+    this.#auth = auth;
     this.#member = member;
     this.#cluster = cluster;
     this.#stored = member.state.extensions.stateOf(autopilotExtension);
@@ -71,8 +76,12 @@ export class Autopilot implements Service {
     this.#leavingMs.clear();
   }
 
-  answerPeer({ method, path }: PeerRequest): Promise<PeerAnswer> | undefined {
-    return method === "GET" && path === healthReportPath ? Promise.resolve(jsonAnswer(200, this.#report())) : undefined;
+  answerPeer({ method, path, body }: PeerRequest): Promise<PeerAnswer> | undefined {
+    if (method === "POST" && path === leavePath && this.#auth !== undefined)
+      return answerLeave({ member: this.#member, auth: this.#auth, askToLeave: (ids) => this.askToLeave(ids) }, body);
+    return method === "GET" && path === healthReportPath
+      ? Promise.resolve(jsonResponse(200, this.#report()))
+      : undefined;
   }
 
   /** Asks this leader to remove members as soon as that is safe. The caller must have authorized it, and repeats it until they are gone. */

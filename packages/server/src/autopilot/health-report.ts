@@ -1,7 +1,9 @@
 /** The report that a member gives the leader about itself, on the peer port. It changes nothing and holds no secrets. */
+
+import { fieldsOf } from "../joining/index.ts";
 import type { AutopilotSettings } from "../member/index.ts";
 import { formatId } from "../membership/index.ts";
-import type { PeerAnswer, PeerNetwork } from "../ports/index.ts";
+import type { PeerNetwork } from "../ports/index.ts";
 import { isAmount, settingsOf } from "./settings.ts";
 
 /** The peer endpoint that serves a `HealthReport`. */
@@ -22,21 +24,6 @@ export interface HealthReport {
   /** The target of the last `move-leader` that it received as the leader, and how long ago that was. */
   readonly movedTo: string | undefined;
   readonly movedAgoMs: number | undefined;
-}
-
-/** Returns a JSON response to a peer. */
-export function jsonAnswer(status: number, value: unknown): PeerAnswer {
-  const body = new TextEncoder().encode(JSON.stringify(value));
-  return { status, headers: { "Content-Type": "application/json" }, body };
-}
-
-/** Returns the fields of the JSON object in a body; none if it is not one. */
-export function fieldsOf(body: Uint8Array): Record<string, unknown> {
-  try {
-    return { ...JSON.parse(new TextDecoder().decode(body)) };
-  } catch {
-    return {};
-  }
 }
 
 /** Requests a member's report. Resolves with undefined if there is no valid one, or another member responds at its URL. */

@@ -2,8 +2,8 @@
 
 import { DecodeError } from "@etcd-ts/proto";
 import { replicatedSetting } from "../apply/index.ts";
+import { fieldsOf } from "../joining/index.ts";
 import type { AutopilotSettings } from "../member/index.ts";
-import { fieldsOf } from "./health-report.ts";
 import { settingsOf } from "./settings.ts";
 
 /** The kind of entry that stores the settings. A member that advertises it also serves health reports. */

@@ -6,6 +6,7 @@ export {
   type MemoryData,
   startEmbedded,
 } from "./embedded/start-embedded.ts";
+export { leaveCluster } from "./process/leave-cluster.ts";
 export { startLegacyMachine } from "./process/legacy-machine.ts";
 export { olderMetricNames } from "./process/older-metric-names.ts";
 export { logConfiguration, type ProcessFacts } from "./process/server-log.ts";

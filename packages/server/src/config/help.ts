@@ -9,6 +9,9 @@ export const usageText = `Usage:
   etcd [flags]
     Start an etcd member.
 
+  etcd leave [NAME|PEER_URL ...] [flags]
+    Ask the cluster to remove these members (default: --name). Takes a member's flags, and authenticates like --join.
+
   etcd gateway start [flags]
     Run a TCP proxy that forwards connections to members. See etcd gateway --help.
 

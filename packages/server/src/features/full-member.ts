@@ -4,6 +4,7 @@ import type { Extension } from "../apply/index.ts";
 import { Autopilot } from "../autopilot/index.ts";
 import { Backup, type BackupOptions, type BackupStatus } from "../backup/index.ts";
 import { Doctor } from "../doctor/index.ts";
+import type { PeerAuth } from "../joining/index.ts";
 import { type JournalStart, startJournalServer } from "../journal/index.ts";
 import {
   type ClientTraffic,
@@ -36,6 +37,8 @@ export interface FeaturePorts {
   readonly backup?: BackupOptions | undefined;
   /** The access to witness stores. If absent, the member cannot use a witness. */
   readonly witness?: WitnessOptions | undefined;
+  /** Authenticates requests to leave on the peer port. If absent, there are none. */
+  readonly peerAuth?: PeerAuth | undefined;
   /** Replaces the extensions of this release. Only tests set it. */
   readonly extensions?: readonly Extension[];
 }
@@ -68,7 +71,8 @@ export class FullMember extends Member {
     limitPendingWrites(this.admission, { memory, proposals: this.proposer.pending });
     this.replica = new Replica(this, ports.replicaSource);
     this.#backup = ports.backup && new Backup(this, ports.backup, (parent) => this.replica.isPromotedFrom(parent));
-    this.autopilot = this.cluster instanceof MemberCluster ? new Autopilot(this, this.cluster) : undefined;
+    this.autopilot =
+      this.cluster instanceof MemberCluster ? new Autopilot(this, this.cluster, ports.peerAuth) : undefined;
     this.witness = new Witness(this, ports.witness);
     this.doctor.addFacts(() => ({ witness: this.witness.report() }));
     this.addServices([this.witness, this.autopilot, memory, this.replica, this.#backup, this.doctor]);

@@ -153,7 +153,8 @@ function decodeUrls(value: unknown): string[] | undefined {
   return urls?.ok ? urls.value.map(({ text }) => text) : undefined;
 }
 
-function textsOf(value: unknown): string[] {
+/** Returns the strings in a parsed JSON array; none if the value is not an array. */
+export function textsOf(value: unknown): string[] {
   return Array.isArray(value) ? value.filter((one) => typeof one === "string") : [];
 }
 
