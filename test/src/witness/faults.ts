@@ -39,7 +39,7 @@ export async function runFaults(stage: Stage & { store: "s3" | "folder"; isSampl
   const api = new ApiServer(dir);
   let count = 0;
   const write = async () => {
-    const body = { metadata: { name: `probe-${count++}` }, data: {} };
+    const body = { metadata: { name: `probe-${count++}` }, data: { state: "probe" } };
     assert.equal(
       (await api.request({ method: "POST", path: "/api/v1/namespaces/default/configmaps", body })).status,
       201,

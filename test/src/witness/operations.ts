@@ -5,7 +5,14 @@ import { join } from "node:path";
 import { openWitnessStore } from "@etcd-ts/server/node";
 import { witnessStoreContract } from "@etcd-ts/server/testing";
 import { attempt, memberFlags, openS3, printed, snapshot } from "../backup/index.ts";
-import { bin, type ClusterMember, type ProcessCluster, ServerProcess } from "../harness/index.ts";
+import {
+  bin,
+  type ClusterMember,
+  eventually,
+  freePorts,
+  type ProcessCluster,
+  ServerProcess,
+} from "../harness/index.ts";
 import { openMinio } from "./minio.ts";
 import { endpointOf, expectStatus, withCluster } from "./with-cluster.ts";
 
@@ -62,7 +69,7 @@ export async function runMistakes(dir: string): Promise<void> {
 }
 
 /** A restored cluster gets a witness of its own, and a lost member is replaced. */
-export async function runFeatures(dir: string): Promise<void> {
+export async function runBackup(dir: string): Promise<void> {
   const [url, archive] = [`file://${dir}/witness`, `file://${dir}/archive`];
   mkdirSync(join(dir, "witness"));
   await withCluster({ flags: ["--witness-url", url, "--backup-url", archive] }, async (cluster) => {
@@ -90,6 +97,43 @@ export async function runFeatures(dir: string): Promise<void> {
   });
 }
 
+/** Two members bootstrap with `--join`. The preferred leader loses its disk, rejoins by itself, and leads again. */
+export async function runJoin(dir: string): Promise<void> {
+  mkdirSync(join(dir, "witness"));
+  const ports = await freePorts(4);
+  const peerUrls = [1, 3].map((at) => `http://127.0.0.1:${ports[at]}`).join();
+  const flags = ["--join", peerUrls, "--bootstrap-expect", "2", "--witness-url", `file://${dir}/witness`];
+  const start = (at: number) =>
+    ServerProcess.spawn({
+      binary: bin("etcd"),
+      bootstrapsAlone: false,
+      ports: [ports[2 * at]!, ports[2 * at + 1]!],
+      dataDir: join(dir, `m${at}`),
+      flags: [...flags, "--name", `m${at}`, "--leader-priority", String(at), "--log-level", "info"],
+    });
+  const servers = await Promise.all([start(0), start(1)]);
+  const [other] = servers;
+  const isLeader = async ({ endpoint }: ServerProcess) =>
+    /^etcd_server_is_leader 1$/m.test(await (await fetch(`http://${endpoint}/metrics`)).text()) || undefined;
+  try {
+    await printed(other.endpoint, "witness status", /state: ready/);
+    await servers[1].kill();
+    rmSync(servers[1].dataDir, { recursive: true });
+    await printed(other.endpoint, "put written degraded", /OK/);
+    await printed(other.endpoint, "doctor", /critical \(witness\)/);
+    servers[1] = await start(1);
+    await eventually("the preferred member leads", () => isLeader(servers[1]), 90_000);
+    await printed(other.endpoint, "doctor --skip fsync", /OK: The cluster tolerates 1 failure/);
+    await other.kill();
+    await printed(servers[1].endpoint, "get written", /degraded/);
+  } catch (error) {
+    for (const { output } of servers) console.error(output.slice(-6_000));
+    throw error;
+  } finally {
+    await Promise.all(servers.map((server) => server.kill()));
+  }
+}
+
 /** The copy runs on other ports, and cannot reach the cluster, which is stopped meanwhile. */
 async function refuseClone(cluster: ProcessCluster, dataDir: string): Promise<void> {
   const original = cluster.members[0]!;
@@ -110,7 +154,7 @@ async function refuseClone(cluster: ProcessCluster, dataDir: string): Promise<vo
 }
 
 async function refuseGoMembers(url: string): Promise<void> {
-  await withCluster({ flags: ["--strict-reconfig-check=false"] }, async (cluster) => {
+  await withCluster({ flags: ["--strict-reconfig-check=false", "--compat", "3.4"] }, async (cluster) => {
     const first = cluster.members[0]!;
     await ctl(first, `witness set ${url}`, [0, /state: ready/]);
     const go = await cluster.plan("go");
