@@ -61,7 +61,8 @@ export async function runMistakes(dir: string): Promise<void> {
     await ctl(first, "get only", [0, /first/]);
 
     await first.process?.kill();
-    await cluster.run(second, "existing", { flags: ["--force-new-cluster"] });
+    assert.equal((await attempt("etcdutl", ["recover-quorum", "--data-dir", cluster.dataDirOf(second)])).code, 0);
+    await cluster.run(second);
     await ctl(second, "get only", [0, /^$/]);
     await expectStatus(second, /state: none/);
   });
