@@ -4,6 +4,7 @@
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { Extension, ExtensionState } from "../apply/index.ts";
+import { Membership } from "../membership/index.ts";
 
 /** The descriptor of the extension `witness`. */
 export const witnessExtension: Extension<ExtensionState & { isSet(): boolean }> = {
@@ -15,6 +16,13 @@ export const witnessExtension: Extension<ExtensionState & { isSet(): boolean }> 
     lack: "use a witness",
     remedy: 'run "etcdctl witness remove"',
     snapshotRefusal: "the cluster has a witness, and the member is not known to support that: upgrade that member",
+  },
+  export: (backend) => {
+    const { witness } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
+    const warning =
+      "Go etcd has no witness, so it is dropped. Members that still have it ignore Go etcd: export all members, or " +
+      'restart this one and run "etcdctl witness remove" first';
+    return { warning: witness && warning };
   },
   open: ({ membership }) => ({
     isSet: () => membership.witness !== undefined,
