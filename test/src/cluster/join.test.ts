@@ -48,8 +48,7 @@ test("three members bootstrap, replace a wiped one, and recover from quorum loss
   await processes[2].serving();
   assert.equal(await etcdctl(nodes[2], "get", "key", "--consistency=s"), "key\nvalue\n");
 
-  for (const one of processes) one.kill("SIGKILL");
-  await Promise.all(processes.map(({ exited }) => exited));
+  await Promise.all(processes.map((one) => one.kill("SIGKILL")));
   // m1 starts first, so it learns of its removal while it looks for a leader.
   const returning = nodes[1].start(...flags);
   await returning.logged("starting local member");
