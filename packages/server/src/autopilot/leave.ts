@@ -99,6 +99,7 @@ export async function requestLeave(
 /** Reads a response. One from another kind of server, or from a member that is starting, gets status 0, like none at all. */
 function outcomeOf({ status, body }: PeerAnswer): { status: number; message: string; leaderUrls: string[] } {
   const { message, leaderUrls } = fieldsOf(body);
-  if (typeof message === "string") return { status, message, leaderUrls: textsOf(leaderUrls) };
+  const isKnown = Object.values<number>(statuses).includes(status);
+  if (isKnown && typeof message === "string") return { status, message, leaderUrls: textsOf(leaderUrls) };
   return { status: 0, message: `status ${status}: not a running member of etcd-ts 1.1 or later`, leaderUrls: [] };
 }

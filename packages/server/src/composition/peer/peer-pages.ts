@@ -12,7 +12,8 @@ import { type HttpHandler, type HttpRequest, type HttpRoute, releaseHeader } fro
 import type { Dashboard } from "../client/dashboard.ts";
 import type { RouteProtection } from "../client/http-access.ts";
 
-const trafficPaths = /^\/(?:raft\/|leases(?:\/|$)|members\/(?:promote\/|hashkv$)|downgrade\/|v2\/held$)/;
+const trafficPaths =
+  /^\/(?:raft\/|cluster\/leave$|leases(?:\/|$)|members\/(?:promote\/|hashkv$)|downgrade\/|v2\/held$)/;
 
 type PeerPagesConfig = Pick<ServerConfig, "compat" | "legacyCluster" | "peerAuth">;
 
