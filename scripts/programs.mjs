@@ -75,6 +75,8 @@ export const programs = {
     limits: compiled("test/dist/large/limits.js"),
     properties: script("properties.mjs"),
     seeds: script("seeds.mjs"),
+    // [--only lifecycle|tls|priority] [--sample]
+    "self-management": compiled("test/dist/self-management/run.js"),
     sim: compiled("test/dist/sim/main.js", ({ main }, args) => main(args, (line) => console.log(line))),
     soak: compiled("test/dist/soak/run.js", withoutBinary),
     traces: script("traces.mjs"),
