@@ -69,8 +69,8 @@ async function fillDisk(stage: Stage, isLeader: boolean): Promise<void> {
   await stage.run(victim);
 }
 
-/** Every member leads in turn. Writes that are forwarded during a transfer time out. */
-async function transferLeadership(stage: Stage): Promise<void> {
+/** Every member leads in turn. */
+export async function transferLeadership(stage: Stage): Promise<void> {
   const { leader, followers } = await stage.roles();
   for (const member of [...followers, leader]) {
     await stage.cluster.lead(member);

@@ -2,7 +2,7 @@
 import { services } from "@etcd-ts/proto";
 import { eventually } from "../harness/index.ts";
 import { requestOf } from "../sim/index.ts";
-import type { Episode } from "./episodes.ts";
+import { type Episode, transferLeadership } from "./episodes.ts";
 import { limits } from "./outages.ts";
 import type { Stage } from "./stage.ts";
 
@@ -40,9 +40,10 @@ async function saveSnapshots(stage: Stage): Promise<void> {
   }
 }
 
-/** All maintenance by name. Leadership transfers, rolling restarts and member changes are among the faults, because requests may fail. */
+/** All maintenance by name. Rolling restarts and member changes are among the faults, because requests may fail. */
 export const maintenanceEpisodes: ReadonlyMap<string, Episode> = new Map<string, Episode>([
   ["compact", compact],
   ["defragment all in turn", defragment],
   ["save a snapshot of each", saveSnapshots],
+  ["transfer the leadership", transferLeadership],
 ]);

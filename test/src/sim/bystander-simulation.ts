@@ -155,11 +155,7 @@ class BystanderSimulation {
       for (const host of this.#hosts) host.slowDown({ delayMs: 20 + random.below(100), forMs: 5_000 });
       return this.#pass(5_000);
     }
-    if (name === "moveLeader") {
-      this.#healthy = [];
-      const targetId = this.#pick(this.#hosts).life?.member?.memberId ?? 0n;
-      return void (await this.#call(Maintenance.MoveLeader, { targetId }, { host: leader }));
-    }
+    if (name === "moveLeader") return this.#moveLeader(leader);
     const forMs = name === "hungDisk" ? 9_000 : name === "restart" ? random.below(3_000) : 5_000 + random.below(1_500);
     // One of two members waits an election timeout for the other before it uses the witness.
     this.#healthy = victim === leader || this.#hosts.length === 2 ? [] : this.#hosts.filter((host) => host !== victim);
@@ -181,6 +177,19 @@ class BystanderSimulation {
     this.#healthy = [];
     for (let i = 0; i < hosts.length / 2; i++) hosts[(hosts.indexOf(victim) + i) % hosts.length]!.crash("power", forMs);
     await this.#pass(forMs);
+  }
+
+  /** Every member is probed and gets a write just as the transfer begins, and none of that may fail. */
+  async #moveLeader(leader: SimulatedHost): Promise<void> {
+    const targetId = this.#pick(this.#hosts).life?.member?.memberId ?? 0n;
+    let pending = this.#hosts.length;
+    for (const host of this.#hosts) {
+      this.#probe(host);
+      this.#write(host, () => pending--);
+    }
+    await this.#call(Maintenance.MoveLeader, { targetId }, { host: leader });
+    await this.#pass(2_000);
+    if (pending > 0) this.#complain(`${pending} writes during a leadership transfer were not acknowledged`);
   }
 
   /** Writes keys, watched or not, and removes them in one entry that takes longer than a bystander's TTL. */
@@ -243,19 +252,20 @@ class BystanderSimulation {
   async #pass(ms: number): Promise<void> {
     for (let passedMs = 0; passedMs < ms && this.#complaint === undefined; passedMs += tickMs) {
       for (const bystander of this.#bystanders) bystander.tick();
-      if (this.#bystanders.length > 0 && this.#random.below(2) === 0) this.#write();
+      if (this.#bystanders.length > 0 && this.#random.below(2) === 0) this.#write(this.#pick(this.#hosts));
       if (this.#random.below(3) === 0) for (const host of this.#healthy) this.#probe(host);
       await this.#world.runUntil(this.#nowMs + tickMs);
     }
   }
 
-  #write(): void {
-    const { life } = this.#pick(this.#hosts);
+  #write({ life }: SimulatedHost, onAcknowledged?: () => void): void {
     if (life?.serving !== true) return;
     const request = PutRequest.create({ key: bytesOf(`w/${this.#random.below(10)}`) });
     life.clock.enter(() =>
       life.calls.call(KV.Put, request, (answer) => {
-        if (answer.ok) this.#expect(answer.response.header!.revision, 1);
+        if (!answer.ok) return;
+        this.#expect(answer.response.header!.revision, 1);
+        onAcknowledged?.();
       }),
     );
   }

@@ -6,14 +6,20 @@
  * A leader with idle time does not delay proposals, because pipelined batches have lower latency. Neither does a single-member
  * cluster. Bound: the delay is at most `heldMsMax`, so distant or unreachable members cannot stall proposals. Each member's
  * proposals stay in order.
+ *
+ * The Raft core drops proposals during a leadership transfer or an election, and the peer that forwarded them cannot know. They are
+ * parked here and submitted again once there is a leader. They were never in a log, so none is applied twice.
  */
-import { type Message, MessageType, newMessage, payloadsSize, type RawNode } from "@etcd-ts/raft";
+import { type Message, MessageType, newMessage, noNode, payloadsSize, type RawNode } from "@etcd-ts/raft";
 import type { Clock, Timer } from "../../ports/index.ts";
 import { ReturningWriters } from "./returning-writers.ts";
 
 const heldMsMax = 5;
 /** Size limit for merging forwarded proposals into one message. Above it, the per-message overhead is negligible. */
 const joinedBytesMax = 64 * 1024;
+/** Bounds of parked proposals. Beyond them, proposals are lost like any message, and their requests time out. */
+const parkedMsMax = 2_000;
+const parkedBytesMax = 32 * 1024 * 1024;
 
 /** Dependencies of `ProposalBatcher`: a clock, the Raft core, and a callback to its driver. */
 export interface ProposalBatcherParts {
@@ -34,6 +40,9 @@ export class ProposalBatcher {
   /** Index of the last entry of the in-flight batch; 0 if no commit is awaited. */
   #awaitedIndex = 0;
   #timer: Timer | undefined;
+  #parked: Message[] = [];
+  #parkedBytes = 0;
+  #parkedSinceMs = 0;
 
   constructor(parts: ProposalBatcherParts) {
     this.#parts = parts;
@@ -58,11 +67,10 @@ export class ProposalBatcher {
     this.#writers.arrived(entries.length);
     if (this.#joined === undefined || this.#joinedBytes + sizeBytes > joinedBytesMax) {
       const joined = newMessage(MessageType.prop, message.to);
-      joined.from = message.from;
       joined.entries = [];
       this.#joined = joined;
       this.#joinedBytes = 0;
-      this.add(() => this.#parts.node.step(joined));
+      this.add(() => this.#submit(joined));
     }
     this.#joinedBytes += sizeBytes;
     for (let i = 0; i < entries.length; i++) this.#joined.entries.push(entries[i]!);
@@ -84,6 +92,7 @@ export class ProposalBatcher {
   /** Runs the queued proposals, unless the previous batch is uncommitted or expected writers are still missing. */
   release(): void {
     const { clock, node } = this.#parts;
+    if (this.#parked.length > 0) this.#unpark();
     if (this.#awaitedIndex > 0 && node.basicStatus().commit >= this.#awaitedIndex) {
       this.#awaitedIndex = 0;
       this.#writers.batchCommitted(clock.nowMs());
@@ -109,5 +118,25 @@ export class ProposalBatcher {
     this.#joined = undefined;
     this.#timer?.cancel();
     this.#timer = undefined;
+  }
+
+  #submit(message: Message): void {
+    const { clock, node } = this.#parts;
+    if (node.step(message) !== "dropped" || this.#parkedBytes >= parkedBytesMax) return;
+    if (this.#parked.length === 0) this.#parkedSinceMs = clock.nowMs();
+    this.#parked.push(message);
+    this.#parkedBytes += payloadsSize(message.entries);
+  }
+
+  /** Submits the parked proposals, for the last time, if a leader accepts proposals now. Drops them if they have waited too long. */
+  #unpark(): void {
+    const { clock, node } = this.#parts;
+    const { leader, transferee } = node.basicStatus();
+    const isExpired = clock.nowMs() - this.#parkedSinceMs > parkedMsMax;
+    if (!isExpired && (leader === noNode || transferee !== noNode)) return;
+    const parked = this.#parked;
+    this.#parked = [];
+    this.#parkedBytes = 0;
+    if (!isExpired) for (const message of parked) node.step(message);
   }
 }

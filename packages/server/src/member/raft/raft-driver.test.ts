@@ -304,3 +304,41 @@ test("entries for a follower that catches up do not make writers count twice", (
 test("a leader with time to spare waits for no writer", () => {
   assert.deepEqual(withOneWriterMissing({ isBusy: false }).appended, [1, 1, 1]);
 });
+
+/** A leader that is transferring leadership to member 2 when member 3 forwards a proposal. */
+function forwardedDuringTransfer() {
+  const made = leader([2n, 3n]);
+  made.driver.run((node) => node.transferLeader(2n));
+  const entries = [{ type: EntryType.normal, term: 0, index: 0, data: Uint8Array.of(7) }];
+  made.driver.step([{ ...newMessage(MessageType.prop, 1n), from: 3n, entries }]);
+  made.clock.runTurn();
+  assert.deepEqual(made.appended, []);
+  const electSuccessor = () => {
+    const heartbeat = made.hear(2n, MessageType.heartbeat, 0);
+    made.driver.step([{ ...heartbeat, term: heartbeat.term + 1 }]);
+    made.clock.runTurn();
+    made.driver.tick();
+    return made.sent.filter(({ type }) => type === MessageType.prop);
+  };
+  return { ...made, entries, electSuccessor };
+}
+
+test("a proposal that is forwarded during a leadership transfer goes to the new leader, once", () => {
+  const { entries, electSuccessor } = forwardedDuringTransfer();
+  assert.deepEqual(
+    electSuccessor().map((message) => [message.from, message.to, message.entries]),
+    [[1n, 2n, entries]],
+  );
+});
+
+test("a proposal that is forwarded during a leadership transfer is appended if the transfer fails", () => {
+  const { driver, appended } = forwardedDuringTransfer();
+  for (let ticks = 0; ticks < 12; ticks++) driver.tick();
+  assert.deepEqual(appended, [1]);
+});
+
+test("a forwarded proposal waits for a leader for at most two seconds", () => {
+  const { clock, electSuccessor } = forwardedDuringTransfer();
+  clock.advance(2_001);
+  assert.deepEqual(electSuccessor(), []);
+});
