@@ -28,37 +28,38 @@ function sizeIn(sizedMark: number): number {
   return size < exactBytesMax ? size : (size - exactBytesMax) * 1024;
 }
 
-/** Blocks of one size. Index 0 is never handed out, so that no handle is 0. */
+/** A block begins with three numbers: the position of its first pair in use, how many are, and the total size of its versions. */
+const [startField, countField, bytesField, headerLength] = [0, 1, 2, 3];
+
+/**
+ * Blocks of one size. Index 0 is never handed out, so that no handle is 0. All is kept in chunks: an array with an entry per
+ * block would stall the member each time that it grows.
+ */
 class SizeClass {
   readonly capacity: number;
+  readonly #blockLength: number;
   readonly #blocksPerChunk: number;
   readonly #chunks: (Float64Array | undefined)[] = [];
-  /** Per block: its first pair in use, and how many are. */
-  readonly starts: number[] = [0];
-  readonly counts: number[] = [0];
-  /** Per block: the total size of its versions. */
-  readonly bytes: number[] = [0];
   readonly #free: number[] = [];
+  #next = 1;
 
   constructor(sizeClass: number) {
     this.capacity = 2 ** sizeClass;
+    this.#blockLength = headerLength + this.capacity * 2;
     this.#blocksPerChunk = Math.max(1, chunkPairs / this.capacity);
   }
 
   allocate(): number {
-    const index = this.#free.pop() ?? this.counts.push(0) - 1;
+    const index = this.#free.pop() ?? this.#next++;
     assert(index <= indexMax, "the history of keys is full: compact more often");
-    this.#chunks[Math.floor(index / this.#blocksPerChunk)] ??= new Float64Array(
-      this.#blocksPerChunk * this.capacity * 2,
-    );
-    this.starts[index] = 0;
-    this.counts[index] = 0;
-    this.bytes[index] = 0;
+    const at = Math.floor(index / this.#blocksPerChunk);
+    this.#chunks[at] ??= new Float64Array(this.#blocksPerChunk * this.#blockLength);
+    const [chunk, header] = [this.chunkOf(index), this.headerOf(index)];
+    chunk[header + startField] = chunk[header + countField] = chunk[header + bytesField] = 0;
     return index;
   }
 
   release(index: number): void {
-    this.counts[index] = 0;
     this.#free.push(index);
     // A block that fills its chunk gives the memory back at once.
     if (this.#blocksPerChunk === 1) this.#chunks[index] = undefined;
@@ -68,16 +69,33 @@ class SizeClass {
     return this.#chunks[Math.floor(index / this.#blocksPerChunk)]!;
   }
 
+  /** Where the block begins in its chunk. */
+  headerOf(index: number): number {
+    return (index % this.#blocksPerChunk) * this.#blockLength;
+  }
+
+  get(index: number, field: number): number {
+    return this.chunkOf(index)[this.headerOf(index) + field]!;
+  }
+
+  add(index: number, field: number, amount: number): void {
+    this.chunkOf(index)[this.headerOf(index) + field]! += amount;
+  }
+
+  countOf(index: number): number {
+    return this.get(index, countField) | 0;
+  }
+
   /** Where the first pair in use stands in the chunk. */
   firstOf(index: number): number {
-    return ((index % this.#blocksPerChunk) * this.capacity + this.starts[index]!) * 2;
+    return this.headerOf(index) + headerLength + (this.get(index, startField) | 0) * 2;
   }
 
   /** Moves the pairs in use to the beginning of their block. */
   pack(index: number): void {
-    const first = this.firstOf(index);
-    this.chunkOf(index).copyWithin(first - this.starts[index]! * 2, first, first + this.counts[index]! * 2);
-    this.starts[index] = 0;
+    const [chunk, header, first] = [this.chunkOf(index), this.headerOf(index), this.firstOf(index)];
+    chunk.copyWithin(header + headerLength, first, first + this.countOf(index) * 2);
+    chunk[header + startField] = 0;
   }
 }
 
@@ -86,12 +104,12 @@ export class HistoryPool {
   readonly #classes: SizeClass[] = [];
 
   count(handle: number): number {
-    return handle === 0 ? 0 : this.#class(handle).counts[handle >>> classBits]!;
+    return handle === 0 ? 0 : this.#class(handle).countOf(handle >>> classBits);
   }
 
   /** The total size of the versions. */
   bytes(handle: number): number {
-    return handle === 0 ? 0 : this.#class(handle).bytes[handle >>> classBits]!;
+    return handle === 0 ? 0 : this.#class(handle).get(handle >>> classBits, bytesField);
   }
 
   mainAt(handle: number, position: number): number {
@@ -114,7 +132,7 @@ export class HistoryPool {
     const pairs = blocks.chunkOf(index);
     const first = blocks.firstOf(index);
     let low = 0;
-    let high = blocks.counts[index]!;
+    let high = blocks.countOf(index);
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (pairs[first + middle * 2]! <= main) low = middle + 1;
@@ -128,13 +146,13 @@ export class HistoryPool {
     const target = this.#withRoom(handle);
     const blocks = this.#class(target);
     const index = target >>> classBits;
-    const count = blocks.counts[index]!;
+    const count = blocks.countOf(index);
     const at = blocks.firstOf(index) + count * 2;
     const pairs = blocks.chunkOf(index);
     pairs[at] = main;
     pairs[at + 1] = mark;
-    blocks.counts[index] = count + 1;
-    blocks.bytes[index]! += sizeIn(mark);
+    blocks.add(index, countField, 1);
+    blocks.add(index, bytesField, sizeIn(mark));
     return target;
   }
 
@@ -143,16 +161,16 @@ export class HistoryPool {
     if (dropped === 0) return handle;
     const blocks = this.#class(handle);
     const index = handle >>> classBits;
-    const count = blocks.counts[index]! - dropped;
+    const count = blocks.countOf(index) - dropped;
     assert(count >= 0, "a history is shorter than what shall be dropped of it");
     if (count === 0) {
       blocks.release(index);
       return 0;
     }
     const [pairs, first] = [blocks.chunkOf(index), blocks.firstOf(index)];
-    for (let i = 0; i < dropped; i++) blocks.bytes[index]! -= sizeIn(pairs[first + i * 2 + 1]!);
-    blocks.starts[index] = blocks.starts[index]! + dropped;
-    blocks.counts[index] = count;
+    for (let i = 0; i < dropped; i++) blocks.add(index, bytesField, -sizeIn(pairs[first + i * 2 + 1]!));
+    blocks.add(index, startField, dropped);
+    blocks.add(index, countField, -dropped);
     return count <= blocks.capacity / 4 ? this.#move(handle, count) : handle;
   }
 
@@ -160,8 +178,8 @@ export class HistoryPool {
     if (handle === 0) return this.#allocate(0);
     const blocks = this.#class(handle);
     const index = handle >>> classBits;
-    const count = blocks.counts[index]!;
-    if (blocks.starts[index]! + count < blocks.capacity) return handle;
+    const count = blocks.countOf(index);
+    if (blocks.get(index, startField) + count < blocks.capacity) return handle;
     // With much room at the beginning packing pays for itself, with little the next size is due.
     if (count > blocks.capacity / 2) return this.#move(handle, count * 2);
     blocks.pack(index);
@@ -172,14 +190,14 @@ export class HistoryPool {
   #move(handle: number, room: number): number {
     const source = this.#class(handle);
     const sourceIndex = handle >>> classBits;
-    const count = source.counts[sourceIndex]!;
+    const count = source.countOf(sourceIndex);
     const target = this.#allocate(Math.ceil(Math.log2(room)));
     const blocks = this.#class(target);
     const index = target >>> classBits;
     const first = source.firstOf(sourceIndex);
     blocks.chunkOf(index).set(source.chunkOf(sourceIndex).subarray(first, first + count * 2), blocks.firstOf(index));
-    blocks.counts[index] = count;
-    blocks.bytes[index] = source.bytes[sourceIndex]!;
+    blocks.add(index, countField, count);
+    blocks.add(index, bytesField, source.get(sourceIndex, bytesField));
     source.release(sourceIndex);
     return target;
   }
