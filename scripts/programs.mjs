@@ -49,6 +49,8 @@ export const programs = {
     store: compiled("bench/dist/store/main.js"),
     // [--seconds N] [--rounds N] [--latency-ms N]
     witness: compiled("bench/dist/witness-cost.js"),
+    // --etcd BINARY --benchmark BINARY [--io-threads N,…] [--only ROW,…] [--rounds N] [--scale X] [--exec BINARY]
+    threads: compiled("bench/dist/shapes/threads.js"),
   },
   suite: {
     // [--seconds 20] [--seed N] [--exec BINARY]

@@ -93,11 +93,13 @@ function tableLine(row: string, rounds: Rounds): string {
   return `| ${[row, ...cells].join(" | ")} |`;
 }
 
-function brief(value: number): string {
+/** Formats a figure with three significant digits, or as a whole number. */
+export function brief(value: number): string {
   return value >= 100 ? Math.round(value).toLocaleString("en") : value.toPrecision(3);
 }
 
-function positive(option: string, text: string): number {
+/** Parses the value of an option, and throws unless it is a positive number. */
+export function positive(option: string, text: string): number {
   if (!(Number(text) > 0)) throw new Error(`${option} must be a positive number, not "${text}"`);
   return Number(text);
 }

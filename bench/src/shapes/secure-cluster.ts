@@ -30,10 +30,10 @@ export class SecureCluster {
   }
 
   /** Bootstraps a cluster and waits until every member serves linearizable reads. */
-  static async start(binary: string, memberCount: number): Promise<SecureCluster> {
+  static async start(binary: string, memberCount: number, flags: readonly string[] = []): Promise<SecureCluster> {
     const cluster = new SecureCluster();
     try {
-      await cluster.#spawn(binary, memberCount);
+      await cluster.#spawn(binary, memberCount, flags);
       for (const member of cluster.#members) await cluster.#waitFor(member);
     } catch (error) {
       await cluster.stop();
@@ -44,6 +44,10 @@ export class SecureCluster {
 
   get endpoints(): string[] {
     return this.#members.map(({ endpoint }) => endpoint);
+  }
+
+  get pids(): number[] {
+    return this.#members.map(({ pid }) => pid);
   }
 
   /** CPU time of all members so far, in microseconds. */
@@ -70,7 +74,7 @@ export class SecureCluster {
 
   readonly #removeFiles = (): void => rmSync(this.#directory, { recursive: true, force: true, maxRetries: 3 });
 
-  async #spawn(binary: string, memberCount: number): Promise<void> {
+  async #spawn(binary: string, memberCount: number, moreFlags: readonly string[]): Promise<void> {
     const { ca, cert, key } = this.certificates;
     const ports = await freePorts(2 * memberCount);
     const urls = ports.map((port) => `https://127.0.0.1:${port}`);
@@ -83,7 +87,7 @@ export class SecureCluster {
     for (const [i, name] of names.entries()) {
       const [client, peer] = [urls[2 * i], urls[2 * i + 1]];
       const flags = [
-        ...[`--name=${name}`, `--quota-backend-bytes=${8 * 2 ** 30}`, ...tlsFlags],
+        ...[`--name=${name}`, `--quota-backend-bytes=${8 * 2 ** 30}`, ...tlsFlags, ...moreFlags],
         ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
         ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
         `--initial-cluster=${names.map((each, k) => `${each}=${urls[2 * k + 1]}`).join(",")}`,

@@ -21,17 +21,24 @@ export interface LoadResult {
   readonly p99Ms: number;
 }
 
+/** Puts to one key, which each client watches. `total` counts the events. Only `benchmark` sends this load. */
+export interface WatchLoad {
+  readonly kind: "watch";
+  readonly clients: number;
+  readonly total: number;
+  readonly valueBytes: number;
+}
+
 /** Runs a load with the `benchmark` program at `tool`. Rejects if any request fails. */
-export async function runTool(cluster: SecureCluster, load: SimpleLoad & { tool: string }): Promise<LoadResult> {
+export async function runTool(
+  cluster: SecureCluster,
+  load: (SimpleLoad | WatchLoad) & { tool: string },
+): Promise<LoadResult> {
   const { ca, cert, key } = cluster.certificates;
-  const command =
-    load.kind === "put"
-      ? ["put", "--key-size=8", `--val-size=${load.valueBytes}`, `--key-space-size=${load.keyCount}`]
-      : ["range", "", "--prefix", `--limit=${load.limit}`];
   const args = [
     ...[`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`, `--conns=${load.clients}`, `--clients=${load.clients}`],
     `--endpoints=${cluster.endpoints.map((endpoint) => `https://${endpoint}`).join(",")}`,
-    ...[...command, `--total=${load.total}`, "--precise"],
+    ...[...commandOf(load), "--precise"],
   ];
   const { stdout } = await promisify(execFile)(load.tool, args, { maxBuffer: 2 ** 26 });
   const throughput = Number(/Requests\/sec:\s+(\S+)/.exec(stdout)?.[1]);
@@ -39,6 +46,15 @@ export async function runTool(cluster: SecureCluster, load: SimpleLoad & { tool:
     throw new Error(`${load.tool} reported failed requests: ${stdout.slice(-500)}`);
   }
   return { operations: load.total, throughput, p99Ms: 1000 * Number(/ 99% in (\S+)/.exec(stdout)?.[1]) };
+}
+
+function commandOf(load: SimpleLoad | WatchLoad): string[] {
+  if (load.kind === "page") return ["range", "", "--prefix", `--limit=${load.limit}`, `--total=${load.total}`];
+  const size = `--val-size=${load.valueBytes}`;
+  if (load.kind === "put")
+    return ["put", "--key-size=8", size, `--key-space-size=${load.keyCount}`, `--total=${load.total}`];
+  const puts = [`--put-total=${Math.ceil(load.total / load.clients)}`, "--put-rate=1000000"];
+  return ["watch-latency", size, `--streams=${load.clients}`, "--watchers-per-stream=1", ...puts];
 }
 
 /** Runs a load with our own client. Rejects if any request fails. */
