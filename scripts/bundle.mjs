@@ -28,6 +28,7 @@ const protoFolder = join(packages, "proto/schema/api");
 /** Programs by the name of their file in `dist/`. */
 const commands = {
   etcd: "server/dist/main",
+  "io-thread": "server/dist/adapters/threads/io-thread-main",
   "grpc-proxy": "proxy/dist/adapters/main",
   etcdctl: "ctl/dist/etcdctl-main",
   "etcdctl-archive": "ctl/dist/adapters/archive/index",

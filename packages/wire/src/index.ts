@@ -16,6 +16,7 @@ export {
   Metadata,
   type ReplyPieces,
   type RequestOptions,
+  type Route,
   type ServerCall,
   type StreamCall,
   silentObserver,

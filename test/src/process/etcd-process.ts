@@ -21,7 +21,9 @@ export interface SpawnOptions {
 /** A process that was started. */
 export class EtcdProcess extends Program {
   constructor(flags: readonly string[], { env = {}, via = [], cwd }: SpawnOptions = {}) {
-    super([...via, process.execPath, bin("etcd"), ...flags], { env: { PATH: process.env["PATH"], ...env }, cwd });
+    // CI runs some tests again with I/O threads.
+    const { PATH, ETCD_IO_THREADS } = process.env;
+    super([...via, process.execPath, bin("etcd"), ...flags], { env: { PATH, ETCD_IO_THREADS, ...env }, cwd });
   }
 
   /** The whole lines of the log so far; lines that are not JSON as `{ text }`. */

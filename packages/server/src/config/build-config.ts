@@ -199,6 +199,7 @@ function readLimits(settings: Settings, { warn }: BuildOptions) {
     autoDefrag: settings.switch("auto-defrag"),
     autoDisarmNospace: settings.switch("auto-disarm-nospace"),
     memoryLimit: settings.memory("memory-limit"),
+    ioThreads: settings.threads("io-threads"),
     maxTxnOps: settings.number("max-txn-ops"),
     maxRequestBytes: Math.min(settings.number("max-request-bytes"), requestBytesMax),
     maxConcurrentStreams: settings.number("max-concurrent-streams"),

@@ -28,6 +28,7 @@ export type FlagKind =
   | "choice"
   | "gates"
   | "memory"
+  | "threads"
   | "ignored";
 
 /** One flag with its default and help text. */
@@ -155,6 +156,12 @@ const member: FlagGroup = {
       "memory",
       "auto",
       "Memory to stay under by rejecting requests, such as 512MiB (auto: the container's limit or the machine's memory; off: none).",
+    ),
+    row(
+      "io-threads",
+      "threads",
+      "auto",
+      "Threads for the TLS, HTTP/2 and socket I/O of client connections, 0 to 16 (auto: half the cores, at most 8 and one per 512MiB of --memory-limit; none below 4 cores or 1GiB).",
     ),
     row("backend-bbolt-freelist-type", "text", "map", "Freelist type of the bbolt backend: array or map.", inert),
     row("backend-batch-interval", "duration", "0s", "Maximum time before a backend commit.", inert),

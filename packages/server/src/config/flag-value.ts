@@ -55,9 +55,22 @@ export function parseFlagValue(row: FlagRow, text: string, compat: Compat): Pars
       return parseGates(text);
     case "memory":
       return parseMemoryLimit(text);
+    case "threads":
+      return parseThreadCount(text);
     default:
       return row.kind satisfies never;
   }
+}
+
+/** Each thread takes file descriptors from the reserve of `connection-limit.ts`. */
+const threadsMax = 16;
+
+function parseThreadCount(text: string): Parsed<number | "auto"> {
+  const word = text.trim().toLowerCase();
+  if (word === "" || word === "auto") return accept("auto");
+  return /^\d+$/.test(word) && Number(word) <= threadsMax
+    ? accept(Number(word))
+    : refuse(`expected auto, or 0 to ${threadsMax}`);
 }
 
 /** Go's words for true and false. */

@@ -96,6 +96,7 @@ export interface ServerConfig {
   readonly autoDefrag: boolean;
   readonly autoDisarmNospace: boolean;
   readonly memoryLimit: MemoryLimit;
+  readonly ioThreads: number | "auto";
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;

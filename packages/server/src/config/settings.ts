@@ -51,6 +51,10 @@ export class Settings {
     return this.#settings.get(name)!.value as ReadonlyMap<string, boolean>;
   }
 
+  threads(name: string): number | "auto" {
+    return this.#settings.get(name)!.value as number | "auto";
+  }
+
   memory(name: string): MemoryLimit {
     return this.#settings.get(name)!.value as MemoryLimit;
   }

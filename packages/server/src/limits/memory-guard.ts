@@ -128,6 +128,11 @@ export class MemoryGuard {
     this.#connections.push(connections);
   }
 
+  /** Counts streams that an I/O thread has reset to stay within `budgets.connectionBytes`. */
+  streamsShed(count: number): void {
+    this.#countShed("stream", count);
+  }
+
   /** Returns whether a request may start now. A large one is held back earlier than a small one. */
   hasRoomFor(size: "small" | "large"): boolean {
     return this.#pressure < (size === "large" ? memoryPressures.high : memoryPressures.critical);

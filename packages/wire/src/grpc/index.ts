@@ -7,4 +7,5 @@ export type { EncodeMessage } from "./encoded-message.ts";
 export { Metadata } from "./metadata.ts";
 export { type HandledCall, silentObserver, type WireObserver } from "./observer.ts";
 export { GrpcServer, type GrpcServerOptions } from "./server.ts";
+export type { Route } from "./server-connection.ts";
 export { GrpcCode, type GrpcStatus } from "./status.ts";

@@ -11,7 +11,7 @@ import type { MessageCodec } from "./compression.ts";
 import { FairReader } from "./fair-reader.ts";
 import { silentObserver, type WireObserver } from "./observer.ts";
 import { GrpcServerConnection, type Route, type ServerShared } from "./server-connection.ts";
-import { shedBuffers } from "./shed-buffers.ts";
+import { heldBytesOf, shedBuffers } from "./shed-buffers.ts";
 
 /** Options and dependencies of a `GrpcServer`. */
 export interface GrpcServerOptions {
@@ -89,6 +89,19 @@ export class GrpcServer {
   /** Number of connections that are open now. */
   get connectionCount(): number {
     return this.#connections.size;
+  }
+
+  /** The registered methods, by path. */
+  get routes(): ReadonlyMap<string, Route> {
+    return this.#routes;
+  }
+
+  /** The bytes that `shed` bounds. Takes a pass over all streams. */
+  get heldBytes(): number {
+    let bytes = 0;
+    for (const { connection } of this.#connections)
+      for (const stream of connection.streams.all()) bytes += heldBytesOf(connection, stream, false);
+    return bytes;
   }
 
   /**

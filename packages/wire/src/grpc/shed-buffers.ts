@@ -14,10 +14,8 @@ export function shedBuffers(
   bytesMax: number,
   { sparesUploads = false } = {},
 ): number {
-  const heldBytes = (connection: Http2Connection, stream: Http2Stream): number => {
-    const unsentBytes = stream.queue === undefined ? 0 : stream.queuedBytes;
-    return unsentBytes + stream.heldBytes + (sparesUploads ? 0 : connection.inbound.uploads.incompleteBytes(stream));
-  };
+  const heldBytes = (connection: Http2Connection, stream: Http2Stream) =>
+    heldBytesOf(connection, stream, sparesUploads);
   const holders = connections.map((connection) => {
     const streams = connection.streams.all().filter((stream) => heldBytes(connection, stream) > 0);
     return { connection, streams, bytes: streams.reduce((sum, stream) => sum + heldBytes(connection, stream), 0) };
@@ -34,4 +32,10 @@ export function shedBuffers(
     }
   }
   return count;
+}
+
+/** Returns the unsent responses of a stream and the requests that it holds, in bytes. */
+export function heldBytesOf(connection: Http2Connection, stream: Http2Stream, sparesUploads: boolean): number {
+  const unsentBytes = stream.queue === undefined ? 0 : stream.queuedBytes;
+  return unsentBytes + stream.heldBytes + (sparesUploads ? 0 : connection.inbound.uploads.incompleteBytes(stream));
 }

@@ -1,69 +1,73 @@
-/**
- * Listens on one address, with or without TLS, and dispatches each connection by protocol: HTTP/2 and HTTP/1.1 share
- * the port. The TLS handshake and protocol detection both have timeouts.
- */
+/** Listens on one address, with or without TLS, and passes each connection to an I/O thread or serves it on this one. */
 import { createServer, type Server, type Socket } from "node:net";
-import { type PortMuxTargets, routeSocket } from "@etcd-ts/wire/node";
+import type { ByteStream } from "@etcd-ts/wire";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { boundAddress, listenOn } from "../net/bound-address.ts";
-import { type ConnectionGate, connectionShares, descriptorLimit, tooManyConnections } from "../net/connection-limit.ts";
+import {
+  type ConnectionGate,
+  ConnectionLimit,
+  connectionShares,
+  descriptorLimit,
+  tooManyConnections,
+} from "../net/connection-limit.ts";
 import { EvictingLimit } from "../net/evicting-limit.ts";
+import type { HttpTargets } from "../threads/io-thread.ts";
+import type { IoThreads } from "../threads/io-threads.ts";
 import { RejectionLog } from "../tls/rejection-log.ts";
-import { TlsAcceptor } from "../tls/tls-acceptor.ts";
 import type { TlsMaterial } from "../tls/tls-material.ts";
+import { ConnectionRouter } from "./connection-router.ts";
+
+/** Handlers for the connections of a listener, one per protocol. */
+interface ConnectionTargets extends HttpTargets {
+  readonly onHttp2: (stream: ByteStream) => void;
+}
 
 /** Listen address, TLS configuration and connection handlers of a `ClientListener`. */
 export interface ClientListenerOptions {
   readonly where: { readonly host: string; readonly port: number } | { readonly path: string };
   /** Undefined for a listener without TLS. */
   readonly tls: TlsMaterial | undefined;
-  readonly targets: Pick<PortMuxTargets, "onHttp1" | "onHttp2">;
+  readonly targets: ConnectionTargets;
   /** Handlers for plaintext connections on a TLS address. If omitted, such connections are rejected. */
-  readonly plainTargets?: ClientListenerOptions["targets"] | undefined;
+  readonly plainTargets?: ConnectionTargets | undefined;
+  /** Takes the TCP connections. Its gRPC server must be the one behind `onHttp2`. */
+  readonly ioThreads?: IoThreads | undefined;
   /** Connection limit, shared by all listeners of the same kind. */
   readonly limit: ConnectionGate;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-const sniffDeadlineMs = 10_000;
-/** First byte of every TLS connection: the content type of a handshake record (RFC 8446, section 5.1). */
-const tlsHandshake = 22;
 /** Options for accepted sockets. As in etcd, TCP keepalive detects clients whose host or network has failed. */
 const socketOptions = { highWaterMark: 256 * 1024, noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 };
 
 /** A listening socket for client connections. */
 export class ClientListener {
   readonly #server: Server;
-  /** Sockets not yet dispatched to a protocol handler. */
-  readonly #pending = new Set<Socket>();
+  readonly #options: ClientListenerOptions;
+  readonly #router: ConnectionRouter;
 
   private constructor(options: ClientListenerOptions) {
-    const { tls: material, clock, log, limit, plainTargets } = options;
-    const route = (socket: Socket, targets = options.targets) => routeSocket(socket, this.#targets(socket, targets));
-    const onConnection = (socket: Socket, raw: Socket) => {
-      this.#pending.delete(raw);
-      this.#hold(socket);
-      route(socket);
-    };
-    const tls = material && new TlsAcceptor({ material, clock, log, side: "client", onConnection });
+    this.#options = options;
+    this.#router = new ConnectionRouter(options);
     const rejections = new RejectionLog(options);
-    this.#server = createServer(socketOptions, (socket) => {
-      if (!limit.admit(socket)) return rejections.warn(tooManyConnections, { source: "", reason: "" }, {});
-      this.#hold(socket);
-      if (tls === undefined) route(socket);
-      else if (plainTargets === undefined) tls.accept(socket);
-      else
-        readFirstByte(socket, clock, (byte) =>
-          byte === tlsHandshake ? tls.accept(socket) : route(socket, plainTargets),
-        );
+    // Only a socket that has not begun to read can go to another thread.
+    this.#server = createServer({ ...socketOptions, pauseOnConnect: options.ioThreads !== undefined }, (socket) => {
+      if (this.#transfer(socket)) return;
+      if (options.limit.admit(socket)) this.#router.accept(socket);
+      else rejections.warn(tooManyConnections, { source: "", reason: "" }, {});
     });
   }
 
-  /** Tracks a socket so that `close` destroys it if it has not been dispatched by then. */
-  #hold(socket: Socket): void {
-    this.#pending.add(socket);
-    socket.once("close", () => this.#pending.delete(socket));
+  /** Returns whether an I/O thread took the socket. Node cannot transfer Unix sockets. */
+  #transfer(socket: Socket): boolean {
+    const { ioThreads, limit, where } = this.#options;
+    if (ioThreads === undefined || "path" in where || !(limit instanceof ConnectionLimit)) return false;
+    const release = limit.reserve();
+    if (release === undefined) return false;
+    if (ioThreads.accept(this.#options, socket, release)) return true;
+    release();
+    return false;
   }
 
   /** Creates the connection limit for metrics listeners from their share of the process's file descriptors. */
@@ -89,39 +93,7 @@ export class ClientListener {
   /** Stops accepting and destroys connections not yet dispatched. Dispatched connections stay open. */
   async close(): Promise<void> {
     this.#server.close();
-    for (const socket of this.#pending) socket.destroy();
+    this.#router.close();
+    this.#options.ioThreads?.closeListener(this.#options);
   }
-
-  #targets(socket: Socket, { onHttp1, onHttp2 }: ClientListenerOptions["targets"]): PortMuxTargets {
-    return {
-      sniffDeadlineMs,
-      isDirect: true,
-      onHttp1: (plain) => {
-        this.#pending.delete(socket);
-        onHttp1(plain);
-      },
-      onHttp2: (stream) => {
-        this.#pending.delete(socket);
-        onHttp2(stream);
-      },
-    };
-  }
-}
-
-/** Peeks at the first byte of a connection and passes it to `next`. Destroys the socket if none arrives in time. */
-function readFirstByte(socket: Socket, clock: Clock, next: (byte: number) => void): void {
-  const deadline = clock.setTimer(sniffDeadlineMs, () => socket.destroy());
-  const drop = () => socket.destroy();
-  socket.once("close", () => deadline.cancel());
-  socket.once("error", drop);
-  socket.once("end", drop);
-  socket.once("data", (chunk: Buffer) => {
-    deadline.cancel();
-    socket.removeListener("error", drop);
-    socket.removeListener("end", drop);
-    socket.pause();
-    socket.unshift(chunk);
-    next(chunk[0]!);
-    if (chunk[0] !== tlsHandshake) socket.resume();
-  });
 }

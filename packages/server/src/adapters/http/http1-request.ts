@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { remoteAddressOf } from "@etcd-ts/wire/node";
 import type { ClientSignal, HttpRequest, HttpTls } from "../../ports/index.ts";
+import { RelayedSocket } from "../threads/relayed-socket.ts";
 import { commonNameOf } from "../tls/tls-identity.ts";
 import { LeaveSignal } from "./leave-signal.ts";
 
@@ -43,11 +44,15 @@ export class Http1Request implements HttpRequest {
 
   get tls(): HttpTls | undefined {
     const socket = this.#socket;
+    if (socket instanceof RelayedSocket) {
+      const { tls } = socket.peer;
+      return tls && { clientCommonName: tls.isVerified ? (tls.certificate?.commonName ?? "") : "" };
+    }
     return socket instanceof TLSSocket ? { clientCommonName: commonNameOf(socket) } : undefined;
   }
 
   get remoteAddress(): string {
-    return remoteAddressOf(this.#socket);
+    return this.#socket instanceof RelayedSocket ? this.#socket.peer.address : remoteAddressOf(this.#socket);
   }
 
   get signal(): ClientSignal {

@@ -16,14 +16,14 @@ export interface PageServerOptions extends Http1ServerOptions {
 /** Serves accepted connections. The caller must unshift any bytes it has already read. */
 export class PageServer {
   readonly #http1: Http1Server;
-  readonly #http2: Http2Pages;
+  readonly http2: Http2Pages;
   readonly #grpc: GrpcServer;
   /** Same as `#grpc` if this object created that server and must drain it; otherwise undefined. */
   readonly #own: GrpcServer | undefined;
 
   constructor({ grpc, ...options }: PageServerOptions) {
     this.#http1 = new Http1Server(options);
-    this.#http2 = new Http2Pages(options);
+    this.http2 = new Http2Pages(options);
     this.#own =
       grpc === undefined ? new GrpcServer({ clock: options.clock, uploadPool: options.uploadPool }) : undefined;
     this.#grpc = grpc ?? this.#own!;
@@ -31,7 +31,7 @@ export class PageServer {
 
   readonly onHttp1 = (socket: Socket): void => this.#http1.accept(socket);
 
-  readonly onHttp2 = (stream: ByteStream): void => this.#grpc.accept(stream, this.#http2);
+  readonly onHttp2 = (stream: ByteStream): void => this.#grpc.accept(stream, this.http2);
 
   /** Closes idle connections now, and busy ones after their responses or `graceMs`. Resolves when all are closed. */
   async close({ graceMs }: { graceMs: number }): Promise<void> {

@@ -64,17 +64,21 @@ export class ConnectionLimit implements ConnectionGate {
   }
 
   admit(socket: Socket): boolean {
-    if (clientDescriptors + this.#descriptorsEach > this.#most) {
-      socket.destroy();
-      return false;
-    }
+    const release = this.reserve();
+    if (release === undefined) socket.destroy();
+    else socket.once("close", release);
+    return release !== undefined;
+  }
+
+  /** Counts a connection until the returned function is called, once. Returns undefined if it is over the limit. */
+  reserve(): (() => void) | undefined {
+    if (clientDescriptors + this.#descriptorsEach > this.#most) return undefined;
     this.#count++;
     clientDescriptors += this.#descriptorsEach;
-    socket.once("close", () => {
+    return () => {
       this.#count--;
       clientDescriptors -= this.#descriptorsEach;
-    });
-    return true;
+    };
   }
 }
 

@@ -42,6 +42,19 @@ export function openProcessMemory(configured: number | "auto" | "off", log: Logg
   return new NodeMemory(Math.min(configured, availableBytes));
 }
 
+let gc: ((isMinor?: boolean) => void) | undefined;
+
+/** Runs a full, blocking garbage collection of this thread's heap. */
+export function collectGarbage(): void {
+  if (gc === undefined) {
+    setFlagsFromString("--expose-gc");
+    gc = runInNewContext("gc") as () => void;
+  }
+  gc();
+  // Buffers are freed on another thread, which the next collection waits for.
+  gc(true);
+}
+
 /** The memory of this process, measured and released with the means of Node and glibc. */
 export class NodeMemory implements ProcessMemory {
   readonly limitBytes: number;
@@ -49,7 +62,6 @@ export class NodeMemory implements ProcessMemory {
   readonly #status = openStatus();
   readonly #text = Buffer.alloc(8192);
   readonly #functions = new Map<string, NativeFunction | undefined>();
-  #gc: ((isMinor?: boolean) => void) | undefined;
   #isYoungFull = false;
 
   constructor(limitBytes: number) {
@@ -74,13 +86,7 @@ export class NodeMemory implements ProcessMemory {
   }
 
   collect(): void {
-    if (this.#gc === undefined) {
-      setFlagsFromString("--expose-gc");
-      this.#gc = runInNewContext("gc") as () => void;
-    }
-    this.#gc();
-    // Buffers are freed on another thread, which the next collection waits for.
-    this.#gc(true);
+    collectGarbage();
     this.#trim();
   }
 

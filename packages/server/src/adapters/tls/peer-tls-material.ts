@@ -26,10 +26,9 @@ export class PeerTlsMaterial {
    * data is sent and the socket is destroyed with etcd's error text.
    */
   connect(options: ConnectionOptions): TLSSocket {
-    this.#client.refresh();
     // Node's rejection is disabled because the secureConnect handler verifies, with the Go-compatible fallback.
     const ours = {
-      secureContext: this.#client.context,
+      secureContext: this.#client.current().secureContext,
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
     };
@@ -43,7 +42,9 @@ export class PeerTlsMaterial {
       const error = code === null ? undefined : { code, message: code };
       const host = options.servername || options.host || "localhost";
       // As in etcd, both ends of a peer connection check the names in the certificate.
-      const refusal = this.#verifies ? this.#client.refuse(socket, { error, purpose: "server", host }) : undefined;
+      const refusal = this.#verifies
+        ? this.#client.current().refuse(socket, { error, purpose: "server", host })
+        : undefined;
       if (refusal !== undefined) socket.destroy(new Error(refusal));
     });
     return socket;

@@ -10,13 +10,13 @@ import type { CertificateNames } from "../../peer/index.ts";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
 import { verificationErrorOf } from "./client-verification.ts";
 import { RejectionLog } from "./rejection-log.ts";
+import type { TlsContext } from "./tls-context.ts";
 import { tlsFailure } from "./tls-failure.ts";
 import { alternativeNamesOf, commonNameIn, verifiedCertificate } from "./tls-identity.ts";
-import type { TlsMaterial } from "./tls-material.ts";
 
 /** TLS material, certificate checks and connection handler of a `TlsAcceptor`. */
 export interface TlsAcceptorOptions {
-  readonly material: TlsMaterial;
+  readonly material: { current(): TlsContext };
   readonly clock: Clock;
   readonly log: Logger;
   /** Names the listener in logs: `client` or `peer`. */
@@ -56,14 +56,14 @@ export class TlsAcceptor {
   /** Starts the TLS handshake on a newly accepted connection. */
   accept(raw: Socket): void {
     const { material, clock, alpnProtocols, handshakeTimeoutMs } = this.#options;
-    material.refresh();
+    const { secureContext, snapshot } = material.current();
     const socket = new TLSSocket(raw, {
       isServer: true,
-      secureContext: material.context,
-      requestCert: material.requiresClientCertificate,
+      secureContext,
+      requestCert: snapshot.requiresClientCertificate,
       // This rejects, with an alert, only clients that present no certificate. Certificates are verified after the
       // handshake.
-      rejectUnauthorized: material.requiresClientCertificate,
+      rejectUnauthorized: snapshot.requiresClientCertificate,
       // In order of preference, the same as in Go's servers.
       ALPNProtocols: [...(alpnProtocols ?? ["h2", "http/1.1"])],
     });
@@ -102,8 +102,9 @@ export class TlsAcceptor {
     const { material, checkAddress } = this.#options;
     let refusal: string | undefined;
     try {
-      if (material.requiresClientCertificate)
-        refusal = material.refuse(socket, { error: verificationErrorOf(socket), purpose: "client" });
+      const context = material.current();
+      if (context.snapshot.requiresClientCertificate)
+        refusal = context.refuse(socket, { error: verificationErrorOf(socket), purpose: "client" });
       const certificate = checkAddress && address !== "" ? verifiedCertificate(socket) : undefined;
       if (refusal === undefined && certificate !== undefined)
         refusal = await checkAddress?.(alternativeNamesOf(certificate), address);

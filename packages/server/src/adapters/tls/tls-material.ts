@@ -2,18 +2,16 @@
  * TLS keys and certificates for clients or for peers, reloaded when their files change. A renewed certificate, CA
  * bundle or CRL applies to new connections without a restart. An unusable file does not block reloading the others.
  */
-import { constants, type X509Certificate } from "node:crypto";
-import { checkServerIdentity, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
+import { constants, randomBytes, type X509Certificate } from "node:crypto";
+import type { SecureContextOptions } from "node:tls";
 import type { Clock, Logger, TlsConfig } from "../../ports/index.ts";
 import { checkClientVerification } from "./client-verification.ts";
-import { type CertificatePurpose, isDirectlyIssued } from "./go-compatible-verification.ts";
 import { RejectionLog } from "./rejection-log.ts";
-import { readRevokedSerials, serialOf } from "./revocation-list.ts";
+import { readRevokedSerials } from "./revocation-list.ts";
 import { isRunningOut, selfSignedCertificate } from "./self-signed-cert.ts";
 import { systemAuthoritiesFile } from "./system-cas.ts";
-import { type TlsError, verificationFailure } from "./tls-failure.ts";
+import { TlsContext } from "./tls-context.ts";
 import { type KeyPair, readCertificates, readKeyPair } from "./tls-files.ts";
-import { bearsAllowedName } from "./tls-identity.ts";
 import { WatchedFiles } from "./watched-files.ts";
 
 /** TLS configuration for clients or for peers. `certFile` and `keyFile` must be set. */
@@ -25,15 +23,6 @@ export interface TlsMaterialOptions {
   readonly renew?: (() => Promise<unknown>) | undefined;
   /** Whether outgoing connections verify the server, which needs CAs even if client certificates are not required. */
   readonly dials?: boolean;
-}
-
-/** OpenSSL's verification result for the remote certificate, and what to verify it for. */
-export interface Verdict {
-  /** OpenSSL's verification error, with Node's code; null or undefined on success. */
-  readonly error: TlsError | null | undefined;
-  readonly purpose: CertificatePurpose;
-  /** The host name or IP address that was dialed, which the certificate must match. */
-  readonly host?: string;
 }
 
 /** Minimum interval between checks for changed files, regardless of the connection rate. */
@@ -61,7 +50,7 @@ export class TlsMaterial {
   /** The trusted CAs. If undefined, Node's built-in list is used. */
   readonly #authorities: WatchedFiles<readonly X509Certificate[]> | undefined;
   readonly #revoked: WatchedFiles<ReadonlySet<string>>;
-  #context: SecureContext;
+  #context: TlsContext;
   #checkedMs: number;
   #isRenewing = false;
   /** Expiry date of the last certificate that was logged as expired. */
@@ -84,7 +73,7 @@ export class TlsMaterial {
     this.#revoked = new WatchedFiles(filesOf(crlFile), () =>
       crlFile === "" ? new Set() : readRevokedSerials(crlFile),
     );
-    this.#context = this.#createContext();
+    this.#context = this.#createContext(this.#contextOptions());
     this.#checkedMs = clock.nowMs();
     this.#logExpiry();
   }
@@ -100,48 +89,13 @@ export class TlsMaterial {
     return this.#own.value;
   }
 
-  /** The context for incoming and outgoing connections. It is replaced, never mutated, when the files change. */
-  get context(): SecureContext {
+  /** Returns the context for a new incoming or outgoing connection, after a `refresh`. */
+  current(): TlsContext {
+    this.refresh();
     return this.#context;
   }
 
-  /**
-   * Verifies the remote certificate. Returns etcd's error text if it is rejected; otherwise marks the socket as
-   * authorized and returns undefined.
-   */
-  refuse(socket: TLSSocket, verdict: Verdict): string | undefined {
-    try {
-      const refusal = this.#judge(socket, verdict);
-      socket.authorized = refusal === undefined;
-      return refusal;
-    } catch (error) {
-      // Node throws on names and keys that it cannot parse, and the certificate is untrusted input.
-      return `tls: failed to verify certificate: ${(error as Error).message}`;
-    }
-  }
-
-  #judge(socket: TLSSocket, { error, purpose, host }: Verdict): string | undefined {
-    const { config, clock } = this.#options;
-    const names = socket.getPeerCertificate();
-    if (!names || Object.keys(names).length === 0) return "tls: no certificate was presented";
-    const revoked = this.#revoked.value;
-    // Call this last and only if needed: before Node 24 it works once on a client socket, and later certificate getters
-    // return nothing.
-    const certificate = error || revoked.size > 0 ? socket.getPeerX509Certificate() : undefined;
-    const refused = { certificate, code: error?.code, purpose, wallMs: clock.wallMs() };
-    if (error && !isDirectlyIssued(this.#authorities?.value ?? [], refused)) return verificationFailure(error);
-    const foreign = host === undefined ? undefined : checkServerIdentity(host, names);
-    if (foreign !== undefined) return foreign.message;
-    if (!bearsAllowedName(names, config)) return "client certificate authentication failed";
-    // Issuers in the chain may be revoked too.
-    for (let one = certificate; one !== undefined; one = one.issuerCertificate) {
-      const serial = serialOf(one.serialNumber);
-      if (revoked.has(serial)) return `transport: certificate serial ${serial} revoked`;
-    }
-    return undefined;
-  }
-
-  /** Reloads changed files, checking at most once per second. Returns true if `context` was replaced. */
+  /** Reloads changed files, checking at most once per second. Returns true if the context was replaced. */
   refresh(): boolean {
     const { clock } = this.#options;
     const nowMs = clock.nowMs();
@@ -168,8 +122,9 @@ export class TlsMaterial {
     for (const files of [this.#own, this.#authorities, this.#revoked]) {
       try {
         if (!files?.refresh()) continue;
-        // Also after a CRL change, so that sessions established before it cannot be resumed.
-        this.#context = this.#createContext();
+        // A new CRL must apply even if OpenSSL refuses the current key or certificate.
+        const options = files === this.#revoked ? this.#context.snapshot.options : this.#contextOptions();
+        this.#context = this.#createContext(options);
         isReloaded = true;
       } catch (error) {
         this.#warn("failed to reload certificates; keeping the previous ones", error as Error);
@@ -198,10 +153,24 @@ export class TlsMaterial {
     this.#troubles.warn(message, { source: certFile, reason: error.message }, fields);
   }
 
-  #createContext(): SecureContext {
+  #createContext(options: SecureContextOptions): TlsContext {
+    const { config, clock } = this.#options;
+    const snapshot = {
+      // All threads accept a context's session tickets. The next does not, so that no session outlives a change of the CRL.
+      options: { ...options, ticketKeys: randomBytes(48) },
+      requiresClientCertificate: this.requiresClientCertificate,
+      authorities: this.#authorities?.value ?? [],
+      revoked: this.#revoked.value,
+      allowedHostnames: config.allowedHostnames,
+      allowedCommonNames: config.allowedCommonNames,
+    };
+    return new TlsContext(snapshot, clock);
+  }
+
+  #contextOptions(): SecureContextOptions {
     const { config } = this.#options;
     const { chain, key } = this.#own.value;
-    return createSecureContext({
+    return {
       cert: chain.join(""),
       key: key.export({ type: "pkcs8", format: "pem" }),
       ...(this.#authorities === undefined ? {} : { ca: this.#authorities.value.map(String) }),
@@ -215,7 +184,7 @@ export class TlsMaterial {
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
       // Without a session ID context, session resumption fails for clients with a certificate.
       sessionIdContext: "etcd",
-    });
+    };
   }
 }
 

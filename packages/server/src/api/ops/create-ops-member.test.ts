@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { Role } from "@etcd-ts/raft";
 import { processVars } from "../../adapters/index.ts";
 import type { Member } from "../../member/index.ts";
+import { FakeClock } from "../../testing/index.ts";
 import { createOpsMember } from "./create-ops-member.ts";
 
 function viewOf(member: Partial<Record<keyof Member, unknown>>) {
@@ -19,6 +20,18 @@ test("a serializable read reads: a store that cannot be read is told", async () 
   assert.equal(await viewOf({ store, failure: undefined }).read({ serializable: true }), "the disk has gone");
   const works = viewOf({ store: { ...store, range: () => ({}) }, failure: undefined });
   assert.equal(await works.read({ serializable: true }), undefined);
+});
+
+test("a member between two leaders is not reported as leaderless, unless that lasts", async () => {
+  const clock = new FakeClock();
+  const member = { ports: { clock }, leaderId: 0n };
+  const lasting = viewOf(member).hasLeader();
+  clock.advance(250);
+  assert.equal(await lasting, false);
+  const passing = viewOf(member).hasLeader();
+  member.leaderId = 2n;
+  clock.advance(250);
+  assert.equal(await passing, true);
 });
 
 test("/debug/vars has etcd's variables", () => {

@@ -2,9 +2,13 @@
 import { AlarmType, EtcdError, etcdError, RangeRequest } from "@etcd-ts/proto";
 import { Role } from "@etcd-ts/raft";
 import { alarmName } from "../../alarm/index.ts";
+import { waitMs } from "../../lib/wait.ts";
 import type { Member } from "../../member/index.ts";
 import type { LogLevel } from "../../ports/index.ts";
 import type { OpsMember } from "./ops-member.ts";
+
+/** A leadership transfer leaves a member without a leader for one round of votes, which is no failure. */
+const transferMs = 250;
 
 /** The parts of the process that operators see and change beside the member. */
 export interface OpsProcess {
@@ -17,7 +21,8 @@ export interface OpsProcess {
 export function createOpsMember(member: Member, process: OpsProcess): OpsMember {
   return {
     alarms: () => member.alarms.get(AlarmType.NONE).map((one) => alarmName(one.alarm)),
-    hasLeader: () => member.leaderId !== 0n,
+    hasLeader: () =>
+      member.leaderId !== 0n || waitMs(member.ports.clock, transferMs).then(() => member.leaderId !== 0n),
     isLearner: () => member.isLearner,
     read: async ({ serializable }) => {
       // It has to pass through everything a client's read passes through; what it finds does not matter.

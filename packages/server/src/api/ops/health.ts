@@ -46,7 +46,7 @@ async function whyUnhealthy(
   const serializable = compat !== "3.4" && query.get("serializable") === "true";
   const alarm = member.alarms().find((name) => !excluded.includes(name));
   if (alarm !== undefined) return `ALARM ${alarm}`;
-  if (!serializable && !member.hasLeader()) return "RAFT NO LEADER";
+  if (!serializable && !(await member.hasLeader())) return "RAFT NO LEADER";
   // Liveness probes request a serializable check, and a restart does not repair the audit log.
   const auditFailure = serializable ? undefined : member.auditFailure?.();
   if (auditFailure !== undefined) return `AUDIT LOG ERROR:${auditFailure}`;

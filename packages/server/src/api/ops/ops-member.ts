@@ -5,7 +5,8 @@ import type { LogLevel } from "../../ports/index.ts";
 export interface OpsMember {
   /** Names of active alarms: NOSPACE, CORRUPT. */
   alarms(): readonly string[];
-  hasLeader(): boolean;
+  /** Whether there is a leader, now or after a moment. */
+  hasLeader(): boolean | Promise<boolean>;
   isLearner(): boolean;
   /** Reads one key as root, within the member's request timeout; the reason when it fails, else `undefined`. */
   read(options: { serializable: boolean }): Promise<string | undefined>;

@@ -4,6 +4,7 @@ import {
   type ClientListenerOptions,
   ConnectionLimit,
   descriptorLimit,
+  type IoThreads,
   openTlsMaterial,
 } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
@@ -12,6 +13,13 @@ import type { Clock, Logger } from "../../ports/index.ts";
 
 /** Handlers for the connections of an address, one per protocol. */
 export type ClientTargets = ClientListenerOptions["targets"];
+
+/** An address to listen on, its handlers, and the threads that take its connections, if any. */
+interface ClientAddress {
+  readonly url: MemberUrl;
+  readonly targets: ClientTargets;
+  readonly ioThreads?: IoThreads | undefined;
+}
 
 /** Configuration and dependencies of the client listeners. */
 export interface ClientListenersParts {
@@ -28,7 +36,7 @@ export interface ClientListenersParts {
  */
 export async function openClientListeners(
   { config, clock, log, limit = new ConnectionLimit({ descriptors: descriptorLimit() }) }: ClientListenersParts,
-  addresses: readonly { readonly url: MemberUrl; readonly targets: ClientTargets }[],
+  addresses: readonly ClientAddress[],
 ): Promise<ClientListener[]> {
   const hosts = addresses.flatMap(({ url }) => (isSecure(url) ? [url.host] : []));
   const material =
@@ -38,17 +46,23 @@ export async function openClientListeners(
   const listeners: ClientListener[] = [];
   const shared = new Map<string, ClientListener>();
   try {
-    for (const { url, targets } of addresses) {
+    for (const { url, targets, ioThreads } of addresses) {
       const where = isUnix(url) ? { path: url.path } : { host: url.host, port: Number(url.port) };
       const twin = url.port === "0" ? undefined : addresses.find((other) => isTwin(other.url, url));
       const common = { where, limit: config.listenMetricsUrls.includes(url) ? metricsLimit : limit, clock, log };
       const open = () => {
         if (twin === undefined) {
           const tls = isSecure(url) ? material : undefined;
-          return ClientListener.open({ ...common, targets, tls });
+          return ClientListener.open({ ...common, targets, tls, ioThreads });
         }
         const [secure, plain] = isSecure(url) ? [targets, twin.targets] : [twin.targets, targets];
-        return ClientListener.open({ ...common, targets: secure, plainTargets: plain, tls: material });
+        return ClientListener.open({
+          ...common,
+          targets: secure,
+          plainTargets: plain,
+          tls: material,
+          ioThreads: twin.ioThreads && ioThreads,
+        });
       };
       const listener = (twin && shared.get(url.address)) ?? (await open());
       shared.set(url.address, listener);

@@ -6,7 +6,16 @@
 import type { HandledCall } from "@etcd-ts/wire";
 import { type ByteStream, GrpcServer } from "@etcd-ts/wire";
 import { gzipCodec } from "@etcd-ts/wire/node";
-import { type ClientListener, ConnectionLimit, descriptorLimit, openSha256, PageServer } from "../../adapters/index.ts";
+import {
+  type ClientListener,
+  ConnectionLimit,
+  descriptorLimit,
+  IoThreads,
+  type IoThreadsOptions,
+  ioThreadCount,
+  openSha256,
+  PageServer,
+} from "../../adapters/index.ts";
 import {
   createGateway,
   type GatewayDialect,
@@ -34,7 +43,7 @@ import { createClientPages } from "./client-pages.ts";
 import { Dashboard } from "./dashboard.ts";
 import { GrpcServerMetrics } from "./grpc-server-metrics.ts";
 import { HttpAccess } from "./http-access.ts";
-import { grpcLimitsOf, http1LimitsOf, uploadPoolOf } from "./wire-limits.ts";
+import { grpcLimitsOf, http1LimitsOf, threadMemoryOf, uploadPoolOf } from "./wire-limits.ts";
 
 /** Configuration, dependencies, and the views of the member that each API uses. */
 export interface ClientServerParts {
@@ -55,6 +64,8 @@ export interface ClientServerParts {
 export class ClientServer {
   readonly #parts: ClientServerParts;
   readonly #grpc: GrpcServer;
+  readonly #threadOptions: Omit<IoThreadsOptions, "count">;
+  #threads: IoThreads | undefined;
   readonly #tracing: Tracing | undefined;
   readonly #pages = new Map<Dialect, PageServer>();
   readonly #metricsPages: PageServer;
@@ -85,14 +96,9 @@ export class ClientServer {
     });
     this.#tracing = startTracing(config, { clock, log, random: login.random });
     const observer = this.#tracing?.around(counts) ?? counts;
-    const uploadPool = uploadPoolOf(member.overload.memory, clock);
-    const grpc = new GrpcServer({
-      uploadPool,
-      clock,
-      limits: grpcLimitsOf(config, member.overload.memory.budgets),
-      observer,
-      codecs: [gzipCodec],
-    });
+    const { memory } = member.overload;
+    const [uploadPool, grpcLimits] = [uploadPoolOf(memory, clock), grpcLimitsOf(config, memory.budgets)];
+    const grpc = new GrpcServer({ uploadPool, clock, limits: grpcLimits, observer, codecs: [gzipCodec] });
     const calls = registerV3(grpc, {
       member,
       log,
@@ -105,7 +111,8 @@ export class ClientServer {
       },
     });
     this.#grpc = grpc;
-    member.overload.memory.watch(grpc);
+    memory.watch(grpc);
+    this.#threadOptions = { grpc, limits: grpcLimits, observer, memory: threadMemoryOf(memory), clock, log };
 
     const gatewayAs = (dialect: GatewayDialect) =>
       config.enableGrpcGateway ? createGateway({ calls, log, observed: { observer, clock }, dialect }) : undefined;
@@ -172,13 +179,31 @@ export class ClientServer {
       onHttp2: (stream) => this.#grpc.accept(stream),
     };
     const pagesOf = (dialect: Dialect) => this.#pages.get(dialect)!;
+    const ioThreads = this.#startThreads();
+    this.#threads = ioThreads;
     this.#listeners = await openClientListeners({ config, limit: this.#limit, ...ports }, [
-      ...config.listenClientUrls.map((url) => ({ url, targets: this.#isSplit ? callsOnly : pagesOf(url.dialect) })),
+      ...config.listenClientUrls.map((url) => ({
+        url,
+        targets: this.#isSplit ? callsOnly : pagesOf(url.dialect),
+        ioThreads,
+      })),
       ...config.listenClientHttpUrls.map((url) => ({ url, targets: pagesOf(url.dialect) })),
       ...config.listenMetricsUrls.map((url) => ({ url, targets: this.#metricsPages })),
     ]);
     this.dashboard?.start();
     this.access.start();
+  }
+
+  /** Starts the I/O threads, unless there are to be none. */
+  #startThreads(): IoThreads | undefined {
+    const { config, member, ports } = this.#parts;
+    const help = "The number of I/O threads that are running.";
+    ports.metrics.gaugeOf({ name: "etcd_ts_io_threads", help }, () => this.#threads?.count ?? 0);
+    const memoryBytes = member.overload.memory.state.limitBytes ?? Number.POSITIVE_INFINITY;
+    const count = ioThreadCount(config.ioThreads, { memoryBytes, log: ports.log });
+    if (count === 0) return undefined;
+    ports.log.info("starting I/O threads", { count });
+    return new IoThreads({ ...this.#threadOptions, count });
   }
 
   /** Serves gRPC on this stream, whether or not the listeners are open. */
@@ -194,11 +219,12 @@ export class ClientServer {
     // Long-polling v2 watches would otherwise use up the whole grace period.
     this.#parts.member.v2.endWatches();
     const pages = [...this.#pages.values(), this.#metricsPages].map((server) => server.close({ graceMs }));
-    const drained = this.#grpc.drain(graceMs);
+    const drained = [this.#grpc.drain(graceMs), this.#threads?.drain(graceMs)];
     this.#endStreams();
     this.#parts.member.overload.memory.queue.stop();
-    await Promise.all([drained, ...pages]);
+    await Promise.all([...drained, ...pages]);
     this.#grpc.close();
+    this.#threads?.close();
     await this.#tracing?.close();
   }
 }

@@ -2,9 +2,9 @@
  * Converts the request size, stream and keepalive flags into gRPC and HTTP/1.1 limits, including the meaning of zero.
  */
 import { defaultLimits, UploadPool, type WireClock, type WireLimits } from "@etcd-ts/wire";
-import type { Http1Limits } from "../../adapters/index.ts";
+import type { Http1Limits, ThreadMemory } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
-import { type MemoryGuard, takesUploads } from "../../limits/index.ts";
+import { type MemoryGuard, memoryPressures, takesUploads } from "../../limits/index.ts";
 
 /** One frame. A larger request takes one more round trip. */
 const streamWindowSizeMin = 16 * 1024;
@@ -51,6 +51,16 @@ export function uploadPoolOf(memory: MemoryGuard, clock: WireClock): UploadPool 
   return Number.isFinite(bytesMax)
     ? new UploadPool({ clock, bytesMax, hasRoom: () => takesUploads(memory) })
     : undefined;
+}
+
+/** Returns the memory limit as the I/O threads apply it to their connections. */
+export function threadMemoryOf(memory: MemoryGuard): ThreadMemory {
+  return {
+    budgets: memory.budgets,
+    isUnderPressure: () => memory.state.pressure !== memoryPressures.none,
+    takesUploads: () => takesUploads(memory),
+    onShed: (count) => memory.streamsShed(count),
+  };
 }
 
 /** Returns the HTTP/1.1 limits. The body limit fits the largest gRPC request encoded in base64. */

@@ -167,7 +167,7 @@ function configOf({ flags = {}, listen, dataDir = dirInMemory }: EmbeddedOptions
     "initial-cluster": `${name}=${peer}`,
   };
   const parsed = parseConfig({
-    argv: Object.entries({ ...own, ...flags }).map(([flag, value]) => `--${flag}=${value}`),
+    argv: Object.entries({ ...own, ...flags, "io-threads": 0 }).map(([flag, value]) => `--${flag}=${value}`),
     env: {},
     readFile: () => {
       throw new Error("an embedded member takes its flags from its options");

@@ -157,8 +157,9 @@ function createCore(member: MemberCore, { storage, network }: RaftResources): Ra
   const { clock, log } = ports;
   const { raftLog, wal, identity } = storage;
   const { memberId } = identity;
-  // If the disk hangs, the event loop must still run to send watchers to another member.
-  wal.mayBlock = () => state.membership.members.length === 1 || state.watchHub.watchedAtMost(0).others === 0;
+  // If the disk hangs, the event loop must still run to pass on lease renewals and send watchers to another member.
+  wal.mayBlock = () =>
+    state.membership.members.length === 1 || (state.lessor.size === 0 && state.watchHub.watchedAtMost(0).others === 0);
   const { term } = raftLog.initialState().hardState;
   const leader = new CurrentLeader(member, term);
   const stalls = new StallGuard({
