@@ -14,6 +14,8 @@ const put = { kind: "put", valueBytes: 4096, keyCount: 5000, clients: 64, total:
 const rows: Readonly<Record<string, { readonly members: number; readonly load: SimpleLoad | WatchLoad }>> = {
   "put-64": { members: 1, load: put },
   "page-500": { members: 1, load: { kind: "page", limit: 500, clients: 8, total: 600 } },
+  // More than the record cache holds, so each page is read from the store.
+  "page-3500": { members: 1, load: { kind: "page", limit: 3500, clients: 4, total: 80 } },
   "watch-50": { members: 1, load: { kind: "watch", valueBytes: 4096, clients: 50, total: 50_000 } },
   "put-256k": { members: 1, load: { ...put, valueBytes: 256 * 1024, clients: 8, total: 600 } },
   "leader-put-64": { members: 3, load: put },

@@ -101,6 +101,12 @@ export interface BackendView {
   close(): void;
 }
 
+/** A store's file, in which other threads may read committed records. Its pages are not reused, nor is it removed, until `close`. */
+export interface SharedStore {
+  readonly file: string;
+  close(): void;
+}
+
 /** The callbacks of `Replacements.install`, in the order of their calls. */
 export interface InstallHooks {
   /** Reads the new content while the old one is still served. The view is closed afterwards. */
@@ -149,6 +155,12 @@ export interface Backend {
   commit(): Promise<void>;
   /** Opens a view of what the last finished commit made durable. */
   view(): BackendView;
+  /** Absent where the store has no file. */
+  readonly sharing?: {
+    /** Returns a value that is staged and may not be in the file yet. */
+    staged(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
+    open(): SharedStore;
+  };
   /**
    * Atomically replaces all content, including staged writes, with these pairs. The new content is durable when the
    * promise resolves; the old content is intact if it rejects or the process crashes. Reads see the new content from

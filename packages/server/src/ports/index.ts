@@ -7,6 +7,7 @@ export type {
   Bucket,
   InstallHooks,
   Replacements,
+  SharedStore,
   SliceRange,
   VisitEntry,
 } from "./backend.ts";
@@ -67,6 +68,7 @@ export type { AppendCounts, AppendRates, FollowerStats } from "./peer-stats.ts";
 export type { MemoryUse, ProcessMemory } from "./process-memory.ts";
 export type { ProfileKind, Profiler } from "./profiler.ts";
 export type { Random } from "./random.ts";
+export type { LocatedRecord, MaybeThreaded, RemoteKvs } from "./remote-kvs.ts";
 export { type PairSlice, SlicedPairs, sliced, slicesOf } from "./sliced-pairs.ts";
 export { readTextFile, replaceTextFile } from "./text-files.ts";
 export type { TlsConfig, TlsVersion } from "./tls.ts";

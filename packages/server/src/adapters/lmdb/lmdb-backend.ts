@@ -62,6 +62,11 @@ export class LmdbBackend implements Backend {
    */
   readonly spareBytes = 64 * 1024;
   readonly replacements: Replacements;
+  readonly sharing = {
+    staged: (bucket: Bucket, key: Uint8Array) => this.#overlay.get(bucket, key) ?? undefined,
+    // A read transaction protects the pages of all later commits too.
+    open: () => ({ file: this.#environment.file, close: this.view().close }),
+  };
   readonly #path: string;
   readonly #thresholds: StoreThresholds;
   readonly #times: CommitTimes | undefined;

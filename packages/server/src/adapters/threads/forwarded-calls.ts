@@ -11,6 +11,7 @@ import {
 import { type Channel, kept } from "./channel.ts";
 import {
   decodeJson,
+  kvsKinds,
   type MetadataEntries,
   metadataOf,
   requestKinds,
@@ -18,6 +19,7 @@ import {
   type SentStatus,
 } from "./protocol.ts";
 import { copyBytes, type ThreadRecord } from "./ring.ts";
+import { ThreadKvs, type ThreadReads } from "./thread-kvs.ts";
 
 const pieceCopies = new BufferPool(2 * 1024 * 1024);
 
@@ -56,32 +58,49 @@ export class ForwardedUnary extends Forwarded {
   #trailers: Metadata | undefined;
   #pieces: ReplyPieces | undefined;
   #hasRoom = true;
-  /** Pieces that wait for room, in recycled memory. The call's own queue would allocate for each. */
-  readonly #waiting: Uint8Array[] = [];
+  /** Sources of pieces that wait for room, in recycled memory. The call's own queue would allocate for each. */
+  readonly #waiting: Iterator<Uint8Array>[] = [];
+  /** Bytes in those, which the gRPC server does not know of. */
+  waitingBytes = 0;
+  readonly #reads: ThreadReads;
+  #kvs: ThreadKvs | undefined;
 
-  constructor(channel: Channel, id: number, call: UnaryCall) {
-    super(channel, id);
+  constructor(reads: ThreadReads, id: number, call: UnaryCall) {
+    super(reads.channel, id);
+    this.#reads = reads;
     this.#call = call;
-  }
-
-  /** Bytes that wait here, which the gRPC server does not know of. */
-  get waitingBytes(): number {
-    return this.#waiting.reduce((sum, { length }) => sum + length, 0);
   }
 
   /** Passes the waiting pieces to the call: while it has room, or all of them if `isForced`. */
   feed({ isForced = false } = {}): void {
     while (this.#waiting.length > 0 && (this.#hasRoom || isForced)) {
-      const piece = this.#waiting.shift()!;
-      this.#hasRoom = this.#pieces!.write(piece);
-      pieceCopies.give(new Uint8Array(piece.buffer));
+      const next = this.#waiting[0]!.next();
+      if (next.done === true) this.#waiting.shift();
+      else {
+        this.waitingBytes -= next.value.length;
+        this.#hasRoom = this.#pieces!.write(next.value);
+      }
     }
     this.noteRoom(this.#hasRoom);
   }
 
-  protected override carryOut({ kind, payload, args }: ThreadRecord): void {
-    const call = this.#call;
-    if (kind === responseKinds.piece) return this.#addPiece(payload);
+  /** Releases what the call holds, once it has ended. */
+  release(): void {
+    this.#kvs?.discard();
+  }
+
+  protected override carryOut(record: ThreadRecord): void {
+    const [call, { kind, payload, args }] = [this.#call, record];
+    if (kind === kvsKinds.send) return this.#add(this.#kvs!.buffer.sizeBytes, this.#kvs!.buffer.drain());
+    if (kind >= kvsKinds.begin) {
+      this.#kvs ??= new ThreadKvs(this.#reads);
+      return this.#kvs.onRecord(record);
+    }
+    if (kind === responseKinds.piece) {
+      const copy = pieceCopies.take(payload.length);
+      copyBytes(payload, copy);
+      return this.#add(payload.length, recycled(copy, payload.length));
+    }
     if (kind === responseKinds.beginPieces) return this.#beginPieces(args[0]! >>> 0);
     if (kind === responseKinds.trailers) {
       this.#trailers = metadataOf(decodeJson(payload));
@@ -102,12 +121,17 @@ export class ForwardedUnary extends Forwarded {
     });
   }
 
-  #addPiece(payload: Uint8Array): void {
-    const piece = pieceCopies.take(payload.length).subarray(0, payload.length);
-    copyBytes(payload, piece);
-    this.#waiting.push(piece);
+  #add(sizeBytes: number, pieces: Iterator<Uint8Array>): void {
+    this.waitingBytes += sizeBytes;
+    this.#waiting.push(pieces);
     this.feed();
   }
+}
+
+/** Yields the filled part of a copy, and then gives the copy back. */
+function* recycled(copy: Uint8Array, sizeBytes: number): Generator<Uint8Array> {
+  yield copy.subarray(0, sizeBytes);
+  pieceCopies.give(copy);
 }
 
 /** A streaming call whose messages go to its handler. */

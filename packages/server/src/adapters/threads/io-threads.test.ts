@@ -90,7 +90,7 @@ async function serve(
     },
   };
   const memory = {
-    budgets: { uploadBytes: 8 * mebibyte, connectionBytes },
+    budgets: { uploadBytes: 8 * mebibyte, connectionBytes, responseBytes: 2 ** 30 },
     isUnderPressure: () => false,
     takesUploads: () => true,
     onShed: (count: number) => {

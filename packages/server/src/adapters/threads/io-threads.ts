@@ -85,11 +85,11 @@ export class IoThreads {
     this.#options = options;
     this.#shared = new Int32Array(new SharedArrayBuffer(4 * (sharedWords.held + count)));
     const routes = Array.from(grpc.routes, ([path, route]) => ({ ...route, path }));
-    const { uploadBytes, connectionBytes } = memory.budgets;
+    const { uploadBytes, connectionBytes, responseBytes } = memory.budgets;
     const settings = {
       routes: routes.map(({ path, kind }) => ({ path, kind })),
       limits,
-      budgets: { uploadBytes, connectionBytes },
+      budgets: { uploadBytes, connectionBytes, responseBytes },
     };
     for (let index = 0; index < count; index++) {
       const onEnded = (thread: IoThread) => {

@@ -36,6 +36,8 @@ export const requestKinds = {
   rejected: 21,
   /** Says that the call has room, in response to a `confirm`. */
   confirmed: 22,
+  /** The response to the `end` of a batch of key-values. Argument: the size of all so far, or -1. */
+  kvsSize: 23,
 } as const;
 
 /** Records to the I/O thread about a call or exchange. Most are a method of `UnaryCall`, `StreamCall` or `HttpExchange`. */
@@ -62,6 +64,17 @@ export const responseKinds = {
   /** The payload is the response's fields. Arguments: the status, and 1 if there is no body. */
   beginHttp: 46,
   refuse: 47,
+} as const;
+
+/** Records to the I/O thread about the key-values of a unary call's response: see `RemoteKvs`. */
+export const kvsKinds = {
+  /** Begins a batch. The payload is the path of the store's file. */
+  begin: 48,
+  record: 49,
+  /** The payload is the key of a record in that file. */
+  key: 50,
+  end: 51,
+  send: 52,
 } as const;
 
 /** Records about the thread as a whole. */
@@ -102,7 +115,7 @@ export interface ThreadSettings {
   readonly routes: readonly { readonly path: string; readonly kind: "unary" | "stream" }[];
   readonly limits: Partial<WireLimits>;
   /** The budgets of all threads together; infinite without a memory limit. */
-  readonly budgets: { readonly uploadBytes: number; readonly connectionBytes: number };
+  readonly budgets: { readonly uploadBytes: number; readonly connectionBytes: number; readonly responseBytes: number };
   readonly shared: Int32Array;
   /** This thread's position among them. */
   readonly index: number;

@@ -15,8 +15,9 @@ import {
   type WireObserver,
 } from "@etcd-ts/wire";
 import { assert } from "../../lib/assert.ts";
+import type { LocatedRecord, MaybeThreaded, RemoteKvs } from "../../ports/index.ts";
 import { type Channel, kept, SendWindow } from "./channel.ts";
-import { encodeJson, requestKinds, responseKinds, type SentStatus } from "./protocol.ts";
+import { encodeJson, kvsKinds, requestKinds, responseKinds, type SentStatus } from "./protocol.ts";
 import type { ThreadRecord } from "./ring.ts";
 
 /** Bytes that a handler may send beyond the call's own queue on the I/O thread. A response in pieces gets as much as one that is sent whole. */
@@ -144,10 +145,13 @@ abstract class RemoteCall extends RemoteRequest implements HandledCall {
 }
 
 /** A unary call whose connection is on an I/O thread. */
-export class RemoteUnaryCall extends RemoteCall implements UnaryCall {
+export class RemoteUnaryCall extends RemoteCall implements UnaryCall, MaybeThreaded, RemoteKvs {
   readonly message: Uint8Array;
   observedAs: string | undefined = undefined;
   #isInPieces = false;
+  #missingBytes = 0;
+  #kvsBytes = 0;
+  #onAppended: ((sizeBytes: number | undefined) => void) | undefined;
 
   constructor(owner: RequestOwner, { id, payload }: ThreadRecord, head: CallHead) {
     super(owner, id, head);
@@ -172,18 +176,48 @@ export class RemoteUnaryCall extends RemoteCall implements UnaryCall {
     this.#isInPieces = true;
     this.answerBytes = sizeBytes;
     this.post(responseKinds.beginPieces, undefined, [sizeBytes]);
-    let missingBytes = sizeBytes;
-    if (missingBytes === 0) this.#complete(0);
+    this.#missingBytes = sizeBytes;
+    this.#advance(0);
     const write = (bytes: Uint8Array): boolean => {
       if (this.isOver) return false;
-      assert(bytes.length <= missingBytes, "a reply is longer than announced");
-      missingBytes -= bytes.length;
       this.owner.channel.sendLent(responseKinds.piece, this.id, bytes);
-      if (missingBytes > 0) return this.spend(bytes.length, windowBytes.pieces);
-      this.#complete(sizeBytes);
-      return true;
+      return this.#advance(bytes.length) || this.spend(bytes.length, windowBytes.pieces);
     };
     return { write, onWritable: (run) => this.onWritable(run), abort: () => this.#abort() };
+  }
+
+  get remoteKvs(): RemoteKvs {
+    return this;
+  }
+
+  append(records: readonly LocatedRecord[], file: string, done: (sizeBytes: number | undefined) => void): void {
+    this.#onAppended = done;
+    this.post(kvsKinds.begin, encodeJson(file));
+    for (const record of records) {
+      if (record instanceof Uint8Array) this.post(kvsKinds.record, record);
+      else this.post(kvsKinds.key, record.storedAt);
+    }
+    this.post(kvsKinds.end);
+  }
+
+  send(): void {
+    if (this.isOver || this.#kvsBytes === 0) return;
+    this.post(kvsKinds.send);
+    this.#advance(this.#kvsBytes);
+  }
+
+  override onRecord(record: ThreadRecord): void {
+    if (record.kind !== requestKinds.kvsSize) return super.onRecord(record);
+    this.#kvsBytes = record.args[0]!;
+    this.#onAppended!(this.#kvsBytes < 0 ? undefined : this.#kvsBytes);
+  }
+
+  /** Counts bytes of a response in pieces, and returns whether it is complete. */
+  #advance(sizeBytes: number): boolean {
+    assert(sizeBytes <= this.#missingBytes, "a reply is longer than announced");
+    this.#missingBytes -= sizeBytes;
+    if (this.#missingBytes === 0) this.#complete(this.answerBytes);
+    return this.isOver;
   }
 
   fail(status: GrpcStatus): void {

@@ -29,6 +29,7 @@ import {
   threadKinds,
 } from "./protocol.ts";
 import type { ThreadRecord } from "./ring.ts";
+import { ThreadReads } from "./thread-kvs.ts";
 
 /** A connection is not read while the main thread has this much of it to take, so that it cannot delay the others for long. */
 const connectionWindowBytes = 512 * 1024;
@@ -116,6 +117,7 @@ export class ThreadServer {
   readonly #clock: Clock;
   readonly #settings: ThreadSettings;
   readonly #grpc: GrpcServer;
+  readonly #reads: ThreadReads;
   readonly #connections = new WeakMap<PeerInfo, ForwardingConnection>();
   readonly #byId = new Map<number, Forwarded>();
   readonly #byCall = new Map<object, Forwarded>();
@@ -131,7 +133,9 @@ export class ThreadServer {
     this.#clock = clock;
     this.#settings = settings;
     const hasRoom = () => Atomics.load(shared, sharedWords.refusesUploads) === 0;
-    const bytesMax = budgets.uploadBytes / (shared.length - sharedWords.held);
+    const threadCount = shared.length - sharedWords.held;
+    this.#reads = new ThreadReads(channel, { clock, responseBytes: budgets.responseBytes / threadCount });
+    const bytesMax = budgets.uploadBytes / threadCount;
     const observer = {
       ...silentObserver,
       onCallHandled: (path: string, code: number, call: HandledCall) => this.#onHandled(path, code, call),
@@ -173,7 +177,7 @@ export class ThreadServer {
   }
 
   #onUnary(route: number, call: UnaryCall): void {
-    this.#forward(call, new ForwardedUnary(this.#channel, this.#nextId(), call), { route, message: call.message });
+    this.#forward(call, new ForwardedUnary(this.#reads, this.#nextId(), call), { route, message: call.message });
   }
 
   #onStream(route: number, call: StreamCall): void {
@@ -237,7 +241,10 @@ export class ThreadServer {
     }
     this.#byCall.delete(call);
     this.#byId.delete(forwarded.id);
-    if (this.#inPieces.size > 0) this.#inPieces.delete(forwarded as ForwardedUnary);
+    if (forwarded instanceof ForwardedUnary) {
+      this.#inPieces.delete(forwarded);
+      forwarded.release();
+    }
     if (!forwarded.isAnswered && code !== GrpcCode.ok)
       this.#channel.send(requestKinds.cancel, forwarded.id, undefined, [code]);
   }

@@ -10,6 +10,7 @@ import type {
   UnaryCall,
 } from "@etcd-ts/wire";
 import type { Admission, Client, ClientRequest, RequestRecorder, RequestResult } from "../../member/index.ts";
+import type { MaybeThreaded, RemoteKvs } from "../../ports/index.ts";
 import type { CallPeer } from "./caller.ts";
 import { statusOfRefusal } from "./fail-call.ts";
 
@@ -103,7 +104,11 @@ abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, Clie
 }
 
 /** A unary call whose response is reported to the observers. */
-export class AdmittedUnary extends AdmittedCall<UnaryCall> implements UnaryCall {
+export class AdmittedUnary extends AdmittedCall<UnaryCall & MaybeThreaded> implements UnaryCall, MaybeThreaded {
+  get remoteKvs(): RemoteKvs | undefined {
+    return this.call.remoteKvs;
+  }
+
   get message(): Uint8Array {
     return this.call.message;
   }

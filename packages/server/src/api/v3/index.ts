@@ -1,6 +1,7 @@
 export type { AuditSearch } from "./audit.ts";
 export type { Caller, CallObserver } from "./caller.ts";
 export { retryDelayOf } from "./fail-call.ts";
+export { KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
 export { LocalCallError, LocalCalls } from "./local-calls.ts";
 export { ResponsePiece } from "./local-stream.ts";
 export { createCallers, type LoginParts, registerV3, type V3Parts } from "./register-v3.ts";

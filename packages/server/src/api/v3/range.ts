@@ -1,14 +1,16 @@
 /**
  * The Range call. A short range is served immediately. A longer one is read in slices at a fixed revision, so that it
- * delays neither writes nor heartbeats. Stored bytes are copied into the response without re-encoding.
+ * delays neither writes nor heartbeats. Stored bytes are copied into the response without re-encoding. If the call is on an I/O
+ * thread, that thread reads the records which are not in memory.
  */
 import { etcdError, grpcCodes, RangeRequest, raw } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import { checkRange, type Failure, isFailure, type RangeCursor, type RangeResult } from "../../mvcc/index.ts";
+import type { LocatedRecord, MaybeThreaded, RemoteKvs } from "../../ports/index.ts";
 import { failCall, guard } from "./fail-call.ts";
 import { KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
 import { envelopeOf, messageBytesMax, readKvs } from "./kvs-field.ts";
-import type { LongRead, LongReads } from "./long-reads.ts";
+import type { LongRead, LongReads, Writable } from "./long-reads.ts";
 import { type Handlers, undecoded, type V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 
@@ -19,6 +21,8 @@ const firstSlice = { bytesMax: 512 * 1024, keysMax: 2048 } as const;
 const slice = { bytesMax: 256 * 1024, keysMax: 512 } as const;
 /** Budget of a slice while sending: about what the connection buffers before it applies backpressure. */
 const piece = { bytesMax: 128 * 1024, keysMax: 512 } as const;
+/** Budget of the records that go to an I/O thread at one time. */
+const batch = { bytesMax: 4 * 1024 * 1024, keysMax: 1024 } as const;
 /** A single key-value up to this size is sent at once, without waiting for its connection's turn. */
 const unqueuedBytesMax = 16 * 1024;
 
@@ -42,7 +46,7 @@ interface RangeCall {
   readonly member: V3Member;
   readonly reads: LongReads;
   readonly memory: KvsMemory;
-  readonly call: UnaryCall;
+  readonly call: UnaryCall & MaybeThreaded;
 }
 
 function range(from: RangeCall, request: RangeRequest): void {
@@ -69,12 +73,16 @@ function failureOf({ router, call }: RangeCall): (error: unknown) => void {
 }
 
 function readInterval(from: RangeCall, request: RangeRequest): void {
-  const begun = { cursor: unwrap(from.member.store.openRange(request)), kvs: new KvsBuffer(from.memory) };
+  const begun: OpenRange = { cursor: unwrap(from.member.store.openRange(request)), kvs: new KvsBuffer(from.memory) };
   const { cursor, kvs } = begun;
   let isHandedOver = false;
   try {
-    cursor.visit(firstSlice, kvs.add);
-    if (cursor.done && kvs.isSmall) return respondWhole(from, begun);
+    if (cursor.isLocatable && from.call.remoteKvs !== undefined) {
+      const located = cursor.locate(firstSlice);
+      if (cursor.done && located.every((one) => one instanceof Uint8Array)) located.forEach(kvs.add);
+      else begun.located = located;
+    } else cursor.visit(firstSlice, kvs.add);
+    if (cursor.done && kvs.isSmall && begun.located === undefined) return respondWhole(from, begun);
     if (from.call.cancelled) return;
     isHandedOver = true;
     from.call.onCancel(from.reads.run(longRange(from, request, begun), failureOf(from), from.call));
@@ -87,6 +95,8 @@ function readInterval(from: RangeCall, request: RangeRequest): void {
 interface OpenRange {
   cursor: RangeCursor;
   kvs: KvsBuffer;
+  /** Set if an I/O thread is to collect the key-values instead: the first of them. */
+  located?: LocatedRecord[];
 }
 
 function close({ cursor, kvs }: OpenRange): void {
@@ -132,8 +142,14 @@ function* longRange(from: RangeCall, request: RangeRequest, range: OpenRange): L
       yield reads.reading;
       range.cursor = unwrap(member.store.openRange(request));
       range.kvs = new KvsBuffer(memory);
+      range.located &&= [];
     }
     const { cursor, kvs } = range;
+    if (range.located !== undefined) {
+      const sizeBytes = yield* collectOnThread(from.call.remoteKvs!, range);
+      if (sizeBytes !== undefined) return respondFromThread(from, { cursor, sizeBytes });
+      cursor.rewind();
+    }
     while (!cursor.done) {
       cursor.visit(slice, kvs.add);
       if (!cursor.done) yield;
@@ -145,6 +161,45 @@ function* longRange(from: RangeCall, request: RangeRequest, range: OpenRange): L
   } finally {
     close(range);
   }
+}
+
+/** Has the call's I/O thread collect a range. Returns its encoded size; undefined if the range must be read here instead. */
+function* collectOnThread(
+  remote: RemoteKvs,
+  range: OpenRange,
+): Generator<Writable | undefined, number | undefined, void> {
+  const { cursor } = range;
+  let sizeBytes: number | undefined = 0;
+  do {
+    const located = range.located!.splice(0).concat(cursor.locate(batch));
+    if (located.length === 0) {
+      yield;
+      continue;
+    }
+    const shared = located.every((one) => one instanceof Uint8Array) ? undefined : cursor.share();
+    const append = (resume: () => void) =>
+      remote.append(located, shared?.file ?? "", (result) => {
+        sizeBytes = result;
+        resume();
+      });
+    try {
+      yield { onWritable: append };
+    } finally {
+      shared?.close();
+    }
+  } while (!cursor.done && sizeBytes !== undefined);
+  return sizeBytes;
+}
+
+function respondFromThread(
+  { member, call }: RangeCall,
+  { cursor, sizeBytes }: { cursor: RangeCursor; sizeBytes: number },
+): void {
+  const [head, tail] = envelopeOf(member.header(cursor.headerRevision), cursor);
+  const pieces = call.replyInPieces(head.length + sizeBytes + tail.length);
+  pieces.write(head);
+  call.remoteKvs!.send();
+  pieces.write(tail);
 }
 
 /** Sends a range that was read to its end, with backpressure. */

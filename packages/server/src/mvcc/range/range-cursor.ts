@@ -5,7 +5,7 @@
  * and limit let them.
  */
 import { KeyValue, withoutValue } from "@etcd-ts/proto";
-import type { Clock } from "../../ports/index.ts";
+import type { Clock, LocatedRecord, SharedStore } from "../../ports/index.ts";
 import type { KeyIndex, Revision } from "../key-index/key-index.ts";
 import type { Records } from "../records/records.ts";
 import { KeyScan } from "./key-scan.ts";
@@ -93,6 +93,24 @@ export class RangeCursor {
     this.#read(budget, { read: (revision) => this.#records.peek(revision), emit });
   }
 
+  /** Whether `locate` may be used: the store has a file, and the key-values are its records as they are, in the order of the keys. */
+  get isLocatable(): boolean {
+    const { keep, order, keysOnly } = this.#plan;
+    return this.#records.sharing !== undefined && keep === undefined && order === undefined && !keysOnly;
+  }
+
+  /** Like `next`, but only names the records that are not in memory. The end does not close the cursor. */
+  locate(budget: SliceBudget): LocatedRecord[] {
+    const found: LocatedRecord[] = [];
+    this.#read(budget, { read: (revision) => this.#records.locate(revision), emit: (one) => found.push(one) });
+    return found;
+  }
+
+  /** Opens the file in which the records that `locate` has named can be read. */
+  share(): SharedStore {
+    return this.#records.sharing!.open();
+  }
+
   /** Goes back to the beginning: the same key-values follow again. What was put in order stays so. */
   rewind(): void {
     this.#at = 0;
@@ -124,9 +142,9 @@ export class RangeCursor {
     return descending ? descendingVersions(this.#scan, this.#work) : ascendingVersions(this.#scan, this.#work);
   }
 
-  #read(
+  #read<Found extends LocatedRecord>(
     budget: SliceBudget,
-    { read, emit }: { read: (revision: Revision) => Uint8Array; emit: (record: Uint8Array) => void },
+    { read, emit }: { read: (revision: Revision) => Found; emit: (record: Found) => void },
   ): void {
     if (this.#isClosed) return;
     const work = this.#work;
@@ -143,8 +161,8 @@ export class RangeCursor {
     while (this.#at < this.#versions.length && !work.isSpent) {
       if (this.#answered === limit && keep === undefined) return this.#cutOff();
       const record = read(this.#versions.at(this.#at++)!);
-      work.spend(record.length);
-      if (keep !== undefined && !keep(KeyValue.decode(record))) continue;
+      work.spend("storedAt" in record ? 0 : record.length);
+      if (keep !== undefined && !keep(KeyValue.decode(record as Uint8Array))) continue;
       if (this.#answered === limit) return this.#cutOff();
       this.#answered++;
       emit(record);

@@ -66,15 +66,20 @@ export class RecordCache {
    * cache's size earlier. So pages that clients keep requesting get in, and scans too long to fit displace nothing.
    */
   offer(main: number, sub: number, record: Uint8Array): void {
+    if (this.isScannedAgain(main, sub, record.length)) this.set(main, sub, record.slice());
+  }
+
+  /** Notes that a scan reads a record of about this size, and returns whether one has also read it a moment ago. */
+  isScannedAgain(main: number, sub: number, sizeBytes: number): boolean {
     this.#scanned ??= new Float64Array(2 * scannedPlaces);
     // A collision only admits a record early.
     const revision = main + sub * 7919;
     const at = 2 * (revision & (scannedPlaces - 1));
-    this.#scannedBytes += record.length + entryOverheadBytes;
-    const distanceBytes = this.#scannedBytes - this.#scanned[at + 1]!;
-    if (this.#scanned[at] === revision && distanceBytes <= this.#bytesMax / 4) this.set(main, sub, record.slice());
+    this.#scannedBytes += sizeBytes + entryOverheadBytes;
+    const isAgain = this.#scanned[at] === revision && this.#scannedBytes - this.#scanned[at + 1]! <= this.#bytesMax / 4;
     this.#scanned[at] = revision;
     this.#scanned[at + 1] = this.#scannedBytes;
+    return isAgain;
   }
 
   #placeOf(main: number, sub: number): number {

@@ -3,11 +3,13 @@
  * out as they are stored and must not be changed; they may be kept.
  */
 import { etcdError, KeyValue } from "@etcd-ts/proto";
-import { type Backend, buckets } from "../../ports/index.ts";
+import { type Backend, buckets, type LocatedRecord } from "../../ports/index.ts";
 import type { Revision } from "../key-index/key-index.ts";
 import { RecordCache } from "./record-cache.ts";
 import { encodeRevisionKey, writeRevision } from "./revision-key.ts";
 
+/** The size that the cache assumes for a record which another thread reads. */
+const unreadRecordBytes = 4 * 1024;
 const slabBytes = 64 * 1024;
 const slabRecordBytesMax = 4 * 1024;
 
@@ -23,13 +25,19 @@ class RecordSlab {
   encode(kv: KeyValue): Uint8Array {
     const size = KeyValue.sizeOf(kv);
     if (size > slabRecordBytesMax) return KeyValue.encode(kv);
+    const record = this.take(size);
+    KeyValue.encodeInto(kv, record, 0);
+    return record;
+  }
+
+  /** Returns zeroed memory of at most `slabRecordBytesMax` bytes. */
+  take(size: number): Uint8Array {
     if (this.#used + size > this.#slab.length) {
       this.#slab = new Uint8Array(slabBytes);
       this.#used = 0;
     }
-    const start = this.#used;
-    this.#used = KeyValue.encodeInto(kv, this.#slab, start);
-    return this.#slab.subarray(start, this.#used);
+    this.#used += size;
+    return this.#slab.subarray(this.#used - size, this.#used);
   }
 }
 
@@ -38,6 +46,8 @@ export class Records {
   readonly #backend: Backend;
   readonly #cache: RecordCache;
   readonly #slab = new RecordSlab();
+  /** Apart from the records, which would keep these short-lived keys alive. */
+  readonly #keySlab = new RecordSlab();
   /** The key of the last read; each read overwrites it. */
   readonly #lookup = new Uint8Array(17);
   #isRetired = false;
@@ -76,6 +86,25 @@ export class Records {
     const record = this.#read(revision, { isLent: true });
     this.#cache.offer(revision.main, revision.sub, record);
     return record;
+  }
+
+  /** The backend's means for other threads to read its records, if it has any. */
+  get sharing(): Backend["sharing"] {
+    return this.#backend.sharing;
+  }
+
+  /**
+   * Returns the record of a version if it is in memory, and otherwise its key, for another thread to read. Only a record that scans
+   * keep requesting is read here, and cached. Needs `sharing`.
+   */
+  locate(revision: Revision): LocatedRecord {
+    const { main, sub } = revision;
+    const cached = this.#cache.get(main, sub);
+    if (cached !== undefined) return cached;
+    if (this.#cache.isScannedAgain(main, sub, unreadRecordBytes)) return this.peek(revision).slice();
+    const key = this.#keySlab.take(this.#lookup.length);
+    writeRevision(key, main, sub);
+    return this.sharing!.staged(buckets.key, key) ?? { storedAt: key };
   }
 
   /** Stages a version and returns its record. */

@@ -1,0 +1,43 @@
+/** Reads records of bucket "key" from a store's file on any thread. It shares nothing with LMDB, so its thread may end at any time. */
+import { buckets } from "../../ports/index.ts";
+import { FileLookup } from "./file/index.ts";
+import { decodeValue } from "./record-decoder.ts";
+import { bodyDatabases, pageBytes } from "./record-format.ts";
+
+/** The records that were committed when the first of them was read. `SharedStore` keeps their pages from being reused. */
+export class FileRecords {
+  readonly #path: string;
+  #lookup: FileLookup | undefined;
+  #databases: ReturnType<FileLookup["database"]>[] = [];
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  /**
+   * Returns a verified record, which is valid until the next read. Returns undefined on any failure: the store's owner must then read
+   * it, and finds out whether the store is damaged.
+   */
+  read(key: Uint8Array): Uint8Array | undefined {
+    try {
+      const lookup = this.#lookup ?? this.#open();
+      const [heads, bodies] = this.#databases;
+      const head = heads && lookup.get(heads, key);
+      return head && decodeValue(head, { bucket: buckets.key, key, bodyOf: () => bodies && lookup.get(bodies, key) });
+    } catch {
+      return undefined;
+    }
+  }
+
+  close(): void {
+    this.#lookup?.close();
+    this.#lookup = undefined;
+  }
+
+  #open(): FileLookup {
+    const lookup = new FileLookup(this.#path, pageBytes);
+    this.#lookup = lookup;
+    this.#databases = [buckets.key, bodyDatabases[buckets.key]].map((name) => lookup.database(name));
+    return lookup;
+  }
+}
