@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { build, install, root, run, seeded, testFiles, testFolders } from "./setup.mjs";
-import { isUnitTest } from "./unit-tests.mjs";
+import { inSharedProcesses, isUnitTest } from "./unit-tests.mjs";
 
 install();
 build();
@@ -16,14 +16,15 @@ const preloads = isUnitOnly ? [...seeded, "--import", new URL("unit-guard.mjs", 
 // Files that take minutes begin first: at the end they would run alone.
 const longFirst = ["test/dist/sim/", "test/dist/", ""];
 const rankOf = (file) => longFirst.findIndex((folder) => file.includes(folder));
-const files = testFiles(testFolders())
+const selected = testFiles(testFolders())
   .filter((file) => wanted.length === 0 || wanted.some((name) => relative(root, file).includes(name)))
   .filter((file) => !isUnitOnly || isUnitTest(file))
   .sort((a, b) => rankOf(a) - rankOf(b));
-if (files.length === 0) {
+if (selected.length === 0) {
   console.error(`no test file matches ${wanted.join(" ")}`);
   process.exit(1);
 }
+const files = isUnitOnly ? inSharedProcesses(selected) : selected;
 const fileLimitMs = 15 * 60_000;
 // By default one processor is left out: with two, the files would run one by one.
 const limits = [`--test-timeout=${fileLimitMs}`, `--test-concurrency=${availableParallelism()}`];
