@@ -132,7 +132,7 @@ export class RawNode {
     limitCommit(this.#raft, index);
   }
 
-  /** Takes a message from another node, or the answer of a storage thread. */
+  /** Takes a message from another node, or the response of a storage thread. */
   step(message: Message): StepResult {
     if (!isStorageThread(message.from)) {
       if (isLocalType(message.type)) return "local-message";
@@ -181,14 +181,14 @@ export class RawNode {
     for (let i = 0; i < answers.length; i++) step(this.#raft, answers[i]!);
   }
 
-  /** Asks for a linearizable read; the answer comes in a Ready's `readStates`, or never, so ask again after a while. */
+  /** Requests a linearizable read; the response comes in a Ready's `readStates`, or never, so retry after a while. */
   readIndex(context: Uint8Array): void {
     const request = newMessage(MessageType.readIndex, noNode);
     request.entries = [newEntry(EntryType.normal, context)];
     step(this.#raft, request);
   }
 
-  /** Asks the leader to hand over to a voter. */
+  /** Requests a leadership transfer to a voter. */
   transferLeader(id: bigint): void {
     const request = newMessage(MessageType.transferLeader, noNode);
     request.from = id;

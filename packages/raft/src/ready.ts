@@ -1,5 +1,5 @@
 // What a node wants done: the batch of writes, messages and entries to apply that RawNode hands out, and how it is built.
-// With asynchronous storage writes the same work is also spelled out as messages to two storage threads, whose answers
+// With asynchronous storage writes the same work is also spelled out as messages to two storage threads, whose responses
 // take the place of `advance`. Source: Raft thesis, sections 3.8 (what must be durable when) and 10.2 (writing in parallel).
 
 import type { Raft } from "./core/index.ts";

@@ -2,19 +2,19 @@
  * The parts of a member that other packages may use, to run one on ports of their own. The fakes are in `@etcd-ts/server/testing`.
  */
 export type {
-  AlarmAnswer,
-  ChangeAnswer,
-  ChangesAnswer,
-  ChildAnswer,
+  AlarmReport,
+  ChangeReport,
+  ChangesReport,
+  ChildReport,
   ClusterAnswer,
   ClusterEvent,
   FigureName,
-  HistoryAnswer,
-  LockAnswer,
+  HistoryReport,
   LockKey,
+  LockReport,
   MemberAnswer,
   SlowRequest,
-  WatchedAnswer,
+  WatchedReport,
 } from "./api/dashboard/index.ts";
 export { createOpsMember } from "./api/ops/index.ts";
 export {

@@ -92,5 +92,3 @@ export function freshDirectory(test: Undo): string {
   });
   return path;
 }
-
-export { endAll, runProgram } from "../harness/index.ts";

@@ -10,14 +10,14 @@ import type {
   Ending,
   FileWriter,
   Line,
-  PageAnswer,
-  PageQuestion,
+  PageRequest,
+  PageResponse,
   Piece,
   ReadPage,
   Shell,
 } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
-import { askPage, timerMaxMs } from "./ask-page.ts";
+import { fetchPage, timerMaxMs } from "./fetch-page.ts";
 import { Input } from "./input.ts";
 import { createFileWriter } from "./node-file-writer.ts";
 import { Output } from "./output.ts";
@@ -73,7 +73,7 @@ export class NodeShell implements Shell {
     return this.#input.readLine();
   }
 
-  askSecret(prompt: string): Promise<string> {
+  promptSecret(prompt: string): Promise<string> {
     const ask = () => {
       this.out(prompt);
       this.#output.flush();
@@ -153,8 +153,8 @@ export class NodeShell implements Shell {
     return discoverEndpoints(domain, serviceName);
   }
 
-  askPage(request: PageQuestion): Promise<PageAnswer> {
-    return askPage(request);
+  fetchPage(request: PageRequest): Promise<PageResponse> {
+    return fetchPage(request);
   }
 }
 

@@ -39,7 +39,7 @@ export interface Shell {
   /** Words after the program's name. */
   readonly words: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Whether somebody watches stderr, who may be shown progress. */
+  /** Whether stderr is a terminal, on which progress may be shown. */
   readonly isTerminal: boolean;
   /** Columns and lines of the terminal. */
   readonly size: { readonly columns: number; readonly rows: number };
@@ -49,8 +49,8 @@ export interface Shell {
   readInput(): Promise<Uint8Array>;
   /** Reads the next line; undefined at the end. A byte order mark at the start of the input is skipped. */
   readLine(): Promise<Line | undefined>;
-  /** Asks for a secret without echoing it; from a pipe, reads a whole line. */
-  askSecret(prompt: string): Promise<string>;
+  /** Prompts for a secret without echoing it; from a pipe, reads a whole line. */
+  promptSecret(prompt: string): Promise<string>;
   /** Calls back when the user interrupts or ends the program, instead of ending it; returns how to take that back. */
   onInterrupt(listener: () => void): () => void;
   /**
@@ -77,18 +77,18 @@ export interface Shell {
   discover(domain: string, serviceName: string): Promise<string[]>;
   /** Restores a revision of a backup archive into a temporary store, which `use` may read until it has finished. */
   readArchive<Result>(reading: ArchiveReading, use: (read: ReadPage) => Promise<Result>): Promise<Result>;
-  /** Asks for a page over HTTP; rejects when there is no answer, with Go's words for why. */
-  askPage(question: PageQuestion): Promise<PageAnswer>;
+  /** Fetches a page over HTTP; rejects when there is no response, with Go's words for why. */
+  fetchPage(question: PageRequest): Promise<PageResponse>;
 }
 
 /** A request for a page. */
-export interface PageQuestion {
+export interface PageRequest {
   readonly url: string;
   /** `GET` where nothing else is said. */
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
-  /** How long the answer's first line may take; 0 or absent waits for ever. */
+  /** Timeout for the first line of the response; 0 or absent means none. */
   readonly timeoutMs?: number;
   readonly tls?: PageTls;
 }
@@ -101,8 +101,8 @@ export interface PageTls {
   readonly insecureSkipVerify: boolean;
 }
 
-/** The answer to a request for a page. */
-export interface PageAnswer {
+/** The response to a request for a page. */
+export interface PageResponse {
   readonly status: number;
   /** Values by names in small letters. */
   readonly headers: Readonly<Record<string, string>>;

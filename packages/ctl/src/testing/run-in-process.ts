@@ -44,7 +44,7 @@ export async function runInProcess({ args, env = {}, stdin = "", keepsStdinOpen 
     },
     readInput: () => input.readAll(),
     readLine: () => input.readLine(),
-    askSecret: (prompt) => input.readSecret(() => stdout.push(bytesOf(`${prompt}\n`))),
+    promptSecret: (prompt) => input.readSecret(() => stdout.push(bytesOf(`${prompt}\n`))),
     onInterrupt: () => () => {},
     sleep: (ms, signal) => real.sleep(Math.min(ms, sleepMaxMs), signal),
   };

@@ -73,7 +73,7 @@ const userCommands: readonly V2Command[] = [
       const { client, name } = await named(session, "username");
       const colon = name.indexOf(":");
       const user = colon < 0 ? name : name.slice(0, colon);
-      const password = colon < 0 ? await session.shell.askSecret("New password: ") : name.slice(colon + 1);
+      const password = colon < 0 ? await session.shell.promptSecret("New password: ") : name.slice(colon + 1);
       const json = { user, ...(password !== "" && { password }), roles: null };
       await session.ask(client, { path: userPath(user), method: "PUT", json });
       session.shell.out(`User ${user} created\n`);
@@ -115,7 +115,7 @@ const userCommands: readonly V2Command[] = [
     args: "<user>",
     async run(session) {
       const { client, name: user } = await named(session, "username");
-      const password = await session.shell.askSecret("New password: ");
+      const password = await session.shell.promptSecret("New password: ");
       await session.ask(client, { path: userPath(user), method: "PUT", json: { user, password, roles: null } }, [200]);
       session.shell.out("Password updated\n");
     },

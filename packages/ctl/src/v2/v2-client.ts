@@ -2,7 +2,7 @@
  * A client for the HTTP API of etcd 2. It tries the next member when one does not respond, and learns from the first one that
  * does where the others are.
  */
-import type { PageAnswer, PageTls, Shell } from "../ports/index.ts";
+import type { PageResponse, PageTls, Shell } from "../ports/index.ts";
 import { bytesOf } from "../text/index.ts";
 
 /** The cluster's endpoints and the credentials. */
@@ -72,7 +72,7 @@ export class V2Client {
   }
 
   /** Tries each member until one responds; throws a ClusterError if none does. */
-  async ask(request: V2Request): Promise<PageAnswer> {
+  async ask(request: V2Request): Promise<PageResponse> {
     const reasons: string[] = [];
     let isUnreachable = true;
     for (const endpoint of this.#endpoints) {
@@ -94,7 +94,7 @@ export class V2Client {
   #requestAt(
     endpoint: string,
     { path, method = "GET", query = {}, form, json, isLongPoll }: V2Request,
-  ): Promise<PageAnswer> {
+  ): Promise<PageResponse> {
     const { tls, user, timeoutMs, isDebug } = this.#cluster;
     const parameters = formOf(query);
     const url = `${endpoint.replace(/\/$/, "")}/v2${path}${parameters === "" ? "" : `?${parameters}`}`;
@@ -105,7 +105,7 @@ export class V2Client {
       );
     }
     const type = form !== undefined ? "application/x-www-form-urlencoded" : "application/json";
-    return this.#shell.askPage({
+    return this.#shell.fetchPage({
       url,
       method,
       tls,

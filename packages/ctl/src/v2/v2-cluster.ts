@@ -115,7 +115,7 @@ async function checkMember({ shell }: V2Session, { id, clientURLs }: V2Member): 
   }
   for (const url of clientURLs) {
     try {
-      const { text } = await shell.askPage({ url: `${url}/health`, timeoutMs: healthPauseMs });
+      const { text } = await shell.fetchPage({ url: `${url}/health`, timeoutMs: healthPauseMs });
       const isHealthy = String((JSON.parse(text) as { health?: unknown }).health) === "true";
       const [state, result] = isHealthy ? ["healthy", "healthy"] : ["unhealthy", "unhealthy"];
       shell.out(`member ${id} is ${state}: got ${result} result from ${url}\n`);

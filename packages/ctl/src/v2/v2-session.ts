@@ -129,6 +129,6 @@ export class V2Session {
     if (given === "") return undefined;
     const colon = given.indexOf(":");
     if (colon >= 0) return { name: given.slice(0, colon), password: given.slice(colon + 1) };
-    return { name: given, password: await this.shell.askSecret("Password: ") };
+    return { name: given, password: await this.shell.promptSecret("Password: ") };
   }
 }

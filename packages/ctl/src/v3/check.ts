@@ -166,7 +166,7 @@ async function residentBytes(session: Session, when: string): Promise<number> {
   const { endpoints, ...tls } = await session.cluster();
   const endpoint = endpoints[0] ?? "";
   const url = `${/^https?:/.test(endpoint) ? "" : "http://"}${endpoint}/metrics`;
-  const page = await session.shell.askPage({ url, tls }).catch((error: Error) => {
+  const page = await session.shell.fetchPage({ url, tls }).catch((error: Error) => {
     session.shell.out(`fetch error: ${error.message}\n`);
   });
   const bytes = Number(/^process_resident_memory_bytes (\S+)/m.exec(page?.text ?? "")?.[1] ?? 0);

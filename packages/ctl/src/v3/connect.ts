@@ -67,7 +67,7 @@ export async function fetchIdentity(
   if (password !== "") return { username: user, password };
   const cut = user.indexOf(":");
   if (cut >= 0) return { username: user.slice(0, cut), password: user.slice(cut + 1) };
-  return { username: user, password: await shell.askSecret(prompt) };
+  return { username: user, password: await shell.promptSecret(prompt) };
 }
 
 /** Times that the global flags give for connections. */

@@ -10,16 +10,16 @@ export interface MemberFigures {
   readonly keys: number;
 }
 
-const patienceMs = 2_000;
+const responseTimeoutMs = 2_000;
 const line = /^([a-z0-9_]+)(?:\{([^}]*)\})? (\S+)$/gm;
 
-/** Asks every endpoint; one that has no metrics is left out. */
+/** Queries every endpoint; one that has no metrics is left out. */
 export async function readMemberFigures(session: Session): Promise<MemberFigures[]> {
   const { endpoints, isInsecure: _, ...tls } = await session.cluster();
   const found = await Promise.all(
     endpoints.map(async (endpoint): Promise<MemberFigures | undefined> => {
       const url = `${endpoint.includes("://") ? "" : "http://"}${endpoint}/metrics`;
-      const page = await session.shell.askPage({ url, tls, timeoutMs: patienceMs }).catch(() => undefined);
+      const page = await session.shell.fetchPage({ url, tls, timeoutMs: responseTimeoutMs }).catch(() => undefined);
       return page?.status === 200 ? parseFigures(endpoint, page.text) : undefined;
     }),
   );

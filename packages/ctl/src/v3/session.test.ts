@@ -55,7 +55,7 @@ for (const command of ["endpoint health", "endpoint status", "snapshot save back
       out: () => {},
       err: () => {},
       elapsedMs: () => 0,
-      askSecret: (prompt) => {
+      promptSecret: (prompt) => {
         prompts.push(prompt);
         return Promise.resolve("secret");
       },

@@ -16,9 +16,9 @@ const unhurried = { timeoutMs: undefined };
 /** Gets a new password: typed twice at the terminal, or with `--interactive=false` the first line of the input. */
 async function newPassword({ shell, flags }: Session, name: string): Promise<string> {
   if (!flags.isOn("interactive")) return passwordOf(await shell.readLine());
-  const first = await shell.askSecret(`Password of ${name}: `);
+  const first = await shell.promptSecret(`Password of ${name}: `);
   if (first === "") throw refuse("empty password");
-  const second = await shell.askSecret(`Type password of ${name} again for confirmation: `);
+  const second = await shell.promptSecret(`Type password of ${name} again for confirmation: `);
   if (first !== second) throw refuse("given passwords are different");
   return first;
 }

@@ -1,10 +1,10 @@
 /** Changes of keys as they happen. */
-import type { ChangeAnswer, ChangesAnswer } from "@etcd-ts/server";
+import type { ChangeReport, ChangesReport } from "@etcd-ts/server";
 import type { ByteString } from "../lib/byte-string.ts";
 import type { Connection } from "./connection.ts";
 
 /** One change of one key, with the beginning of its value. */
-export type Change = Omit<ChangeAnswer, "key" | "value"> & {
+export type Change = Omit<ChangeReport, "key" | "value"> & {
   readonly key: ByteString;
   readonly value: ByteString | undefined;
 };
@@ -31,7 +31,7 @@ export async function* followChanges(
   { prefix, fromRevision = 0, signal }: FollowOptions,
 ): AsyncGenerator<Changes, void, undefined> {
   const path = `api/changes?prefix=${encodeURIComponent(btoa(prefix))}&from=${fromRevision}`;
-  for await (const { revision, changes, isCut } of connection.follow<ChangesAnswer>(path, { signal }))
+  for await (const { revision, changes, isCut } of connection.follow<ChangesReport>(path, { signal }))
     yield {
       revision,
       changes: changes.map(({ key, value, ...rest }) => ({

@@ -1,5 +1,5 @@
 /** Reports that the member provides for this page alone: the cluster, figures of the last hour, and locks. */
-import type { ClusterAnswer, HistoryAnswer, LockAnswer } from "@etcd-ts/server";
+import type { ClusterAnswer, HistoryReport, LockReport } from "@etcd-ts/server";
 import type { Connection } from "./connection.ts";
 
 /** Fetches the member's reports; see `packages/server/src/api/dashboard/reports.ts`. */
@@ -19,13 +19,13 @@ export class MemberPages {
   history(
     member: string,
     { sinceMs, signal }: { sinceMs: number | undefined; signal: AbortSignal },
-  ): Promise<HistoryAnswer> {
+  ): Promise<HistoryReport> {
     const since = sinceMs === undefined ? "" : `&since=${Math.round(sinceMs)}`;
     return this.#connection.ask(`api/history?member=${member}${since}`, { signal });
   }
 
   /** Returns the locks that are held, the most wanted first. */
-  locks(signal: AbortSignal): Promise<readonly LockAnswer[]> {
+  locks(signal: AbortSignal): Promise<readonly LockReport[]> {
     return this.#connection.ask("api/locks", { signal });
   }
 }

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { HistoryAnswer } from "@etcd-ts/server";
+import type { HistoryReport } from "@etcd-ts/server";
 import { FigureWindow, timesOfAll } from "./figure-window.ts";
 
 const answer = (startMs: number, stepMs: number, put: readonly (number | null)[]) =>
-  ({ startMs, stepMs, series: { put, range: put.map(() => 1) } }) as unknown as HistoryAnswer;
+  ({ startMs, stepMs, series: { put, range: put.map(() => 1) } }) as unknown as HistoryReport;
 
 test("answers that overlap join without a hole, the newer one counts", () => {
   const window = new FigureWindow("live");

@@ -2,7 +2,7 @@
  * The figures of one member over the last minutes or the last hour, put together from many responses: each brings the steps since the one before. Responses may
  * overlap, and a member that started lately has coarse steps only for its first seconds.
  */
-import type { FigureName, HistoryAnswer } from "@etcd-ts/server";
+import type { FigureName, HistoryReport } from "@etcd-ts/server";
 
 /** How long back, and in which steps. */
 export const spans = {
@@ -51,7 +51,7 @@ export class FigureWindow {
   }
 
   /** Takes the steps of a response in; where both know a step, the newer response counts. */
-  add({ startMs, stepMs, series }: HistoryAnswer): void {
+  add({ startMs, stepMs, series }: HistoryReport): void {
     const { stepMs: ownMs, steps } = this.#span;
     const length = Object.values(series)[0]?.length ?? 0;
     if (length === 0 || stepMs < ownMs) return;
@@ -82,7 +82,7 @@ export class FigureWindow {
   }
 
   /** The calendar of the member was put right, or the page slept for long. */
-  #beginAnew(response: HistoryAnswer): void {
+  #beginAnew(response: HistoryReport): void {
     this.#timesMs = [];
     this.#series.clear();
     this.add(response);

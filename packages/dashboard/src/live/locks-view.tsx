@@ -1,5 +1,5 @@
 /** Locks and elections with those who hold them, and those who wait. */
-import type { ClusterAnswer, LockAnswer, LockKey } from "@etcd-ts/server";
+import type { ClusterAnswer, LockKey, LockReport } from "@etcd-ts/server";
 import { MemberPages } from "../api/index.ts";
 import { placeOfKey } from "../keys/index.ts";
 import { counted, formatCount } from "../lib/format.ts";
@@ -13,7 +13,7 @@ const waitingShown = 5;
 type Owner = Readonly<Record<"lease" | "user" | "commonName" | "address", string>> & { readonly at: number };
 type Owners = ReadonlyMap<string, Owner>;
 
-const columnsOf = (owners: Owners): readonly Column<LockAnswer>[] => [
+const columnsOf = (owners: Owners): readonly Column<LockReport>[] => [
   { name: "Lock or election", isWide: true, show: ({ name }) => <KeyText bytes={atob(name)} /> },
   { name: "Held by", isWide: true, show: ({ holder }) => <Holder one={holder} owners={owners} /> },
   { name: "Revision", isFigure: true, show: ({ holder }) => formatCount(holder.createRevision) },

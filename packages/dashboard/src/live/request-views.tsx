@@ -1,5 +1,5 @@
 /** The slowest recent requests and the most watched keys, of all members. */
-import type { ClusterAnswer, SlowRequest, WatchedAnswer } from "@etcd-ts/server";
+import type { ClusterAnswer, SlowRequest, WatchedReport } from "@etcd-ts/server";
 import { endOfPrefix } from "../lib/byte-string.ts";
 import { formatBytes, formatCount, formatMs, formatTime } from "../lib/format.ts";
 import { AllMembers, type Column, KeyText, type Reported, Table } from "../ui/index.ts";
@@ -63,7 +63,7 @@ export function SlowView({ cluster }: { readonly cluster: ClusterAnswer }) {
   );
 }
 
-const watchColumns: readonly Column<OfMember<WatchedAnswer>>[] = [
+const watchColumns: readonly Column<OfMember<WatchedReport>>[] = [
   { name: "Watchers", isFigure: true, show: ({ count }) => formatCount(count) },
   { name: "Member", show: ({ member }) => member },
   { name: "Keys", isWide: true, show: ({ key, rangeEnd }) => <Keys from={key} to={rangeEnd} /> },
@@ -72,7 +72,7 @@ const watchColumns: readonly Column<OfMember<WatchedAnswer>>[] = [
 /** Shows the watched keys, most watched first. */
 export function WatchersView({ cluster }: { readonly cluster: ClusterAnswer }) {
   return (
-    <AllMembers<readonly WatchedAnswer[]> cluster={cluster} topic="watchers">
+    <AllMembers<readonly WatchedReport[]> cluster={cluster} topic="watchers">
       {(reports) => {
         const rows = rowsOf(reports).sort((left, right) => right.count - left.count);
         if (rows.length === 0) return <p class="empty">There are no watchers.</p>;

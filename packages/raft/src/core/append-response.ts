@@ -8,7 +8,7 @@ import type { Raft } from "./raft.ts";
 import { releasePendingReads } from "./reads.ts";
 import { broadcastAppend, maybeCommit, sendAppend, sendNewEntries } from "./replication.ts";
 
-/** Takes the answer of a follower, or this leader's own once its entries are durable. */
+/** Takes the response of a follower, or this leader's own once its entries are durable. */
 export function handleAppendResponse(raft: Raft, from: Progress, message: Message): void {
   from.recentActive = true;
   from.silentTicks = 0;
@@ -40,7 +40,7 @@ function takeAcknowledgement(raft: Raft, from: Progress, index: number): void {
     sendAppend(raft, from);
   }
   if (from.id === raft.id) return;
-  // The answer may have made room for more than one message. Bounded: each one advances `next`, or fills the window.
+  // The response may have made room for more than one message. Bounded: each one advances `next`, or fills the window.
   while (sendNewEntries(raft, from));
   if (from.id === raft.transferee && from.match === raft.log.lastIndex()) sendTimeoutNow(raft, from.id);
 }

@@ -8,20 +8,20 @@ import { proposeOnLeader } from "./proposals.ts";
 import type { Raft } from "./raft.ts";
 import { takeAppliedChange } from "./witness.ts";
 
-/** Takes the storage's answer: entries and perhaps a snapshot are durable. */
+/** Takes the storage's response: entries and perhaps a snapshot are durable. */
 export function takeAppendDone(raft: Raft, answer: Message): void {
   if (answer.index !== 0) raft.log.unstable.stableTo(answer.index, answer.logTerm);
   takeSnapshotDone(raft, answer);
 }
 
-/** Takes the part of the storage's answer that stays true in any term: a snapshot is committed state. */
+/** Takes the part of the storage's response that stays true in any term: a snapshot is committed state. */
 export function takeSnapshotDone(raft: Raft, { snapshot }: Message): void {
   if (snapshot === undefined) return;
   raft.log.unstable.stableSnapshotTo(snapshot.metadata.index);
   appliedTo(raft, snapshot.metadata.index, 0);
 }
 
-/** Takes the application's answer: committed entries are applied. */
+/** Takes the application's response: committed entries are applied. */
 export function takeApplyDone(raft: Raft, { entries }: Message): void {
   const last = entries[entries.length - 1];
   if (last === undefined) return;

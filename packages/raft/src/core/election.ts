@@ -34,7 +34,7 @@ export function timeoutCampaign(raft: Raft): Campaign {
   return raft.config.preVote ? "pre-election" : "election";
 }
 
-/** Asks every voter for its vote, this node included; its own counts once it is durable. */
+/** Requests the vote of every voter, this node included; its own counts once it is durable. */
 export function startCampaign(raft: Raft, campaign: Campaign): void {
   const pre = campaign === "pre-election";
   if (pre) becomePreCandidate(raft);

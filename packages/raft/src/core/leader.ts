@@ -1,4 +1,4 @@
-// A leader: takes proposals and reads, and learns from its followers' answers how far they are.
+// A leader: takes proposals and reads, and learns from its followers' responses how far they are.
 
 import { type Message, MessageType } from "../message.ts";
 import { type Progress, ProgressState } from "../tracker/index.ts";
@@ -46,12 +46,12 @@ function stepFromMember(raft: Raft, from: Progress, message: Message): void {
   }
 }
 
-/** A node that answers is there: whatever was held back for it may go on. */
+/** A node that responds is there: whatever was held back for it may go on. */
 function handleHeartbeatResponse(raft: Raft, from: Progress, message: Message): void {
   from.recentActive = true;
   from.silentTicks = 0;
   from.appendsPaused = false;
-  // Even with nothing to send: a follower being probed must answer an append to leave that state.
+  // Even with nothing to send: a follower being probed must respond to an append to leave that state.
   if (from.match < raft.log.lastIndex() || from.state === ProgressState.probe) sendAppend(raft, from);
   if (message.context.length === 0) return;
   raft.readOnly.acknowledge(from.id, message.context);
@@ -78,6 +78,6 @@ export function takeSnapshotStatus(from: Progress, ok: boolean): void {
   // A snapshot that did not arrive says nothing about where to go on.
   if (!ok) from.pendingSnapshot = 0;
   from.becomeProbe();
-  // Whether it arrived or not, the next word is the follower's: its answer, or a heartbeat's.
+  // Whether it arrived or not, the next word is the follower's: its response, or a heartbeat's.
   from.appendsPaused = true;
 }

@@ -1,4 +1,4 @@
-// Linearizable reads (Raft thesis, section 6.4). A leader answers with its commit index once it is sure that it leads: by a
+// Linearizable reads (Raft thesis, section 6.4). A leader responds with its commit index once it is sure that it leads: by a
 // round of heartbeats ("safe"), or because a quorum check keeps others from being elected meanwhile ("lease-based").
 
 import { ReadOnlyOption } from "../config.ts";
@@ -28,13 +28,13 @@ export function releasePendingReads(raft: Raft): void {
   for (const request of requests) confirmLeadership(raft, request);
 }
 
-/** Answers the reads that a quorum has confirmed by now. */
+/** Releases the reads that a quorum has confirmed by now. */
 export function respondToConfirmedReads(raft: Raft): void {
   const confirmed = raft.readOnly.confirm(quorumAgreedOn(raft, raft.readOnly.acks));
   for (const { request, index } of confirmed) respondToRead(raft, request, index);
 }
 
-/** Takes the leader's answer on the node that asked. */
+/** Takes the leader's response on the node that requested the read. */
 export function handleReadIndexResponse(raft: Raft, answer: Message): void {
   if (answer.entries.length !== 1) return;
   raft.readStates.push({ index: answer.index, context: answer.entries[0]!.data });

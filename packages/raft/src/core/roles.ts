@@ -27,7 +27,7 @@ export function becomeCandidate(raft: Raft): void {
   raft.config.logger?.info(`${raft.id} became candidate at term ${raft.term}`);
 }
 
-/** Asks whether an election could be won; neither term nor vote change. */
+/** Starts a pre-vote; neither term nor vote change. */
 export function becomePreCandidate(raft: Raft): void {
   if (raft.role === Role.leader) fail(`leader ${raft.id} cannot become pre-candidate at term ${raft.term}`);
   raft.tracker.resetVotes();

@@ -125,7 +125,7 @@ export class ProgressTracker {
     return isJoint(this.#confState) ? jointVoteResult(incoming, majorityResult(this.#outgoing, vote)) : incoming;
   }
 
-  /** A new node counts as active, or the next quorum check would depose the leader before the node could answer. */
+  /** A new node counts as active, or the next quorum check would depose the leader before the node could respond. */
   #newProgress(id: bigint, lastIndex: number): Progress {
     return new Progress({
       id,

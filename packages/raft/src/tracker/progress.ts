@@ -121,7 +121,7 @@ export class Progress {
       if (rejected <= this.match) return false;
       this.next = this.match + 1;
     } else {
-      // Outside replication one append is in flight at a time; any other index answers an older one.
+      // Outside replication one append is in flight at a time; any other index belongs to an older one.
       if (this.next - 1 !== rejected) return false;
       this.next = Math.max(Math.min(rejected, hint + 1), this.match + 1);
       this.appendsPaused = false;

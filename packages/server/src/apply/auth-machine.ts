@@ -70,7 +70,7 @@ const everything: authpb.Permission = {
 
 /** Creates the apply functions for all auth requests. */
 export function createAuthAppliers(auth: Auth, reporting: Reporting): AuthAppliers {
-  const { store, authoriser } = auth;
+  const { store, authorizer } = auth;
   const { header } = reporting;
   return {
     ...changesOfUsers(auth, reporting),
@@ -82,31 +82,31 @@ export function createAuthAppliers(auth: Auth, reporting: Reporting): AuthApplie
     authStatus: () => ({ header: header(), enabled: store.isEnabled, authRevision: store.revision }),
     authUserGet: (raw, from) => {
       const { name } = etcdserverpb.AuthUserGetRequest.decode(raw);
-      refuse(authoriser.refusalOfUserGet(from, name));
+      refuse(authorizer.refusalOfUserGet(from, name));
       const user = store.user(name);
       if (user === undefined) throw etcdError("userNotFound");
       return { header: header(), roles: [...user.roles] };
     },
     authRoleGet: (raw, from) => {
       const { role: name } = etcdserverpb.AuthRoleGetRequest.decode(raw);
-      refuse(authoriser.refusalOfRoleGet(from, name));
+      refuse(authorizer.refusalOfRoleGet(from, name));
       const role = store.role(name);
       if (role === undefined) throw etcdError("roleNotFound");
       return { header: header(), perm: name === rootName ? [everything] : [...role.keyPermission] };
     },
     authUserList: (_raw, from) => {
-      refuse(authoriser.refusalUnlessRoot(from));
+      refuse(authorizer.refusalUnlessRoot(from));
       return { header: header(), users: store.userNames() };
     },
     authRoleList: (_raw, from) => {
-      refuse(authoriser.refusalUnlessRoot(from));
+      refuse(authorizer.refusalUnlessRoot(from));
       return { header: header(), roles: store.roleNames() };
     },
   };
 }
 
-function changesOfUsers({ store, authoriser, tokens, clearPasswords }: Auth, reporting: Reporting) {
-  const parts = { authoriser, ...reporting };
+function changesOfUsers({ store, authorizer, tokens, clearPasswords }: Auth, reporting: Reporting) {
+  const parts = { authorizer, ...reporting };
   const hashOf = ({ name, password, hashedPassword }: etcdserverpb.AuthUserChangePasswordRequest) =>
     password !== "" && hashedPassword === "" ? clearPasswords.take(name, password) : storedPassword(hashedPassword);
   return {
@@ -148,8 +148,8 @@ function changesOfUsers({ store, authoriser, tokens, clearPasswords }: Auth, rep
   };
 }
 
-function changesOfRoles({ store, authoriser }: Auth, reporting: Reporting) {
-  const parts = { authoriser, ...reporting };
+function changesOfRoles({ store, authorizer }: Auth, reporting: Reporting) {
+  const parts = { authorizer, ...reporting };
   return {
     authRoleAdd: change(parts, etcdserverpb.AuthRoleAddRequest, {
       make: ({ name }) => store.addRole(name),
@@ -172,12 +172,12 @@ function changesOfRoles({ store, authoriser }: Auth, reporting: Reporting) {
 
 /** Returns an apply function for a change that requires the `root` role. A successful change is logged. */
 function change<Request>(
-  { authoriser, log, header }: Pick<Auth, "authoriser"> & Reporting,
+  { authorizer, log, header }: Pick<Auth, "authorizer"> & Reporting,
   codec: MessageType<Request>,
   { make, says }: { make(request: Request): AuthRefusal; says(request: Request): [string, Record<string, string>?] },
 ): (raw: Uint8Array, from: Requester) => AuthEnableResponse {
   return (raw, from) => {
-    refuse(authoriser.refusalUnlessRoot(from));
+    refuse(authorizer.refusalUnlessRoot(from));
     const request = codec.decode(raw);
     refuse(make(request));
     log.info(...says(request));

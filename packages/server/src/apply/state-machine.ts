@@ -162,14 +162,14 @@ export class StateMachine {
   *#deleteRange(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["deleteRange"]> {
     const { store, lessor, auth } = this.#state;
     const request = DeleteRangeRequest.decode(raw);
-    this.#mustBeAllowed("shrinks", auth.authoriser.refusalOfDeleteRange(by, request));
+    this.#mustBeAllowed("shrinks", auth.authorizer.refusalOfDeleteRange(by, request));
     return this.#written(yield* applyDeleteRangeInSlices(store, request, { leases: lessor }));
   }
 
   *#txn(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["txn"]> {
     const { store, lessor, auth, quotas } = this.#state;
     const request = TxnRequest.decode(raw);
-    this.#mustBeAllowed(txnGrowth(request), auth.authoriser.refusalOfTxn(by, request));
+    this.#mustBeAllowed(txnGrowth(request), auth.authorizer.refusalOfTxn(by, request));
     const checkQuotas = (operations: readonly RequestOp[]) =>
       reject(quotas.prefixes.refusalOfOperations(operations, this.#mayRead(by)));
     const checkOperations = quotas.prefixes.size > 0 ? checkQuotas : undefined;
@@ -180,13 +180,13 @@ export class StateMachine {
 
   /** Returns a test of whether a requester may read all keys of a prefix. */
   #mayRead(by: EntryOrigin): (prefix: Uint8Array) => boolean {
-    return (prefix) => this.#state.auth.authoriser.refusalOfRead(by, keysBelow(prefix)) === undefined;
+    return (prefix) => this.#state.auth.authorizer.refusalOfRead(by, keysBelow(prefix)) === undefined;
   }
 
   *#revoke(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["leaseRevoke"]> {
     const { store, lessor, auth } = this.#state;
     const { id } = LeaseRevokeRequest.decode(raw);
-    this.#mustBeAllowed("shrinks", auth.authoriser.refusalOfLeaseUse(by, id));
+    this.#mustBeAllowed("shrinks", auth.authorizer.refusalOfLeaseUse(by, id));
     const keys = lessor.end(id);
     if (keys === undefined) throw etcdError("leaseNotFound");
     const changes = yield* store.writeInSlices(lessor, function* (txn) {
@@ -204,7 +204,7 @@ export class StateMachine {
     if (extension.scope === "data") this.#mustBeAllowed("shrinks");
     else if (this.#isForeign) return undefined;
     const denial =
-      extension.authorizesItself === true ? undefined : this.#state.auth.authoriser.refusalUnlessRoot(from);
+      extension.authorizesItself === true ? undefined : this.#state.auth.authorizer.refusalUnlessRoot(from);
     if (denial !== undefined) throw etcdError(denial);
     return this.#extensions.stateOf(extension).apply(payload, from);
   }
@@ -249,12 +249,12 @@ export class StateMachine {
   /** Creates the appliers of requests for keys and leases. */
   #createKeyAppliers(): Pick<Appliers, KeyField> {
     const { store, lessor, auth, quotas } = this.#state;
-    const { authoriser } = auth;
+    const { authorizer } = auth;
     const leases = { leases: lessor };
     return {
       put: (raw, by) => {
         const request = PutRequest.decode(raw);
-        this.#mustBeAllowed("grows", authoriser.refusalOfPut(by, request));
+        this.#mustBeAllowed("grows", authorizer.refusalOfPut(by, request));
         if (quotas.prefixes.size > 0) reject(quotas.prefixes.refusalOfPut(request, this.#mayRead(by)));
         return this.#written(applyPut(store, request, leases));
       },

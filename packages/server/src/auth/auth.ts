@@ -1,7 +1,7 @@
 /** Combines the components that authenticate and authorize users. */
 import type { Backend, Clock, Logger, Passwords } from "../ports/index.ts";
 import { AuthStore } from "./auth-store.ts";
-import { Authorizer, type LeasedKeys } from "./authoriser.ts";
+import { Authorizer, type LeasedKeys } from "./authorizer.ts";
 import { ClearPasswords } from "./clear-passwords.ts";
 import { SimpleTokens } from "./simple-tokens.ts";
 
@@ -9,7 +9,7 @@ import { SimpleTokens } from "./simple-tokens.ts";
 export interface Auth {
   /** Users and roles: replicated and stored. */
   readonly store: AuthStore;
-  readonly authoriser: Authorizer;
+  readonly authorizer: Authorizer;
   /** Of those who logged in; no store holds them. */
   readonly tokens: SimpleTokens;
   readonly clearPasswords: ClearPasswords;
@@ -36,7 +36,7 @@ export function openAuth({ backend, leases, clock, log, passwords, tokenTtlSecon
     passwords?.hash(password) ?? Promise.reject(new Error("this member cannot hash passwords"));
   return {
     store,
-    authoriser: new Authorizer({ store, leases }),
+    authorizer: new Authorizer({ store, leases }),
     tokens: new SimpleTokens(clock, { ttlMs: (tokenTtlSeconds || tokenTtlSecondsDefault) * 1000 }),
     clearPasswords: new ClearPasswords({ backend, auth: store, log, hash }),
   };

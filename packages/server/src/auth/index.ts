@@ -1,5 +1,5 @@
 export { type Auth, openAuth, reloadAuth } from "./auth.ts";
 export { type AuthRefusal, rootName } from "./auth-store.ts";
-export { type NamedKeys, nobody, type Requester } from "./authoriser.ts";
+export { type NamedKeys, nobody, type Requester } from "./authorizer.ts";
 export { digestPrefix, SimpleTokens, type TokenDigests } from "./simple-tokens.ts";
 export { storedPassword } from "./stored-password.ts";

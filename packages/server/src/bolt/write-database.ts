@@ -44,7 +44,7 @@ const metaNames = ["confState", "consistent_index", "finishedCompactRev", "sched
 const encoder = new TextEncoder();
 
 /**
- * Writes the file in slices of work; answers its layout. As `BulkWriter` does: without `write` it only measures, and with the
+ * Writes the file in slices of work; returns its layout. As `BulkWriter` does: without `write` it only measures, and with the
  * layout of that the bytes come in order.
  */
 export function* writeDatabase(

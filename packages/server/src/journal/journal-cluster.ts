@@ -18,7 +18,7 @@ import {
   type PeerConnection,
   PeerHashes,
   type PeerRelay,
-  type SpaceKeeper,
+  type SpaceManager,
   VersionMonitor,
 } from "../member/index.ts";
 import { type PeerAnswer, type PeerRelease, type PeerRequest, releaseHeader } from "../ports/index.ts";
@@ -31,7 +31,7 @@ const transferPollMs = 10;
 /** Dependencies of `JournalCluster`: the member, its journal, and the other servers. */
 export interface JournalClusterParts {
   readonly member: MemberCore;
-  readonly space: SpaceKeeper;
+  readonly space: SpaceManager;
   readonly ports: Pick<MemberPorts, "clock" | "log">;
   readonly journal: Pick<JournalLog, "claim">;
   readonly servers: Pick<LiveServers, "others">;

@@ -12,7 +12,7 @@ import {
   type Replication,
   reloadState,
   requestTimeoutMs,
-  type SpaceKeeper,
+  type SpaceManager,
   StoreContentError,
 } from "../member/index.ts";
 import type { OpenDigest } from "../ports/index.ts";
@@ -82,7 +82,7 @@ export function journalReplication(resources: JournalResources): CreateReplicati
   };
 }
 
-function createPeers(parts: JournalParts, space: SpaceKeeper): Peers {
+function createPeers(parts: JournalParts, space: SpaceManager): Peers {
   const { member, database, journal, membership } = parts;
   const { ports, options, memberId } = member;
   const { clock, random } = ports;

@@ -43,7 +43,7 @@ export { leaseGrantCostBytes, putCostBytes, Quota, txnCostBytes } from "./reques
 export { forgetRefused } from "./requests/refused-changes.ts";
 export { declareResponseTimes, type RequestTimes } from "./requests/request-times.ts";
 export { decodeContent, encodeContent, encodePairs, StoreContentError } from "./snapshot/store-content.ts";
-export { SpaceKeeper } from "./space/space-keeper.ts";
+export { SpaceManager } from "./space/space-manager.ts";
 export { backUpV2 } from "./start/back-up-v2.ts";
 export { exportSnapshot } from "./start/export-snapshot.ts";
 export { type ExportedStore, type ExportOptions, exportStore } from "./start/export-store.ts";

@@ -133,13 +133,13 @@ export class MemberCore {
     this.leader = leader;
     const { lifetime } = this;
     const limits = { timeoutMs: requestTimeoutMs(options), countMax: waitingMax };
-    const answerTimes = declareResponseTimes(metrics);
+    const responseTimes = declareResponseTimes(metrics);
     this.proposer = new Proposer(
-      { clock, replicatedLog, lifetime, leader, commitScheduler, answerTimes },
+      { clock, replicatedLog, lifetime, leader, commitScheduler, responseTimes },
       { ...limits, entryBytesMax: options.maxRequestBytes },
     );
     this.reads = new ReadRounds({ clock, replicatedLog, lifetime, counters, nonce: random.uint64() }, limits);
-    this.applier = this.#createApplier(opened, answerTimes);
+    this.applier = this.#createApplier(opened, responseTimes);
     this.shareIndexMarker = createIndexMarkerSharing(state.v2, (request, done) => this.#addV2(request, done));
     this.#releases = { memberId: this.memberId, membership: state.membership, network, log };
     this.#leaderHint = createLeaderHint(options.version);
@@ -155,7 +155,7 @@ export class MemberCore {
     );
   }
 
-  #createApplier(opened: OpenedLog, answerTimes: RequestTimes): EntryApplier {
+  #createApplier(opened: OpenedLog, responseTimes: RequestTimes): EntryApplier {
     const { ports, options, state, counters, events, lifetime, reads, commitScheduler } = this;
     return new EntryApplier({
       state,
@@ -169,7 +169,7 @@ export class MemberCore {
       warningApplyMs: options.warningApplyMs,
       slowApplies: counters.slowApplies,
       applyTimes: declareApplyTimes(ports.metrics),
-      answerTimes,
+      responseTimes,
       beforeEntry: () => this.beforeEntry(),
     });
   }
@@ -230,7 +230,7 @@ export class MemberCore {
 
   /**
    * Proposes an encoded request. `done` is called once, when the request is applied, is rejected or times out. Authorization is
-   * not checked here: the entry records the requester, and every member checks it at apply time (`auth/authoriser.ts`).
+   * not checked here: the entry records the requester, and every member checks it at apply time (`auth/authorizer.ts`).
    */
   propose<Field extends RequestField>(
     field: Field,

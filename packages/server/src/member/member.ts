@@ -17,7 +17,7 @@ import type { LogConsumer } from "./replicated-log.ts";
 import type { ClusterOperations, CreateReplication, Replication } from "./replication.ts";
 import { ApplyMonitor } from "./requests/apply-monitor.ts";
 import { SpaceAlarm } from "./requests/space-alarm.ts";
-import { SpaceKeeper } from "./space/space-keeper.ts";
+import { SpaceManager } from "./space/space-manager.ts";
 
 /** Background work of a member. Each hook is called on all services, in the order in which they were added. */
 export interface Service {
@@ -43,7 +43,7 @@ export class Member extends MemberCore {
   /** The operations that involve other members. */
   readonly cluster: ClusterOperations;
   /** The quota warning and the automatic maintenance of the store. */
-  readonly space: SpaceKeeper;
+  readonly space: SpaceManager;
   readonly applyMonitor: ApplyMonitor;
   readonly #start: MemberStart;
   readonly #replication: Replication;
@@ -60,7 +60,7 @@ export class Member extends MemberCore {
     const { ports, options, state, events, proposer } = this;
     this.#start = start;
     this.applyMonitor = new ApplyMonitor(ports.log, 3 * electionTicks(options));
-    this.space = new SpaceKeeper(this);
+    this.space = new SpaceManager(this);
     this.#replication = opened!.connect(this.space);
     this.cluster = this.#replication.cluster;
     this.cluster.serve((request) => this.#answerPeer(request));

@@ -19,7 +19,7 @@ import type { PeerHashes } from "./integrity/peer-hashes.ts";
 import type { MemberCore, MemberStart } from "./member-core.ts";
 import type { WitnessLink } from "./raft/witness-link.ts";
 import type { LogConsumer, OpenedLog } from "./replicated-log.ts";
-import type { SpaceKeeper } from "./space/space-keeper.ts";
+import type { SpaceManager } from "./space/space-manager.ts";
 
 /** Carries requests between members that have no peer ports. */
 export interface PeerRelay extends Pick<PeerNetwork, "request"> {
@@ -78,4 +78,4 @@ export interface Replication {
 export type CreateReplication = (
   member: MemberCore,
   start: MemberStart,
-) => OpenedLog & { connect(space: SpaceKeeper): Replication };
+) => OpenedLog & { connect(space: SpaceManager): Replication };

@@ -42,7 +42,7 @@ export const refusalForClients = {
   membershipTooManyLearners: "tooManyLearners",
 } as const satisfies Record<MembershipRefusal, EtcdErrorCode>;
 
-/** A downgrade under way; `enabled: false` when there is none. */
+/** A downgrade in progress; `enabled: false` when there is none. */
 export interface DowngradeInfo {
   readonly targetVersion: string;
   readonly enabled: boolean;
@@ -139,7 +139,7 @@ export class Membership {
     return this.#clusterVersion;
   }
 
-  /** The downgrade under way, if any. */
+  /** The downgrade in progress, if any. */
   get downgrade(): DowngradeInfo {
     return this.#downgrade;
   }
@@ -154,7 +154,7 @@ export class Membership {
     return this.#hadWitness;
   }
 
-  /** Why the change must be skipped; `undefined` when it holds. Every member asks before applying. */
+  /** Why the change must be skipped; `undefined` when it holds. Every member checks before applying. */
   validate(change: MembershipChange): MembershipRefusal | undefined {
     const id = change.type === "add" ? change.member.id : change.id;
     if (this.#removed.has(id)) return "membershipIdRemoved";

@@ -46,13 +46,13 @@ export function requestHeaders(self: PeerIdentity): Record<string, string> {
   };
 }
 
-/** The headers of every answer. */
+/** The headers of every response. */
 export function responseHeaders(self: PeerIdentity): Record<string, string> {
   const version = { "X-Server-Version": self.version, [releaseHeader]: self.version };
   return { "X-Etcd-Cluster-ID": formatId(self.clusterId), ...version, ...ownExtensions };
 }
 
-/** Reads from the headers of a request or an answer what a member runs; undefined when it does not say. */
+/** Reads from the headers of a request or a response what a member runs; undefined when it does not say. */
 export function releaseIn(headers: LinkHeaders): PeerRelease | undefined {
   const ours = headers[releaseHeader];
   const extensions = headers[extensionsHeader]?.split(",");
@@ -70,18 +70,18 @@ export function incompatibility(headers: LinkHeaders, self: PeerIdentity): strin
   return headers["x-etcd-cluster-id"] === formatId(self.clusterId) ? undefined : refusals.clusterId;
 }
 
-/** An answer in plain text, with the line end that Go adds. */
+/** A response in plain text, with the line end that Go adds. */
 export function textResponse(self: PeerIdentity, status: number, text: string): LinkResponse {
   const headers = { ...responseHeaders(self), "Content-Type": "text/plain; charset=utf-8" };
   return { status, headers, body: new TextEncoder().encode(`${text}\n`) };
 }
 
-/** An answer without a body. */
+/** A response without a body. */
 export function emptyResponse(self: PeerIdentity, status: number): LinkResponse {
   return { status, headers: responseHeaders(self), body: new Uint8Array(0) };
 }
 
-/** The text of an answer, without its line end. */
+/** The text of a response, without its line end. */
 export function textOf({ body }: LinkResponse): string {
   return new TextDecoder().decode(body).replace(/\n$/, "");
 }

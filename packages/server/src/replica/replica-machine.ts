@@ -41,7 +41,7 @@ type ReplicaRecord = Readonly<replicapb.ReplicaRecord>;
 export class ReplicaMachine implements ExtensionState {
   /** Called after the `ReplicaRecord` has changed. */
   onChanged: () => void = () => {};
-  /** Counts the commands that asked for a refresh since this process started. */
+  /** Counts the commands that requested a refresh since this process started. */
   refreshCount = 0;
   readonly #state: CoreState;
   readonly #extensions: Extensions;
@@ -146,7 +146,7 @@ export class ReplicaMachine implements ExtensionState {
 
   #promote(record: ReplicaRecord, { by, bumpRevision }: { by: Requester; bumpRevision: number }): void {
     const state = this.#state;
-    const denial = state.auth.authoriser.refusalUnlessRoot(by);
+    const denial = state.auth.authorizer.refusalUnlessRoot(by);
     if (denial !== undefined) throw etcdError(denial);
     if (record.source === undefined || record.position === undefined) throw etcdError("replicaLoading");
     const { index, revision } = record.position;

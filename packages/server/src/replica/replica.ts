@@ -136,7 +136,7 @@ export class Replica implements Service {
     const { ports, lifetime } = this.#member;
     const deadlineMs = ports.clock.nowMs() + drainTimeoutMs;
     if (!this.#machine.record!.isPromoted) await this.#propose({ refresh: true });
-    // The next check may already be under way.
+    // The next check may already be in progress.
     const wanted = this.#machine.record!.checkCount + 2;
     for (;;) {
       const { isPromoted, checkCount, problem } = this.#machine.record!;

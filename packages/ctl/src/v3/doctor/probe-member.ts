@@ -109,7 +109,7 @@ async function timedPage(session: Session, { endpoint, path }: { readonly endpoi
   const scheme = endpoint.includes("://") ? "" : isSecure ? "https://" : "http://";
   const sentMs = shell.nowMs();
   const url = `${scheme}${endpoint.replace(/\/$/, "")}${path}`;
-  const page = await shell.askPage({ url, tls, timeoutMs }).catch(() => undefined);
+  const page = await shell.fetchPage({ url, tls, timeoutMs }).catch(() => undefined);
   const dateMs = Date.parse(page?.headers["date"] ?? "");
   const clock = Number.isNaN(dateMs) ? undefined : { minMs: dateMs - shell.nowMs(), maxMs: dateMs + 1_000 - sentMs };
   return page && { ...page, clock };

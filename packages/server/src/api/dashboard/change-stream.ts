@@ -6,7 +6,7 @@ import { WatchResponse } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
 import type { Clock, HttpRequest } from "../../ports/index.ts";
 import { bytesToBase64 } from "./base64.ts";
-import type { ChangeAnswer, ChangesAnswer } from "./reports.ts";
+import type { ChangeReport, ChangesReport } from "./reports.ts";
 import type { KeyRange } from "./request-guard.ts";
 
 /** Pause after a response, by the number of changes in it. Nobody reads faster, and a browser takes up to a millisecond to draw one. */
@@ -43,7 +43,7 @@ export class ChangeStreams {
   }
 
   /** Yields an empty response at once, then what happened since the last time, as soon as there is anything; ends when the signal is aborted. */
-  async *follow({ signal, ...wanted }: FollowRequest): AsyncGenerator<ChangesAnswer, void, undefined> {
+  async *follow({ signal, ...wanted }: FollowRequest): AsyncGenerator<ChangesReport, void, undefined> {
     if (this.#isOver || signal.aborted) return;
     const follower = new Follower(this.#hub, wanted);
     const close = () => follower.close();
@@ -81,7 +81,7 @@ class Follower {
   readonly #hub: Hub;
   readonly #keys: KeyRange;
   #stream: ReturnType<Hub["openStream"]>;
-  readonly #changes: ChangeAnswer[] = [];
+  readonly #changes: ChangeReport[] = [];
   #isCut = false;
   #isClosed = false;
   /** Revision of the last change that came. */
@@ -118,7 +118,7 @@ class Follower {
   }
 
   /** Returns what came next since the last time. */
-  take(): ChangesAnswer {
+  take(): ChangesReport {
     let count = Math.min(reportedMax, this.#changes.length);
     while (count > 0 && this.#changes[count]?.revision === this.#changes[count - 1]!.revision) count++;
     const changes = this.#changes.splice(0, count);

@@ -11,13 +11,13 @@ import { childrenOf } from "./children.ts";
 import { clusterReport } from "./cluster-report.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import type { FigureHistory } from "./figure-history.ts";
-import { errorResponse, jsonAnswer, jsonLines } from "./json-responses.ts";
+import { errorResponse, jsonLines, jsonResponse } from "./json-responses.ts";
 import { searchKeys } from "./key-search.ts";
 import { type Lock, locksMax, locksOf, type QueuedKey } from "./locks.ts";
 import { type Activity, type ActivitySources, type ActivityTopic, activityReports } from "./member-activity.ts";
 import { activityPath, historyPath } from "./peer-pages.ts";
 import type { DashboardPeers, ReportCollector } from "./report-collector.ts";
-import type { ChildAnswer, ClusterAnswer, LockAnswer, QuotaReport, SlowRequest } from "./reports.ts";
+import type { ChildReport, ClusterAnswer, LockReport, QuotaReport, SlowRequest } from "./reports.ts";
 import type { KeyRange, RequestGuard } from "./request-guard.ts";
 
 /** The member, and what was noted about it. */
@@ -65,7 +65,7 @@ export class DashboardApi {
   /** Serves the route with this name; undefined when there is none. */
   answer(name: string, request: HttpRequest): Promise<HttpResponse> | undefined {
     // The login page needs this without a token. It reveals no more than `/health`.
-    if (name === "quorum") return Promise.resolve(jsonAnswer({ hasLeader: this.#parts.member.leaderId !== 0n }));
+    if (name === "quorum") return Promise.resolve(jsonResponse({ hasLeader: this.#parts.member.leaderId !== 0n }));
     const give = this.#answers.get(name);
     return give && this.#guarded(request, give);
   }
@@ -92,7 +92,7 @@ export class DashboardApi {
       auditFailure: auditFailure?.(),
     });
     const fullestQuota = this.#fullestQuota(request);
-    return jsonAnswer({ ...response, warnings: this.#parts.warnings(), fullestQuota } satisfies ClusterAnswer);
+    return jsonResponse({ ...response, warnings: this.#parts.warnings(), fullestQuota } satisfies ClusterAnswer);
   }
 
   #fullestQuota(request: HttpRequest): QuotaReport | undefined {
@@ -114,7 +114,7 @@ export class DashboardApi {
     const since = query.get("since");
     if (since !== null && !/^\d{1,15}$/.test(since)) return invalid("since must be a whole number of milliseconds");
     const sinceMs = since === null ? undefined : Number(since);
-    return (await this.#requestPeer(query, historyPath(sinceMs))) ?? jsonAnswer(this.#parts.history.since(sinceMs));
+    return (await this.#requestPeer(query, historyPath(sinceMs))) ?? jsonResponse(this.#parts.history.since(sinceMs));
   }
 
   /** Returns the response of the member that the query names, or an error; undefined if that is this member. */
@@ -127,7 +127,7 @@ export class DashboardApi {
     for (const url of peers.addressesOf(other)) {
       try {
         const { status, body } = await peers.ask(url, { method: "GET", path, body: noBytes });
-        if (status === 200) return jsonAnswer(body);
+        if (status === 200) return jsonResponse(body);
         const message = `${other.name} runs another etcd implementation or version, which does not report this`;
         return errorResponse(501, message, grpcCodes.unimplemented);
       } catch {
@@ -149,7 +149,7 @@ export class DashboardApi {
       response === undefined
         ? activityReports[topic](this.#parts)
         : JSON.parse(new TextDecoder().decode(response.body as Uint8Array));
-    return jsonAnswer(filter(report as Activity<Topic>));
+    return jsonResponse(filter(report as Activity<Topic>));
   }
 
   async #forRoot(topic: ActivityTopic, request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
@@ -158,7 +158,7 @@ export class DashboardApi {
 
   async #doctor(request: HttpRequest): Promise<HttpResponse> {
     const { guard, member } = this.#parts;
-    return (await guard.refusalUnlessRoot(request)) ?? jsonAnswer(diagnose(await member.doctor.examine()));
+    return (await guard.refusalUnlessRoot(request)) ?? jsonResponse(diagnose(await member.doctor.examine()));
   }
 
   #slow(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
@@ -178,7 +178,7 @@ export class DashboardApi {
     if (refusal !== undefined) return refusal;
     const search = { prefix, text, after: query.has("after") ? after : undefined };
     const { keys, next } = searchKeys(this.#parts.member.store, search);
-    return jsonAnswer({ keys: keys.map(bytesToBase64), next: next === undefined ? null : bytesToBase64(next) });
+    return jsonResponse({ keys: keys.map(bytesToBase64), next: next === undefined ? null : bytesToBase64(next) });
   }
 
   async #children(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
@@ -193,7 +193,7 @@ export class DashboardApi {
     const separator = new TextEncoder().encode(query.get("separator") ?? "/");
     const wanted = { prefix, separator, after: query.has("after") ? after : undefined, offset, limit };
     const children = childrenOf(this.#parts.member.store, wanted);
-    return jsonAnswer(children.map(({ name, ...rest }): ChildAnswer => ({ name: bytesToBase64(name), ...rest })));
+    return jsonResponse(children.map(({ name, ...rest }): ChildReport => ({ name: bytesToBase64(name), ...rest })));
   }
 
   async #changes(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
@@ -214,14 +214,14 @@ export class DashboardApi {
 
   async #locks(request: HttpRequest): Promise<HttpResponse> {
     const { guard } = this.#parts;
-    const responses: LockAnswer[] = [];
+    const responses: LockReport[] = [];
     for (const lock of locksOf(this.#parts.member)) {
       // The queue consists of the keys below the name, so permission for the name alone does not reveal it.
       if (guard.mayRead(request, keysBelow(joined([lock.name, slash]))))
         responses.push(lockReport(lock, (key) => this.#valueExcerpt(key)));
       if (responses.length === locksMax) break;
     }
-    return jsonAnswer(responses);
+    return jsonResponse(responses);
   }
 
   #valueExcerpt(key: Uint8Array): string | null {
@@ -238,7 +238,7 @@ function invalid(message: string): HttpResponse {
   return errorResponse(400, message, grpcCodes.invalidArgument);
 }
 
-function lockReport({ name, queue }: Lock, excerptOf: (key: Uint8Array) => string | null): LockAnswer {
+function lockReport({ name, queue }: Lock, excerptOf: (key: Uint8Array) => string | null): LockReport {
   const shown = ({ key, lease, createRevision }: QueuedKey) => ({
     key: bytesToBase64(key),
     lease: formatId(BigInt.asUintN(64, lease)),

@@ -5,7 +5,7 @@
 import type { Clock, Timer } from "../../ports/index.ts";
 import { FigureRing } from "./figure-ring.ts";
 import { FigureSampler, type FigureSources } from "./figure-sampler.ts";
-import { figureNames, type HistoryAnswer } from "./reports.ts";
+import { figureNames, type HistoryReport } from "./reports.ts";
 
 const lengths = [
   { stepMs: 1_000, steps: 120 },
@@ -58,7 +58,7 @@ export class FigureHistory {
   }
 
   /** Returns the steps from a moment on: fine ones as long as there are any of that time, else coarse ones. */
-  since(sinceMs: number | undefined): HistoryAnswer {
+  since(sinceMs: number | undefined): HistoryReport {
     const [fine, coarse] = this.#tracks;
     const stepAt = ({ stepMs }: Track) => Math.ceil(((sinceMs ?? 0) - this.#calendarMs) / stepMs);
     const isFine = sinceMs !== undefined && stepAt(fine) >= fine.ring.first;

@@ -8,19 +8,19 @@ export { LeaseOwners } from "./lease-owners.ts";
 export { answerPeer } from "./peer-pages.ts";
 export { type DashboardPeers, ReportCollector } from "./report-collector.ts";
 export type {
-  AlarmAnswer,
-  ChangeAnswer,
-  ChangesAnswer,
-  ChildAnswer,
+  AlarmReport,
+  ChangeReport,
+  ChangesReport,
+  ChildReport,
   ClusterAnswer,
   ClusterEvent,
   FigureName,
-  HistoryAnswer,
-  LockAnswer,
+  HistoryReport,
   LockKey,
+  LockReport,
   MemberAnswer,
   SlowRequest,
-  WatchedAnswer,
+  WatchedReport,
 } from "./reports.ts";
 export { figureNames } from "./reports.ts";
 export { RequestGuard, type RequestGuardParts } from "./request-guard.ts";

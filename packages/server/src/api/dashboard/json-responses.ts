@@ -10,7 +10,7 @@ const headers = {
 } as const;
 
 /** Returns a response that holds a value, or JSON that was written before. */
-export function jsonAnswer(value: object): HttpResponse {
+export function jsonResponse(value: object): HttpResponse {
   return { status: 200, headers, body: value instanceof Uint8Array ? value : JSON.stringify(value) };
 }
 

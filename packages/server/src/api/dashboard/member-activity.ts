@@ -9,7 +9,7 @@ import { formatId } from "../../membership/index.ts";
 import { bytesToBase64 } from "./base64.ts";
 import type { LeaseOwner, LeaseOwners } from "./lease-owners.ts";
 import { locksMax, locksOf } from "./locks.ts";
-import type { SlowRequest, WatchedAnswer } from "./reports.ts";
+import type { SlowRequest, WatchedReport } from "./reports.ts";
 import type { SlowRequests } from "./slow-requests.ts";
 
 const slowMax = 50;
@@ -57,7 +57,7 @@ function lockLeaseOwners({ member, owners }: ActivitySources): (LeaseOwner & { r
   });
 }
 
-function watchedRanges({ member }: ActivitySources): WatchedAnswer[] {
+function watchedRanges({ member }: ActivitySources): WatchedReport[] {
   const ranges: { readonly start: string; readonly end: string | undefined; readonly count: number }[] = [];
   for (const { start, end, count } of member.watchHub.watched()) {
     ranges.push({ start, end, count });

@@ -1,7 +1,7 @@
 /** The pages that members have for each other's dashboards, on the peer port. Any client that reaches that port is trusted as a member is. */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import type { FigureHistory } from "./figure-history.ts";
-import { jsonAnswer } from "./json-responses.ts";
+import { jsonResponse } from "./json-responses.ts";
 import { type ActivitySources, activityReports } from "./member-activity.ts";
 import { reportOf } from "./member-report.ts";
 import { reportPath } from "./report-collector.ts";
@@ -24,10 +24,10 @@ export function answerPeer(
   { path, method }: Pick<HttpRequest, "path" | "method">,
 ): HttpResponse | undefined {
   if (method !== "GET") return undefined;
-  if (path === reportPath) return jsonAnswer(reportOf(sources.member, sources.auditFailure?.()));
+  if (path === reportPath) return jsonResponse(reportOf(sources.member, sources.auditFailure?.()));
   for (const [topic, report] of Object.entries(activityReports))
-    if (path === activityPath(topic)) return jsonAnswer(report(sources));
+    if (path === activityPath(topic)) return jsonResponse(report(sources));
   const since = path.startsWith(historyPrefix) ? path.slice(historyPrefix.length) : undefined;
   if (since === undefined || !/^\d*$/.test(since)) return undefined;
-  return jsonAnswer(history.since(since === "" ? undefined : Number(since)));
+  return jsonResponse(history.since(since === "" ? undefined : Number(since)));
 }

@@ -34,7 +34,7 @@ export interface ClusterAnswer {
   };
   /** All members by name, then by id. */
   readonly members: readonly MemberAnswer[];
-  readonly alarms: readonly AlarmAnswer[];
+  readonly alarms: readonly AlarmReport[];
   /** Changes since this member started, the latest first. */
   readonly events: readonly ClusterEvent[];
 }
@@ -106,7 +106,7 @@ export interface MemberResources {
 }
 
 /** An alarm that is raised for a member. */
-export interface AlarmAnswer {
+export interface AlarmReport {
   readonly memberId: string;
   readonly kind: string;
 }
@@ -145,7 +145,7 @@ export const figureNames = [
 export type FigureName = (typeof figureNames)[number];
 
 /** The response of `api/history`: figures of one member, a value a step. */
-export interface HistoryAnswer {
+export interface HistoryReport {
   /** Beginning of the first step. */
   readonly startMs: number;
   readonly stepMs: number;
@@ -174,7 +174,7 @@ export interface SlowRequest {
 }
 
 /** Keys that begin alike, in `api/children`. */
-export interface ChildAnswer {
+export interface ChildReport {
   /** The part behind the prefix, up to the separator and with it; or to the end, where there is none. */
   readonly name: string;
   /** Keys that begin with the prefix and this name. */
@@ -184,7 +184,7 @@ export interface ChildAnswer {
 }
 
 /** Watchers of one key or range, in `api/watchers`. */
-export interface WatchedAnswer {
+export interface WatchedReport {
   readonly key: string;
   /** Behind the last key, as requests name it: one zero byte for all from `key` on. `null` for a single key. */
   readonly rangeEnd: string | null;
@@ -202,7 +202,7 @@ export interface LockKey {
 }
 
 /** A lock or an election, in `api/locks`. */
-export interface LockAnswer {
+export interface LockReport {
   readonly name: string;
   readonly holder: LockKey;
   /** In the order in which they get it. */
@@ -210,7 +210,7 @@ export interface LockAnswer {
 }
 
 /** A change of one key. */
-export interface ChangeAnswer {
+export interface ChangeReport {
   readonly kind: "put" | "delete";
   readonly key: string;
   readonly revision: number;
@@ -221,10 +221,10 @@ export interface ChangeAnswer {
 }
 
 /** Changes since the previous response, in the stream `api/changes`; the first response has none, and says that the stream has begun. */
-export interface ChangesAnswer {
+export interface ChangesReport {
   /** Everything up to this revision was sent, or left out: a client that reconnects resumes after it. */
   readonly revision: number;
-  readonly changes: readonly ChangeAnswer[];
+  readonly changes: readonly ChangeReport[];
   /** Whether others are left out: too many at once, or compacted meanwhile. */
   readonly isCut: boolean;
 }

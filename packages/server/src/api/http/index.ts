@@ -14,7 +14,7 @@ export { pathProblem } from "./path-limits.ts";
 export {
   failureBody,
   failureResponse,
-  jsonAnswer,
+  jsonResponse,
   messageResponse,
   pageNotFound,
   plainError,

@@ -25,7 +25,11 @@ export function refuseMethod(method: string, allowed: readonly string[]): HttpRe
 }
 
 /** Returns a response whose body is JSON already. */
-export function jsonAnswer(status: number, body: string, headers: Readonly<Record<string, string>> = {}): HttpResponse {
+export function jsonResponse(
+  status: number,
+  body: string,
+  headers: Readonly<Record<string, string>> = {},
+): HttpResponse {
   return { status, headers: { ...headers, "Content-Type": "application/json" }, body };
 }
 
@@ -35,7 +39,7 @@ export function messageResponse(
   message: string,
   headers: Readonly<Record<string, string>> = {},
 ): HttpResponse {
-  return jsonAnswer(status, `{"message":${quote(message)}}`, headers);
+  return jsonResponse(status, `{"message":${quote(message)}}`, headers);
 }
 
 /** Returns the body of a numbered error; an empty cause is left out. */
@@ -50,7 +54,7 @@ export function failureBody(
 /** Returns a numbered error as releases from 2.0 on send it. */
 export function failureResponse(failure: V2Failure, headers: Readonly<Record<string, string>>): HttpResponse {
   const { message, http } = v2Errors[failure.code];
-  return jsonAnswer(http, failureBody(failure, message), { ...headers, "X-Etcd-Index": String(failure.index) });
+  return jsonResponse(http, failureBody(failure, message), { ...headers, "X-Etcd-Index": String(failure.index) });
 }
 
 /** Returns the `Retry-After` header for a delay, rounded up to whole seconds; no header without a delay. */

@@ -6,7 +6,7 @@ export { createLegacyPeerHandler } from "./legacy-peer-routes.ts";
 export type { LegacyOptions, LegacyRoute } from "./legacy-routes.ts";
 export { createLegacyHandler } from "./legacy-routes.ts";
 export type { MachineMonitorParts } from "./machine-monitor.ts";
-export { MachineKeeper } from "./machine-monitor.ts";
+export { MachineMonitor } from "./machine-monitor.ts";
 export type { ModulesOptions } from "./modules.ts";
 export { createModules } from "./modules.ts";
 export { createStandbyHandler } from "./standby-handler.ts";

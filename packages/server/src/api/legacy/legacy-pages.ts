@@ -3,7 +3,7 @@
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import { quote } from "../../lib/go-json.ts";
 import type { HttpResponse } from "../../ports/index.ts";
-import { jsonAnswer } from "../http/index.ts";
+import { jsonResponse } from "../http/index.ts";
 import { type ClusterMember, formatFollower, timeText, transferStats } from "../v2/index.ts";
 import type { LegacyParts } from "./legacy-dialect.ts";
 import { parameterError, textResponse } from "./legacy-responses.ts";
@@ -79,5 +79,5 @@ function ownName({ member }: LegacyParts): string {
 
 /** Returns figures in JSON, whose type only 0.4 named. */
 function statsResponse(body: string, { traits }: LegacyParts): HttpResponse {
-  return traits.servesHead ? jsonAnswer(200, body) : textResponse(body);
+  return traits.servesHead ? jsonResponse(200, body) : textResponse(body);
 }

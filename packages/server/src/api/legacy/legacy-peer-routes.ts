@@ -5,7 +5,14 @@
 
 import { quote } from "../../lib/go-json.ts";
 import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
-import { decodePath, jsonAnswer, pageNotFound, plainError, withCleanPaths, withDecodablePaths } from "../http/index.ts";
+import {
+  decodePath,
+  jsonResponse,
+  pageNotFound,
+  plainError,
+  withCleanPaths,
+  withDecodablePaths,
+} from "../http/index.ts";
 import { type ClusterMember, propose } from "../v2/index.ts";
 import { changedConfig, parseFields, readClusterConfig, recordClusterConfig } from "./cluster-config.ts";
 import { type LegacyParts, legacyTraits } from "./legacy-dialect.ts";
@@ -61,7 +68,7 @@ function showPeerPage(path: string, { member }: LegacyParts): HttpResponse | und
       return textResponse(own?.clientUrls[0] ?? "");
     // The log itself is no longer in a form that anybody of that time could read.
     case "/log":
-      return jsonAnswer(200, "[]\n");
+      return jsonResponse(200, "[]\n");
     default:
       return undefined;
   }
@@ -95,7 +102,7 @@ function serveAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Promi
   if (path === "/v2/admin/config" && method === "GET") return configResponse(call);
   if (path === "/v2/admin/config" && method === "PUT") return changeConfig(request, call);
   if (path === "/v2/admin/machines" && method === "GET")
-    return jsonAnswer(
+    return jsonResponse(
       200,
       `[${machinesOf(call)
         .map((one) => formatMachine(one, call))
@@ -104,12 +111,12 @@ function serveAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Promi
   const name = /^\/v2\/admin\/machines\/([^/]+)$/.exec(path)?.[1];
   if (name === undefined) return undefined;
   const machine = machineNamed(name, call);
-  if (method === "GET") return jsonAnswer(200, `${machine === undefined ? "null" : formatMachine(machine, call)}\n`);
+  if (method === "GET") return jsonResponse(200, `${machine === undefined ? "null" : formatMachine(machine, call)}\n`);
   return method === "DELETE" ? removeMachine(request, { ...call, machine }) : undefined;
 }
 
 function configResponse({ member }: LegacyParts): HttpResponse {
-  return jsonAnswer(200, `${JSON.stringify(readClusterConfig(member))}\n`);
+  return jsonResponse(200, `${JSON.stringify(readClusterConfig(member))}\n`);
 }
 
 async function changeConfig(request: HttpRequest, call: AdminCall): Promise<HttpResponse> {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock, SeededRandom } from "../../testing/index.ts";
 import { recordClusterConfig } from "./cluster-config.ts";
-import { MachineKeeper } from "./machine-monitor.ts";
+import { MachineMonitor } from "./machine-monitor.ts";
 import { createStandbyHandler } from "./standby-handler.ts";
 import { askHandler, serveDialect, textOf } from "./testing/ask.ts";
 
@@ -108,7 +108,7 @@ function keeping(count: number, config: object) {
   };
   const gone = new Set<bigint>();
   const isReached = (id: bigint) => !gone.has(id);
-  const keeper = new MachineKeeper({ member, clock, random: new SeededRandom(1), log: silentLogger, isReached });
+  const keeper = new MachineMonitor({ member, clock, random: new SeededRandom(1), log: silentLogger, isReached });
   const pass = async (seconds: number) => {
     for (let second = 0; second < seconds; second++) {
       clock.advance(1_000);
@@ -122,7 +122,7 @@ function keeping(count: number, config: object) {
   return { member, keeper, removed, gone, pass, start };
 }
 
-test("MachineKeeper lets machines go until there are as many as the active size, never the leader", async () => {
+test("MachineMonitor lets machines go until there are as many as the active size, never the leader", async () => {
   const { member, removed, pass, start, keeper } = keeping(7, { activeSize: 3 });
   await start();
   await pass(10);
@@ -131,7 +131,7 @@ test("MachineKeeper lets machines go until there are as many as the active size,
   keeper.stop();
 });
 
-test("MachineKeeper removes a machine that was unreachable for the remove delay, and no other", async () => {
+test("MachineMonitor removes a machine that was unreachable for the remove delay, and no other", async () => {
   const { removed, gone, pass, start, keeper } = keeping(3, { removeDelay: 5 });
   await start();
   await pass(10);
@@ -143,7 +143,7 @@ test("MachineKeeper removes a machine that was unreachable for the remove delay,
   keeper.stop();
 });
 
-test("MachineKeeper gives everybody the whole delay when the leader changes, and does nothing while it does not lead", async () => {
+test("MachineMonitor gives everybody the whole delay when the leader changes, and does nothing while it does not lead", async () => {
   const { member, removed, gone, pass, start, keeper } = keeping(3, { removeDelay: 5, activeSize: 3 });
   await start();
   gone.add(2n);

@@ -20,7 +20,7 @@ export interface MachineMonitorParts {
 const roundMs = 1_000;
 
 /** Removes machines from `start()` to `stop()`, while this one leads. */
-export class MachineKeeper {
+export class MachineMonitor {
   readonly #parts: MachineMonitorParts;
   /** When others were last reached, or this machine began to lead. */
   readonly #reachedMs = new Map<bigint, number>();

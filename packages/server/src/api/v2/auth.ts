@@ -1,6 +1,6 @@
 /** `/v2/auth`: users, roles, and the switch. Nearly all of it is for root alone once the switch is on. */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
-import { failureResponse, jsonAnswer, messageResponse, refuseMethod } from "../http/index.ts";
+import { failureResponse, jsonResponse, messageResponse, refuseMethod } from "../http/index.ts";
 import { isAuthProblem } from "./auth-changes.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
 import {
@@ -62,10 +62,10 @@ const oneMethods = ["GET", "PUT", "DELETE"];
 
 async function serveSwitch(call: Call): Promise<HttpResponse> {
   const { request, store, headers } = call;
-  if (request.method === "GET") return jsonAnswer(200, `{"enabled":${store.isEnabled}}\n`, headers);
+  if (request.method === "GET") return jsonResponse(200, `{"enabled":${store.isEnabled}}\n`, headers);
   const serve = async (): Promise<HttpResponse> => {
     const outcome = request.method === "PUT" ? await store.enable() : await store.disable();
-    return settle(outcome, call, () => jsonAnswer(200, "", headers));
+    return settle(outcome, call, () => jsonResponse(200, "", headers));
   };
   return asRoot(call, { methods: oneMethods, serve });
 }
@@ -80,7 +80,7 @@ function listUsers(call: Call): Promise<HttpResponse> {
         roles.filter((role) => role !== undefined),
       );
     });
-    return jsonAnswer(200, `{"users":${users.length === 0 ? "null" : `[${users.join(",")}]`}}\n`, headers);
+    return jsonResponse(200, `{"users":${users.length === 0 ? "null" : `[${users.join(",")}]`}}\n`, headers);
   };
   return asRoot(call, { methods: ["GET"], serve });
 }
@@ -90,7 +90,7 @@ function listRoles(call: Call): Promise<HttpResponse> {
   const serve = (): HttpResponse => {
     const roles = store.roleNames().map((name) => store.role(name));
     const present = roles.filter((role) => role !== undefined).map(formatRole);
-    return jsonAnswer(200, `{"roles":[${present.join(",")}]}\n`, headers);
+    return jsonResponse(200, `{"roles":[${present.join(",")}]}\n`, headers);
   };
   return asRoot(call, { methods: ["GET"], serve });
 }
@@ -99,7 +99,7 @@ function serveUser(call: Call, name: string): Promise<HttpResponse> {
   const serve = async (): Promise<HttpResponse> => {
     if (call.request.method === "GET") return showUser(call, name);
     if (call.request.method === "PUT") return putUser(call, name);
-    return settle(await call.store.deleteUser(name), call, () => jsonAnswer(200, "", call.headers));
+    return settle(await call.store.deleteUser(name), call, () => jsonResponse(200, "", call.headers));
   };
   return asRoot(call, { methods: oneMethods, serve });
 }
@@ -113,7 +113,7 @@ function showUser({ store, headers }: Call, name: string): HttpResponse {
     if (role === undefined) return messageResponse(404, `auth: Role ${roleName} does not exist.`, headers);
     roles.push(role);
   }
-  return jsonAnswer(200, `${formatUserWithRoles(user.user, roles)}\n`, headers);
+  return jsonResponse(200, `${formatUserWithRoles(user.user, roles)}\n`, headers);
 }
 
 async function putUser(call: Call, name: string): Promise<HttpResponse> {
@@ -128,7 +128,7 @@ async function putUser(call: Call, name: string): Promise<HttpResponse> {
   const creates = !isChange && (hasRoles || store.user(name) === undefined);
   const outcome = creates ? await store.createUser(user) : await store.updateUser(user);
   const status = creates && !hasRoles ? 201 : 200;
-  return settle(outcome, call, (out) => jsonAnswer(status, `${formatUser(out)}\n`, headers));
+  return settle(outcome, call, (out) => jsonResponse(status, `${formatUser(out)}\n`, headers));
 }
 
 function serveRole(call: Call, name: string): Promise<HttpResponse> {
@@ -136,10 +136,10 @@ function serveRole(call: Call, name: string): Promise<HttpResponse> {
   const serve = async (): Promise<HttpResponse> => {
     if (call.request.method === "PUT") return putRole(call, name);
     if (call.request.method === "DELETE")
-      return settle(await store.deleteRole(name), call, () => jsonAnswer(200, "", headers));
+      return settle(await store.deleteRole(name), call, () => jsonResponse(200, "", headers));
     const role = store.role(name);
     if (role === undefined) return messageResponse(404, `auth: Role ${name} does not exist.`, headers);
-    return jsonAnswer(200, `${formatRole(role)}\n`, headers);
+    return jsonResponse(200, `${formatRole(role)}\n`, headers);
   };
   return asRoot(call, { methods: oneMethods, serve });
 }
@@ -153,7 +153,7 @@ async function putRole(call: Call, name: string): Promise<HttpResponse> {
   if (!creates && !allowsNothing(role.permissions))
     return messageResponse(400, "Role JSON contains both permissions and grant/revoke", headers);
   const outcome = creates ? await store.createRole(role) : await store.updateRole(role);
-  return settle(outcome, call, (out) => jsonAnswer(creates ? 201 : 200, `${formatRole(out)}\n`, headers));
+  return settle(outcome, call, (out) => jsonResponse(creates ? 201 : 200, `${formatRole(out)}\n`, headers));
 }
 
 function settle<T extends object>(

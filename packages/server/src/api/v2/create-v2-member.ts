@@ -80,7 +80,7 @@ const refusals: Partial<Record<EtcdErrorCode, Exclude<MembershipOutcome, "done">
   memberNotFound: "notFound",
 };
 
-/** Returns the refusal that clients are told by name; throws any other error. */
+/** Returns the refusal that is reported to clients; throws any other error. */
 function refusalOf(
   error: Error,
   { member, id }: { member: FullMember; id: bigint },

@@ -6,7 +6,7 @@ import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.t
 import {
   decodePath,
   failureBody,
-  jsonAnswer,
+  jsonResponse,
   messageResponse,
   parseForm,
   type RouteRule,
@@ -117,5 +117,5 @@ function refusalResponse({ code, message, retryAfterMs }: Refusal, route: RouteR
   const status = gatewayStatusOf(code as GrpcCode);
   const headers = retryAfterHeader(retryAfterMs);
   if (route.hasErrorCodes !== true) return messageResponse(status, message, headers);
-  return jsonAnswer(status, failureBody({ code: 300, cause: "", index: 0 }, message), headers);
+  return jsonResponse(status, failureBody({ code: 300, cause: "", index: 0 }, message), headers);
 }

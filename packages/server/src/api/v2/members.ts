@@ -3,7 +3,7 @@ import { EtcdError } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 import { canConnectTo, parseUrl } from "../../membership/index.ts";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
-import { jsonAnswer, messageResponse, parseMediaType, plainError, refuseMethod } from "../http/index.ts";
+import { jsonResponse, messageResponse, parseMediaType, plainError, refuseMethod } from "../http/index.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
 import type { ClusterMember, MembershipOutcome, V2Member } from "./v2-member.ts";
 
@@ -51,12 +51,12 @@ interface Call extends MembersParts {
 }
 
 function show({ member, headers, name }: Call): HttpResponse {
-  if (name === "") return jsonAnswer(200, `{"members":[${member.members().map(formatMember).join(",")}]}\n`, headers);
+  if (name === "") return jsonResponse(200, `{"members":[${member.members().map(formatMember).join(",")}]}\n`, headers);
   if (name !== "leader") return messageResponse(404, "Not found", headers);
   const leaderId = member.leaderId();
   const leader = member.members().find(({ id }) => id === leaderId);
   if (leader === undefined) return messageResponse(503, "During election", headers);
-  return jsonAnswer(200, `${formatMember(leader)}\n`, headers);
+  return jsonResponse(200, `${formatMember(leader)}\n`, headers);
 }
 
 async function add(request: HttpRequest, call: Call): Promise<HttpResponse> {
@@ -64,7 +64,7 @@ async function add(request: HttpRequest, call: Call): Promise<HttpResponse> {
   if ("status" in urls) return urls;
   const outcome = await call.member.addMember(urls.peerUrls);
   if (typeof outcome === "string") return settle(outcome, { ...call, id: 0n });
-  return jsonAnswer(201, `${formatMember(outcome)}\n`, call.headers);
+  return jsonResponse(201, `${formatMember(outcome)}\n`, call.headers);
 }
 
 async function update(request: HttpRequest, call: Call): Promise<HttpResponse> {

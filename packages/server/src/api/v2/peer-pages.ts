@@ -2,7 +2,7 @@
 
 import { quote } from "../../lib/go-json.ts";
 import type { HttpRoute } from "../../ports/index.ts";
-import { jsonAnswer, refuseMethod } from "../http/index.ts";
+import { jsonResponse, refuseMethod } from "../http/index.ts";
 import type { ClusterMember, V2Member } from "./v2-member.ts";
 
 /** Returns the route of `/members` on a peer port, which joining members request. */
@@ -11,7 +11,7 @@ export function createPeerMembers(member: V2Member): HttpRoute {
     if (request.path !== "/members") return undefined;
     const headers = { "X-Etcd-Cluster-Id": member.clusterId.toString(16) };
     const body = `[${member.members().map(formatPeer).join(",")}]\n`;
-    return refuseMethod(request.method, ["GET"]) ?? jsonAnswer(200, body, headers);
+    return refuseMethod(request.method, ["GET"]) ?? jsonResponse(200, body, headers);
   };
 }
 

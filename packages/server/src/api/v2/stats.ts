@@ -2,12 +2,12 @@
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import type { FollowerStats, HttpResponse } from "../../ports/index.ts";
 import { formatTime, nanosOf } from "../../v2/index.ts";
-import { jsonAnswer, messageResponse } from "../http/index.ts";
+import { jsonResponse, messageResponse } from "../http/index.ts";
 import type { SelfStats, V2Member } from "./v2-member.ts";
 
 /** Returns this member's counts of operations on the tree. */
 export function storeStats(member: V2Member): HttpResponse {
-  return jsonAnswer(200, JSON.stringify(member.storeStats()));
+  return jsonResponse(200, JSON.stringify(member.storeStats()));
 }
 
 /** Returns figures of this member: role, start, and what passed between it and the others. */
@@ -27,7 +27,7 @@ export function selfStats(member: V2Member): HttpResponse {
     startTime: timeText(stats.startTimeMs),
     leaderInfo,
   };
-  return jsonAnswer(200, JSON.stringify({ ...head, ...transferStats(stats) }));
+  return jsonResponse(200, JSON.stringify({ ...head, ...transferStats(stats) }));
 }
 
 /** Returns the figures of what was sent and received; rates only where there are any. */
@@ -51,7 +51,7 @@ export function leaderStats(member: V2Member): HttpResponse {
   const followers = member.followerStats();
   if (followers === undefined) return messageResponse(403, "not current leader");
   const body = followers.map((follower) => `"${follower.id.toString(16)}":${formatFollower(follower)}`).join(",");
-  return jsonAnswer(200, `{"leader":"${member.id.toString(16)}","followers":{${body}}}`);
+  return jsonResponse(200, `{"leader":"${member.id.toString(16)}","followers":{${body}}}`);
 }
 
 /** Returns the figures of one follower as JSON. */

@@ -87,12 +87,12 @@ export class Callers {
 
   /** Requires the caller to have the role `root`. */
   mustBeRoot(call: Calling): void {
-    if (this.isEnabled) refuse(this.#auth.authoriser.refusalUnlessRoot(this.of(call)));
+    if (this.isEnabled) refuse(this.#auth.authorizer.refusalUnlessRoot(this.of(call)));
   }
 
   /** Requires read permission on a key or range. */
   mustRead(call: Calling, keys: NamedKeys): void {
-    if (this.isEnabled) this.#authorizeRead(call, (by) => this.#auth.authoriser.refusalOfRead(by, keys));
+    if (this.isEnabled) this.#authorizeRead(call, (by) => this.#auth.authorizer.refusalOfRead(by, keys));
   }
 
   /** Returns whether a Range call for these keys would be authorized. The caller's token must be known already. */
@@ -102,19 +102,19 @@ export class Callers {
 
   /** Authorizes a read-only transaction, which bypasses the Raft log. */
   mustReadTxn(call: Calling, request: TxnRequest): void {
-    if (this.isEnabled) this.#authorizeRead(call, (by) => this.#auth.authoriser.refusalOfTxn(by, request));
+    if (this.isEnabled) this.#authorizeRead(call, (by) => this.#auth.authorizer.refusalOfTxn(by, request));
   }
 
   /** Requires read permission on the keys attached to a lease. */
   mustReadLease(call: Calling, id: bigint): void {
-    if (this.isEnabled) this.#authorizeRead(call, (by) => this.#auth.authoriser.refusalOfLeaseRead(by, id));
+    if (this.isEnabled) this.#authorizeRead(call, (by) => this.#auth.authorizer.refusalOfLeaseRead(by, id));
   }
 
   /** Authorizes the renewal of a lease. */
   mustUseLease(call: Calling, id: bigint): void {
     if (!this.isEnabled) return;
     const by = this.of(call);
-    refuse(by.username === "" ? "userEmpty" : this.#auth.authoriser.refusalOfLeaseUse(by, id));
+    refuse(by.username === "" ? "userEmpty" : this.#auth.authorizer.refusalOfLeaseUse(by, id));
   }
 
   #authorizeRead(call: Calling, judge: (by: Requester) => AuthRefusal): void {

@@ -75,7 +75,7 @@ export class GrpcServerMetrics implements WireObserver {
   readonly #versions = new Map<string, Requests>();
   readonly #unversioned: Requests;
   /** Latency of reads. All other requests are timed as they pass through the Raft log. */
-  readonly #answerTimes: RequestTimes;
+  readonly #responseTimes: RequestTimes;
   readonly #receivedBytes: Counter;
   readonly #sentBytes: Counter;
   readonly #slowest: SlowestCalls;
@@ -84,7 +84,7 @@ export class GrpcServerMetrics implements WireObserver {
     this.#metrics = metrics;
     this.#options = options;
     this.#slowest = options.slowest ?? noCalls;
-    this.#answerTimes = declareResponseTimes(metrics);
+    this.#responseTimes = declareResponseTimes(metrics);
     const bytes = (verb: string, preposition: string) =>
       metrics.counter({
         name: `etcd_network_client_grpc_${verb}_bytes_total`,
@@ -115,7 +115,7 @@ export class GrpcServerMetrics implements WireObserver {
     const tookMs = this.#options.clock.nowMs() - call.startedMs;
     method.handled(code, tookMs / 1000);
     const read = call.observedAs ?? method.observedAs;
-    if (read !== undefined) this.#answerTimes.observe(read, code === grpcCodes.ok, tookMs);
+    if (read !== undefined) this.#responseTimes.observe(read, code === grpcCodes.ok, tookMs);
     if (tookMs > this.#slowest.floorMs && method.isUnary) this.#slowest.addCall(path, call, tookMs);
     if (tookMs > this.#options.slowUnaryMs && method.isUnary) this.#options.onSlowUnary(path, call, tookMs);
   }

@@ -13,7 +13,7 @@ import {
   openWitnessStore,
   PasswordChecks,
 } from "../../adapters/index.ts";
-import { MachineKeeper } from "../../api/legacy/index.ts";
+import { MachineMonitor } from "../../api/legacy/index.ts";
 import { declareVersionMetrics } from "../../api/ops/index.ts";
 import { createV2Auth, createV2Member } from "../../api/v2/index.ts";
 import { isLegacy, reportedVersions, type ServerConfig } from "../../config/index.ts";
@@ -122,7 +122,7 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   const accessWarnings = () => clients.access.warnings();
   member.doctor.addFacts(() => localFacts(config, { member, auditFailure: audit?.failure, accessWarnings }));
   const isReached = (id: bigint) => peers.reaches(id);
-  const keeper = config.compat === "0.4" ? new MachineKeeper({ ...ports, member: v2Member, isReached }) : undefined;
+  const keeper = config.compat === "0.4" ? new MachineMonitor({ ...ports, member: v2Member, isReached }) : undefined;
   const stop = async (graceMs: number): Promise<void> => {
     const identity = { name: config.name, "data-dir": config.dataDir };
     log.info("closing etcd server", identity);

@@ -24,7 +24,7 @@ import { WitnessLink } from "../raft/witness-link.ts";
 import { catchUp } from "../requests/catch-up.ts";
 import type { ReadDone } from "../requests/read-queue.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
-import type { SpaceKeeper } from "../space/space-keeper.ts";
+import type { SpaceManager } from "../space/space-manager.ts";
 import { ChangeProposals } from "./change-proposals.ts";
 import { Downgrades } from "./downgrades.ts";
 import { ExtensionFence } from "./extension-fence.ts";
@@ -42,7 +42,7 @@ const removalDelayMs = 1_000;
 /** Dependencies of `MemberCluster`: the member, the peer network, and Raft. */
 export interface MemberClusterParts {
   readonly member: MemberCore;
-  readonly space: SpaceKeeper;
+  readonly space: SpaceManager;
   readonly network: PeerNetwork;
   readonly raftLog: IsolationParts["raftLog"];
   readonly wal: Wal;

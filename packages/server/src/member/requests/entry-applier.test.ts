@@ -48,7 +48,7 @@ function applier(backend: MemoryBackend, { held, refuses }: { held: number; refu
     slowApplies: new RecordedMetrics().counter({ name: "slow", help: "" }),
     opened: { applyConfChange, onApplied: () => {} } as unknown as OpenedLog,
     applyTimes: { observe: () => {} },
-    answerTimes: { observe: () => {} },
+    responseTimes: { observe: () => {} },
     pending: { requestOf: () => undefined, settle: () => undefined },
     commitScheduler: { staged: () => {} },
     reads: { release: () => {} } as unknown as ReadRounds,

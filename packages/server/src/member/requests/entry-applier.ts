@@ -45,7 +45,7 @@ export interface EntryApplierParts {
   /** Records the apply duration of every request. */
   readonly applyTimes: Pick<RequestTimes, "observe">;
   /** Records the latency from proposal to response, for requests proposed on this member. */
-  readonly answerTimes: Pick<RequestTimes, "observe">;
+  readonly responseTimes: Pick<RequestTimes, "observe">;
   /** This member's proposals that are waiting to be applied. */
   readonly pending: Pick<PendingRequests, "requestOf" | "settle">;
   readonly commitScheduler: Pick<CommitScheduler, "staged">;
@@ -171,7 +171,7 @@ export class EntryApplier {
 
   /** Settles the entry's proposal, advances the applied index and records the metrics. Returns the time. */
   #complete(entry: Entry, applied: AppliedRequest | undefined, startMs: number): number {
-    const { clock, pending, slowApplies, applyTimes, answerTimes, warningApplyMs } = this.#parts;
+    const { clock, pending, slowApplies, applyTimes, responseTimes, warningApplyMs } = this.#parts;
     const { log, store } = this.#parts.state;
     const proposedMs = applied && pending.settle(applied[0], applied[1]);
     if (entry.index > store.appliedIndex) store.setApplied(entry.index, entry.term);
@@ -180,7 +180,7 @@ export class EntryApplier {
     if (applied !== undefined) {
       const [, { error }, request] = applied;
       applyTimes.observe(request, error === undefined || isCompacted(error), endMs - startMs);
-      if (proposedMs !== undefined) answerTimes.observe(request, true, endMs - proposedMs);
+      if (proposedMs !== undefined) responseTimes.observe(request, true, endMs - proposedMs);
     }
     if (endMs - startMs > warningApplyMs) {
       slowApplies.inc();

@@ -26,7 +26,7 @@ function fixture({ countMax = 10, applyLag = 0, entryBytesMax = Number.POSITIVE_
         propose,
         withNextBatch: (run) => clock.endOfTurn(run),
       },
-      answerTimes: { observe: (field, isOk, tookMs) => void givenUp.push(`${field} ${isOk} ${tookMs}`) },
+      responseTimes: { observe: (field, isOk, tookMs) => void givenUp.push(`${field} ${isOk} ${tookMs}`) },
       leader: {
         get id() {
           return state.ready ? 1n : 0n;

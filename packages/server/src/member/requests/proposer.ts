@@ -54,7 +54,7 @@ export interface ProposerParts {
   readonly leader: Pick<LeaderView, "id">;
   readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
   /** Records the latency of v3 requests that time out. */
-  readonly answerTimes: Pick<RequestTimes, "observe">;
+  readonly responseTimes: Pick<RequestTimes, "observe">;
 }
 
 /** Limits on pending proposals and on the size of an entry. */
@@ -129,7 +129,7 @@ export class Proposer {
     let queued: Set<bigint> | undefined;
     const nowMs = this.#parts.clock.nowMs();
     const count = this.pending.expire(nowMs, ({ id, field, startedMs }) => {
-      if (field !== undefined) this.#parts.answerTimes.observe(field, false, nowMs - startedMs);
+      if (field !== undefined) this.#parts.responseTimes.observe(field, false, nowMs - startedMs);
       queued ??= new Set(this.#queue.map((waiting) => waiting.id));
       return errorOf({ startedMs, wasProposed: !queued.has(id) });
     });

@@ -24,7 +24,7 @@ function fixture(count: number, others: PeerSpace["report"][] = []) {
         sizes: () => ({ ...size }),
         isRead: () => world.isRead,
         freeDiskBytes: async () => world.freeDiskBytes,
-        askPeers: async () => [...reportsFor(rank), ...others].map((report) => ({ id: "1", report })),
+        requestPeers: async () => [...reportsFor(rank), ...others].map((report) => ({ id: "1", report })),
         rank: () => rank,
         isStopped: () => false,
         defragment: async () => {

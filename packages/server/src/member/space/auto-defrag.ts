@@ -35,7 +35,7 @@ export interface AutoDefragParts {
   /** Returns whether a snapshot or backup is reading the store. The old file could not be deleted before it ends. */
   isRead(): boolean;
   freeDiskBytes(): Promise<number>;
-  askPeers(): Promise<readonly PeerSpace[]>;
+  requestPeers(): Promise<readonly PeerSpace[]>;
   /** Returns this member's position in the member list, which staggers retries. */
   rank(): number;
   isStopped(): boolean;
@@ -105,10 +105,10 @@ export class AutoDefrag {
   }
 
   async #findObstacle(): Promise<DefragObstacle | undefined> {
-    const { clock, sizes, isRead, freeDiskBytes, askPeers } = this.#parts;
+    const { clock, sizes, isRead, freeDiskBytes, requestPeers } = this.#parts;
     if (isRead()) return "snapshot";
     if ((await freeDiskBytes()) < neededDiskBytes(sizes().sizeInUseBytes)) return "disk";
-    const reports = (await askPeers()).map(({ report }) => report);
+    const reports = (await requestPeers()).map(({ report }) => report);
     if (reports.some((report) => typeof report === "object" && report.isDefragmenting)) return "peer-defragmenting";
     const missing = reports.filter((report) => report === "unreachable").length;
     const hasWaited = clock.nowMs() - this.#worthwhileSinceMs! >= degradedWaitMs;

@@ -17,14 +17,14 @@ const reasons = {
 /** Disarms the NOSPACE alarms of all members, including removed ones. */
 export class AutoDisarm {
   readonly #member: MemberCore;
-  readonly #askPeers: () => Promise<readonly PeerSpace[]>;
+  readonly #requestPeers: () => Promise<readonly PeerSpace[]>;
   readonly #disarmed: Counter;
   #isChecking = false;
   #loggedReason: string | undefined;
 
-  constructor(member: MemberCore, askPeers: () => Promise<readonly PeerSpace[]>) {
+  constructor(member: MemberCore, requestPeers: () => Promise<readonly PeerSpace[]>) {
     this.#member = member;
-    this.#askPeers = askPeers;
+    this.#requestPeers = requestPeers;
     this.#disarmed = member.ports.metrics.counter({
       name: "etcd_server_auto_disarm_total",
       help: "NOSPACE alarms that this member cleared automatically.",
@@ -39,7 +39,7 @@ export class AutoDisarm {
     if (active.length === 0) this.#loggedReason = undefined;
     if (active.length === 0 || this.#isChecking || !isLeader || !own.hasRoom) return;
     this.#isChecking = true;
-    const reason = (await this.#askPeers()).map(reasonToWait).find((one) => one !== undefined);
+    const reason = (await this.#requestPeers()).map(reasonToWait).find((one) => one !== undefined);
     if (reason === undefined) await Promise.all(active.map(({ memberId }) => this.#disarm(memberId)));
     else if (reason !== this.#loggedReason) log.warn("cannot disarm the NOSPACE alarm automatically", { reason });
     this.#loggedReason = reason;

@@ -26,7 +26,7 @@ export interface SpaceState {
 }
 
 /** Runs the periodic checks of disk space, and every defragmentation of this member. */
-export class SpaceKeeper {
+export class SpaceManager {
   readonly #member: MemberCore;
   readonly #warning: QuotaWarning;
   readonly #defrag: AutoDefrag;
@@ -38,7 +38,7 @@ export class SpaceKeeper {
   constructor(member: MemberCore) {
     const { ports, options, state, quotaUsage: usage, lifetime } = member;
     this.#member = member;
-    const shared = { ...ports, quotaBytes: options.quotaBackendBytes, askPeers: () => this.#askPeers() };
+    const shared = { ...ports, quotaBytes: options.quotaBackendBytes, requestPeers: () => this.#requestPeers() };
     this.#warning = new QuotaWarning(member);
     this.#grace = new CompactionGrace({ ...shared, usage, isCompacting: () => state.store.isCompacting });
     this.#defrag = new AutoDefrag({
@@ -50,7 +50,7 @@ export class SpaceKeeper {
       isStopped: () => lifetime.isOver,
       defragment: () => this.#grace.during(() => this.defragment()),
     });
-    this.#disarm = new AutoDisarm(member, shared.askPeers);
+    this.#disarm = new AutoDisarm(member, shared.requestPeers);
     const name = "etcd_server_quota_backend";
     ports.metrics.gaugeOf({ name: `${name}_used_bytes`, help: "Bytes that count against the quota." }, () =>
       lifetime.isOver ? 0 : usage.bytes,
@@ -126,7 +126,7 @@ export class SpaceKeeper {
   }
 
   /** Requests the peers' space reports. Returns none if there is no peer network; each member then decides alone. */
-  async #askPeers(): Promise<PeerSpace[]> {
+  async #requestPeers(): Promise<PeerSpace[]> {
     const { network, state } = this.#member;
     const request = network.request?.bind(network);
     if (request === undefined) return [];

@@ -6,7 +6,7 @@ import { keyBytes } from "../lib/key-string.ts";
 import { silentLogger } from "../ports/index.ts";
 import { FakeClock, MemoryBackend, RecordedMetrics } from "../testing/index.ts";
 import type { AuthStore } from "./auth-store.ts";
-import { Authorizer } from "./authoriser.ts";
+import { Authorizer } from "./authorizer.ts";
 import { UserPermissions } from "./user-permissions.ts";
 
 /** A lease, and a user who may write from "b" up to "d", and from "f" up to "h". */
@@ -22,8 +22,8 @@ function fixture() {
     })),
   );
   const store = { isEnabled: true, revision: 1, permissionsOf: () => permissions } as unknown as AuthStore;
-  const authoriser = new Authorizer({ store, leases });
-  return { leases, permissions, refusal: () => authoriser.refusalOfLeaseUse({ username: "u", authRevision: 1 }, 1n) };
+  const authorizer = new Authorizer({ store, leases });
+  return { leases, permissions, refusal: () => authorizer.refusalOfLeaseUse({ username: "u", authRevision: 1 }, 1n) };
 }
 
 test("using a lease needs permission for exactly the keys that it has now", () => {

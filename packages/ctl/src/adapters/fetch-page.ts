@@ -4,13 +4,13 @@
  */
 import { readFileSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
-import type { PageAnswer, PageQuestion, PageTls } from "../ports/index.ts";
+import type { PageRequest, PageResponse, PageTls } from "../ports/index.ts";
 
 /** Node runs a timer with a longer delay at once. */
 export const timerMaxMs = 2 ** 31 - 1;
 
 /** Asks for a page; rejects when there is no answer. */
-export async function askPage(question: PageQuestion): Promise<PageAnswer> {
+export async function fetchPage(question: PageRequest): Promise<PageResponse> {
   const { url, method = "GET", headers = {}, body, timeoutMs = 0, tls } = question;
   const isSecure = url.startsWith("https:");
   const { request } = isSecure ? await import("node:https") : await import("node:http");
