@@ -35,7 +35,7 @@ export async function runStores(dir: string): Promise<void> {
   }
 }
 
-/** A clone, a deleted record, the failure that is not survived and the recovery from it, and a Go member. */
+/** A clone, a deleted record, and the failure that is not survived, with the recovery from it. */
 export async function runMistakes(dir: string): Promise<void> {
   const folder = join(dir, "witness");
   const url = `file://${folder}`;
@@ -66,7 +66,6 @@ export async function runMistakes(dir: string): Promise<void> {
     await ctl(second, "get only", [0, /^$/]);
     await expectStatus(second, /state: none/);
   });
-  await refuseGoMembers(url);
 }
 
 /** A restored cluster gets a witness of its own, and a lost member is replaced. */
@@ -135,6 +134,23 @@ export async function runJoin(dir: string): Promise<void> {
   }
 }
 
+/** A Go member that is added later is ignored until the witness is removed, and then prevents a new one. */
+export async function runMixed(dir: string): Promise<void> {
+  const url = `file://${dir}`;
+  await withCluster({ count: 0, flags: ["--strict-reconfig-check=false"] }, async (cluster) => {
+    const [first, second] = [await cluster.plan("m1"), await cluster.plan("m2")];
+    await Promise.all([first, second].map((member) => cluster.run(member, "new", { flags: ["--compat", "3.4"] })));
+    await ctl(first, `witness set ${url}`, [0, /state: ready/]);
+    const go = await cluster.plan("go");
+    await ctl(first, `member add go --peer-urls ${go.peerUrl}`, [0, /added/]);
+    await cluster.spawn(go, "existing", { binary: "etcd" });
+    await expectStatus(first, /member .* runs Go etcd/);
+    await ctl(first, "witness remove", [0, /Witness removed/]);
+    await go.process?.waitUntilHealthy(60_000);
+    await ctl(first, `witness set ${url}`, [1, /member go .* runs Go etcd/]);
+  });
+}
+
 /** The copy runs on other ports, and cannot reach the cluster, which is stopped meanwhile. */
 async function refuseClone(cluster: ProcessCluster, dataDir: string): Promise<void> {
   const original = cluster.members[0]!;
@@ -152,20 +168,6 @@ async function refuseClone(cluster: ProcessCluster, dataDir: string): Promise<vo
   }
   await Promise.all(cluster.members.map((member) => cluster.run(member)));
   await expectStatus(original, /state: ready/);
-}
-
-async function refuseGoMembers(url: string): Promise<void> {
-  await withCluster({ flags: ["--strict-reconfig-check=false", "--compat", "3.4"] }, async (cluster) => {
-    const first = cluster.members[0]!;
-    await ctl(first, `witness set ${url}`, [0, /state: ready/]);
-    const go = await cluster.plan("go");
-    await ctl(first, `member add go --peer-urls ${go.peerUrl}`, [0, /added/]);
-    await cluster.spawn(go, "existing", { binary: "etcd" });
-    await expectStatus(first, /member .* runs Go etcd/);
-    await ctl(first, "witness remove", [0, /Witness removed/]);
-    await go.process?.waitUntilHealthy(60_000);
-    await ctl(first, `witness set ${url}`, [1, /member go .* runs Go etcd/]);
-  });
 }
 
 /** Runs `etcdctl` once, and checks its exit code and output. */

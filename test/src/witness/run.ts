@@ -1,6 +1,6 @@
 /**
  * `npm run suite -- witness [--only NAME,…] [--sample]`: a witness with real processes. `folder` and `s3` inject faults under kube-apiserver,
- * `sites` loses one of two sites, `stores` tests real S3 servers, and `mistakes`, `backup` and `join` play an operator. `--sample` runs `stores`
+ * `sites` loses one of two sites, `stores` tests real S3 servers, and `mistakes`, `mixed`, `backup` and `join` play an operator. `--sample` runs `stores`
  * and two faults of `s3`. Needs `minio`, `rclone`, `kube-apiserver` and Go's etcd 3.4 on PATH.
  */
 import assert from "node:assert/strict";
@@ -11,7 +11,7 @@ import { useTestCredentials } from "../backup/index.ts";
 import { openArena } from "../chaos/index.ts";
 import { parseOptions, textOption } from "../harness/index.ts";
 import { runFaults, runSites } from "./faults.ts";
-import { runBackup, runJoin, runMistakes, runStores } from "./operations.ts";
+import { runBackup, runJoin, runMistakes, runMixed, runStores } from "./operations.ts";
 
 /** Runs the scenarios, until one fails. Returns the exit code. */
 export async function main(args: readonly string[], print: (line: string) => void): Promise<number> {
@@ -26,6 +26,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
     folder: (dir) => runFaults({ dir, arena, print, store: "folder", isSample }),
     sites: (dir) => runSites({ dir, arena, print }),
     mistakes: runMistakes,
+    mixed: runMixed,
     backup: runBackup,
     join: runJoin,
   };

@@ -8,8 +8,8 @@ import type { Session } from "./session.ts";
 
 /** The server probes the store with about a dozen round trips, before it proposes the change. */
 const setTimeoutMs = 30_000;
-/** A status waits for each member's check, so a few suffice for the leader's first write to a new record. */
-const settleAttemptsMax = 5;
+/** The other members and the leader's first write need a moment before a new witness is ready. */
+const [settleMs, pollMs] = [5_000, 200];
 
 const setCommand: Command<Session> = {
   use: "set <url>",
@@ -22,9 +22,13 @@ The exit code is 1 if the witness is refused, or is set but a member cannot use 
   async run(session) {
     const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : setTimeoutMs;
     await supported(session.call(services.Witness.Set, { url: session.args[0]! }, { timeoutMs }));
+    const { shell } = session;
+    const endMs = shell.elapsedMs() + settleMs;
     let status = await statusOf(session);
-    for (let attempt = 1; attempt < settleAttemptsMax && status.problems.length > 0; attempt++)
+    while (status.problems.length > 0 && shell.elapsedMs() < endMs) {
+      await shell.sleep(pollMs);
       status = await statusOf(session);
+    }
     show(session, status);
     if (status.problems.length > 0) throw new ExitError(exitCodes.error, "the witness is set, but is not ready");
   },

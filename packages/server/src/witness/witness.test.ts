@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
 import type { FullMember } from "../features/index.ts";
-import { type ClusterHost, FakeCluster } from "../member/testing/index.ts";
+import { type ClusterHost, FakeCluster, FakeJournalCluster } from "../member/testing/index.ts";
 import { ObjectStoreError } from "../ports/index.ts";
 import { MemoryWitnessStore } from "../testing/index.ts";
 
@@ -155,6 +155,20 @@ test("the witness is idle with three voters, and counts once one is removed", as
   await site.pass(6_000);
   assert.ok(!((await site.cluster.finish(site.member.cluster.changes.remove(id))) instanceof Error));
   await site.expect(/^ready$/);
+});
+
+test("a member sets one witness at a time", async () => {
+  const { cluster, member } = await new Site().found(2, {});
+  const first = member.witness.set(url);
+  await assert.rejects(member.witness.set(url), /in progress/);
+  await cluster.finish(first);
+});
+
+test("a journal has no witness, and says why", async () => {
+  const cluster = await new FakeJournalCluster().found(1);
+  const { witness } = cluster.hosts[0]!.member!;
+  await assert.rejects(witness.set(url), /PostgreSQL journal/);
+  assert.equal((await witness.status()).state, "none");
 });
 
 async function restart({ cluster }: Site, host: ClusterHost): Promise<void> {

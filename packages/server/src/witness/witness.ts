@@ -18,7 +18,7 @@ const reportPath = "/raft/witness";
 
 /** Both fit in the default timeout of `etcdctl`. */
 const [checkMsMax, reportMsMax] = [3_000, 4_000];
-const urlBytesMax = 2_048;
+const urlLengthMax = 2_048;
 const [kind] = witnessExtension.kinds;
 
 /** The access to witness stores, and the URL of `--witness-url`. */
@@ -37,6 +37,7 @@ export class Witness implements Service {
   readonly #open: OpenWitnessStore;
   #monitor: WitnessMonitor | undefined;
   readonly #bootstrap: WitnessBootstrap | undefined;
+  #isSetting = false;
 
   constructor(member: Member, { open, url }: WitnessOptions = withoutStores) {
     this.#member = member;
@@ -80,7 +81,7 @@ export class Witness implements Service {
   }
 
   /** Checks the witness now, and resolves with this member's view. */
-  async checkedReport(): Promise<witnesspb.WitnessReport> {
+  async #checkedReport(): Promise<witnesspb.WitnessReport> {
     const check = this.#follow()?.check() ?? Promise.resolve();
     const isDone = await within(
       this.#member.ports.clock,
@@ -94,7 +95,7 @@ export class Witness implements Service {
   answerPeer({ method, path }: PeerRequest): Promise<PeerAnswer> | undefined {
     if (method !== "GET" || path !== reportPath) return undefined;
     const headers = { "Content-Type": "application/protobuf" };
-    return this.checkedReport().then((report) => ({
+    return this.#checkedReport().then((report) => ({
       status: 200,
       headers,
       body: witnesspb.WitnessReport.encode(report),
@@ -122,9 +123,16 @@ export class Witness implements Service {
 
   /** Probes the store, creates a new record in it, and makes that the cluster's witness. Rejects with an `EtcdError`. */
   async set(url: string): Promise<void> {
-    await this.#set(this.#newSetting(url), { onlyFirst: false }).catch((error: Error) => {
-      throw error instanceof EtcdError ? error : refused(error.message);
-    });
+    // Each call on a hung mount would block a thread that the WAL needs too.
+    if (this.#isSetting) throw refused("another request to set it is in progress");
+    this.#isSetting = true;
+    try {
+      await this.#set(this.#newSetting(url), { onlyFirst: false });
+    } catch (error) {
+      throw error instanceof EtcdError ? error : refused((error as Error).message);
+    } finally {
+      this.#isSetting = false;
+    }
   }
 
   /** Stops using the witness, if there is one. Rejects with an `EtcdError`. */
@@ -136,7 +144,7 @@ export class Witness implements Service {
   async #set(setting: WitnessSetting, options: { onlyFirst: boolean }): Promise<void> {
     const member = this.#member;
     const link = this.#linkForChange();
-    if (setting.url.length > urlBytesMax) throw refused(`the URL is longer than ${urlBytesMax} characters`);
+    if (setting.url.length > urlLengthMax) throw refused(`the URL is longer than ${urlLengthMax} characters`);
     if (member.isReadOnly) throw refused("the cluster is a replica; set its witness after the promotion");
     const refusal = member.refusalOfExtension(kind);
     if (refusal !== undefined) throw refusal;
@@ -176,7 +184,7 @@ export class Witness implements Service {
 
   async #reportOf(id: bigint): Promise<witnesspb.WitnessReport | undefined> {
     const { memberId, network, ports } = this.#member;
-    if (id === memberId) return await this.checkedReport();
+    if (id === memberId) return await this.#checkedReport();
     const request = { method: "GET", path: reportPath, body: new Uint8Array(0) } as const;
     try {
       const response = await within(ports.clock, reportMsMax, network.request!(id, request));
