@@ -5,7 +5,7 @@
  */
 
 import { type Message, MessageType } from "@etcd-ts/raft";
-import type { PeerAnswer, PeerClient, PeerIdentity, PeerNetwork, PeerReceiver, PeerRequest } from "@etcd-ts/server";
+import type { PeerClient, PeerIdentity, PeerNetwork, PeerReceiver, PeerRequest, PeerResponse } from "@etcd-ts/server";
 import { extensionKinds, SeededRandom, WireLinks } from "@etcd-ts/server/testing";
 import type { ProcessClock } from "./process-clock.ts";
 import type { World } from "./world.ts";
@@ -207,7 +207,7 @@ export class Network {
     from: { index: number; life: NetworkedProcess },
     to: number | undefined,
     request: PeerRequest,
-  ): Promise<PeerAnswer> {
+  ): Promise<PeerResponse> {
     return new Promise((resolve, reject) => {
       const { clock } = from.life;
       clock.setTimer(this.#responseTimeoutMs, () => reject(new Error("no answer in time")));
@@ -216,7 +216,7 @@ export class Network {
         clock.setTimer(chunkMs, () => reject(new Error("connection refused")));
         return;
       }
-      const answered = (response: PeerAnswer) => {
+      const answered = (response: PeerResponse) => {
         if (this.#reach(target, from.index) !== undefined || !this.#cut.has(`${target.index}>${from.index}`)) {
           clock.setTimer(this.#delayMs(), () => resolve(withClusterId(response, target.identity.clusterId)));
         }
@@ -255,6 +255,6 @@ function meet(target: Station, { identity, index }: Station): void {
   if (!target.indexes.has(identity.memberId)) target.indexes.set(identity.memberId, index);
 }
 
-function withClusterId(response: PeerAnswer, clusterId: bigint): PeerAnswer {
+function withClusterId(response: PeerResponse, clusterId: bigint): PeerResponse {
   return { ...response, headers: { ...response.headers, "x-etcd-cluster-id": clusterId.toString(16) } };
 }

@@ -14,7 +14,7 @@ import {
   type Service,
 } from "../member/index.ts";
 import { formatId } from "../membership/index.ts";
-import type { PeerAnswer, PeerRequest, Timer } from "../ports/index.ts";
+import type { PeerRequest, PeerResponse, Timer } from "../ports/index.ts";
 import { type Action, type ClusterHealth, decide, isStable, pendingSettings } from "./decide.ts";
 import { type HealthReport, healthReportPath } from "./health-report.ts";
 import { HealthSurvey } from "./health-survey.ts";
@@ -76,7 +76,7 @@ export class Autopilot implements Service {
     this.#leavingMs.clear();
   }
 
-  answerPeer({ method, path, body }: PeerRequest): Promise<PeerAnswer> | undefined {
+  servePeer({ method, path, body }: PeerRequest): Promise<PeerResponse> | undefined {
     if (method === "POST" && path === leavePath && this.#auth !== undefined)
       return answerLeave({ member: this.#member, auth: this.#auth, askToLeave: (ids) => this.askToLeave(ids) }, body);
     return method === "GET" && path === healthReportPath

@@ -8,7 +8,7 @@
 import { fieldsOf, json, jsonResponse, type PeerAuth, textsOf } from "../joining/index.ts";
 import { waitMs } from "../lib/wait.ts";
 import { catchUp, type Member } from "../member/index.ts";
-import type { Clock, Logger, PeerAnswer, PeerClient } from "../ports/index.ts";
+import type { Clock, Logger, PeerClient, PeerResponse } from "../ports/index.ts";
 
 /** The peer endpoint that takes requests to leave. */
 export const leavePath = "/cluster/leave";
@@ -29,7 +29,7 @@ export interface LeaveServer {
 }
 
 /** Handles one request to leave. */
-export async function answerLeave(server: LeaveServer, body: Uint8Array): Promise<PeerAnswer> {
+export async function answerLeave(server: LeaveServer, body: Uint8Array): Promise<PeerResponse> {
   const { member } = server;
   const { membership } = member;
   const { members, token } = fieldsOf(body);
@@ -97,7 +97,7 @@ export async function requestLeave(
 }
 
 /** Reads a response. One from another kind of server, or from a member that is starting, gets status 0, like none at all. */
-function outcomeOf({ status, body }: PeerAnswer): { status: number; message: string; leaderUrls: string[] } {
+function outcomeOf({ status, body }: PeerResponse): { status: number; message: string; leaderUrls: string[] } {
   const { message, leaderUrls } = fieldsOf(body);
   const isKnown = Object.values<number>(statuses).includes(status);
   if (isKnown && typeof message === "string") return { status, message, leaderUrls: textsOf(leaderUrls) };

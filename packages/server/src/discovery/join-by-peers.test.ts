@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type PeerAnswer, type PeerRequest, silentLogger } from "../ports/index.ts";
+import { type PeerRequest, type PeerResponse, silentLogger } from "../ports/index.ts";
 import { FakeClock } from "../testing/index.ts";
 import { ClusterFullError, joinByPeers } from "./join-by-peers.ts";
 
@@ -17,7 +17,7 @@ class Cluster {
   refusals = 0;
   refusal = answer(500, "no leader");
 
-  readonly ask = async (url: string, { method, path, body }: PeerRequest): Promise<PeerAnswer> => {
+  readonly ask = async (url: string, { method, path, body }: PeerRequest): Promise<PeerResponse> => {
     this.asked.push(`${method} ${url}${path}`);
     if (url === "http://nobody:1") throw new Error("connect ECONNREFUSED");
     if (url === "http://standby:1") return answer(404, "404 page not found\n");
@@ -33,7 +33,7 @@ class Cluster {
   };
 }
 
-function answer(status: number, text: string): PeerAnswer {
+function answer(status: number, text: string): PeerResponse {
   return { status, headers: {}, body: new TextEncoder().encode(text) };
 }
 

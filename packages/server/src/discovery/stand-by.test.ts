@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type PeerAnswer, type PeerRequest, silentLogger } from "../ports/index.ts";
+import { type PeerRequest, type PeerResponse, silentLogger } from "../ports/index.ts";
 import { FakeClock, FakeDisk, SeededRandom } from "../testing/index.ts";
 import { type ListedMachine, StandBy, type StandbyInfo } from "./stand-by.ts";
 import { readStandbyFile, removeStandbyFile, writeStandbyFile } from "./standby-file.ts";
@@ -20,7 +20,7 @@ class World {
   readonly places: (readonly string[])[] = [];
   readonly clock = new FakeClock();
 
-  readonly ask = async (url: string, { path }: PeerRequest): Promise<PeerAnswer> => {
+  readonly ask = async (url: string, { path }: PeerRequest): Promise<PeerResponse> => {
     this.asked.push(url);
     if (!this.alive.has(url)) throw new Error("refused");
     const body = JSON.stringify(path === "/v2/admin/config" ? this.config : this.machines);

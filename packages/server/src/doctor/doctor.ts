@@ -7,7 +7,7 @@ import { alarmName } from "../alarm/index.ts";
 import { waitMs, within } from "../lib/wait.ts";
 import { type Member, memberPaths, type Service } from "../member/index.ts";
 import type { ReadonlyMember } from "../membership/index.ts";
-import type { PeerAnswer, PeerRequest } from "../ports/index.ts";
+import type { PeerRequest, PeerResponse } from "../ports/index.ts";
 import { catchUpMsMax, examinationMsMax } from "./finding.ts";
 
 const reportPath = "/raft/doctor";
@@ -38,7 +38,7 @@ export class Doctor implements Service {
     return { startedMs, finishedMs: Math.ceil(ports.clock.wallMs()), members };
   }
 
-  answerPeer({ method, path }: PeerRequest): Promise<PeerAnswer> | undefined {
+  servePeer({ method, path }: PeerRequest): Promise<PeerResponse> | undefined {
     if (method !== "GET" || path !== reportPath) return undefined;
     const headers = { "Content-Type": "application/protobuf" };
     return this.#report().then((report) => ({ status: 200, headers, body: doctorpb.MemberReport.encode(report) }));

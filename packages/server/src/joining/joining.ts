@@ -15,7 +15,7 @@ import {
   whenFree,
 } from "../member/index.ts";
 import { formatId, parseId } from "../membership/index.ts";
-import type { PeerAnswer, PeerClient, PeerIdentity, PeerNetwork, PeerRequest } from "../ports/index.ts";
+import type { PeerClient, PeerIdentity, PeerNetwork, PeerRequest, PeerResponse } from "../ports/index.ts";
 import { FirstStart, type JoinConfig, pauseMsAfter } from "./first-start.ts";
 import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
 import { isCopyOf, watchMembership } from "./membership-watch.ts";
@@ -85,7 +85,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   }
 
   /** Handles a POST request of a peer. Returns undefined if its path is not one of joining. */
-  respond({ path, body }: PeerRequest): Promise<PeerAnswer> | undefined {
+  respond({ path, body }: PeerRequest): Promise<PeerResponse> | undefined {
     const starting = () => jsonResponse(joinStatuses.retry, { error: "the member is starting" });
     if (path === joinPaths.status)
       return this.#status(body).then((status) => (status ? jsonResponse(200, status) : starting()));

@@ -3,7 +3,7 @@
  * `POST /cluster/join` goes to the leader and can be repeated. IDs are hexadecimal strings.
  */
 import { formatId, parseId, parseUrls, type ReadonlyMember } from "../membership/index.ts";
-import type { PeerAnswer, PeerClient } from "../ports/index.ts";
+import type { PeerClient, PeerResponse } from "../ports/index.ts";
 
 /** The paths of the two requests. */
 export const joinPaths = { status: "/cluster/status", join: "/cluster/join" } as const;
@@ -177,7 +177,7 @@ export function json(value: object): Uint8Array {
 }
 
 /** Returns an HTTP response with a JSON body. */
-export function jsonResponse(status: number, value: object): PeerAnswer {
+export function jsonResponse(status: number, value: object): PeerResponse {
   return { status, headers: { "Content-Type": "application/json" }, body: json(value) };
 }
 

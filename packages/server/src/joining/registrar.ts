@@ -6,7 +6,7 @@
  */
 import { catchUp, type Member, recordAction } from "../member/index.ts";
 import { formatId, type ReadonlyMember } from "../membership/index.ts";
-import type { PeerAnswer, PeerClient } from "../ports/index.ts";
+import type { PeerClient, PeerResponse } from "../ports/index.ts";
 import type { PeerAuth } from "./peer-auth.ts";
 import {
   decodeParticipant,
@@ -46,7 +46,7 @@ export class Registrar {
   }
 
   /** Responds to a join request with a `Placement`, or with an error and one of `joinStatuses`. */
-  async respond(body: Uint8Array): Promise<PeerAnswer> {
+  async respond(body: Uint8Array): Promise<PeerResponse> {
     const member = this.#member;
     const fields = fieldsOf(body);
     const joiner = decodeParticipant(fields["self"]);
@@ -104,7 +104,7 @@ export class Registrar {
   async #replace(
     former: ReadonlyMember,
     { joiner, responses }: { readonly joiner: Participant; readonly responses: readonly StatusResponse[] },
-  ): Promise<PeerAnswer | undefined> {
+  ): Promise<PeerResponse | undefined> {
     const { cluster, memberId } = this.#member;
     const id = formatId(former.id);
     // Addresses get reused, so a URL alone does not identify a former self.
@@ -140,7 +140,7 @@ export class Registrar {
     return nowMs - sinceMs;
   }
 
-  async #add(joiner: Participant): Promise<PeerAnswer> {
+  async #add(joiner: Participant): Promise<PeerResponse> {
     const { membership, cluster, clusterId, options } = this.#member;
     const learner = { ...memberOf(joiner), isLearner: true };
     const known = membership.member(learner.id);

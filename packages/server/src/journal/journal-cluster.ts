@@ -8,7 +8,6 @@ import type { TokenDigests } from "../auth/index.ts";
 import { ended } from "../lib/ended.ts";
 import { waitMs } from "../lib/wait.ts";
 import {
-  answerPeer,
   type ClusterOperations,
   catchUp,
   LeaderHistory,
@@ -19,9 +18,10 @@ import {
   PeerHashes,
   type PeerRelay,
   type SpaceManager,
+  servePeer,
   VersionMonitor,
 } from "../member/index.ts";
-import { type PeerAnswer, type PeerRelease, type PeerRequest, releaseHeader } from "../ports/index.ts";
+import { type PeerRelease, type PeerRequest, type PeerResponse, releaseHeader } from "../ports/index.ts";
 import type { JournalLog } from "./journal-log.ts";
 import type { LiveServers, ServerInfo } from "./live-servers.ts";
 import type { Mailbox } from "./mailbox.ts";
@@ -76,7 +76,7 @@ export class JournalCluster implements ClusterOperations {
       this.#relayed = handler;
     },
   };
-  #served: ((request: PeerRequest) => Promise<PeerAnswer> | undefined) | undefined;
+  #served: ((request: PeerRequest) => Promise<PeerResponse> | undefined) | undefined;
   #relayed: Parameters<PeerRelay["serve"]>[0] | undefined;
   readonly #parts: JournalClusterParts;
   readonly #leaseCalls: LeaseCalls;
@@ -152,12 +152,12 @@ export class JournalCluster implements ClusterOperations {
     return false;
   }
 
-  serve(handler: (request: PeerRequest) => Promise<PeerAnswer> | undefined): void {
+  serve(handler: (request: PeerRequest) => Promise<PeerResponse> | undefined): void {
     this.#served = handler;
   }
 
   /** Handles a request from another server. */
-  async answer(request: PeerRequest): Promise<PeerAnswer> {
+  async answer(request: PeerRequest): Promise<PeerResponse> {
     const { member } = this.#parts;
     const { membership, store, v2, options } = member;
     const operations = { leases: this.#leaseCalls, changes: { promoteHere: noMembershipChange } };
@@ -166,7 +166,7 @@ export class JournalCluster implements ClusterOperations {
     return (
       this.#served?.(request) ??
       this.#relayed?.(request) ??
-      answerPeer({ ...state, linearizableRead, ...operations }, request)
+      servePeer({ ...state, linearizableRead, ...operations }, request)
     );
   }
 
@@ -181,7 +181,7 @@ export class JournalCluster implements ClusterOperations {
     return lessor.exists(id) ? { ...lease, keys: lessor.keys(id) } : undefined;
   }
 
-  #versionOf(id: bigint): PeerAnswer {
+  #versionOf(id: bigint): PeerResponse {
     const version = this.#parts.servers.others.get(id)?.version;
     return { status: 200, headers: { [releaseHeader]: version }, body: new Uint8Array(0) };
   }

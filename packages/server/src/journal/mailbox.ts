@@ -6,7 +6,7 @@
  *
  * Bounds: at most `pendingMax` requests wait, each for at most `timeoutMs`.
  */
-import type { Clock, PeerAnswer, PeerRequest, Random, Timer } from "../ports/index.ts";
+import type { Clock, PeerRequest, PeerResponse, Random, Timer } from "../ports/index.ts";
 
 const pendingMax = 100_000;
 const headerBytes = 27;
@@ -22,7 +22,7 @@ export interface MailboxParts {
   /** Appends a message to the journal. Returns false if it was dropped. */
   send(data: Uint8Array): boolean;
   /** Handles a request from another server. The headers of the response are not sent. */
-  onRequest(request: PeerRequest): Promise<PeerAnswer>;
+  onRequest(request: PeerRequest): Promise<PeerResponse>;
   onAnnouncement(from: bigint, body: Uint8Array): void;
 }
 
@@ -37,7 +37,7 @@ interface Letter {
 
 interface Pending {
   readonly timer: Timer;
-  settle(outcome: PeerAnswer | Error): void;
+  settle(outcome: PeerResponse | Error): void;
 }
 
 /** Sends requests and announcements through the journal, and dispatches those for this server. */
@@ -52,7 +52,7 @@ export class Mailbox {
   }
 
   /** Resolves with the response of a server, whatever its status. Rejects if none arrives in time. */
-  request(to: bigint, { method, path, body }: PeerRequest): Promise<PeerAnswer> {
+  request(to: bigint, { method, path, body }: PeerRequest): Promise<PeerResponse> {
     const { clock, timeoutMs } = this.#parts;
     const id = this.#nextId++;
     return new Promise((resolve, reject) => {
@@ -60,7 +60,7 @@ export class Mailbox {
         return reject(new Error("too many requests are waiting for the journal"));
       }
       const timer = clock.setTimer(timeoutMs, () => this.#settle(id, new Error("the server did not respond in time")));
-      const settle = (outcome: PeerAnswer | Error) => (outcome instanceof Error ? reject(outcome) : resolve(outcome));
+      const settle = (outcome: PeerResponse | Error) => (outcome instanceof Error ? reject(outcome) : resolve(outcome));
       this.#pending.set(id, { timer, settle });
     });
   }
@@ -92,7 +92,7 @@ export class Mailbox {
       .then((response) => this.#send({ to: from, id, line: "", status: response.status, body: response.body }));
   }
 
-  #settle(id: bigint, outcome: PeerAnswer | Error): void {
+  #settle(id: bigint, outcome: PeerResponse | Error): void {
     const pending = this.#pending.get(id);
     this.#pending.delete(id);
     pending?.timer.cancel();

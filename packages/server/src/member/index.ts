@@ -2,7 +2,7 @@ export type { LeaseTimeToLive } from "../lease/index.ts";
 export { LeaseCalls } from "./cluster/lease-calls.ts";
 export { MemberCluster, type PeerConnection } from "./cluster/member-cluster.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
-export { answerPeer } from "./cluster/peer-requests.ts";
+export { servePeer } from "./cluster/peer-requests.ts";
 export { LeaderHistory } from "./election/leader-history.ts";
 export { PeerHashes } from "./integrity/peer-hashes.ts";
 export { VersionMonitor } from "./leader/version-monitor.ts";

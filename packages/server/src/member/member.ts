@@ -6,7 +6,7 @@
 import { CompactionRequest, etcdError } from "@etcd-ts/proto";
 import type { BasicStatus } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
-import type { PeerAnswer, PeerRequest, Timer } from "../ports/index.ts";
+import type { PeerRequest, PeerResponse, Timer } from "../ports/index.ts";
 import { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
 import { AutoCompactor } from "./leader/auto-compactor.ts";
 import { LeaderTasks } from "./leader/leader-tasks.ts";
@@ -28,7 +28,7 @@ export interface Service {
   /** Called once per heartbeat interval, until the shutdown. */
   tick?(): void;
   /** Handles a peer's request, or returns undefined if the path is not this service's. */
-  answerPeer?(request: PeerRequest): Promise<PeerAnswer> | undefined;
+  servePeer?(request: PeerRequest): Promise<PeerResponse> | undefined;
   /** Called when the shutdown begins, after a leader has transferred its leadership. Entries may still be applied. */
   stop?(): void;
   /** Called after the last entry is applied, and awaited before the store is closed. Must not reject. */
@@ -63,7 +63,7 @@ export class Member extends MemberCore {
     this.space = new SpaceManager(this);
     this.#replication = opened!.connect(this.space);
     this.cluster = this.#replication.cluster;
-    this.cluster.serve((request) => this.#answerPeer(request));
+    this.cluster.serve((request) => this.#servePeer(request));
     this.replicatedLog.attach(this.#createConsumer());
     this.addServices([
       this.#createAutoCompactor(),
@@ -157,9 +157,9 @@ export class Member extends MemberCore {
     this.#start.onFatal(error);
   }
 
-  #answerPeer(request: PeerRequest): Promise<PeerAnswer> | undefined {
+  #servePeer(request: PeerRequest): Promise<PeerResponse> | undefined {
     for (const service of this.#services) {
-      const response = service.answerPeer?.(request);
+      const response = service.servePeer?.(request);
       if (response !== undefined) return response;
     }
     return undefined;

@@ -7,7 +7,7 @@
 
 import type { BasicStatus } from "@etcd-ts/raft";
 import type { TokenDigests } from "../auth/index.ts";
-import type { PeerAnswer, PeerNetwork, PeerRequest } from "../ports/index.ts";
+import type { PeerNetwork, PeerRequest, PeerResponse } from "../ports/index.ts";
 import type { Downgrades } from "./cluster/downgrades.ts";
 import type { Isolation } from "./cluster/isolation.ts";
 import type { LeaseCalls } from "./cluster/lease-calls.ts";
@@ -24,7 +24,7 @@ import type { SpaceManager } from "./space/space-manager.ts";
 /** Carries requests between members that have no peer ports. */
 export interface PeerRelay extends Pick<PeerNetwork, "request"> {
   /** Sets the handler for requests that the member itself does not know. It returns undefined for those that it does not know either. */
-  serve(handler: (request: PeerRequest) => PeerAnswer | undefined): void;
+  serve(handler: (request: PeerRequest) => PeerResponse | undefined): void;
 }
 
 /** The operations that involve other members, as the APIs use them. One that the log does not support resolves with an error. */
@@ -40,7 +40,7 @@ export interface ClusterOperations {
   /** Absent if members reach each other at their peer URLs. */
   readonly relay?: PeerRelay;
   /** Sets the handler that sees each request of a peer first. */
-  serve(handler: (request: PeerRequest) => Promise<PeerAnswer> | undefined): void;
+  serve(handler: (request: PeerRequest) => Promise<PeerResponse> | undefined): void;
   /** Returns the median latency of this member's last WAL fsyncs, if there were enough. Absent if it has no WAL. */
   fsyncMs?(): number | undefined;
   /** Called when this member becomes the leader. */

@@ -9,7 +9,6 @@ import type {
   Clock,
   Logger,
   Metrics,
-  PeerAnswer,
   PeerConnector,
   PeerEndpoint,
   PeerIdentity,
@@ -17,6 +16,7 @@ import type {
   PeerReceiver,
   PeerRelease,
   PeerRequest,
+  PeerResponse,
   Timer,
 } from "../ports/index.ts";
 import { EntriesEncoder } from "./entries-encoder.ts";
@@ -118,7 +118,7 @@ export class PeerTransport implements PeerNetwork {
     this.#parts.log.info("removed remote peer", { "removed-remote-peer-id": formatId(id) });
   }
 
-  async request(id: bigint, request: PeerRequest): Promise<PeerAnswer> {
+  async request(id: bigint, request: PeerRequest): Promise<PeerResponse> {
     const urls = this.#known.get(id) ?? [];
     let failure: unknown = new Error(`member ${formatId(id)} is unknown`);
     for (const url of urls) {
@@ -131,7 +131,7 @@ export class PeerTransport implements PeerNetwork {
     throw failure;
   }
 
-  ask(url: string, request: PeerRequest): Promise<PeerAnswer> {
+  ask(url: string, request: PeerRequest): Promise<PeerResponse> {
     const headers = { ...requestHeaders(this.#parts.self), "Content-Type": "application/protobuf" };
     return this.#parts.connector.request(url, { ...request, headers, timeoutMs: requestTimeoutMs });
   }

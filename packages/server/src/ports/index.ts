@@ -53,13 +53,13 @@ export type {
 } from "./peer-link.ts";
 export { silenceReason } from "./peer-link.ts";
 export type {
-  PeerAnswer,
   PeerClient,
   PeerIdentity,
   PeerNetwork,
   PeerReceiver,
   PeerRelease,
   PeerRequest,
+  PeerResponse,
 } from "./peer-network.ts";
 export { releaseHeader } from "./peer-network.ts";
 export type { NetworkUnderTest, PeerNetworkCase, RecordedPeer } from "./peer-network-contract.ts";

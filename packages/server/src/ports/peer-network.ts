@@ -15,7 +15,7 @@ export interface PeerRequest {
 }
 
 /** The response to a `PeerRequest`. Header names are lowercase; only `x-etcd-cluster-id` is guaranteed. */
-export interface PeerAnswer {
+export interface PeerResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: Uint8Array;
@@ -50,7 +50,7 @@ export interface PeerReceiver {
   /** Reports the outcome of a snapshot transfer. Must be called for every `sendSnapshot`. */
   onSnapshotSent(id: bigint, ok: boolean): void;
   /** Handles a one-off request from another member. */
-  onRequest(request: PeerRequest): Promise<PeerAnswer>;
+  onRequest(request: PeerRequest): Promise<PeerResponse>;
   /** Called when a peer reports that this member was permanently removed from the cluster. */
   onRemoved(): void;
   /** Whether a member was removed: its messages are refused. */
@@ -91,7 +91,7 @@ export interface PeerRelease {
 /** Sends requests by URL, including to members that are not peers yet. */
 export interface PeerClient {
   /** Resolves with the response, whatever its status; rejects if none arrives in time. */
-  ask(url: string, request: PeerRequest): Promise<PeerAnswer>;
+  ask(url: string, request: PeerRequest): Promise<PeerResponse>;
 }
 
 /** The network of one member: `peer/peer-transport.ts`, or a fake. */
@@ -117,7 +117,7 @@ export interface PeerNetwork extends PeerClient {
   /** Removes a peer, closes its connections and drops its queued messages. */
   removePeer(id: bigint): void;
   /** Sends a request to a peer, trying its URLs in order. Rejects if the peer is unknown or no URL responds. */
-  request(id: bigint, request: PeerRequest): Promise<PeerAnswer>;
+  request(id: bigint, request: PeerRequest): Promise<PeerResponse>;
   /** Returns the `Clock.nowMs` time since which the peer has been connected, or undefined if it is not. */
   activeSinceMs(id: bigint): number | undefined;
   /**

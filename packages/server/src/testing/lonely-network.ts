@@ -2,7 +2,7 @@
  * The network of a member that has nobody to talk to: what is sent is lost and nothing arrives, as on a machine with its
  * cable out. For tests of one member.
  */
-import type { PeerAnswer, PeerNetwork } from "../ports/index.ts";
+import type { PeerNetwork, PeerResponse } from "../ports/index.ts";
 
 /** Loses everything; every request fails. */
 export class LonelyNetwork implements PeerNetwork {
@@ -18,11 +18,11 @@ export class LonelyNetwork implements PeerNetwork {
   activeSinceMs(): undefined {}
   releaseOf(): undefined {}
 
-  ask(url: string): Promise<PeerAnswer> {
+  ask(url: string): Promise<PeerResponse> {
     return Promise.reject(new Error(`nobody answers at ${url}`));
   }
 
-  request(id: bigint): Promise<PeerAnswer> {
+  request(id: bigint): Promise<PeerResponse> {
     return Promise.reject(new Error(`nobody answers for ${id.toString(16)}`));
   }
 

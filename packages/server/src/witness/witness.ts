@@ -3,7 +3,7 @@ import { EtcdError, etcdError, witnesspb } from "@etcd-ts/proto";
 import { within } from "../lib/wait.ts";
 import type { Member, Service, WitnessLink } from "../member/index.ts";
 import { formatId, type WitnessSetting } from "../membership/index.ts";
-import type { PeerAnswer, PeerRequest } from "../ports/index.ts";
+import type { PeerRequest, PeerResponse } from "../ports/index.ts";
 import { probeStore } from "./probe-store.ts";
 import { WitnessBootstrap } from "./witness-bootstrap.ts";
 import { witnessExtension } from "./witness-extension.ts";
@@ -92,7 +92,7 @@ export class Witness implements Service {
     return isDone ? report : { ...report, problem: report.problem || `no response within ${checkMsMax / 1000} s` };
   }
 
-  answerPeer({ method, path }: PeerRequest): Promise<PeerAnswer> | undefined {
+  servePeer({ method, path }: PeerRequest): Promise<PeerResponse> | undefined {
     if (method !== "GET" || path !== reportPath) return undefined;
     const headers = { "Content-Type": "application/protobuf" };
     return this.#checkedReport().then((report) => ({

@@ -9,13 +9,13 @@ import { extensionKinds } from "../../features/index.ts";
 import { assert } from "../../lib/assert.ts";
 import type {
   Clock,
-  PeerAnswer,
   PeerClient,
   PeerIdentity,
   PeerNetwork,
   PeerReceiver,
   PeerRelease,
   PeerRequest,
+  PeerResponse,
   Random,
 } from "../../ports/index.ts";
 
@@ -119,7 +119,7 @@ export class MemoryNetwork {
   }
 
   /** Delivers a request and returns its response. `from` is undefined for a member that has not joined. */
-  async ask(from: bigint | undefined, question: { url: string; request: PeerRequest }): Promise<PeerAnswer> {
+  async ask(from: bigint | undefined, question: { url: string; request: PeerRequest }): Promise<PeerResponse> {
     const end = [...this.#ends.values()].find(({ self }) => self.advertisePeerUrls.includes(question.url));
     const to = end?.self.memberId;
     const isOpen = () => to !== undefined && (from === undefined || !(this.isCut(from, to) || this.isCut(to, from)));
@@ -225,13 +225,13 @@ class NetworkEnd implements PeerNetwork {
     this.senders.delete(id);
   }
 
-  async request(id: bigint, request: PeerRequest): Promise<PeerAnswer> {
+  async request(id: bigint, request: PeerRequest): Promise<PeerResponse> {
     const [url] = this.#peers.get(id) ?? this.senders.get(id) ?? [];
     if (url === undefined) throw new Error(`member ${id.toString(16)} is unknown`);
     return this.ask(url, request);
   }
 
-  ask(url: string, request: PeerRequest): Promise<PeerAnswer> {
+  ask(url: string, request: PeerRequest): Promise<PeerResponse> {
     return this.#network.ask(this.self.memberId, { url, request });
   }
 

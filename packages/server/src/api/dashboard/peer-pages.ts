@@ -19,7 +19,7 @@ export function activityPath(topic: string): string {
 }
 
 /** Serves another member; undefined for paths that are not the dashboard's. */
-export function answerPeer(
+export function servePeer(
   { history, ...sources }: ActivitySources & { readonly history: FigureHistory },
   { path, method }: Pick<HttpRequest, "path" | "method">,
 ): HttpResponse | undefined {

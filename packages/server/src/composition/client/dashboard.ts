@@ -4,7 +4,6 @@
 import type { HandledCall } from "@etcd-ts/wire";
 import { BuiltPage, processLoad } from "../../adapters/index.ts";
 import {
-  answerPeer,
   ChangeStreams,
   ClusterWatch,
   createDashboardPages,
@@ -17,6 +16,7 @@ import {
   RequestGuard,
   type RequestGuardParts,
   SlowRequests,
+  servePeer,
 } from "../../api/dashboard/index.ts";
 import type { FullMember } from "../../features/index.ts";
 import type { Clock, HttpRequest, HttpResponse, HttpRoute, MetricsReader, PeerClient } from "../../ports/index.ts";
@@ -101,8 +101,8 @@ export class Dashboard {
   }
 
   /** Handles a request from another member's dashboard. Returns undefined for any other peer request. */
-  answerPeer(request: Pick<HttpRequest, "path" | "method">): HttpResponse | undefined {
-    return answerPeer({ ...this.#parts, slow: this.slow, owners: this.#owners, history: this.#history }, request);
+  servePeer(request: Pick<HttpRequest, "path" | "method">): HttpResponse | undefined {
+    return servePeer({ ...this.#parts, slow: this.slow, owners: this.#owners, history: this.#history }, request);
   }
 
   /** Returns the way to other members: their peer ports, or the relay of a cluster that has none, which this then serves. */
@@ -110,7 +110,7 @@ export class Dashboard {
     const { relay } = this.#parts.member.cluster;
     if (relay === undefined) return { addressesOf: ({ peerUrls }) => peerUrls, ask: peers.ask.bind(peers) };
     relay.serve((request) => {
-      const response = this.answerPeer(request);
+      const response = this.servePeer(request);
       return typeof response?.body === "string"
         ? { ...response, body: new TextEncoder().encode(response.body) }
         : undefined;

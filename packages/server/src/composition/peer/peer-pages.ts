@@ -24,7 +24,7 @@ export interface PeerPagesParts {
   readonly access: RouteProtection;
   readonly ops: OpsOptions;
   readonly release: string;
-  readonly dashboard: Pick<Dashboard, "answerPeer"> | undefined;
+  readonly dashboard: Pick<Dashboard, "servePeer"> | undefined;
 }
 
 /** Returns the handler of the peer port's HTTP routes. It returns `undefined` for peer protocol traffic. */
@@ -46,7 +46,7 @@ export function createPeerPages(
     if (path === "/raft") return refuseMethod(method, ["POST"]);
     // Joining members request the member list, whichever release is emulated.
     if (path === "/members" && method === "GET") return undefined;
-    if (path !== "/version") return dashboard?.answerPeer(request) ?? pages(request);
+    if (path !== "/version") return dashboard?.servePeer(request) ?? pages(request);
     // The cluster version depends on the members' real releases, not on those they emulate.
     return Promise.resolve(pages(request)).then((response) => ({
       ...response,

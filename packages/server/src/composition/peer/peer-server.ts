@@ -20,12 +20,12 @@ import type {
   LinkResponse,
   Logger,
   Metrics,
-  PeerAnswer,
   PeerClient,
   PeerEndpoint,
   PeerIdentity,
   PeerNetwork,
   PeerRequest,
+  PeerResponse,
 } from "../../ports/index.ts";
 
 /** Configuration and dependencies of a `PeerServer`. */
@@ -45,7 +45,7 @@ const plainText = { "Content-Type": "text/plain; charset=utf-8" };
 type PeerPages = (request: HttpRequest) => ReturnType<HttpHandler> | undefined;
 
 /** Handles requests that do not need the peer transport. Returns undefined for all others. */
-type EarlyRoutes = (request: PeerRequest) => Promise<PeerAnswer> | undefined;
+type EarlyRoutes = (request: PeerRequest) => Promise<PeerResponse> | undefined;
 
 /** No browser has a reason to send these requests, and a website must not change the membership through one. */
 const membershipPaths = /^\/(?:cluster|raft)\//;

@@ -12,7 +12,7 @@ import {
 } from "@etcd-ts/proto";
 import type { LeaseTimeToLive, Lessor } from "../../lease/index.ts";
 import { waitMs } from "../../lib/wait.ts";
-import type { Clock, PeerAnswer, PeerNetwork } from "../../ports/index.ts";
+import type { Clock, PeerNetwork, PeerResponse } from "../../ports/index.ts";
 
 const retryMs = 50;
 
@@ -102,7 +102,7 @@ export class LeaseCalls {
   async #atLeader<T>(
     here: () => Promise<T | undefined>,
     request: { readonly path: string; readonly body: Uint8Array },
-    decode: (response: PeerAnswer) => T,
+    decode: (response: PeerResponse) => T,
   ): Promise<T | Error> {
     const { clock, timeoutMs, network } = this.#parts;
     const deadlineMs = clock.nowMs() + timeoutMs;
@@ -140,7 +140,7 @@ export class LeaseCalls {
 }
 
 /** Decodes the leader's response. Returns undefined, so that the caller retries, if the request failed or the response is invalid. */
-async function decodedOrUndefined<T>(response: Promise<PeerAnswer>, decode: (response: PeerAnswer) => T) {
+async function decodedOrUndefined<T>(response: Promise<PeerResponse>, decode: (response: PeerResponse) => T) {
   try {
     const received = await response;
     return received.status === 200 || received.status === 404 ? decode(received) : undefined;
@@ -149,7 +149,7 @@ async function decodedOrUndefined<T>(response: Promise<PeerAnswer>, decode: (res
   }
 }
 
-function leaseIn({ body }: PeerAnswer): LeaseTimeToLive | undefined {
+function leaseIn({ body }: PeerResponse): LeaseTimeToLive | undefined {
   const response: LeaseTimeToLiveResponse | undefined =
     leasepb.LeaseInternalResponse.decode(body).leaseTimeToLiveResponse;
   return response && { ttl: response.ttl, grantedTtl: response.grantedTtl, keys: response.keys };

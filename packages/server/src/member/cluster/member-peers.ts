@@ -4,13 +4,13 @@
  */
 import type { Message } from "@etcd-ts/raft";
 import type { Membership, ReadonlyMember } from "../../membership/index.ts";
-import type { PeerAnswer, PeerNetwork, PeerReceiver, PeerRequest } from "../../ports/index.ts";
+import type { PeerNetwork, PeerReceiver, PeerRequest, PeerResponse } from "../../ports/index.ts";
 import type { EarlyElection } from "../election/early-election.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { serveSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
 import type { ExtensionFence } from "./extension-fence.ts";
-import { answerPeer, type PeerResponseParts } from "./peer-requests.ts";
+import { type PeerResponseParts, servePeer } from "./peer-requests.ts";
 
 /** Dependencies of `MemberPeers`: the peer network, and the components that handle incoming traffic. */
 export interface MemberPeersParts extends PeerResponseParts {
@@ -28,7 +28,7 @@ export interface MemberPeersParts extends PeerResponseParts {
 /** Receives messages, snapshots, requests and events from the peer network. */
 export class MemberPeers implements PeerReceiver {
   /** Handles the requests of optional features, and returns undefined for all others. */
-  handler: ((request: PeerRequest) => Promise<PeerAnswer> | undefined) | undefined;
+  handler: ((request: PeerRequest) => Promise<PeerResponse> | undefined) | undefined;
   readonly #parts: MemberPeersParts;
 
   constructor(parts: MemberPeersParts) {
@@ -77,11 +77,11 @@ export class MemberPeers implements PeerReceiver {
     this.#parts.raft.reportSnapshot(id, ok);
   }
 
-  onRequest(request: PeerRequest): Promise<PeerAnswer> {
+  onRequest(request: PeerRequest): Promise<PeerResponse> {
     if (request.method === "POST" && request.path.startsWith(snapshotRequestPrefix)) {
       return Promise.resolve(serveSnapshotRequest(this.#parts, request.path));
     }
-    return this.handler?.(request) ?? answerPeer(this.#parts, request);
+    return this.handler?.(request) ?? servePeer(this.#parts, request);
   }
 
   onRemoved(): void {

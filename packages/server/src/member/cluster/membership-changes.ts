@@ -20,7 +20,7 @@ import {
   parseUrls,
   type ReadonlyMember,
 } from "../../membership/index.ts";
-import type { Clock, Logger, PeerAnswer, PeerNetwork } from "../../ports/index.ts";
+import type { Clock, Logger, PeerNetwork, PeerResponse } from "../../ports/index.ts";
 import type { MemberCounters } from "../member-metrics.ts";
 
 /** Minimum connection age for a peer to count as healthy. */
@@ -232,7 +232,7 @@ const promotionErrors: Readonly<Record<string, EtcdErrorCode>> = {
 };
 
 /** Decodes the leader's response to a forwarded promotion. Returns undefined if the request should be retried. */
-function promotionOutcome({ status, body }: PeerAnswer): ChangeOutcome | undefined {
+function promotionOutcome({ status, body }: PeerResponse): ChangeOutcome | undefined {
   const text = new TextDecoder().decode(body).trim();
   if (status === 200) {
     const members = decodeMembers(text);

@@ -5,7 +5,7 @@
 import { EtcdError, LeaseKeepAliveRequest, LeaseKeepAliveResponse, leasepb, type ResponseHeader } from "@etcd-ts/proto";
 import { encodeMembers, type Membership } from "../../membership/index.ts";
 import type { MvccStore } from "../../mvcc/index.ts";
-import type { PeerAnswer, PeerRequest } from "../../ports/index.ts";
+import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import type { V2Store } from "../../v2/index.ts";
 import { hashKvPath, serveHashKv } from "../integrity/peer-hashes.ts";
 import { catchUp } from "../requests/catch-up.ts";
@@ -32,7 +32,7 @@ const promotePrefix = "/members/promote/";
 const noHeader: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
 
 /** Handles one request from a peer. An unknown path returns status 404. */
-export async function answerPeer(parts: PeerResponseParts, request: PeerRequest): Promise<PeerAnswer> {
+export async function servePeer(parts: PeerResponseParts, request: PeerRequest): Promise<PeerResponse> {
   const { method, path, body } = request;
   const { membership, version } = parts;
   if (method === "GET") {
@@ -60,7 +60,7 @@ export async function answerPeer(parts: PeerResponseParts, request: PeerRequest)
   return text(404, "404 page not found");
 }
 
-async function keepAlive({ leases }: PeerResponseParts, body: Uint8Array): Promise<PeerAnswer> {
+async function keepAlive({ leases }: PeerResponseParts, body: Uint8Array): Promise<PeerResponse> {
   const { id } = LeaseKeepAliveRequest.decode(body);
   const renewal = await leases.renewHere(id);
   if (renewal === "notLeader") return text(400, "not a primary lessor");
@@ -68,7 +68,7 @@ async function keepAlive({ leases }: PeerResponseParts, body: Uint8Array): Promi
   return protobuf(LeaseKeepAliveResponse.encode({ header: noHeader, id, ttl: renewal.ttl }));
 }
 
-async function timeToLive({ leases }: PeerResponseParts, body: Uint8Array): Promise<PeerAnswer> {
+async function timeToLive({ leases }: PeerResponseParts, body: Uint8Array): Promise<PeerResponse> {
   const { leaseTimeToLiveRequest: request } = leasepb.LeaseInternalRequest.decode(body);
   if (request === undefined) return text(400, "error unmarshalling request");
   const here = await leases.timeToLiveHere(request.id, { keys: request.keys });
@@ -79,7 +79,7 @@ async function timeToLive({ leases }: PeerResponseParts, body: Uint8Array): Prom
   return protobuf(leasepb.LeaseInternalResponse.encode({ leaseTimeToLiveResponse: response }));
 }
 
-async function promote({ changes }: PeerResponseParts, idText: string): Promise<PeerAnswer> {
+async function promote({ changes }: PeerResponseParts, idText: string): Promise<PeerResponse> {
   if (!/^\d{1,20}$/.test(idText)) return text(404, `member ${idText} not found in cluster`);
   const outcome = await changes.promoteHere(BigInt(idText));
   if (!(outcome instanceof Error)) return json(200, encodeMembers(outcome));
@@ -100,15 +100,15 @@ const promoteTexts: Readonly<Record<string, string>> = {
   "etcdserver: can only promote a learner member": "membership: can only promote a learner member",
 };
 
-function json(status: number, body: string): PeerAnswer {
+function json(status: number, body: string): PeerResponse {
   return { status, headers: { "Content-Type": "application/json" }, body: new TextEncoder().encode(`${body}\n`) };
 }
 
-function protobuf(body: Uint8Array): PeerAnswer {
+function protobuf(body: Uint8Array): PeerResponse {
   return { status: 200, headers: { "Content-Type": "application/protobuf" }, body };
 }
 
-function text(status: number, body: string): PeerAnswer {
+function text(status: number, body: string): PeerResponse {
   return {
     status,
     headers: { "Content-Type": "text/plain; charset=utf-8" },

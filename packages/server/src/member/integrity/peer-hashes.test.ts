@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type PeerAnswer, type PeerRequest, silentLogger } from "../../ports/index.ts";
+import { type PeerRequest, type PeerResponse, silentLogger } from "../../ports/index.ts";
 import { PeerHashes, serveHashKv } from "./peer-hashes.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
@@ -28,7 +28,7 @@ test("members are answered in the JSON of etcd, which leaves out a revision of 0
 });
 
 test("whoever does not answer with a hash has a reason, which is told apart where it means something", async () => {
-  const responses: Record<string, PeerAnswer | undefined> = {
+  const responses: Record<string, PeerResponse | undefined> = {
     "2": { status: 200, headers: {}, body: encode('{"header":{"revision":9},"hash":5,"compact_revision":4}') },
     "3": { status: 400, headers: {}, body: encode("mvcc: required revision has been compacted\n") },
     "4": { status: 412, headers: {}, body: encode("cluster ID mismatch\n") },

@@ -4,7 +4,7 @@
  */
 import { formatId, type Membership } from "../../membership/index.ts";
 import { type Failure, type HashKv, isFailure, type MvccStore } from "../../mvcc/index.ts";
-import type { Logger, PeerAnswer, PeerNetwork } from "../../ports/index.ts";
+import type { Logger, PeerNetwork, PeerResponse } from "../../ports/index.ts";
 
 /** The peer endpoint that serves key-value hashes. */
 export const hashKvPath = "/members/hashkv";
@@ -75,7 +75,7 @@ export class PeerHashes {
 }
 
 /** Handles a peer's request for the hash at the revision given in `body`. */
-export async function serveHashKv(store: Pick<MvccStore, "hashKv">, body: Uint8Array): Promise<PeerAnswer> {
+export async function serveHashKv(store: Pick<MvccStore, "hashKv">, body: Uint8Array): Promise<PeerResponse> {
   const revision = parseRevision(body);
   if (revision === undefined) return refuse("error unmarshalling request");
   const outcome: HashKv | Failure = await store.hashKv(revision);
@@ -91,7 +91,7 @@ export async function serveHashKv(store: Pick<MvccStore, "hashKv">, body: Uint8A
   return { status: 200, headers, body: new TextEncoder().encode(JSON.stringify(response)) };
 }
 
-function refuse(reason: string): PeerAnswer {
+function refuse(reason: string): PeerResponse {
   const headers = { "Content-Type": "text/plain; charset=utf-8" };
   return { status: 400, headers, body: new TextEncoder().encode(`${reason}\n`) };
 }

@@ -4,7 +4,7 @@
  */
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import { formatId, type Membership, parseId } from "../../membership/index.ts";
-import type { PeerAnswer, PeerRequest } from "../../ports/index.ts";
+import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 
 /** The request's path prefix, which is followed by the ID of the member that needs the snapshot. */
 export const snapshotRequestPrefix = "/raft/rebuild/";
@@ -27,7 +27,7 @@ export function snapshotRequest(memberId: bigint): PeerRequest {
 export function serveSnapshotRequest(
   { memberId, membership, snapshots }: SnapshotRequestParts,
   path: string,
-): PeerAnswer {
+): PeerResponse {
   const to = parseId(path.slice(snapshotRequestPrefix.length));
   if (to === undefined || to === memberId || membership.member(to) === undefined) {
     return { status: 404, headers: {}, body: new TextEncoder().encode("member not found in cluster\n") };

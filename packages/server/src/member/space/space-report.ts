@@ -1,6 +1,6 @@
 /** The report that members give each other about their stores, on the peer port. Go etcd and older releases respond with 404. */
 import { formatId } from "../../membership/index.ts";
-import type { PeerAnswer, PeerNetwork } from "../../ports/index.ts";
+import type { PeerNetwork, PeerResponse } from "../../ports/index.ts";
 
 /** The peer endpoint that serves a `SpaceReport`. */
 export const spaceReportPath = "/raft/space";
@@ -21,7 +21,7 @@ export interface PeerSpace {
 }
 
 /** Encodes a space report as the response to a peer. */
-export function serveSpaceReport(report: SpaceReport): PeerAnswer {
+export function serveSpaceReport(report: SpaceReport): PeerResponse {
   const body = new TextEncoder().encode(JSON.stringify(report));
   return { status: 200, headers: { "Content-Type": "application/json" }, body };
 }

@@ -7,7 +7,7 @@ import {
   formatId,
   type ReadonlyMember,
 } from "../../membership/index.ts";
-import type { ClusterDiscovery, DiscoveringMember, PeerAnswer } from "../../ports/index.ts";
+import type { ClusterDiscovery, DiscoveringMember, PeerResponse } from "../../ports/index.ts";
 import { LonelyNetwork } from "../../testing/index.ts";
 import { Wal } from "../../wal/index.ts";
 import type { Member } from "../member.ts";
@@ -41,7 +41,7 @@ class RunningCluster extends LonelyNetwork {
     this.#others = others;
   }
 
-  override ask(url: string, { path }: { path: string } = { path: "" }): Promise<PeerAnswer> {
+  override ask(url: string, { path }: { path: string } = { path: "" }): Promise<PeerResponse> {
     const { members, clusterVersion = "3.7.0" } = this.#others;
     if (url === urls.a || members === undefined) return super.ask(url);
     const version = JSON.stringify({ etcdserver: "3.7.1", etcdcluster: clusterVersion });
@@ -85,7 +85,7 @@ test("founding: a member that the others know, but that never served, may still 
 
 test("founding: others that do not answer are waited for a second, not longer", async () => {
   const host = new FakeHost();
-  host.peerClient = { ask: () => new Promise<PeerAnswer>(() => {}) };
+  host.peerClient = { ask: () => new Promise<PeerResponse>(() => {}) };
   const begun = host.begin(flags());
   let member: Member | undefined;
   void begun.then((started) => {

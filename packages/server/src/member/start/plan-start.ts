@@ -23,7 +23,7 @@ import {
   type ResolvedUrls,
   resolveUrls,
 } from "../../membership/index.ts";
-import type { Clock, ClusterDiscovery, PeerAnswer, PeerClient } from "../../ports/index.ts";
+import type { Clock, ClusterDiscovery, PeerClient, PeerResponse } from "../../ports/index.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { findPlace, type RunningCluster } from "./find-place.ts";
 import type { Identity } from "./open-storage.ts";
@@ -101,7 +101,7 @@ async function checkNotBootstrapped(
 /** Per-peer timeout of the bootstrap check, as in etcd. */
 const bootstrapTimeoutMs = 1_000;
 
-function inTime(clock: Clock, response: Promise<PeerAnswer>): Promise<PeerAnswer> {
+function inTime(clock: Clock, response: Promise<PeerResponse>): Promise<PeerResponse> {
   return new Promise((resolve, reject) => {
     const timer = clock.setTimer(bootstrapTimeoutMs, () => reject(new Error("request timed out")));
     response.then(resolve, reject).finally(() => timer.cancel());
@@ -212,7 +212,7 @@ async function checkVersions(
   }
 }
 
-async function requestOrUndefined(client: PeerClient, url: string, path: string): Promise<PeerAnswer | undefined> {
+async function requestOrUndefined(client: PeerClient, url: string, path: string): Promise<PeerResponse | undefined> {
   try {
     return await client.ask(url, { method: "GET", path, body: new Uint8Array(0) });
   } catch {

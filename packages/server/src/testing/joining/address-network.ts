@@ -6,12 +6,12 @@ import type { Message } from "@etcd-ts/raft";
 import { extensionKinds } from "../../features/index.ts";
 import type {
   Clock,
-  PeerAnswer,
   PeerIdentity,
   PeerNetwork,
   PeerReceiver,
   PeerRelease,
   PeerRequest,
+  PeerResponse,
   Random,
 } from "../../ports/index.ts";
 
@@ -47,7 +47,7 @@ export class ProcessEnd implements PeerNetwork {
   readonly url: string;
   self: PeerIdentity | undefined;
   /** The routes that are served before the transport's. */
-  routes: (request: PeerRequest) => Promise<PeerAnswer> | undefined = () => undefined;
+  routes: (request: PeerRequest) => Promise<PeerResponse> | undefined = () => undefined;
   readonly #network: AddressNetwork;
   readonly #clock: Clock;
   readonly #peers = new Map<bigint, readonly string[]>();
@@ -109,11 +109,11 @@ export class ProcessEnd implements PeerNetwork {
     this.#peers.delete(id);
   }
 
-  request(id: bigint, request: PeerRequest): Promise<PeerAnswer> {
+  request(id: bigint, request: PeerRequest): Promise<PeerResponse> {
     return this.ask(this.#urlOf(id), request);
   }
 
-  ask(url: string, request: PeerRequest): Promise<PeerAnswer> {
+  ask(url: string, request: PeerRequest): Promise<PeerResponse> {
     return this.#inTime(this.#exchange(url, request));
   }
 
@@ -131,7 +131,7 @@ export class ProcessEnd implements PeerNetwork {
     this.#receiver = undefined;
   }
 
-  async #exchange(url: string, request: PeerRequest): Promise<PeerAnswer> {
+  async #exchange(url: string, request: PeerRequest): Promise<PeerResponse> {
     const network = this.#network;
     await this.#travel(url);
     const to = network.ends.get(url);
