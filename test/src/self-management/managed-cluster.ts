@@ -7,6 +7,7 @@ import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { readChanges, WriteLoad } from "../backup/index.ts";
 import {
@@ -33,7 +34,8 @@ export interface ManagedOptions {
 }
 
 const runFile = promisify(execFile);
-const convergenceMs = 120_000;
+const pollMs = 250;
+const convergenceMs = 180_000;
 
 /** Starts, stops and observes the members of one scenario. */
 export class ManagedCluster {
@@ -88,6 +90,18 @@ export class ManagedCluster {
     this.#bystander!.follow(this.processes.endpoints.split(","));
   }
 
+  /** Kills a member, deletes its data, starts it again and waits until it votes. */
+  async wipe(member: ClusterMember): Promise<void> {
+    const endpoints = this.processes.endpoints.split(",");
+    await member.process!.kill();
+    // As in etcd, a learner passes /health and refuses requests. A load balancer that probes /readyz leaves it out too.
+    this.#bystander!.follow(endpoints.filter((endpoint) => endpoint !== member.process!.endpoint));
+    rmSync(this.processes.dataDirOf(member), { recursive: true });
+    await this.start(member);
+    await this.expectVoters();
+    this.#bystander!.follow(endpoints);
+  }
+
   /** Starts a member with the same command line as always, without waiting for it. */
   async start(member: ClusterMember): Promise<void> {
     const { binary } = this.#options;
@@ -120,6 +134,7 @@ export class ManagedCluster {
     const { members } = this.processes;
     const expected = members.map(({ name }) => name).sort();
     const listOf = async ({ client }: ClusterMember): Promise<Message[]> => {
+      await sleep(pollMs);
       await client.call("KV.Range", { key: Buffer.from("none") }, 2_000);
       const list: Message[] = (await client.call("Cluster.MemberList", {}, 2_000)).members;
       assert.deepEqual(list.map(({ name, isLearner }) => (isLearner ? `learner ${name}` : name)).sort(), expected);

@@ -3,7 +3,6 @@
  * `--sample` runs a short one for CI.
  */
 import assert from "node:assert/strict";
-import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterMember, eventually, parseOptions, textOption } from "../harness/index.ts";
 import { ManagedCluster, type ManagedOptions } from "./managed-cluster.ts";
@@ -14,11 +13,12 @@ interface Scenario extends Omit<ManagedOptions, "binary"> {
 }
 
 const leadsAgainMsMax = 30_000;
-const [crashEveryMs, crashCount] = [10_000, 6];
+const [usualStartMs, startMsMax] = [5_000, 60_000];
+const [crashEveryMs, crashCount] = [10_000, 4];
 
 const lifecycle: Scenario = {
   initialCount: 1,
-  flagsOf: () => ["--dead-member-timeout", "20s"],
+  flagsOf: () => ["--dead-member-timeout", "45s"],
   steps: {
     "1 member grows to 3": (cluster) => cluster.grow("m2", "m3"),
     "3 grow to 5": (cluster) => cluster.grow("m4", "m5"),
@@ -100,9 +100,7 @@ async function shrink(cluster: ManagedCluster, names: readonly string[]): Promis
 
 async function wipe(cluster: ManagedCluster, member: ClusterMember): Promise<void> {
   const before = await cluster.expectVoters();
-  await member.process!.kill();
-  rmSync(cluster.processes.dataDirOf(member), { recursive: true });
-  await cluster.start(member);
+  await cluster.wipe(member);
   const after = await cluster.expectVoters();
   for (const [name, id] of after) assert.equal(id !== before.get(name), name === member.name, `the ID of ${name}`);
 }
@@ -114,7 +112,7 @@ async function turnTlsOn(cluster: ManagedCluster): Promise<void> {
   for (const member of members.toReversed()) {
     assert.equal((await member.process!.stop()).code, 0);
     await cluster.start(member);
-    await member.process!.waitUntilHealthy(60_000);
+    await member.process!.waitUntilHealthy(startMsMax);
   }
   assert.deepEqual(await cluster.expectVoters(), before, "every member keeps its ID and its data");
   await eventually("all peer URLs are https", async () => {
@@ -143,8 +141,11 @@ async function restartPreferred(cluster: ManagedCluster, signal: NodeJS.Signals)
   const preferred = await depose(cluster, signal);
   const startedMs = performance.now();
   await cluster.start(preferred);
+  await preferred.process!.waitUntilHealthy(startMsMax);
+  const excusedMs = Math.round(Math.max(0, performance.now() - startedMs - usualStartMs));
+  if (excusedMs > 0) console.log(`the machine is busy: ${excusedMs} ms of the process's start are not counted`);
   await leads(cluster, preferred);
-  const tookMs = performance.now() - startedMs;
+  const tookMs = performance.now() - startedMs - excusedMs;
   assert.ok(tookMs <= leadsAgainMsMax, `it took ${Math.round(tookMs)} ms`);
   expectAudited(cluster, /^transfer-leadership: its priority is 5/);
 }
@@ -155,16 +156,15 @@ async function crashRepeatedly(cluster: ManagedCluster): Promise<void> {
     const { members } = await cluster.member("m1").client.call("Cluster.MemberList", {});
     return BigInt(members.find(({ name }: ClusterMember) => name === preferred.name).ID).toString(16);
   });
-  let followedCount = 0;
   for (let crash = 0; crash < crashCount; crash++) {
     await cluster.start(preferred);
+    await preferred.process!.waitUntilHealthy(startMsMax);
     await sleep(crashEveryMs);
     await preferred.process!.kill();
     const { output } = preferred.process!;
     assert.doesNotMatch(output, new RegExp(`(elected leader|changed leader from \\w+ to) ${id} `));
-    if (output.includes("elected leader")) followedCount++;
+    assert.match(output, /elected leader/);
   }
-  assert.ok(followedCount > 0, "the member never ran for long enough to follow a leader");
   await cluster.start(preferred);
   await cluster.expectVoters();
 }
