@@ -71,9 +71,9 @@ test("a second SIGTERM ends the process at once and loses nothing", async (t) =>
   const created = new Promise((resolve) => watch.once("data", resolve));
   watch.write({ createRequest: { key: bytes("a") } });
   await created;
-  etcd.kill("SIGTERM");
+  void etcd.kill("SIGTERM");
   await etcd.logged("received signal; shutting down");
-  etcd.kill("SIGTERM");
+  void etcd.kill("SIGTERM");
   const { code } = await etcd.exited;
   assert.ok(code === 1 || code === 0, `exit code ${code}`);
   const next = await startMember(dataDir);
@@ -87,7 +87,7 @@ test("SIGKILL right after an acknowledged put keeps it", async (t) => {
     const { etcd, endpoint } = await startMember(dataDir);
     if (life > 0) assert.equal(await get(endpoint, "life"), `${life - 1}`);
     await put(endpoint, "life", `${life}`);
-    etcd.kill("SIGKILL");
+    void etcd.kill("SIGKILL");
     await etcd.exited;
   }
 });
