@@ -13,7 +13,10 @@ build();
 
 const clientPorts = [2379, 22379, 32379];
 const members = clientPorts.map((port, i) => ({ name: `m${i + 1}`, client: port, peer: port + 1 }));
+const peerUrls = members.map(({ peer }) => `http://127.0.0.1:${peer}`).join(",");
 const initialCluster = members.map(({ name, peer }) => `${name}=http://127.0.0.1:${peer}`).join(",");
+// Most releases that `--compat` emulates cannot be used with `--join`.
+const joins = !process.argv.some((word) => /^--?compat(=|$)/.test(word)) && !process.env.ETCD_COMPAT;
 const usesJournal =
   process.argv.some((word) => /^--?journal-url(=|$)/.test(word)) || Boolean(process.env.ETCD_JOURNAL_URL);
 const binary = join(root, "bin/etcd");
@@ -31,7 +34,7 @@ function start({ name, client, peer }) {
   const [clientUrl, peerUrl] = [`http://127.0.0.1:${client}`, `http://127.0.0.1:${peer}`];
   const raftFlags = [
     ["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl],
-    ["--initial-cluster", initialCluster, "--initial-cluster-token", "etcd-cluster-local"],
+    joins ? ["--join", peerUrls, "--bootstrap-expect", "3"] : ["--initial-cluster", initialCluster],
   ].flat();
   const flags = [
     ["--name", name, "--data-dir", join("cluster", usesJournal ? "journal" : "", name)],

@@ -10,7 +10,8 @@ x-member: &member
     - --data-dir=/var/lib/etcd/data
     - --listen-client-urls=http://0.0.0.0:2379
     - --listen-peer-urls=http://0.0.0.0:2380
-    - --initial-cluster=etcd-1=http://etcd-1:2380,etcd-2=http://etcd-2:2380,etcd-3=http://etcd-3:2380
+    - --join=http://etcd-1:2380,http://etcd-2:2380,http://etcd-3:2380
+    - --bootstrap-expect=3
     - --auto-compaction-retention=1h
   healthcheck:
     test: [CMD, etcdctl, endpoint, health]

@@ -1,4 +1,4 @@
-# The number of members. Use an odd number. Changing it restarts no pod.
+# The number of members. Use an odd number, or 2 with a witness. Changing it restarts no pod.
 replicas: 3
 
 # The name of the StatefulSet, and the prefix of the other objects. Defaults to the release name. Set it only at installation.
@@ -26,14 +26,25 @@ tls:
   # The members' certificate, for server and client authentication. It needs the names RELEASE.NAMESPACE.svc and
   # *.RELEASE-members.NAMESPACE.svc.CLUSTER_DOMAIN.
   memberSecret: ""
-  # The client certificate that the pods change the membership with. Its common name must be a user with the role root.
+  # The client certificate of `kubectl exec POD -- etcdctl`. Its common name must be a user with the role root.
   adminSecret: ""
   # More names for the generated members' certificate.
   extraHosts: []
   extraIPs: []
 
-# Without TLS, the pods need a login once authentication is enabled: a secret with the password of root under the key "password".
+# Without TLS, a token authenticates joining and leaving: a secret with the key "token". If the name is empty, the chart generates one.
+# Name your own with tools that only run `helm template`.
+joinTokenSecret: ""
+
+# Without TLS, logs `kubectl exec POD -- etcdctl` in as root: a secret with the key "password". The members do not need it.
 rootPasswordSecret: ""
+
+# Lets two replicas survive the failure of either.
+witness:
+  # s3://bucket/prefix, in a third failure domain. Emptying it does not remove a witness: run `etcdctl witness remove`.
+  url: ""
+  # Like backup.credentialsSecret. If both are set, they must name the same secret.
+  credentialsSecret: ""
 
 backup:
   # s3://bucket/prefix. Empty turns continuous backup off.

@@ -23,11 +23,21 @@ import {
   logConfiguration,
   olderMetricNames,
   RemovedError,
+  type RunningServer,
+  StatefulSetPod,
   startGateway,
   startLegacyMachine,
   startServer,
 } from "./composition/index.ts";
-import { gatewayUsage, isLegacy, parseConfig, parseGatewayCommand, type ServerConfig } from "./config/index.ts";
+import {
+  gatewayUsage,
+  isLegacy,
+  type PodConfig,
+  parseConfig,
+  parseGatewayCommand,
+  readPodConfig,
+  type ServerConfig,
+} from "./config/index.ts";
 import type { LogLevel } from "./ports/index.ts";
 
 /** How long in-flight calls may take during a graceful shutdown. */
@@ -46,7 +56,15 @@ function readBuild(): { readonly version: string; readonly commit: string } {
 
 async function main(): Promise<void> {
   if (process.argv[2] === "gateway") return runGateway(process.argv.slice(3));
-  const { leaving, argv } = splitLeave(process.argv.slice(2));
+  if (process.argv[2] !== "statefulset") return runCommandLine(process.argv.slice(2));
+  const pod = readPodConfig(process.env);
+  if (pod.ok) return runCommandLine([...pod.value.flags, ...process.argv.slice(3)], pod.value);
+  process.stderr.write(`${pod.error}\n`);
+  process.exitCode = 2;
+}
+
+async function runCommandLine(words: readonly string[], pod?: PodConfig): Promise<void> {
+  const { leaving, argv } = splitLeave(words);
   const { version, commit } = readBuild();
   const parsed = parseConfig({
     argv,
@@ -65,30 +83,26 @@ async function main(): Promise<void> {
   });
   if ("help" in parsed) return void process.stdout.write(parsed.help);
   if ("version" in parsed) return void process.stdout.write(parsed.version);
-  if (parsed.ok) return leaving === undefined ? run(parsed.config, parsed.warnings) : runLeave(parsed.config, leaving);
+  if (parsed.ok) return leaving === undefined ? run(parsed, pod) : runLeave(parsed.config, leaving);
   process.stderr.write(`${parsed.error}\n${parsed.usage ?? ""}`);
   process.exitCode = parsed.exitCode;
 }
 
 /** Runs the server until it is stopped; resolves when clients are served. */
-async function run(config: ServerConfig, warnings: readonly string[]): Promise<void> {
+async function run(parsed: { config: ServerConfig; warnings: readonly string[] }, inPod?: PodConfig): Promise<void> {
+  let { config } = parsed;
   const log = openLog(config.log);
   if (log === undefined) return;
-  for (const warning of warnings) log.warn(warning);
+  for (const warning of parsed.warnings) log.warn(warning);
   logConfiguration(log, config, { runtime: process.version, os: process.platform, arch: process.arch });
   switchLevelOnSignal(log, config.log.level);
   let metrics = openMetrics(config);
   const clock = new NodeClock();
   const disk = new NodeDisk({ syncs: !config.unsafeNoFsync });
-  const ports = {
-    clock,
-    random: new NodeRandom(),
-    disk,
-    log,
-    memory: openProcessMemory(config.memoryLimit, log),
-  };
+  const ports = { clock, random: new NodeRandom(), disk, log, memory: openProcessMemory(config.memoryLimit, log) };
   const tell = (state: ServiceState) => notifyServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
-  let server: { stop(graceMs: number): Promise<void> } | undefined;
+  const pod = inPod && new StatefulSetPod(inPod, config, { ...ports, metrics });
+  let server: (Pick<RunningServer, "stop"> & Partial<RunningServer>) | undefined;
   const stop = async ({ graceMs, exitCode }: { graceMs: number; exitCode: number }) => {
     try {
       await server?.stop(graceMs);
@@ -96,9 +110,10 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
       process.exit(exitCode);
     }
   };
+  const shutDown = () => void stop({ graceMs: stopGraceMs, exitCode: 0 });
   stopOnSignals(log, () => {
     tell("STOPPING=1");
-    void stop({ graceMs: stopGraceMs, exitCode: 0 });
+    void (pod === undefined ? shutDown() : pod.leaveIfSurplus().finally(shutDown));
   });
   const onFatal = (error: Error) => {
     log.error("fatal error; shutting down", { error: reasonOf(error) });
@@ -107,8 +122,9 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
     void stop({ graceMs: failGraceMs, exitCode: 1 });
   };
   // A removed member that is started again and again would only be removed again and again.
-  const onRemoved = () => void stop({ graceMs: stopGraceMs, exitCode: 0 });
+  const onRemoved = shutDown;
   try {
+    if (pod !== undefined) config = await pod.prepare(shutDown);
     const start = isLegacy(config.compat) ? startLegacyMachine : startServer;
     const attempt = () =>
       start({ config, ports: { ...ports, metrics }, log, metrics, runtime: process.version, onFatal, onRemoved });
@@ -123,6 +139,7 @@ async function run(config: ServerConfig, warnings: readonly string[]): Promise<v
     log.error("failed to start etcd", { error: reasonOf(error) });
     process.exit(1);
   }
+  if (server.member !== undefined) void pod?.watch(server.member);
   tell("READY=1");
   watchDescriptors({ clock, log });
   if (ports.memory !== undefined) releaseMemoryWhenIdle({ clock, memory: ports.memory });

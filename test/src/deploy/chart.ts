@@ -1,164 +1,259 @@
-/** Installs the Helm chart into a real kube-apiserver, and runs its pods as local processes through scaling, a lost volume and a restore. */
+/** Installs the Helm chart into a real kube-apiserver, and runs its pods as local processes through an operator's tasks and mistakes. */
 import assert from "node:assert/strict";
-import { mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
 import { openS3, s3Environment } from "../backup/index.ts";
-import { eventually, ServerProcess } from "../harness/index.ts";
+import { ServerProcess } from "../harness/index.ts";
 import { ApiServer } from "../kubernetes/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
-import { workingTree } from "../upgrade/index.ts";
-import { addressOf, LocalPods } from "./local-pods.ts";
-import { deployDir, output } from "./programs.ts";
+import { buildRelease, workingTree } from "../upgrade/index.ts";
+import { ChartRelease, chartDir } from "./chart-release.ts";
+import { until } from "./local-pods.ts";
+import { imagePath, output } from "./programs.ts";
 
-const chart = join(deployDir, "helm/etcd-ts");
-const timeoutMs = 180_000;
+/** Release 1.0.0. The long hash gives it a build directory of its own, because the upgrade suite may run at the same time. */
+const firstChart = { commit: "0fb3d1fb67ec", hasAuth: true, isStoreMigrated: false };
 
-/** Values that turn on the optional parts of the templates. */
-const variants = [
-  "tls.enabled=false,rootPasswordSecret=root,replicas=1,persistence.storageClass=fast,extraArgs={--log-level=warn}",
-  "tls.memberSecret=a,tls.adminSecret=b,restore.url=s3://b/p,restore.extraArgs={--to-revision=5}",
-];
-const backupSecrets = { credentials: s3Environment, "backup-key": { key: "0123456789abcdef".repeat(4) } };
-
-/** Runs the whole scenario in a scratch directory. */
-export async function checkChart(dir: string): Promise<void> {
-  await output(["helm", "lint", "--strict", chart]);
-  await makeCa(dir, "ca");
-  await makeCert(dir, "kube-apiserver", "ca");
-  const store = await ServerProcess.start({ binary: join(workingTree, "bin/etcd") });
-  const apiServer = new ApiServer(dir);
-  const s3 = await openS3(dir);
-  try {
-    await apiServer.start([`http://${store.endpoint}`]);
-    const env = { KUBECONFIG: apiServer.writeKubeconfig() };
-    const helm = (namespace: string, values: string) =>
-      output(["helm", "upgrade", "--install", "etcd", chart, "-n", namespace, "--create-namespace", "--set", values], {
-        env,
-      });
-    for (const [index, values] of variants.entries()) await helm(`variant-${index}`, values);
-    const addresses = `tls.extraIPs={${[0, 1, 2, 3, 4].map(addressOf).join()}}`;
-    const values = `${addresses},backup.url=${s3.url},backup.credentialsSecret=credentials,backup.keySecret=backup-key`;
-    const scale = (replicas: number) => helm("scaled", `replicas=${replicas},${values}`);
-    const loadPods = async (namespace: string) => {
-      const path = `/api/v1/namespaces/${namespace}/secrets`;
-      for (const [name, stringData] of Object.entries(backupSecrets))
-        await apiServer.request({ method: "POST", path, body: { metadata: { name }, stringData } });
-      return LocalPods.load(apiServer, { dir, namespace });
-    };
-    const readCa = async () =>
-      (await apiServer.request({ path: "/api/v1/namespaces/scaled/secrets/etcd-member" })).body.data["ca.crt"];
-    await scale(3);
-    const ca = await readCa();
-    const keys = await withPods(await loadPods("scaled"), (pods) => operate(pods, scale));
-    assert.equal(await readCa(), ca, "an upgrade replaced the CA");
-    await helm("restored", `replicas=2,restore.url=${s3.url},${values}`);
-    await withPods(await loadPods("restored"), (pods) => restore(pods, keys));
-  } finally {
-    await s3.stop();
-    await apiServer.stop();
-    await store.stop();
-  }
+/** The API server and the S3 server of a scenario. */
+interface Stage {
+  readonly s3Url: string;
+  release<Result>(namespace: string, use: (release: ChartRelease) => Promise<Result>): Promise<Result>;
 }
 
-async function withPods<Result>(pods: LocalPods, use: (pods: LocalPods) => Promise<Result>): Promise<Result> {
-  try {
-    return await use(pods);
-  } catch (error) {
-    for (const [ordinal, { log }] of pods.pods) console.error(`pod ${ordinal}:\n${log}`);
-    throw error;
-  } finally {
-    await Promise.all([...pods.pods.values()].map((pod) => pod.stop("SIGKILL")));
-  }
-}
+/** The scenarios by title; each takes a scratch directory. */
+export const chartChecks = {
+  "chart: scaling, a stale and a lost volume, backup and restore": staged(scaleAndRestore),
+  "chart: a failed join, a new password, kubectl scale, TLS turned on, quorum loss": staged(({ release }) =>
+    release("plain", async (plain) => {
+      await joinAfterFailures(plain);
+      await scaleDownAfterNewPassword(plain);
+      await loseVolumeAfterKubectlScale(plain);
+      await turnTlsOn(plain);
+      await recoverQuorum(plain);
+    }),
+  ),
+  "chart: upgrade from 1.0.0 in place": staged(async ({ release }) => {
+    for (const tls of [true, false]) await release(`upgraded-${tls}`, (old) => upgradeInPlace(old, tls));
+  }),
+  "chart: two replicas and a witness": staged(({ release }) => release("pair", loseEither)),
+};
 
-/** Returns the listing of the written keys, once all of them are backed up. */
-async function operate(pods: LocalPods, scale: (replicas: number) => Promise<unknown>): Promise<string> {
-  const start = async (ordinals: readonly number[], size: number) => {
-    for (const ordinal of ordinals) pods.start(ordinal);
-    await expectVoters(pods, size);
+function staged(scenario: (stage: Stage) => Promise<void>): (dir: string) => Promise<void> {
+  return async (dir) => {
+    await makeCa(dir, "ca");
+    await makeCert(dir, "kube-apiserver", "ca");
+    const store = await ServerProcess.start({ binary: join(workingTree, "bin/etcd") });
+    const api = new ApiServer(dir);
+    const s3 = await openS3(dir);
+    try {
+      await api.start([`http://${store.endpoint}`]);
+      await scenario({ s3Url: s3.url, release: (namespace, use) => ChartRelease.run(api, { dir, namespace }, use) });
+    } finally {
+      await s3.stop();
+      await api.stop();
+      await store.stop();
+    }
   };
-  await start([0, 1, 2], 3);
-  for (const command of ["user add root --no-password", "role add root", "user grant-role root root", "auth enable"])
-    await pods.etcdctl(0, ...command.split(" "));
+}
 
-  const written = await whileWriting(pods, async () => {
-    await scale(5);
-    await start([3, 4], 5);
-    await scale(3);
-    assert.deepEqual(await Promise.all([pods.delete(3), pods.delete(4)]), [0, 0]);
-    await expectVoters(pods, 3);
-    // Pod 3 still has the data of the member that was removed.
-    await scale(4);
-    await start([3], 4);
-  });
-
-  // After a full outage, pod 0 comes back first and with an empty volume. It must not bootstrap a second cluster.
-  await Promise.all([1, 2, 3].map((ordinal) => pods.delete(ordinal)));
-  await pods.loseVolume(0);
-  pods.start(0);
-  await eventually("pod 0 waits", async () => pods.pods.get(0)!.log.includes("1 of 4 pods") || undefined, timeoutMs);
-  await start([1, 2, 3], 4);
-  const keys = await writtenKeys(pods, 0);
-  assert.deepEqual(
-    written.filter((key) => !keys.includes(`${key}\n`)),
-    [],
+async function scaleAndRestore({ release, s3Url }: Stage): Promise<void> {
+  await output(["helm", "lint", "--strict", chartDir]);
+  const others = "tls.memberSecret=a,tls.adminSecret=b,persistence.storageClass=fast,extraArgs={--log-level=warn}";
+  await release("variant", (variant) =>
+    variant.helm(`${others},restore.url=s3://b/p,restore.extraArgs={--to-revision=5}`),
   );
+  const install = async (target: ChartRelease, values: string) => {
+    await target.setSecret("credentials", s3Environment);
+    await target.setSecret("backup-key", { key: "0123456789abcdef".repeat(4) });
+    await target.helm(`${values},backup.url=${s3Url},backup.credentialsSecret=credentials,backup.keySecret=backup-key`);
+  };
+  const keys = await release("scaled", async (scaled) => {
+    await install(scaled, "replicas=3");
+    return scale(scaled);
+  });
+  await release("restored", async (restored) => {
+    await install(restored, `replicas=2,restore.url=${s3Url}`);
+    // Pod 0's volume is as a kill during an earlier attempt leaves it.
+    mkdirSync(join(restored.pods.volumeOf(0), "data/member/store"), { recursive: true });
+    writeFileSync(join(restored.pods.volumeOf(0), "data/RESTORE_INCOMPLETE"), "");
+    await restored.grow([0, 1], 2);
+    await restored.expectKeys(1, keys);
+    assert.match(await restored.pods.etcdctl(1, "auth", "status"), /Authentication Status: true/);
+    // With the value still set, a lost volume must not bring the backup back.
+    await restored.helm("replicas=3");
+    await restored.grow([2], 3);
+    await restored.pods.etcdctl(0, "put", "later", "value");
+    await restored.pods.loseVolume(0);
+    await restored.grow([0], 3);
+    await restored.expectKeys(0, ["later"]);
+  });
+}
+
+/** Returns the written keys, once all of them are backed up. */
+async function scale(release: ChartRelease): Promise<string[]> {
+  const { pods } = release;
+  const ca = (await release.dataOf("secrets/etcd-member"))!["ca.crt"];
+  await release.grow([0, 1, 2], 3);
+  await release.enableAuth("unused");
+  const written = await release.whileWriting(async () => {
+    await release.helm("replicas=5");
+    await release.grow([3, 4], 5);
+    await release.helm("replicas=3");
+    assert.deepEqual(await Promise.all([pods.delete(3), pods.delete(4)]), [0, 0]);
+    await release.expectVoters(3);
+    // Pod 3 still has the data of the member that was removed. Then it is down during a scale-down.
+    await release.helm("replicas=4");
+    await release.grow([3], 4);
+    await pods.kill(3);
+    await release.helm("replicas=3");
+    await release.expectVoters(3);
+  });
+  assert.equal((await release.dataOf("secrets/etcd-member"))!["ca.crt"], ca, "an upgrade replaced the CA");
+
+  const ids = await release.memberIds();
+  await pods.scale(0);
+  await Promise.all([0, 1, 2].map((ordinal) => pods.delete(ordinal)));
+  await pods.scale(3);
+  await release.grow([0, 1, 2], 3);
+  assert.deepEqual(await release.memberIds(), ids);
+  await release.expectKeys(0, written);
   const { revision } = JSON.parse(await pods.etcdctl(0, "get", "none", "-w", "json")).header;
   const isBackedUp = async () =>
     (await pods.etcdctl(0, "snapshot", "backup-status")).includes(`newest restorable: revision ${revision} `);
-  await eventually("every write is backed up", async () => (await isBackedUp()) || undefined, timeoutMs);
-  return keys;
-}
-
-/** Starts a release that restores the backup. Pod 0's volume is as a kill during an earlier attempt leaves it. */
-async function restore(pods: LocalPods, keys: string): Promise<void> {
-  mkdirSync(join(pods.volumeOf(0), "data/member"), { recursive: true });
-  writeFileSync(join(pods.volumeOf(0), "data/RESTORE_INCOMPLETE"), "");
-  for (const ordinal of [0, 1]) pods.start(ordinal);
-  await expectVoters(pods, 2);
-  assert.equal(await writtenKeys(pods, 1), keys);
-  assert.match(await pods.etcdctl(1, "auth", "status"), /Authentication Status: true/);
-}
-
-function writtenKeys(pods: LocalPods, ordinal: number): Promise<string> {
-  return pods.etcdctl(ordinal, "get", "--prefix", "--keys-only", "written/");
-}
-
-/** Resolves when exactly the first `size` pods are voting members, and all are ready. */
-async function expectVoters(pods: LocalPods, size: number): Promise<void> {
-  const ordinals = Array.from({ length: size }, (_, ordinal) => ordinal);
-  const check = async () => {
-    for (const ordinal of ordinals) assert.ok(await pods.isReady(ordinal), `pod ${ordinal} is not ready`);
-    assert.deepEqual(await votersOf(pods), ordinals);
-    return true;
-  };
-  await eventually(`the cluster has ${size} voting members`, check, timeoutMs);
-}
-
-async function votersOf(pods: LocalPods): Promise<number[]> {
-  const lines = (await pods.etcdctl(0, "member", "list")).split("\n").filter((line) => line.endsWith("false"));
-  return lines.map((line) => Number(/:\/\/127\.0\.0\.1(\d)/.exec(line)![1])).sort();
-}
-
-/** Writes while `change` runs, and checks after each write that a majority of the voters runs. Returns the acknowledged keys. */
-async function whileWriting(pods: LocalPods, change: () => Promise<void>): Promise<string[]> {
-  const written: string[] = [];
-  let isChanging = true;
-  const write = async () => {
-    while (isChanging) {
-      const key = `written/${written.length}`;
-      // A leader that is removed may drop one request. An election is shorter than the second one's timeout, a lost quorum is not.
-      const put = () => pods.etcdctl(0, "put", key, "value", "--command-timeout=20s");
-      await put().catch(put);
-      written.push(key);
-      const voters = await votersOf(pods).catch(() => votersOf(pods));
-      const running = voters.filter((ordinal) => pods.pods.get(ordinal)?.isRunning);
-      assert.ok(2 * running.length > voters.length, `of the voters ${voters}, only ${running} run`);
-    }
-  };
-  const changed = change().finally(() => {
-    isChanging = false;
-  });
-  await Promise.all([write(), changed]);
+  await until("every write is backed up", async () => (await isBackedUp()) || undefined);
+  await expectHealthy(release);
   return written;
+}
+
+/** The disk of a busy test machine may really be slow. */
+async function expectHealthy({ pods }: ChartRelease): Promise<string> {
+  return until("doctor finds nothing", () => pods.etcdctl(0, "doctor", "--skip=fsync"));
+}
+
+/** A new pod is killed right after it was added as a learner, and its next start cannot reach the cluster. */
+async function joinAfterFailures(release: ChartRelease): Promise<void> {
+  const { pods } = release;
+  await release.setSecret("root", { password: "old" });
+  await release.helm("replicas=1,tls.enabled=false,rootPasswordSecret=root");
+  await release.grow([0], 1);
+  await release.enableAuth("old");
+  await pods.etcdctl(0, "put", "first", "value");
+  await release.helm("replicas=2");
+  await pods.start(1);
+  await pods.logged(1, "joining a cluster as a learner");
+  await pods.kill(0, 1);
+  await pods.start(1);
+  await pods.logged(1, "starting");
+  await pods.kill(1);
+  await release.grow([1, 0], 2);
+}
+
+/** The running pods still have the old password in their environment. */
+async function scaleDownAfterNewPassword(release: ChartRelease): Promise<void> {
+  const { pods } = release;
+  await pods.exec(0, ["sh", "-c", "echo new | etcdctl user passwd root --interactive=false"]);
+  await release.setSecret("root", { password: "new" });
+  await release.helm("replicas=1");
+  assert.equal(await pods.delete(1), 0);
+  await pods.roll(1);
+  await release.expectVoters(1);
+}
+
+/** Helm still believes in one replica. After a full outage, pod 0 comes back first, and must not bootstrap a second cluster. */
+async function loseVolumeAfterKubectlScale(release: ChartRelease): Promise<void> {
+  const { pods } = release;
+  await pods.scale(3);
+  await release.grow([1, 2], 3);
+  await pods.kill(1, 2);
+  await pods.loseVolume(0);
+  await pods.start(0);
+  await pods.logged(0, "waiting to join a cluster");
+  await release.grow([1, 2], 3);
+  await release.expectKeys(0, ["first"]);
+}
+
+async function turnTlsOn(release: ChartRelease): Promise<void> {
+  const ids = await release.memberIds();
+  await release.helm("replicas=3,tls.enabled=true");
+  await release.pods.roll(3);
+  await release.expectVoters(3);
+  assert.deepEqual(await release.memberIds(), ids);
+  const isSecure = async () => !(await release.pods.etcdctl(0, "member", "list")).includes("http:") || undefined;
+  await until("all members advertise https", isSecure);
+  await expectHealthy(release);
+}
+
+/** Pod 1 has lost its volume. Pod 2 is down, and returns with its old data after the recovery. */
+async function recoverQuorum(release: ChartRelease): Promise<void> {
+  const { pods } = release;
+  await pods.kill(2);
+  await pods.loseVolume(1);
+  await pods.start(1);
+  await pods.logged(1, "waiting to join a cluster");
+  await pods.exec(0, ["touch", "/var/lib/etcd/data/recover-quorum"]);
+  await pods.pods.get(0)!.process.stop();
+  await release.expectVoters(2);
+  await pods.etcdctl(0, "put", "recovered", "value");
+  await release.grow([2], 3);
+  const ids = await release.memberIds();
+  await pods.kill(0, 1, 2);
+  await release.grow([0, 1, 2], 3);
+  assert.deepEqual(await release.memberIds(), ids, "the recovery took effect again");
+  for (const ordinal of [0, 1, 2]) await release.expectKeys(ordinal, ["first", "recovered"]);
+}
+
+/** The first pods run the chart, the script and the server of 1.0.0. */
+async function upgradeInPlace(release: ChartRelease, hasTls: boolean): Promise<void> {
+  const { pods } = release;
+  const { root } = await buildRelease(firstChart);
+  await release.setSecret("root", { password: "secret" });
+  await release.helm(
+    hasTls ? "replicas=3" : "tls.enabled=false,rootPasswordSecret=root",
+    join(root, "deploy/helm/etcd-ts"),
+  );
+  pods.image = [join(root, "bin"), process.env["PATH"]].join(delimiter);
+  await release.grow([0, 1, 2], 3);
+  await release.enableAuth("secret");
+  await pods.etcdctl(0, "put", "old", "value");
+  const ids = await release.memberIds();
+
+  await assert.rejects(release.helm("replicas=5"), /scale after the rollout/);
+  await release.helm("replicas=3");
+  assert.ok(await release.dataOf("configmaps/etcd-scripts"), "the old pods have lost their scripts");
+  pods.image = imagePath;
+  await pods.roll(3);
+  await release.expectVoters(3);
+  assert.deepEqual(await release.memberIds(), ids);
+  assert.deepEqual(
+    readdirSync(join(pods.volumeOf(1), "data")).filter((name) => name.startsWith("removed")),
+    [],
+  );
+
+  await release.helm("replicas=3");
+  assert.equal(await release.dataOf("configmaps/etcd-scripts"), undefined);
+  await pods.loseVolume(0);
+  await release.grow([0], 3);
+  await release.expectKeys(0, ["old"]);
+}
+
+async function loseEither(release: ChartRelease): Promise<void> {
+  const { pods } = release;
+  // A shared folder, because rclone's S3 server ignores conditional writes.
+  const folder = join(pods.volumeOf(0), "../witness");
+  mkdirSync(folder);
+  await release.setSecret("credentials", s3Environment);
+  await release.helm(`replicas=2,witness.url=file://${folder},witness.credentialsSecret=credentials`);
+  await release.grow([0, 1], 2);
+  for (const [lost, survivor] of [
+    [0, 1],
+    [1, 0],
+  ] as const) {
+    assert.match(await expectHealthy(release), /tolerates 1 failure/);
+    await (lost === 0 ? pods.kill(lost) : pods.loseVolume(lost));
+    await until("the survivor writes", () => pods.etcdctl(survivor, "put", `without-${lost}`, "value"));
+    await release.grow([lost], 2);
+  }
+  await expectHealthy(release);
+  await pods.roll(2);
+  await release.expectKeys(1, ["without-0", "without-1"]);
 }

@@ -1,89 +1,133 @@
 /**
- * Plays the kubelet for the chart's StatefulSet: runs its container as local processes, with the command, environment, secrets, preStop
- * hook and service account that the API server holds. Only addresses and mount paths are replaced.
+ * Plays the kubelet for the chart's StatefulSet: runs its container as local processes, with the command, environment, secrets and
+ * service account that the API server holds when a pod is created. Only addresses and mount paths are replaced.
  */
-import { copyFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import assert from "node:assert/strict";
+import { copyFileSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts, type Message } from "../harness/index.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { eventually, freePorts, type Message } from "../harness/index.ts";
 import type { ApiServer } from "../kubernetes/index.ts";
 import { type Environment, imagePath, output, Service } from "./programs.ts";
 
 /** Returns the loopback address of a pod; `{ordinal}` stays a placeholder. */
 export const addressOf = (ordinal: number | string) => `127.0.0.1${ordinal}`;
 
-/** The pods of the StatefulSet `etcd` in one namespace. `dir` holds the API server's `ca.pem`, and gets the volumes. */
+/** How long a change of the cluster may take on a busy machine. */
+const timeoutMs = 180_000;
+const pollMs = 300;
+const restartDelayMs = 1_000;
+
+/** Like `eventually`, but polls slowly: most checks start a process, or leave a line in a pod's log. */
+export function until<T>(what: string, check: () => Promise<T | undefined>): Promise<T> {
+  return eventually(what, () => sleep(pollMs).then(check), timeoutMs);
+}
+
+/** A pod, whose container is restarted until the pod is deleted. */
+interface Pod {
+  readonly container: Message;
+  readonly env: Environment;
+  process: Service;
+  isDeleted: boolean;
+}
+
+/** The pods of the StatefulSet `etcd` in one namespace. */
 export class LocalPods {
-  readonly pods = new Map<number, Service>();
+  readonly pods = new Map<number, Pod>();
+  /** The PATH of the pods that are created from now on, which stands for their image. */
+  image = imagePath;
+  readonly #api: ApiServer;
+  readonly #namespace: string;
   readonly #dir: string;
-  readonly #container: Message;
-  readonly #apiPort: number;
   readonly #ports: readonly number[];
 
-  private constructor(dir: string, parts: { container: Message; apiPort: number; ports: readonly number[] }) {
-    this.#dir = dir;
-    this.#container = parts.container;
-    this.#apiPort = parts.apiPort;
+  private constructor(api: ApiServer, parts: { namespace: string; dir: string; ports: readonly number[] }) {
+    this.#api = api;
+    this.#namespace = parts.namespace;
+    this.#dir = parts.dir;
     this.#ports = parts.ports;
   }
 
-  /** Reads the pod template and writes its volumes. Starts no pod. */
-  static async load(apiServer: ApiServer, { dir, namespace }: { dir: string; namespace: string }): Promise<LocalPods> {
-    const read = async (path: string) => (await apiServer.request({ path })).body;
-    const { spec } = (await read(`/apis/apps/v1/namespaces/${namespace}/statefulsets/etcd`)).spec.template;
-    const [core, root] = [`/api/v1/namespaces/${namespace}`, join(dir, namespace)];
-    for (const { name, secret, configMap } of spec.volumes) {
-      if (secret === undefined && configMap === undefined) continue;
-      const { data } = await read(
-        secret ? `${core}/secrets/${secret.secretName}` : `${core}/configmaps/${configMap.name}`,
-      );
-      mkdirSync(join(root, name), { recursive: true });
-      for (const [file, content] of Object.entries<string>(data))
-        writeFileSync(join(root, name, file), content, secret ? "base64" : "utf8");
-    }
+  /** Starts no pod. `dir` holds the API server's `ca.pem`, and gets the volumes. */
+  static async open(api: ApiServer, { dir, namespace }: { dir: string; namespace: string }): Promise<LocalPods> {
+    mkdirSync(join(dir, namespace));
+    copyFileSync(join(dir, "ca.pem"), join(dir, namespace, "ca.crt"));
+    return new LocalPods(api, { namespace, dir: join(dir, namespace), ports: await freePorts(3) });
+  }
+
+  /** Creates pods from the current template, on the volumes that they had before. */
+  async start(...ordinals: number[]): Promise<void> {
+    const { spec } = (await this.#api.request({ path: this.#statefulSetPath })).body.spec.template;
+    await this.#mount(spec);
     const [container] = spec.containers;
-    for (const { secretRef } of container.envFrom ?? []) {
-      const { data } = await read(`${core}/secrets/${secretRef.name}`);
-      for (const [name, value] of Object.entries<string>(data)) container.env.push({ name, value: atob(value) });
+    for (const ordinal of ordinals) {
+      mkdirSync(this.volumeOf(ordinal), { recursive: true });
+      const env = await this.#environmentOf(container, ordinal);
+      const words = [...container.command, ...container.args].map((word: string) => this.#localize(word, ordinal));
+      const pod = { container, env, process: new Service(words, { env }), isDeleted: false };
+      this.pods.set(ordinal, pod);
+      void keepRunning(pod, words);
     }
-    const path = `${core}/serviceaccounts/${spec.serviceAccountName}/token`;
-    const { body } = await apiServer.request({ method: "POST", path, body: { spec: {} } });
-    writeFileSync(join(root, "token"), body.status.token);
-    copyFileSync(join(dir, "ca.pem"), join(root, "ca.crt"));
-    return new LocalPods(root, { container, apiPort: apiServer.port, ports: await freePorts(3) });
   }
 
-  /** Starts the container of a pod, on the volume that the pod had before. */
-  start(ordinal: number): void {
-    const { command, args } = this.#container;
-    mkdirSync(this.volumeOf(ordinal), { recursive: true });
-    const words = [...command, ...args].map((word: string) => this.#localize(word, ordinal));
-    this.pods.set(ordinal, new Service(words, { env: this.#environmentOf(ordinal) }));
-  }
-
-  /** Terminates a pod: runs the preStop hook until it or the container ends, then sends SIGTERM. Resolves with the exit code. */
+  /** Terminates a pod: runs its preStop hook, if it has one, then sends SIGTERM. Resolves with the exit code. */
   async delete(ordinal: number): Promise<number | null> {
     const pod = this.pods.get(ordinal)!;
-    const words = this.#container.lifecycle.preStop.exec.command.map((word: string) => this.#localize(word, ordinal));
-    const hook = new Service(words, { env: this.#environmentOf(ordinal) });
-    await Promise.race([hook.exited, pod.exited]);
-    await hook.stop("SIGKILL");
-    return pod.stop();
+    pod.isDeleted = true;
+    const hook: string[] | undefined = pod.container.lifecycle?.preStop.exec.command;
+    if (hook !== undefined) await this.exec(ordinal, hook);
+    return pod.process.stop();
+  }
+
+  /** Kills pods, as the failure of their nodes does. */
+  async kill(...ordinals: number[]): Promise<void> {
+    const pods = ordinals.map((ordinal) => this.pods.get(ordinal)!);
+    for (const pod of pods) pod.isDeleted = true;
+    await Promise.all(pods.map((pod) => pod.process.stop("SIGKILL")));
   }
 
   /** Kills a pod and empties its volume. */
   async loseVolume(ordinal: number): Promise<void> {
-    await this.pods.get(ordinal)!.stop("SIGKILL");
+    await this.kill(ordinal);
     rmSync(this.volumeOf(ordinal), { recursive: true });
   }
 
-  /** Runs `etcdctl` as `kubectl exec` would in a pod, and resolves with its output. */
+  /** Replaces the pods as a rolling update does: the highest ordinal first, each after the previous one is ready. */
+  async roll(size: number): Promise<void> {
+    for (let ordinal = size - 1; ordinal >= 0; ordinal--) {
+      assert.equal(await this.delete(ordinal), 0);
+      await this.start(ordinal);
+      await until(`pod ${ordinal} is ready`, async () => (await this.isReady(ordinal)) || undefined);
+    }
+  }
+
+  /** Changes the size as `kubectl scale` does, without Helm. Starts and deletes no pod. */
+  async scale(replicas: number): Promise<void> {
+    const path = `${this.#statefulSetPath}/scale`;
+    const { body } = await this.#api.request({ path });
+    assert.equal((await this.#api.request({ method: "PUT", path, body: { ...body, spec: { replicas } } })).status, 200);
+  }
+
+  /** Runs a command as `kubectl exec` would in a pod, and resolves with its output. */
+  exec(ordinal: number, command: readonly string[]): Promise<string> {
+    const words = command.map((word) => this.#localize(word, ordinal));
+    return output(words, { env: this.pods.get(ordinal)!.env });
+  }
+
+  /** Runs `etcdctl` in a pod, and resolves with its output. */
   etcdctl(ordinal: number, ...args: string[]): Promise<string> {
-    return output(["etcdctl", ...args], { env: this.#environmentOf(ordinal) });
+    return this.exec(ordinal, ["etcdctl", ...args]);
+  }
+
+  /** Resolves when the running container of a pod has logged this text. */
+  async logged(ordinal: number, text: string): Promise<void> {
+    const hasLogged = async () => this.pods.get(ordinal)!.process.log.includes(text) || undefined;
+    await eventually(`pod ${ordinal} logs "${text}"`, hasLogged, timeoutMs);
   }
 
   /** Returns whether the readiness probe of a pod succeeds. */
   async isReady(ordinal: number): Promise<boolean> {
-    const { path } = this.#container.readinessProbe.httpGet;
+    const { path } = this.pods.get(ordinal)!.container.readinessProbe.httpGet;
     const response = await fetch(`http://${addressOf(ordinal)}:${this.#ports[2]}${path}`).catch(() => undefined);
     return response?.ok === true;
   }
@@ -93,15 +137,45 @@ export class LocalPods {
     return join(this.#dir, `volume-${ordinal}`);
   }
 
-  #environmentOf(ordinal: number): Environment {
-    const declared = this.#container.env.map(({ name, value = "" }: Message) => [name, this.#localize(value, ordinal)]);
+  get #statefulSetPath(): string {
+    return `/apis/apps/v1/namespaces/${this.#namespace}/statefulsets/etcd`;
+  }
+
+  /** Returns the decoded data of a secret or a ConfigMap. */
+  async #read(kind: "secrets" | "configmaps", name: string): Promise<[string, string][]> {
+    const { status, body } = await this.#api.request({ path: `/api/v1/namespaces/${this.#namespace}/${kind}/${name}` });
+    assert.equal(status, 200, `${kind}/${name} does not exist`);
+    return Object.entries<string>(body.data).map(([key, value]) => [key, kind === "secrets" ? atob(value) : value]);
+  }
+
+  async #mount({ volumes, serviceAccountName }: Message): Promise<void> {
+    for (const { name, secret, configMap } of volumes) {
+      if (secret === undefined && configMap === undefined) continue;
+      const files = await (secret
+        ? this.#read("secrets", secret.secretName)
+        : this.#read("configmaps", configMap.name));
+      mkdirSync(join(this.#dir, name), { recursive: true });
+      for (const [file, content] of files) replaceFile(join(this.#dir, name, file), content);
+    }
+    const path = `/api/v1/namespaces/${this.#namespace}/serviceaccounts/${serviceAccountName}/token`;
+    const { body } = await this.#api.request({ method: "POST", path, body: { spec: {} } });
+    replaceFile(join(this.#dir, "token"), body.status.token);
+  }
+
+  async #environmentOf({ env, envFrom = [] }: Message, ordinal: number): Promise<Environment> {
+    const variables: [string, string][] = [];
+    for (const { secretRef } of envFrom) variables.push(...(await this.#read("secrets", secretRef.name)));
+    for (const { name, value = "", valueFrom: { secretKeyRef: from } = {} as Message } of env) {
+      const secret = from && new Map(await this.#read("secrets", from.name)).get(from.key);
+      variables.push([name, secret ?? this.#localize(value, ordinal)]);
+    }
     return {
-      ...Object.fromEntries(declared),
-      PATH: imagePath,
+      ...Object.fromEntries(variables),
+      PATH: this.image,
       POD_NAME: `etcd-${ordinal}`,
       SERVICE_ACCOUNT_DIR: this.#dir,
       KUBERNETES_SERVICE_HOST: "127.0.0.1",
-      KUBERNETES_SERVICE_PORT: String(this.#apiPort),
+      KUBERNETES_SERVICE_PORT: String(this.#api.port),
     };
   }
 
@@ -113,4 +187,19 @@ export class LocalPods {
       .replaceAll("/etc/etcd", this.#dir)
       .replace("/var/lib/etcd", this.volumeOf(ordinal));
   }
+}
+
+async function keepRunning(pod: Pod, words: readonly string[]): Promise<void> {
+  for (;;) {
+    await pod.process.exited;
+    await sleep(restartDelayMs);
+    if (pod.isDeleted) return;
+    pod.process = new Service(words, { env: pod.env });
+  }
+}
+
+/** Replaces a file atomically, as the kubelet does: running pods read it. */
+function replaceFile(path: string, content: string): void {
+  writeFileSync(`${path}.new`, content);
+  renameSync(`${path}.new`, path);
 }

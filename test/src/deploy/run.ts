@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseOptions, textOption } from "../harness/index.ts";
-import { checkChart } from "./chart.ts";
+import { chartChecks } from "./chart.ts";
 import { checkImage } from "./image.ts";
 import { checkMonitoring } from "./monitoring.ts";
 import { checkSystemdUnit } from "./systemd.ts";
@@ -18,7 +18,7 @@ export async function main(args: readonly string[]): Promise<number> {
     "systemd unit": checkSystemdUnit,
     "image: build steps and entry point": (dir: string) => checkImage(dir, { fromClone: "clone" in options }),
     "monitoring: compose file, alert rules and Grafana queries": checkMonitoring,
-    "chart: three, five and three pods, a stale and a lost volume, backup and restore": checkChart,
+    ...chartChecks,
   }).filter(([title]) => title.includes(textOption(options, "only", "")));
   let failures = checks.length === 0 ? 1 : 0;
   for (const [title, check] of checks) {

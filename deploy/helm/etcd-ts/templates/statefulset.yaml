@@ -1,8 +1,12 @@
 {{- $name := include "etcd-ts.name" . }}
 {{- $scheme := include "etcd-ts.scheme" . }}
 {{- $domain := include "etcd-ts.domain" . }}
+{{- $witness := .Values.witness | default dict }}
 {{- if lt (int .Values.replicas) 1 }}
 {{- fail "replicas must be at least 1" }}
+{{- end }}
+{{- if gt (list .Values.backup.credentialsSecret $witness.credentialsSecret | compact | uniq | len) 1 }}
+{{- fail "the backup and the witness use the same AWS_ variables: name one secret in backup.credentialsSecret and witness.credentialsSecret" }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -52,7 +56,8 @@ spec:
         - name: etcd
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          command: [sh, /etc/etcd/scripts/start.sh]
+          # Sets --name, the advertised URLs, --join and --bootstrap-expect from the variables below and the StatefulSet's size.
+          command: [etcd, statefulset]
           args:
             - --listen-client-urls={{ $scheme }}://0.0.0.0:2379
             - --listen-peer-urls={{ $scheme }}://0.0.0.0:2380
@@ -67,6 +72,8 @@ spec:
             # A peer is recognized by the name in its certificate. Reverse DNS lookups of pod addresses are unreliable.
             - --peer-cert-allowed-hostname={{ $name }}-0.{{ $domain }}
             - --peer-skip-client-san-verification
+            {{- else }}
+            - --join-token-file=/etc/etcd/join/token
             {{- end }}
             {{- with .Values.backup }}
             {{- if .url }}
@@ -78,6 +85,9 @@ spec:
             {{- end }}
             {{- end }}
             {{- end }}
+            {{- with $witness.url }}
+            - {{ print "--witness-url=" . | quote }}
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}
@@ -88,10 +98,8 @@ spec:
             - { name: SERVICE_ACCOUNT_DIR, value: /var/run/secrets/kubernetes.io/serviceaccount }
             - { name: MEMBER_PEER_URL, value: "{{ $scheme }}://{{ $name }}-{ordinal}.{{ $domain }}:2380" }
             - { name: MEMBER_CLIENT_URL, value: "{{ $scheme }}://{{ $name }}-{ordinal}.{{ $domain }}:2379" }
-            - { name: MEMBER_METRICS_URL, value: "http://{{ $name }}-{ordinal}.{{ $domain }}:2381" }
             - { name: ETCD_DATA_DIR, value: /var/lib/etcd/data }
             - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
-            - { name: ETCD_INITIAL_CLUSTER_TOKEN, value: "{{ .Release.Namespace }}/{{ $name }}" }
             # The ETCDCTL_ variables also serve `kubectl exec POD -- etcdctl`.
             - { name: ETCDCTL_ENDPOINTS, value: "{{ $scheme }}://localhost:2379" }
             {{- if .Values.tls.enabled }}
@@ -106,15 +114,16 @@ spec:
             {{- end }}
             {{- if .Values.restore.url }}
             {{- $key := ternary (list) (list "--backup-key-file=/etc/etcd/backup-key/key") (empty .Values.backup.keySecret) }}
+            {{- $token := printf "--initial-cluster-token=%s/%s" .Release.Namespace $name }}
             {{- /* A restore from an archive bumps the revision by itself. */}}
             {{- $isBumped := or (contains "://" .Values.restore.url) (contains "--bump-revision" (join " " .Values.restore.extraArgs)) }}
             {{- $bump := ternary (list) (list "--bump-revision=1000000000" "--mark-compacted") $isBumped }}
-            - { name: RESTORE_ARGS, value: {{ concat (list .Values.restore.url) $key $bump .Values.restore.extraArgs | toJson | quote }} }
+            - { name: RESTORE_ARGS, value: {{ concat (list .Values.restore.url $token) $key $bump .Values.restore.extraArgs | toJson | quote }} }
             {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          {{- with .Values.backup.credentialsSecret }}
+          {{- with .Values.backup.credentialsSecret | default $witness.credentialsSecret }}
           envFrom:
             - secretRef: { name: {{ quote . }} }
           {{- end }}
@@ -122,10 +131,6 @@ spec:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
-          lifecycle:
-            preStop:
-              exec:
-                command: [node, /etc/etcd/scripts/membership.mjs, leave]
           # Allows an hour to wait for the cluster, restore a backup or load a large store.
           startupProbe:
             httpGet: { path: /livez, port: metrics }
@@ -146,11 +151,12 @@ spec:
           securityContext: {{- .Values.securityContext | default $containerDefault | toYaml | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/etcd }
-            - { name: scripts, mountPath: /etc/etcd/scripts }
             - { name: tmp, mountPath: /tmp }
             {{- if .Values.tls.enabled }}
             - { name: member, mountPath: /etc/etcd/member }
             - { name: admin, mountPath: /etc/etcd/admin }
+            {{- else }}
+            - { name: join, mountPath: /etc/etcd/join }
             {{- end }}
             {{- if .Values.backup.keySecret }}
             - { name: backup-key, mountPath: /etc/etcd/backup-key }
@@ -159,11 +165,12 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
-        - { name: scripts, configMap: { name: {{ $name }}-scripts } }
         - { name: tmp, emptyDir: {} }
         {{- if .Values.tls.enabled }}
         - { name: member, secret: { secretName: {{ .Values.tls.memberSecret | default (print $name "-member") | quote }} } }
         - { name: admin, secret: { secretName: {{ .Values.tls.adminSecret | default (print $name "-admin") | quote }} } }
+        {{- else }}
+        - { name: join, secret: { secretName: {{ .Values.joinTokenSecret | default (print $name "-join") | quote }} } }
         {{- end }}
         {{- with .Values.backup.keySecret }}
         - { name: backup-key, secret: { secretName: {{ quote . }} } }

@@ -18,8 +18,11 @@ export function QuorumNotice() {
         Start the members that are down, and check the network between their peer URLs. This member's log names the
         peers that it cannot reach. If only this member is cut off, open the dashboard of another one.
       </p>
-      <p>If a majority is lost permanently, restore a snapshot, or restart one surviving member with this flag:</p>
-      <Command lines={["--force-new-cluster"]} />
+      <p>
+        If a majority is lost permanently, restore a snapshot, or stop one surviving member, run this, and start it
+        again:
+      </p>
+      <Command lines={["etcdutl recover-quorum --data-dir DATA_DIR"]} />
       <p>Both can lose recent writes.</p>
       <p>A server with a PostgreSQL journal needs no quorum: check its connection to the database instead.</p>
     </Notice>

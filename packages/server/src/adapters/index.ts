@@ -33,6 +33,7 @@ export { NodeRandom } from "./os/node-random.ts";
 export { openSha256 } from "./os/node-sha256.ts";
 export { parseYaml } from "./os/parse-yaml.ts";
 export { notifyServiceManager, type ServiceState } from "./os/service-manager.ts";
+export { readStatefulSetSize, runProgram } from "./os/statefulset.ts";
 export { PostgresJournal } from "./postgres/postgres-journal.ts";
 export { IoThreads, type IoThreadsOptions, ioThreadCount, type ThreadMemory } from "./threads/io-threads.ts";
 export { certificateExpiries } from "./tls/certificate-expiry.ts";

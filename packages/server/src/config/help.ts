@@ -12,6 +12,9 @@ export const usageText = `Usage:
   etcd leave [NAME|PEER_URL ...] [flags]
     Ask the cluster to remove these members (default: --name). Takes a member's flags, and authenticates like --join.
 
+  etcd statefulset [flags]
+    Start a member as a pod of the Helm chart, which sets the environment that this needs.
+
   etcd gateway start [flags]
     Run a TCP proxy that forwards connections to members. See etcd gateway --help.
 

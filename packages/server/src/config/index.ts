@@ -12,6 +12,7 @@ export { usageText } from "./help.ts";
 export type { JournalConfig } from "./journal-config.ts";
 export type { ConfigInput, ConfigResult } from "./parse-config.ts";
 export { parseConfig } from "./parse-config.ts";
+export { type PodConfig, readPodConfig } from "./pod-config.ts";
 export type {
   AutoCompaction,
   ClientListenUrl,

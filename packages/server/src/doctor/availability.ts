@@ -45,6 +45,7 @@ export function* checkQuorum(members: readonly Member[]): Iterable<Finding> {
       : "Start or reconnect the other voters. If they are lost for good, save a snapshot and see docs/disaster-recovery.md.";
     const message = `No member can serve linearizable reads or writes. ${advice}`;
     const commands = [`${survivor === undefined ? "etcdctl" : etcdctlAt(survivor)} snapshot save last.db`];
+    if (!usesJournal) commands.push("etcdutl recover-quorum --data-dir DATA_DIR  # only then, on one stopped survivor");
     yield { check: "quorum", severity: "critical", message, commands };
   } else if (failuresTolerated === 0 && voters.length === 2 && !usesJournal && witnessIdOf(members) === "") {
     const message = "With two voters, the failure of either stops the cluster. Add a third, or a witness.";

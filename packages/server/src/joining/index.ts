@@ -1,5 +1,5 @@
 export type { JoinConfig } from "./first-start.ts";
 export { Joining, type JoiningOptions } from "./joining.ts";
 export { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";
-export { fieldsOf, json, jsonResponse, textsOf } from "./protocol.ts";
+export { fieldsOf, json, jsonResponse, surveyPeers, textsOf } from "./protocol.ts";
 export { type RecoveryOutcome, scheduleRecovery } from "./quorum-recovery.ts";

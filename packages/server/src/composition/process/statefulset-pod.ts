@@ -1,0 +1,182 @@
+/**
+ * `etcd statefulset`: runs a member as a pod of the Helm chart's StatefulSet. It derives `--join` and `--bootstrap-expect` from the
+ * StatefulSet's current size, and makes the members beyond that size leave. Joining and leaving themselves are the server's.
+ *
+ * The size comes from the Kubernetes API, because `kubectl scale` changes no flag: with a stale list, a pod that has lost its volume
+ * could bootstrap a second cluster. A pod with data starts without the API. A restart, or a size of 0, never changes the membership.
+ */
+import { readStatefulSetSize, runProgram } from "../../adapters/index.ts";
+import type { PodConfig, ServerConfig } from "../../config/index.ts";
+import { scheduleRecovery, surveyPeers } from "../../joining/index.ts";
+import { waitMs } from "../../lib/wait.ts";
+import { type Member, memberPaths } from "../../member/index.ts";
+import type { Clock, Disk, Logger, Metrics } from "../../ports/index.ts";
+import { PeerServer } from "../peer/peer-server.ts";
+import { leaveCluster } from "./leave-cluster.ts";
+
+/** The I/O interfaces of a pod. */
+export interface PodPorts {
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+}
+
+const retryMs = 1_000;
+const watchMs = 10_000;
+const shutdownAttempts = 3;
+/** The ordinals among which members are looked for. */
+const ordinalsMax = 64;
+/** The size that a pod with data assumes if the API is down. */
+const fallbackSize = 3;
+
+/** The lifecycle of one pod: `prepare`, `watch` once the member runs, and `leaveIfSurplus` before a shutdown. */
+export class StatefulSetPod {
+  readonly #pod: PodConfig;
+  readonly #config: ServerConfig;
+  readonly #ports: PodPorts;
+  #member: Member | undefined;
+  #loggedReason = "";
+
+  constructor(pod: PodConfig, config: ServerConfig, ports: PodPorts) {
+    this.#pod = pod;
+    this.#config = config;
+    this.#ports = ports;
+  }
+
+  /**
+   * Restores the backup or schedules a quorum recovery if one is due, and resolves with the configuration to start with. `onResized`
+   * is called if the size changes while the volume is still empty, which makes that configuration obsolete.
+   */
+  async prepare(onResized: () => void): Promise<ServerConfig> {
+    if (await this.#hasData()) {
+      await this.#recoverIfRequested();
+      const size = await this.#size();
+      return this.#joining(Math.max(size ?? fallbackSize, this.#pod.ordinal + 1));
+    }
+    const { ordinal, restoreArgs } = this.#pod;
+    for (; ; await waitMs(this.#ports.clock, retryMs)) {
+      const size = await this.#size();
+      if (size === undefined) continue;
+      if (ordinal >= size) this.#waits(`the StatefulSet has only ${size} replicas`);
+      else if (restoreArgs === undefined || ordinal > 0 || (await this.#restoreIfAllEmpty(size, restoreArgs))) {
+        void this.#watchWhileEmpty(size, onResized);
+        return this.#joining(size, { mayBootstrap: restoreArgs === undefined });
+      }
+    }
+  }
+
+  /** While the member leads, removes the members whose pods were down during a scale-down. Resolves when it stops. */
+  async watch(member: Member): Promise<void> {
+    this.#member = member;
+    for (; !member.stopping; await waitMs(this.#ports.clock, watchMs)) {
+      if (!member.isLeader) continue;
+      // Members are listed before the size is read, so one that a scale-up adds meanwhile is never taken for surplus.
+      const members = this.#members();
+      await this.#removeSurplus(members, await this.#size());
+    }
+  }
+
+  /** In a scale-down, resolves once this member and the other surplus ones have left: until then, the quorum may need it. */
+  async leaveIfSurplus(): Promise<void> {
+    const { ordinal } = this.#pod;
+    const members = new Map([[ordinal, this.#config.name], ...this.#members()]);
+    let size: number | undefined;
+    for (let attempt = 0; size === undefined && attempt < shutdownAttempts; attempt++) {
+      if (attempt > 0) await waitMs(this.#ports.clock, retryMs);
+      size = await this.#size();
+    }
+    if (size !== undefined && ordinal >= size) await this.#removeSurplus(members, size);
+  }
+
+  async #removeSurplus(members: ReadonlyMap<number, string>, size: number | undefined): Promise<void> {
+    if (size === undefined || size === 0) return;
+    const surplus = [...members].filter(([ordinal]) => ordinal >= size).map(([, member]) => member);
+    if (surplus.length === 0) return;
+    this.#ports.log.info("the StatefulSet was scaled down", { replicas: size, leaving: surplus });
+    await leaveCluster({ ...this.#ports, config: this.#joining(size) }, surplus).catch((error: Error) =>
+      this.#ports.log.error("failed to remove the surplus members", { error: error.message }),
+    );
+  }
+
+  /** Returns the peer URL of each member that is a pod, by ordinal. The scheme differs while TLS is being turned on. */
+  #members(): Map<number, string> {
+    const address = (url: string) => url.replace(/^\w+:/, "");
+    const addresses = this.#peerUrls(ordinalsMax).map(address);
+    const urls = this.#member?.membership.members.flatMap(({ peerUrls }) => peerUrls) ?? [];
+    return new Map(urls.map((url) => [addresses.indexOf(address(url)), url] as const).filter(([at]) => at >= 0));
+  }
+
+  async #watchWhileEmpty(size: number, onResized: () => void): Promise<void> {
+    for (await waitMs(this.#ports.clock, watchMs); ; await waitMs(this.#ports.clock, watchMs)) {
+      const now = (await this.#size()) ?? size;
+      if (await this.#hasData()) return;
+      if (now !== size) return onResized();
+    }
+  }
+
+  /** Returns whether this pod can start: it has restored the backup, or there is a cluster to join. */
+  async #restoreIfAllEmpty(size: number, restoreArgs: readonly string[]): Promise<boolean> {
+    const { name, dataDir, advertisePeerUrls } = this.#config;
+    const responses = await this.#survey(this.#peerUrls(size).slice(1));
+    if (responses.some(({ status }) => status?.state === "member")) return true;
+    const obstacle = responses.find(({ status }) => status?.state !== "empty");
+    if (obstacle !== undefined) {
+      this.#waits(`the restore needs all pods to be empty, but ${obstacle.url}: ${obstacle.error ?? "it has data"}`);
+      return false;
+    }
+    const peers = [
+      `--initial-advertise-peer-urls=${advertisePeerUrls[0]}`,
+      `--initial-cluster=${name}=${advertisePeerUrls[0]}`,
+    ];
+    const identity = [`--name=${name}`, `--data-dir=${dataDir}`];
+    await runProgram(["etcdutl", "snapshot", "restore", ...restoreArgs, ...identity, ...peers]);
+    return true;
+  }
+
+  async #survey(urls: readonly string[]) {
+    const peers = await PeerServer.open({ ...this.#ports, config: { ...this.#config, listenPeerUrls: [] } });
+    return surveyPeers(peers.client, { urls, requester: {} }).finally(() => peers.close());
+  }
+
+  /** The operator cannot run `etcdutl recover-quorum` while the container's first process holds the data, and leaves a file instead. */
+  async #recoverIfRequested(): Promise<void> {
+    const { disk } = this.#ports;
+    const { dataDir } = this.#config;
+    const request = `${dataDir}/recover-quorum`;
+    if ((await disk.stat(request)) === undefined) return;
+    // Removed first: a request that is lost can be repeated, but one that takes effect twice splits the cluster.
+    await disk.remove(request);
+    await disk.syncDirectory(dataDir);
+    await scheduleRecovery(disk, { dataDir, once: undefined });
+  }
+
+  /** An interrupted restore leaves no data: the next one discards it. */
+  async #hasData(): Promise<boolean> {
+    const exists = async (path: string) => (await this.#ports.disk.stat(path)) !== undefined;
+    const { wal, store } = memberPaths(this.#config);
+    return (
+      ((await exists(wal)) || (await exists(store))) && !(await exists(`${this.#config.dataDir}/RESTORE_INCOMPLETE`))
+    );
+  }
+
+  #joining(size: number, { mayBootstrap = false } = {}): ServerConfig {
+    return { ...this.#config, join: { urls: this.#peerUrls(size), bootstrapExpect: mayBootstrap ? size : 0 } };
+  }
+
+  #peerUrls(size: number): string[] {
+    return Array.from({ length: size }, (_, ordinal) => this.#pod.peerUrlOf(ordinal));
+  }
+
+  async #size(): Promise<number | undefined> {
+    return readStatefulSetSize(this.#pod).catch((error: Error) => {
+      this.#waits(`cannot read the size of the StatefulSet: ${error.message}`);
+      return undefined;
+    });
+  }
+
+  #waits(reason: string): void {
+    if (reason !== this.#loggedReason) this.#ports.log.warn(reason);
+    this.#loggedReason = reason;
+  }
+}

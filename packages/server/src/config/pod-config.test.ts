@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readPodConfig } from "./pod-config.ts";
+
+const env = {
+  POD_NAME: "my-etcd-1-12",
+  POD_NAMESPACE: "shop",
+  MEMBER_PEER_URL: "https://my-etcd-1-{ordinal}.members:2380",
+  MEMBER_CLIENT_URL: "https://my-etcd-1-{ordinal}.members:2379",
+  SERVICE_ACCOUNT_DIR: "/account",
+  KUBERNETES_SERVICE_HOST: "fd00::1",
+  KUBERNETES_SERVICE_PORT: "443",
+};
+
+test("the ordinal is the last number of the pod's name, and the API may have an IPv6 address", () => {
+  const pod = readPodConfig(env);
+  assert.ok(pod.ok);
+  assert.equal(pod.value.peerUrlOf(pod.value.ordinal), "https://my-etcd-1-12.members:2380");
+  assert.equal(pod.value.scaleUrl, "https://[fd00::1]:443/apis/apps/v1/namespaces/shop/statefulsets/my-etcd-1/scale");
+});
+
+test("an environment that describes no pod is refused with the variable's name", () => {
+  const wrong = { POD_NAME: "etcd", POD_NAMESPACE: "", MEMBER_PEER_URL: "http://a:2380", RESTORE_ARGS: "s3://b" };
+  for (const [name, value] of Object.entries(wrong)) {
+    const pod = readPodConfig({ ...env, [name]: value });
+    assert.ok(!pod.ok && pod.error.includes(name), name);
+  }
+});

@@ -1,0 +1,64 @@
+/** Reads the environment variables through which the Helm chart and Kubernetes describe a pod to `etcd statefulset`. */
+import type { Parsed } from "../membership/index.ts";
+
+/** A pod of a StatefulSet, and the way to the Kubernetes API. */
+export interface PodConfig {
+  readonly ordinal: number;
+  /** The flags that give the member its name and URLs. */
+  readonly flags: readonly string[];
+  peerUrlOf(ordinal: number): string;
+  /** The arguments of `etcdutl snapshot restore`, if a new cluster starts from a backup. */
+  readonly restoreArgs: readonly string[] | undefined;
+  /** The URL of the StatefulSet's scale subresource. */
+  readonly scaleUrl: string;
+  /** The directory with the service account's `token` and `ca.crt`. */
+  readonly serviceAccountDir: string;
+}
+
+const required = [
+  "POD_NAME",
+  "POD_NAMESPACE",
+  "MEMBER_PEER_URL",
+  "MEMBER_CLIENT_URL",
+  "SERVICE_ACCOUNT_DIR",
+  "KUBERNETES_SERVICE_HOST",
+  "KUBERNETES_SERVICE_PORT",
+] as const;
+
+const refuse = (reason: string) =>
+  ({ ok: false, error: `etcd statefulset runs in the Helm chart's pods: ${reason}` }) as const;
+
+/** Returns the pod that the environment describes. In the two URLs, `{ordinal}` stands for a pod's ordinal. */
+export function readPodConfig(env: Readonly<Record<string, string | undefined>>): Parsed<PodConfig> {
+  const missing = required.filter((name) => !env[name]);
+  if (missing.length > 0) return refuse(`${missing.join(", ")} must be set`);
+  const value = (name: (typeof required)[number]) => env[name]!;
+  const [name, statefulSet, digits] = /^(.+)-(\d+)$/.exec(value("POD_NAME")) ?? [];
+  if (name === undefined) return refuse(`POD_NAME ${value("POD_NAME")} has no ordinal`);
+  if (!value("MEMBER_PEER_URL").includes("{ordinal}")) return refuse("MEMBER_PEER_URL must contain {ordinal}");
+  const restoreArgs = env["RESTORE_ARGS"] === undefined ? undefined : parseWords(env["RESTORE_ARGS"]);
+  if (restoreArgs?.length === 0) return refuse("RESTORE_ARGS must be a JSON array of strings");
+  const ordinal = Number(digits);
+  const peerUrlOf = (at: number) => value("MEMBER_PEER_URL").replaceAll("{ordinal}", String(at));
+  const flags = [
+    `--name=${name}`,
+    `--initial-advertise-peer-urls=${peerUrlOf(ordinal)}`,
+    `--advertise-client-urls=${value("MEMBER_CLIENT_URL").replaceAll("{ordinal}", String(ordinal))}`,
+    // The pod completes the list. The flag makes those that conflict with joining an error.
+    `--join=${peerUrlOf(ordinal)}`,
+  ];
+  const host = value("KUBERNETES_SERVICE_HOST").replace(/^.*:.*$/, "[$&]");
+  const path = `apis/apps/v1/namespaces/${value("POD_NAMESPACE")}/statefulsets/${statefulSet}/scale`;
+  const scaleUrl = `https://${host}:${value("KUBERNETES_SERVICE_PORT")}/${path}`;
+  const serviceAccountDir = value("SERVICE_ACCOUNT_DIR");
+  return { ok: true, value: { ordinal, flags, peerUrlOf, restoreArgs, scaleUrl, serviceAccountDir } };
+}
+
+function parseWords(json: string): string[] {
+  try {
+    const words: unknown = JSON.parse(json);
+    return Array.isArray(words) ? words.map(String) : [];
+  } catch {
+    return [];
+  }
+}
