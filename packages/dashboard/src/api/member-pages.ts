@@ -1,5 +1,5 @@
 /** Reports that the member provides for this page alone: the cluster, figures of the last hour, and locks. */
-import type { ClusterAnswer, HistoryReport, LockReport } from "@etcd-ts/server";
+import type { ClusterReport, HistoryReport, LockReport } from "@etcd-ts/server";
 import type { Connection } from "./connection.ts";
 
 /** Fetches the member's reports; see `packages/server/src/api/dashboard/reports.ts`. */
@@ -11,7 +11,7 @@ export class MemberPages {
   }
 
   /** Returns the cluster as this member sees it now. */
-  cluster(signal?: AbortSignal): Promise<ClusterAnswer> {
+  cluster(signal?: AbortSignal): Promise<ClusterReport> {
     return this.#connection.ask("api/cluster", { signal });
   }
 

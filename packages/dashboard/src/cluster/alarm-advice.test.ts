@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ClusterReport } from "@etcd-ts/server";
 import { alarmAdvice } from "./alarm-advice.ts";
 
 const members = [
   { id: "1", isReachable: true, revision: 41, clientUrls: ["http://a:2379"] },
   { id: "2", isReachable: true, revision: 40, clientUrls: ["http://b:2379"] },
 ];
-const cluster = { members, leader: "2" } as unknown as ClusterAnswer;
+const cluster = { members, leader: "2" } as unknown as ClusterReport;
 
 test("a full store is emptied by commands that can be run as they stand", () => {
   assert.deepEqual(alarmAdvice("NOSPACE", cluster).commands, [

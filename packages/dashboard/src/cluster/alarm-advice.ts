@@ -1,5 +1,5 @@
 /** Advice for each alarm: what it means, and the commands that clear it, in order. */
-import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ClusterReport } from "@etcd-ts/server";
 
 /** The description of an alarm, and how to clear it. */
 export interface Advice {
@@ -10,7 +10,7 @@ export interface Advice {
 }
 
 /** Returns what to do about an alarm of this kind. */
-export function alarmAdvice(kind: string, { members, leader }: ClusterAnswer): Advice {
+export function alarmAdvice(kind: string, { members, leader }: ClusterReport): Advice {
   const from = members.find(({ id }) => id === leader) ?? members.find(({ isReachable }) => isReachable);
   const endpoint = from?.clientUrls[0];
   const revision = Math.max(...members.map((member) => member.revision ?? 0)) || "REVISION";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
+import type { ClusterReport, MemberSummary } from "@etcd-ts/server";
 import { formatShare } from "../lib/format.ts";
 import { assessCluster } from "./assess-cluster.ts";
 
 const now = 1_000_000;
 
-function memberNamed(name: string, changes: Partial<MemberAnswer> = {}): MemberAnswer {
+function memberNamed(name: string, changes: Partial<MemberSummary> = {}): MemberSummary {
   const known = {
     version: "3.7.1",
     role: "follower",
@@ -21,16 +21,16 @@ function memberNamed(name: string, changes: Partial<MemberAnswer> = {}): MemberA
   return { id: name, name, ...urls, ...known, ...sizes, alarms: [], errors: [], isBackupFailing: false, ...changes };
 }
 
-function clusterOf(members: readonly MemberAnswer[], changes: Partial<ClusterAnswer> = {}): ClusterAnswer {
+function clusterOf(members: readonly MemberSummary[], changes: Partial<ClusterReport> = {}): ClusterReport {
   const ids = { self: "a", clusterId: "1", clusterVersion: "3.7.0", term: 4, leader: "a" };
   return { now, ...ids, quotaBytes: 1000, isReadOnly: false, members, alarms: [], events: [], ...changes };
 }
 
-const [a, b, c] = ["a", "b", "c"].map((name) => memberNamed(name)) as [MemberAnswer, MemberAnswer, MemberAnswer];
+const [a, b, c] = ["a", "b", "c"].map((name) => memberNamed(name)) as [MemberSummary, MemberSummary, MemberSummary];
 const away = (name: string) => memberNamed(name, { isReachable: false, since: now - 12_000 });
 const degraded = memberNamed("a", { witness: { isDegraded: true, isFailing: false } });
 
-const cases: readonly (readonly [cluster: ClusterAnswer, state: string, title: string, detail: RegExp])[] = [
+const cases: readonly (readonly [cluster: ClusterReport, state: string, title: string, detail: RegExp])[] = [
   [
     clusterOf([a], { fullestQuota: { prefix: btoa("t/"), unit: "keys", used: 7, limit: 10 } }),
     "good",

@@ -2,7 +2,7 @@
  * Summarizes cluster health in one sentence: the most severe current problem, and its effect on clients. The rules are ordered
  * by severity; the first match wins.
  */
-import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
+import type { ClusterReport, MemberSummary } from "@etcd-ts/server";
 import { counted, formatBytes, formatCount, formatShare, formatSpan, listed } from "../lib/format.ts";
 import { shownText } from "../lib/shown-text.ts";
 
@@ -19,7 +19,7 @@ const fullShare = 0.8;
 const lagMax = 5_000;
 
 /** Assesses the cluster as one member sees it. */
-export function assessCluster(cluster: ClusterAnswer): Assessment {
+export function assessCluster(cluster: ClusterReport): Assessment {
   for (const rule of rules) for (const assessment of rule(cluster)) return assessment;
   const leader = cluster.members.find(({ id }) => id === cluster.leader);
   const [only] = cluster.members;
@@ -39,27 +39,27 @@ export function assessCluster(cluster: ClusterAnswer): Assessment {
 }
 
 /** Returns a member's display name: its name, else its peer URL, else its ID. */
-export function nameOf(member: MemberAnswer | undefined): string {
+export function nameOf(member: MemberSummary | undefined): string {
   return member?.name || member?.peerUrls[0] || member?.id || "unknown member";
 }
 
 /** Returns whether the log is in PostgreSQL: only a journal server has no peer URL. */
-function usesJournal({ members, self }: ClusterAnswer): boolean {
+function usesJournal({ members, self }: ClusterReport): boolean {
   return members.find(({ id }) => id === self)?.peerUrls.length === 0;
 }
 
-function isDegraded(members: readonly MemberAnswer[]): boolean {
+function isDegraded(members: readonly MemberSummary[]): boolean {
   return members.some(({ witness }) => witness?.isDegraded === true);
 }
 
 /** Names members by everything that an operator needs to find or replace them. */
-function restartAdvice(members: readonly MemberAnswer[]): string {
+function restartAdvice(members: readonly MemberSummary[]): string {
   const described = members.map((one) => `${nameOf(one)} (ID ${one.id}, peer URL ${one.peerUrls.join(", ")})`);
   return `Restart or reconnect ${listed(described)}.`;
 }
 
 /** Yields what is wrong; nothing when the cluster is healthy. */
-type Rule = (cluster: ClusterAnswer) => Iterable<Assessment>;
+type Rule = (cluster: ClusterReport) => Iterable<Assessment>;
 
 const rules: readonly Rule[] = [
   ofCorruption,
@@ -78,7 +78,7 @@ const rules: readonly Rule[] = [
   ofPrefixQuota,
 ];
 
-function* ofCorruption({ alarms, members }: ClusterAnswer): Iterable<Assessment> {
+function* ofCorruption({ alarms, members }: ClusterReport): Iterable<Assessment> {
   const named = alarms.filter(({ kind }) => kind === "CORRUPT");
   if (named.length === 0) return;
   const names = named.map(({ memberId }) => nameOf(members.find(({ id }) => id === memberId)));
@@ -89,7 +89,7 @@ function* ofCorruption({ alarms, members }: ClusterAnswer): Iterable<Assessment>
   };
 }
 
-function* ofJournal(cluster: ClusterAnswer): Iterable<Assessment> {
+function* ofJournal(cluster: ClusterReport): Iterable<Assessment> {
   if (cluster.leader !== null || !usesJournal(cluster)) return;
   yield {
     state: "bad",
@@ -98,7 +98,7 @@ function* ofJournal(cluster: ClusterAnswer): Iterable<Assessment> {
   };
 }
 
-function* ofLostVote({ leader, members }: ClusterAnswer): Iterable<Assessment> {
+function* ofLostVote({ leader, members }: ClusterReport): Iterable<Assessment> {
   const away = members.filter(({ isReachable }) => !isReachable);
   if (leader !== null || away.length === 0 || !isDegraded(members)) return;
   yield {
@@ -108,7 +108,7 @@ function* ofLostVote({ leader, members }: ClusterAnswer): Iterable<Assessment> {
   };
 }
 
-function* ofQuorum({ leader, members }: ClusterAnswer): Iterable<Assessment> {
+function* ofQuorum({ leader, members }: ClusterReport): Iterable<Assessment> {
   if (leader !== null && isDegraded(members)) return;
   const voters = members.filter(({ role }) => role !== "learner");
   const needed = Math.floor(voters.length / 2) + 1;
@@ -120,12 +120,12 @@ function* ofQuorum({ leader, members }: ClusterAnswer): Iterable<Assessment> {
   yield { state: "bad", title, detail: `Writes fail until ${needed} are reachable. ${advice} ${lastResort}` };
 }
 
-function* ofLeader({ leader }: ClusterAnswer): Iterable<Assessment> {
+function* ofLeader({ leader }: ClusterReport): Iterable<Assessment> {
   if (leader !== null) return;
   yield { state: "bad", title: "The cluster has no leader", detail: "Writes fail until a leader is elected." };
 }
 
-function* ofSpace({ alarms }: ClusterAnswer): Iterable<Assessment> {
+function* ofSpace({ alarms }: ClusterReport): Iterable<Assessment> {
   if (!alarms.some(({ kind }) => kind === "NOSPACE")) return;
   yield {
     state: "bad",
@@ -134,7 +134,7 @@ function* ofSpace({ alarms }: ClusterAnswer): Iterable<Assessment> {
   };
 }
 
-function* ofDegraded({ members }: ClusterAnswer): Iterable<Assessment> {
+function* ofDegraded({ members }: ClusterReport): Iterable<Assessment> {
   if (!isDegraded(members)) return;
   const away = members.filter(({ isReachable }) => !isReachable);
   const advice = away.length === 0 ? "" : ` ${restartAdvice(away)}`;
@@ -145,7 +145,7 @@ function* ofDegraded({ members }: ClusterAnswer): Iterable<Assessment> {
   };
 }
 
-function* ofWitness({ members }: ClusterAnswer): Iterable<Assessment> {
+function* ofWitness({ members }: ClusterReport): Iterable<Assessment> {
   const failing = members.filter(({ witness }) => witness?.isFailing === true);
   if (failing.length === 0) return;
   yield {
@@ -156,7 +156,7 @@ function* ofWitness({ members }: ClusterAnswer): Iterable<Assessment> {
   };
 }
 
-function* ofAbsence({ members, now }: ClusterAnswer): Iterable<Assessment> {
+function* ofAbsence({ members, now }: ClusterReport): Iterable<Assessment> {
   const away = members.filter(({ isReachable }) => !isReachable);
   if (away.length === 0) return;
   const voters = members.filter(({ role }) => role !== "learner");
@@ -172,7 +172,7 @@ function* ofAbsence({ members, now }: ClusterAnswer): Iterable<Assessment> {
   };
 }
 
-function* ofMembers({ members }: ClusterAnswer): Iterable<Assessment> {
+function* ofMembers({ members }: ClusterReport): Iterable<Assessment> {
   for (const member of members) {
     const [error] = member.errors;
     if (error !== undefined) yield { state: "warn", title: `${nameOf(member)} is unhealthy`, detail: error };
@@ -185,7 +185,7 @@ function* ofMembers({ members }: ClusterAnswer): Iterable<Assessment> {
   }
 }
 
-function* ofQuota({ members, quotaBytes }: ClusterAnswer): Iterable<Assessment> {
+function* ofQuota({ members, quotaBytes }: ClusterReport): Iterable<Assessment> {
   const share = quotaBytes === null ? 0 : Math.max(...members.map(({ dbBytes }) => (dbBytes ?? 0) / quotaBytes));
   if (share < fullShare) return;
   yield {
@@ -195,7 +195,7 @@ function* ofQuota({ members, quotaBytes }: ClusterAnswer): Iterable<Assessment> 
   };
 }
 
-function* ofPrefixQuota({ fullestQuota }: ClusterAnswer): Iterable<Assessment> {
+function* ofPrefixQuota({ fullestQuota }: ClusterReport): Iterable<Assessment> {
   if (fullestQuota === undefined) return;
   const { prefix, unit, used, limit } = fullestQuota;
   if (used / limit < fullShare) return;
@@ -210,7 +210,7 @@ function* ofPrefixQuota({ fullestQuota }: ClusterAnswer): Iterable<Assessment> {
   };
 }
 
-function* ofBackup({ members }: ClusterAnswer): Iterable<Assessment> {
+function* ofBackup({ members }: ClusterReport): Iterable<Assessment> {
   const failing = members.filter(({ isBackupFailing }) => isBackupFailing);
   if (failing.length === 0) return;
   yield {

@@ -1,5 +1,5 @@
 /** The cluster at a glance: a health summary, the members, recent events and load. */
-import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ClusterReport } from "@etcd-ts/server";
 import { formatCount, formatMoment, formatTime } from "../lib/format.ts";
 import { Command, Notice, StateMark } from "../ui/index.ts";
 import { alarmAdvice } from "./alarm-advice.ts";
@@ -15,7 +15,7 @@ const eventsShown = 12;
 const newsMs = 5 * 60_000;
 
 /** Shows the cluster as the member that serves the page sees it. */
-export function ClusterView({ cluster }: { readonly cluster: ClusterAnswer }) {
+export function ClusterView({ cluster }: { readonly cluster: ClusterReport }) {
   const { state, title, detail } = assessCluster(cluster);
   const kinds = [...new Set(cluster.alarms.map(({ kind }) => kind))];
   const news = cluster.events.find(({ at }) => cluster.now - at < newsMs);
@@ -63,7 +63,7 @@ function Figure({ name, value }: { readonly name: string; readonly value: string
   );
 }
 
-function AlarmHelp({ kind, cluster }: { readonly kind: string; readonly cluster: ClusterAnswer }) {
+function AlarmHelp({ kind, cluster }: { readonly kind: string; readonly cluster: ClusterReport }) {
   const { title, meaning, commands, otherwise } = alarmAdvice(kind, cluster);
   return (
     <Notice state="bad">
@@ -75,7 +75,7 @@ function AlarmHelp({ kind, cluster }: { readonly kind: string; readonly cluster:
   );
 }
 
-function Events({ cluster: { events } }: { readonly cluster: ClusterAnswer }) {
+function Events({ cluster: { events } }: { readonly cluster: ClusterReport }) {
   return (
     <section>
       <h2>Events</h2>

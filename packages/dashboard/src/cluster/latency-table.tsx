@@ -1,13 +1,13 @@
 /** The round-trip time between each pair of members: one slow link shows as a row, one slow machine as a row and a column. */
-import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
+import type { ClusterReport, MemberSummary } from "@etcd-ts/server";
 import { formatMs } from "../lib/format.ts";
 import { type Column, Table } from "../ui/index.ts";
 import { nameOf } from "./assess-cluster.ts";
 
 /** Shows the round trips between all members. */
-export function LatencyTable({ cluster: { members } }: { readonly cluster: ClusterAnswer }) {
+export function LatencyTable({ cluster: { members } }: { readonly cluster: ClusterReport }) {
   const to = members.map(
-    (other): Column<MemberAnswer> => ({
+    (other): Column<MemberSummary> => ({
       name: `to ${nameOf(other)}`,
       isFigure: true,
       show: ({ id, latenciesMs }) =>

@@ -1,12 +1,12 @@
 /** The members of the cluster, a row each. */
-import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
+import type { ClusterReport, MemberSummary } from "@etcd-ts/server";
 import { formatBytes, formatCount, formatMs, formatShare, formatSpan } from "../lib/format.ts";
 import { type Column, placeText, StateMark, Table } from "../ui/index.ts";
 import { nameOf } from "./assess-cluster.ts";
 
 /** Shows each member's health, Raft progress and database size. */
-export function MemberTable({ cluster }: { readonly cluster: ClusterAnswer }) {
-  const columns: Column<MemberAnswer>[] = [
+export function MemberTable({ cluster }: { readonly cluster: ClusterReport }) {
+  const columns: Column<MemberSummary>[] = [
     { name: "Member", show: (member) => <Name member={member} self={cluster.self} /> },
     { name: "Address", show: (member) => <Addresses member={member} /> },
     { name: "Health", show: (member) => <Reached member={member} now={cluster.now} /> },
@@ -24,7 +24,7 @@ export function MemberTable({ cluster }: { readonly cluster: ClusterAnswer }) {
   return <Table name="Members" columns={columns} rows={cluster.members} keyOf={({ id }) => id} />;
 }
 
-function Name({ member, self }: { readonly member: MemberAnswer; readonly self: string }) {
+function Name({ member, self }: { readonly member: MemberSummary; readonly self: string }) {
   return (
     <>
       <a href={`#${placeText("graphs", { member: member.id })}`} title={`Graphs of ${member.id}`}>
@@ -36,7 +36,7 @@ function Name({ member, self }: { readonly member: MemberAnswer; readonly self: 
   );
 }
 
-function Addresses({ member: { clientUrls, peerUrls } }: { readonly member: MemberAnswer }) {
+function Addresses({ member: { clientUrls, peerUrls } }: { readonly member: MemberSummary }) {
   return (
     <div class="addresses">
       {clientUrls.map((url) => (
@@ -51,7 +51,7 @@ function Addresses({ member: { clientUrls, peerUrls } }: { readonly member: Memb
   );
 }
 
-function Reached({ member, now }: { readonly member: MemberAnswer; readonly now: number }) {
+function Reached({ member, now }: { readonly member: MemberSummary; readonly now: number }) {
   const { isReachable, errors, alarms, since, name } = member;
   const state = !isReachable ? "bad" : errors.length + alarms.length > 0 ? "warn" : "good";
   const silence = name === "" ? "not started yet" : `unreachable for ${formatSpan(Math.max(0, now - since))}`;
@@ -63,7 +63,7 @@ function Reached({ member, now }: { readonly member: MemberAnswer; readonly now:
   );
 }
 
-function Store({ member, quotaBytes }: { readonly member: MemberAnswer; readonly quotaBytes: number | null }) {
+function Store({ member, quotaBytes }: { readonly member: MemberSummary; readonly quotaBytes: number | null }) {
   const { dbBytes, dbInUseBytes } = member;
   if (dbBytes === null) return <>–</>;
   const share = quotaBytes === null ? undefined : dbBytes / quotaBytes;

@@ -1,5 +1,5 @@
 /** How busy the cluster was in the last hour, a line for each member: an odd one out is seen without knowing what is normal. */
-import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ClusterReport } from "@etcd-ts/server";
 import { Graph, type GraphLine, timesOfAll, useHistories } from "../graphs/index.ts";
 import { formatMs, threeDigits } from "../lib/format.ts";
 import { nameOf } from "./assess-cluster.ts";
@@ -7,7 +7,7 @@ import { nameOf } from "./assess-cluster.ts";
 const colors = ["--line-1", "--line-2", "--line-3", "--line-4", "--line-5"];
 
 /** Shows three graphs of the last hour. */
-export function Pulse({ cluster }: { readonly cluster: ClusterAnswer }) {
+export function Pulse({ cluster }: { readonly cluster: ClusterReport }) {
   const members = cluster.members.slice(0, colors.length);
   const away = members.filter(({ isReachable }) => !isReachable).map(({ id }) => id);
   const windows = useHistories({ members: members.map(({ id }) => id), away, span: "hour", now: cluster.now });

@@ -1,10 +1,10 @@
 /** The status of a cluster that follows another cluster's backup. */
-import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ClusterReport } from "@etcd-ts/server";
 import { formatCount, formatSpan } from "../lib/format.ts";
 import { Notice } from "../ui/index.ts";
 
 /** Shows how far a replica has followed its primary; nothing for other clusters. */
-export function ReplicaNotice({ cluster: { replica } }: { readonly cluster: ClusterAnswer }) {
+export function ReplicaNotice({ cluster: { replica } }: { readonly cluster: ClusterReport }) {
   if (replica === undefined || replica.state === "none") return null;
   const { state, revision, lagMs, timeline, problem } = replica;
   if (state === "promoted")

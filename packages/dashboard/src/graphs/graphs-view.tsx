@@ -1,5 +1,5 @@
 /** Everything that a member has measured of itself, over the last two minutes or the last hour. */
-import type { ClusterAnswer, FigureName } from "@etcd-ts/server";
+import type { ClusterReport, FigureName } from "@etcd-ts/server";
 import { moveTo } from "../adapters/index.ts";
 import { formatBytes, formatCount, formatMs, formatShare, threeDigits } from "../lib/format.ts";
 import { Choice, type Place, placeText } from "../ui/index.ts";
@@ -117,7 +117,7 @@ const drawings: readonly Drawing[] = [
 const colors = ["--line-1", "--line-2", "--line-3", "--line-4", "--line-5"];
 
 /** Shows the graphs of one member. */
-export function GraphsView({ cluster, place }: { readonly cluster: ClusterAnswer; readonly place: Place }) {
+export function GraphsView({ cluster, place }: { readonly cluster: ClusterReport; readonly place: Place }) {
   const member = place.about.get("member") ?? cluster.self;
   const span: SpanName = place.part === "live" ? "live" : "hour";
   const [window] = useHistories({ members: [member], span, now: cluster.now });

@@ -1,5 +1,5 @@
 /** Everything that goes on now: changes, locks, leases, slow requests, watchers. Only the part that is shown sends requests. */
-import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ClusterReport } from "@etcd-ts/server";
 import { moveTo } from "../adapters/index.ts";
 import { Choice, type Place } from "../ui/index.ts";
 import { FollowView } from "./follow-view.tsx";
@@ -17,7 +17,7 @@ const parts = [
 type Part = (typeof parts)[number][0];
 
 /** Shows one part of what goes on. */
-export function LiveView({ cluster, place }: { readonly cluster: ClusterAnswer; readonly place: Place }) {
+export function LiveView({ cluster, place }: { readonly cluster: ClusterReport; readonly place: Place }) {
   const part: Part = parts.find(([name]) => name === place.part)?.[0] ?? "follow";
   return (
     <>

@@ -1,5 +1,5 @@
 /** Locks and elections with those who hold them, and those who wait. */
-import type { ClusterAnswer, LockKey, LockReport } from "@etcd-ts/server";
+import type { ClusterReport, LockKey, LockReport } from "@etcd-ts/server";
 import { MemberPages } from "../api/index.ts";
 import { placeOfKey } from "../keys/index.ts";
 import { counted, formatCount } from "../lib/format.ts";
@@ -21,7 +21,7 @@ const columnsOf = (owners: Owners): readonly Column<LockReport>[] => [
 ];
 
 /** Shows the locks that are held now. */
-export function LocksView({ cluster }: { readonly cluster: ClusterAnswer }) {
+export function LocksView({ cluster }: { readonly cluster: ClusterReport }) {
   const { connection } = useApp();
   const asked = useRequest((signal) => new MemberPages(connection).locks(signal), { everyMs });
   // Only root may see clients. Other users see the leases alone.

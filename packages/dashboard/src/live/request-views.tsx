@@ -1,5 +1,5 @@
 /** The slowest recent requests and the most watched keys, of all members. */
-import type { ClusterAnswer, SlowRequest, WatchedReport } from "@etcd-ts/server";
+import type { ClusterReport, SlowRequest, WatchedReport } from "@etcd-ts/server";
 import { endOfPrefix } from "../lib/byte-string.ts";
 import { formatBytes, formatCount, formatMs, formatTime } from "../lib/format.ts";
 import { AllMembers, type Column, KeyText, type Reported, Table } from "../ui/index.ts";
@@ -34,7 +34,7 @@ const slowColumns: readonly Column<OfMember<SlowRequest>>[] = [
 ];
 
 /** Shows the slowest requests, slowest first. */
-export function SlowView({ cluster }: { readonly cluster: ClusterAnswer }) {
+export function SlowView({ cluster }: { readonly cluster: ClusterReport }) {
   return (
     <AllMembers<readonly SlowRequest[]> cluster={cluster} topic="slow">
       {(reports) => {
@@ -70,7 +70,7 @@ const watchColumns: readonly Column<OfMember<WatchedReport>>[] = [
 ];
 
 /** Shows the watched keys, most watched first. */
-export function WatchersView({ cluster }: { readonly cluster: ClusterAnswer }) {
+export function WatchersView({ cluster }: { readonly cluster: ClusterReport }) {
   return (
     <AllMembers<readonly WatchedReport[]> cluster={cluster} topic="watchers">
       {(reports) => {

@@ -1,5 +1,5 @@
 /** The continuous backup, as each member reports it. */
-import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ClusterReport } from "@etcd-ts/server";
 import { formatCount, formatMoment, formatSpan } from "../lib/format.ts";
 import { AllMembers, type Column, Notice, type Reported, StateMark, Table } from "../ui/index.ts";
 
@@ -30,7 +30,7 @@ const columns: readonly Column<Reported<Backup>>[] = [
 ];
 
 /** Shows the age of the newest restorable change, and each member's state. */
-export function BackupView({ cluster }: { readonly cluster: ClusterAnswer }) {
+export function BackupView({ cluster }: { readonly cluster: ClusterReport }) {
   return (
     <AllMembers<Backup> cluster={cluster} topic="backup">
       {(reports) => (

@@ -1,5 +1,5 @@
 /** The busiest users, certificates and addresses, summed over all members. */
-import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ClusterReport } from "@etcd-ts/server";
 import { formatBytes, formatCount, threeDigits } from "../lib/format.ts";
 import { AllMembers, type Column, type Reported, Table } from "../ui/index.ts";
 
@@ -27,7 +27,7 @@ const columns: readonly Column<Activity & { readonly type: string }>[] = [
 ];
 
 /** Shows the ten busiest clients of each type. */
-export function ClientsView({ cluster }: { readonly cluster: ClusterAnswer }) {
+export function ClientsView({ cluster }: { readonly cluster: ClusterReport }) {
   return (
     <AllMembers<Traffic> cluster={cluster} topic="clients">
       {(reports) => {

@@ -1,5 +1,5 @@
 /** Each member's disk space and memory, the prefix quotas and the rate limits. */
-import type { ClusterAnswer, MemberAnswer } from "@etcd-ts/server";
+import type { ClusterReport, MemberSummary } from "@etcd-ts/server";
 import { formatBytes, formatCount } from "../lib/format.ts";
 import { Awaited, type Column, KeyText, StateMark, Table, useApp, useRequest } from "../ui/index.ts";
 
@@ -38,7 +38,7 @@ const rateColumns: readonly Column<RateLimit>[] = [
 ];
 
 /** Shows every limit, with its current use where that is known. */
-export function LimitsView({ cluster }: { readonly cluster: ClusterAnswer }) {
+export function LimitsView({ cluster }: { readonly cluster: ClusterReport }) {
   const { connection } = useApp();
   const list = <T,>(path: string, signal: AbortSignal) =>
     connection.ask<T>(`api/v3/${path}/list`, { body: {}, signal });
@@ -67,7 +67,7 @@ export function LimitsView({ cluster }: { readonly cluster: ClusterAnswer }) {
   );
 }
 
-function resourceColumns({ quotaBytes }: ClusterAnswer): Column<MemberAnswer>[] {
+function resourceColumns({ quotaBytes }: ClusterReport): Column<MemberSummary>[] {
   return [
     { name: "Member", show: ({ name, id }) => name || id },
     { name: "State", show: (member) => <ResourceState member={member} /> },
@@ -88,7 +88,7 @@ function resourceColumns({ quotaBytes }: ClusterAnswer): Column<MemberAnswer>[] 
   ];
 }
 
-function ResourceState({ member: { resources } }: { readonly member: MemberAnswer }) {
+function ResourceState({ member: { resources } }: { readonly member: MemberSummary }) {
   if (resources === undefined) return <span class="hint">not reported</span>;
   const { isNearQuota, isDefragmenting, defragObstacle, memoryPressure } = resources;
   const notes = [

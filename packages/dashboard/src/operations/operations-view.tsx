@@ -1,5 +1,5 @@
 /** Storage, clients, limits, backup and the diagnosis. Only the visible part sends requests. */
-import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ClusterReport } from "@etcd-ts/server";
 import { moveTo } from "../adapters/index.ts";
 import { DoctorView } from "../cluster/index.ts";
 import { Choice, type Place } from "../ui/index.ts";
@@ -17,7 +17,7 @@ const parts = [
 ] as const;
 
 /** Shows the part that the address names. */
-export function OperationsView({ cluster, place }: { readonly cluster: ClusterAnswer; readonly place: Place }) {
+export function OperationsView({ cluster, place }: { readonly cluster: ClusterReport; readonly place: Place }) {
   const part = parts.find(([name]) => name === place.part)?.[0] ?? "usage";
   return (
     <>

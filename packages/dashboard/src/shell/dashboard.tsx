@@ -1,5 +1,5 @@
 /** The whole page: it polls the cluster once a second while it is visible, and shows the view that the address names. */
-import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ClusterReport } from "@etcd-ts/server";
 import { useEffect, useMemo } from "preact/hooks";
 import { setTitle } from "../adapters/index.ts";
 import { type Connection, MemberPages, RequestError } from "../api/index.ts";
@@ -77,7 +77,7 @@ function View({
 }: {
   readonly view: string;
   readonly place: Place;
-  readonly cluster: ClusterAnswer;
+  readonly cluster: ClusterReport;
 }) {
   switch (view) {
     case "graphs":

@@ -1,5 +1,5 @@
 /** Reports that the member serving the page is unreachable, and for how long, with links to the other members. */
-import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ClusterReport } from "@etcd-ts/server";
 import { explain, RequestError } from "../api/index.ts";
 import { nameOf } from "../cluster/index.ts";
 import { formatSpan, formatTime } from "../lib/format.ts";
@@ -16,7 +16,7 @@ export function useTrouble({ error, sentMs }: RequestState<unknown>): unknown {
 
 /** The last response, and the error since then, if any. */
 export interface SilenceNoticeOptions {
-  readonly asked: RequestState<ClusterAnswer>;
+  readonly asked: RequestState<ClusterReport>;
   readonly trouble: unknown;
 }
 

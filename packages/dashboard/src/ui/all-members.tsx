@@ -1,5 +1,5 @@
 /** Data that each member has only about itself, collected from all of them. */
-import type { ClusterAnswer } from "@etcd-ts/server";
+import type { ClusterReport } from "@etcd-ts/server";
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
 import { explain, RequestError } from "../api/index.ts";
@@ -20,7 +20,7 @@ export interface Reported<T> {
 
 /** The route below `api/` to poll, and how to show the reports. */
 export interface AllMembersOptions<T> {
-  readonly cluster: ClusterAnswer;
+  readonly cluster: ClusterReport;
   readonly topic: "slow" | "watchers" | "holders" | "clients" | "backup";
   readonly children: (reports: readonly Reported<T>[]) => ComponentChildren;
 }

@@ -6,7 +6,7 @@ import { formatId, type ReadonlyMember } from "../../membership/index.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import { type MemberReport, reportOf } from "./member-report.ts";
 import type { ReportCollector } from "./report-collector.ts";
-import type { ClusterAnswer, MemberAnswer } from "./reports.ts";
+import type { ClusterReport, MemberSummary } from "./reports.ts";
 
 /** The member, and what is known of the others. */
 export interface ClusterReportParts {
@@ -19,7 +19,7 @@ export interface ClusterReportParts {
 }
 
 /** Puts together the response of `api/cluster`. */
-export function clusterReport(parts: ClusterReportParts): ClusterAnswer {
+export function clusterReport(parts: ClusterReportParts): ClusterReport {
   const { member, reports, watch, now, isReadOnly } = parts;
   const { memberId, leaderId, membership, quota } = member;
   const own = reportOf(member, parts.auditFailure);
@@ -60,7 +60,7 @@ interface View {
   readonly contactWith: ClusterWatch["contactWith"];
 }
 
-function memberSummary(one: ReadonlyMember, report: MemberReport | undefined, view: View): MemberAnswer {
+function memberSummary(one: ReadonlyMember, report: MemberReport | undefined, view: View): MemberSummary {
   const { member, own, committed, leaderReport, contactWith } = view;
   const id = formatId(one.id);
   const { isReachable, sinceMs } = contactWith(one.id);

@@ -17,7 +17,7 @@ import { type Lock, locksMax, locksOf, type QueuedKey } from "./locks.ts";
 import { type Activity, type ActivitySources, type ActivityTopic, activityReports } from "./member-activity.ts";
 import { activityPath, historyPath } from "./peer-pages.ts";
 import type { DashboardPeers, ReportCollector } from "./report-collector.ts";
-import type { ChildReport, ClusterAnswer, LockReport, QuotaReport, SlowRequest } from "./reports.ts";
+import type { ChildReport, ClusterReport, LockReport, QuotaReport, SlowRequest } from "./reports.ts";
 import type { KeyRange, RequestGuard } from "./request-guard.ts";
 
 /** The member, and what was noted about it. */
@@ -92,7 +92,7 @@ export class DashboardApi {
       auditFailure: auditFailure?.(),
     });
     const fullestQuota = this.#fullestQuota(request);
-    return jsonResponse({ ...response, warnings: this.#parts.warnings(), fullestQuota } satisfies ClusterAnswer);
+    return jsonResponse({ ...response, warnings: this.#parts.warnings(), fullestQuota } satisfies ClusterReport);
   }
 
   #fullestQuota(request: HttpRequest): QuotaReport | undefined {

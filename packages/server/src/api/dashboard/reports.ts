@@ -5,7 +5,7 @@
  */
 
 /** The response of `api/cluster`: the cluster as the responding member sees it now. */
-export interface ClusterAnswer {
+export interface ClusterReport {
   readonly now: number;
   /** Id of the member that responds. */
   readonly self: string;
@@ -33,7 +33,7 @@ export interface ClusterAnswer {
     readonly problem: string;
   };
   /** All members by name, then by id. */
-  readonly members: readonly MemberAnswer[];
+  readonly members: readonly MemberSummary[];
   readonly alarms: readonly AlarmReport[];
   /** Changes since this member started, the latest first. */
   readonly events: readonly ClusterEvent[];
@@ -48,7 +48,7 @@ export interface QuotaReport {
 }
 
 /** One member of the cluster. */
-export interface MemberAnswer {
+export interface MemberSummary {
   readonly id: string;
   /** Empty for a member that was added and has not started yet. */
   readonly name: string;
