@@ -138,6 +138,20 @@ test("members that all move at once find each other and update their URLs", asyn
   assert.equal(world.actions["replace"], undefined);
 });
 
+test("a member that needs a snapshot updates its URL first, so that the snapshot can reach it", async () => {
+  const { world, hosts, converge } = await clusterOf(3);
+  hosts[2].kill();
+  hosts[2].url = world.newUrl();
+  while (world.acknowledged.length < 100) {
+    world.write();
+    await world.pass(100);
+  }
+  await converge();
+  await world.pass(10_000);
+  assert.equal(world.actions["update-peer-urls"], 1);
+  assert.equal(world.missingKey(hosts[2].member!), undefined);
+});
+
 test("a copy of a running member's disk does not start", async () => {
   const { world, hosts, waitFor } = await clusterOf(3);
   const copy = world.addStray("m1");

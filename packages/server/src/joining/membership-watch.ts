@@ -1,6 +1,6 @@
 /**
  * Keeps a running member with `--join` attached to its cluster. It replaces the member's peer URLs in the member list when they have
- * changed, and asks the listed peers for help while it is a learner or has no leader. Otherwise it sends nothing.
+ * changed, and asks the listed peers for help while it is a learner or has no leader. Once settled, it sends nothing.
  */
 import { waitMs } from "../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../member/index.ts";
@@ -21,7 +21,7 @@ export interface WatchOptions {
 /** Runs until the member stops, or finds that it was removed. */
 export async function watchMembership(member: Member, options: WatchOptions): Promise<void> {
   const { clock, log } = member.ports;
-  let logged: string | undefined;
+  const update = new UrlUpdate(member, options.client);
   let moved: ReadonlyMember[] = [];
   // Every change of the member list resets the URLs that the network dials.
   member.events.membersChanged.subscribe(() => {
@@ -29,7 +29,8 @@ export async function watchMembership(member: Member, options: WatchOptions): Pr
   });
   await waitMs(clock, intervalMs);
   while (!member.lifetime.isOver) {
-    const peers = isFollowing(member) && !hasMoved(member) ? [] : await consultPeers(member, options);
+    const isAdrift = !update.isSettled || !isFollowing(member) || hasMoved(member);
+    const peers = isAdrift ? await consultPeers(member, options) : [];
     if (member.lifetime.isOver) return;
     if (peers.some(({ isRequesterRemoved }) => isRequesterRemoved)) {
       log.warn("a peer reports that this member is not in the cluster", { advice: "restart it to join again" });
@@ -37,9 +38,7 @@ export async function watchMembership(member: Member, options: WatchOptions): Pr
     }
     const advertised = peers.flatMap(({ self }) => (self ? memberOf(self) : []));
     if (advertised.length > 0) moved = dialMoved(member, options.network, advertised);
-    const problem = member.serving && hasMoved(member) ? await updateUrls(member, options.client) : undefined;
-    if (problem !== undefined && problem !== logged) log.warn("cannot update the peer URLs yet", { reason: problem });
-    logged = problem;
+    if (isAdrift && member.serving) await update.attempt(peers.find(({ isLeader }) => isLeader));
     await waitMs(clock, intervalMs);
   }
 }
@@ -79,21 +78,57 @@ function dialMoved({ membership }: Member, network: PeerNetwork, peers: readonly
   return moved;
 }
 
-/** Proposes this member's new peer URLs. Returns the problem, if there is one. */
-async function updateUrls(member: Member, client: PeerClient): Promise<string | undefined> {
-  const failure = await catchUp(member);
-  if (failure !== undefined || !hasMoved(member)) return failure?.message;
-  const own = { id: formatId(member.memberId), peerUrls: member.options.advertisePeerUrls };
-  const recorded = member.membership.member(member.memberId)!.peerUrls;
-  const urls = [...new Set([...own.peerUrls, ...recorded])];
-  const responses = await Promise.all(urls.map((url) => requestStatus(client, { url, requester: {} })));
-  const copy = responses.find(({ status }) => status !== undefined && isCopyOf(status, own));
-  if (copy !== undefined) return `another process runs this member at ${copy.url}`;
-  if (!responses.some(({ url, status }) => own.peerUrls.includes(url) && status?.self?.id === own.id))
-    return `${own.peerUrls.join(",")} does not lead to this member: check --initial-advertise-peer-urls`;
-  const outcome = await member.cluster.changes.update(member.memberId, own.peerUrls);
-  if (outcome instanceof Error) return outcome.message;
-  const reason = `it advertises ${own.peerUrls.join(",")} instead of ${recorded.join(",")}`;
-  recordAction(member, { action: "update-peer-urls", memberId: member.memberId, reason });
-  return undefined;
+/** Brings the member list in line with this member's advertised peer URLs. */
+class UrlUpdate {
+  /** Whether the cluster is known to have these URLs. */
+  isSettled = false;
+  readonly #member: Member;
+  readonly #client: PeerClient;
+  /** The reason of an update that was proposed. It may commit although the proposal times out here. */
+  #reason: string | undefined;
+  #loggedProblem: string | undefined;
+
+  constructor(member: Member, client: PeerClient) {
+    this.#member = member;
+    this.#client = client;
+  }
+
+  /** Makes one attempt, and logs a new problem. `leader` is the leader's status, if it sent one. */
+  async attempt(leader: PeerStatus | undefined): Promise<void> {
+    const member = this.#member;
+    const recorded = await this.#recordedUrls(leader);
+    if (recorded === undefined) return;
+    const problem = hasSameItems(recorded, member.options.advertisePeerUrls)
+      ? undefined
+      : await this.#propose(recorded);
+    if (problem !== undefined && problem !== this.#loggedProblem)
+      member.ports.log.warn("cannot update the peer URLs yet", { reason: problem });
+    this.#loggedProblem = problem;
+    this.isSettled = problem === undefined;
+    if (!this.isSettled || this.#reason === undefined) return;
+    recordAction(member, { action: "update-peer-urls", memberId: member.memberId, reason: this.#reason });
+    this.#reason = undefined;
+  }
+
+  /** Prefers the leader's view: a member that needs a snapshot cannot catch up until the leader has its URLs. */
+  async #recordedUrls(leader: PeerStatus | undefined): Promise<readonly string[] | undefined> {
+    const member = this.#member;
+    if (leader !== undefined) return leader.requesterUrls;
+    return (await catchUp(member)) === undefined ? member.membership.member(member.memberId)?.peerUrls : undefined;
+  }
+
+  /** Proposes the advertised URLs. Returns the problem, if there is one. */
+  async #propose(recorded: readonly string[]): Promise<string | undefined> {
+    const member = this.#member;
+    const own = { id: formatId(member.memberId), peerUrls: member.options.advertisePeerUrls };
+    const urls = [...new Set([...own.peerUrls, ...recorded])];
+    const responses = await Promise.all(urls.map((url) => requestStatus(this.#client, { url, requester: {} })));
+    const copy = responses.find(({ status }) => status !== undefined && isCopyOf(status, own));
+    if (copy !== undefined) return `another process runs this member at ${copy.url}`;
+    if (!responses.some(({ url, status }) => own.peerUrls.includes(url) && status?.self?.id === own.id))
+      return `${own.peerUrls.join(",")} does not lead to this member: check --initial-advertise-peer-urls`;
+    this.#reason = `it advertises ${own.peerUrls.join(",")} instead of ${recorded.join(",")}`;
+    const outcome = await member.cluster.changes.update(member.memberId, own.peerUrls);
+    return outcome instanceof Error ? outcome.message : undefined;
+  }
 }
