@@ -53,7 +53,7 @@ export class WitnessRecord {
   async update(step: RecordStep): Promise<Uint8Array> {
     const { store, random } = this.#place;
     const writeIds = new Set<bigint>();
-    let failure: unknown;
+    let failure: Error | undefined;
     for (let attempt = 0; ; attempt++) {
       const { version, writeId, payload } = await this.#read();
       if (writeIds.has(writeId)) return payload;
@@ -66,7 +66,7 @@ export class WitnessRecord {
       try {
         if (await store.swap(this.#name, { expected: version, bytes: this.#encode(next, nextId) })) return next;
       } catch (error) {
-        failure = error;
+        failure = error as Error;
       }
     }
   }
