@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
+import { waitMs } from "../lib/wait.ts";
 import type { MemberOptions } from "../member/index.ts";
 import { type ClusterHost, FakeCluster } from "../member/testing/index.ts";
 import { silentLogger } from "../ports/index.ts";
@@ -194,4 +195,17 @@ test("leadership leaves a preferred member while its disk is slow, and returns w
   await world.wait(12_000);
   assert.equal(world.leader, preferred);
   assert.deepEqual(world.actions, ["store-settings", "transfer-leadership", "transfer-leadership"]);
+});
+
+test("a member whose reports always come too late does not hold up actions for the others", async () => {
+  const world = await World.start({}, {}, {});
+  const slow = world.host(2).member!.autopilot!;
+  const servePeer = slow.servePeer.bind(slow);
+  slow.servePeer = (request) =>
+    servePeer(request)?.then((response) => waitMs(world.cluster.clock, 2_500).then(() => response));
+  await world.cluster.kill(world.host(3));
+  world.host(3).options = { leaderPriority: 5 };
+  await world.cluster.run(world.host(3));
+  await world.wait(30_000);
+  assert.equal(world.leader?.name, "m3");
 });

@@ -36,6 +36,7 @@ export class HealthSurvey {
   readonly #tracked = new Map<bigint, Tracked>();
   /** The commit index at the start of each of the last rounds, oldest first. */
   readonly #commits: number[] = [];
+  readonly #timeoutMs: number;
   #observedMs: number;
   #pinnedUntilMs = Number.NEGATIVE_INFINITY;
   #deadline: Timer | undefined;
@@ -43,6 +44,7 @@ export class HealthSurvey {
   constructor(member: Member, cluster: MemberCluster) {
     this.#member = member;
     this.#cluster = cluster;
+    this.#timeoutMs = Math.max(reportTimeoutMsMin, 2 * member.options.electionMs);
     this.#observedMs = member.ports.clock.nowMs();
   }
 
@@ -56,7 +58,7 @@ export class HealthSurvey {
    * the other reports are then too old to act on.
    */
   async collect(): Promise<boolean> {
-    const { membership, memberId, options, ports } = this.#member;
+    const { membership, memberId, ports } = this.#member;
     this.#commits.push(this.#member.raftStatus().commit);
     if (this.#commits.length > lagRoundsMax + 1) this.#commits.shift();
     const awaited = new Map<Tracked, Promise<void>>();
@@ -67,7 +69,7 @@ export class HealthSurvey {
       if (tracked.report !== undefined || tracked.health === undefined) awaited.set(tracked, asking);
     }
     const isInTime = await new Promise<boolean>((resolve) => {
-      this.#deadline = ports.clock.setTimer(Math.max(reportTimeoutMsMin, 2 * options.electionMs), () => resolve(false));
+      this.#deadline = ports.clock.setTimer(this.#timeoutMs, () => resolve(false));
       void Promise.all(awaited.values()).then(() => resolve(true));
     });
     this.stop();
@@ -138,8 +140,12 @@ export class HealthSurvey {
   }
 
   async #ask(id: bigint, tracked: Tracked): Promise<void> {
+    const { clock } = this.#member.ports;
+    const askedMs = clock.nowMs();
     tracked.isAsked = true;
     this.#accept(tracked, await requestHealthReport(this.#cluster.network, id));
+    // Otherwise the next round would wait for this member again, and no round would end in time.
+    if (clock.nowMs() - askedMs >= this.#timeoutMs) tracked.report = undefined;
     tracked.isAsked = false;
   }
 
