@@ -114,7 +114,7 @@ test("a healthy cluster has no findings, also under load; a misconfigured member
 
 test("it finds a slow disk, a lagging member, a stuck learner, a dead member and quorum loss", async (t) => {
   const { m1, m2, m3, at } = await startCluster(t);
-  let restore = await slowDisk(m3, 40);
+  let restore = await slowDisk(m3, 60);
   try {
     await eventually("the disk is found to be slow", async () => {
       for (let count = 0; count < 20; count++) await put(m3);

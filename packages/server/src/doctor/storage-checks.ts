@@ -8,8 +8,8 @@ const mebibyte = 1024 * 1024;
 const quotaShareMax = 0.8;
 /** A member preallocates WAL segments of 64 MB. */
 const freeDiskBytesMin = 128 * mebibyte;
-/** etcd recommends 10 ms for the 99th percentile. A median this high is no passing stall. */
-const fsyncMsMax = 25;
+/** Half the default heartbeat interval. The latency includes waiting for a CPU, which reaches 30 ms on a busy machine. */
+const fsyncMsMax = 50;
 const backupLagMsMax = 60_000;
 
 /** Finds the alarms that any member knows of. */
