@@ -1,6 +1,6 @@
 /** `etcdctl witness`: the tie-breaker of a cluster with an even number of voters. Upstream etcdctl has no such command. */
-import { EtcdError, services } from "@etcd-ts/client";
-import { grpcCodes, type witnesspb } from "@etcd-ts/proto";
+import { services } from "@etcd-ts/client";
+import type { witnesspb } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { helpTitles } from "./help-titles.ts";
@@ -21,13 +21,13 @@ The exit code is 1 if the witness is refused, or is set but a member cannot use 
   argumentCount: 1,
   async run(session) {
     const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : setTimeoutMs;
-    await supported(session.call(services.Witness.Set, { url: session.args[0]! }, { timeoutMs }));
+    await session.call(services.Witness.Set, { url: session.args[0]! }, { timeoutMs });
     const { shell } = session;
     const endMs = shell.elapsedMs() + settleMs;
-    let status = await statusOf(session);
+    let status = await session.call(services.Witness.Status, {});
     while (status.problems.length > 0 && shell.elapsedMs() < endMs) {
       await shell.sleep(pollMs);
-      status = await statusOf(session);
+      status = await session.call(services.Witness.Status, {});
     }
     show(session, status);
     if (status.problems.length > 0) throw new ExitError(exitCodes.error, "the witness is set, but is not ready");
@@ -40,7 +40,7 @@ const statusCommand: Command<Session> = {
   long: "Checks the witness from every voting member. The exit code is 0 only in the state ready.",
   argumentCount: 0,
   async run(session) {
-    const status = await statusOf(session);
+    const status = await session.call(services.Witness.Status, {});
     show(session, status);
     if (status.state !== "ready") throw new ExitError(exitCodes.error);
   },
@@ -52,7 +52,7 @@ const removeCommand: Command<Session> = {
   long: "Stops using the witness, without deleting its objects. A majority of the members must be running.",
   argumentCount: 0,
   async run(session) {
-    await supported(session.call(services.Witness.Remove, {}));
+    await session.call(services.Witness.Remove, {});
     session.show({ simple: () => ["Witness removed\n"], json: () => "{}" });
   },
 };
@@ -65,17 +65,6 @@ export const witnessCommand: Command<Session> = {
   group: helpTitles.cluster,
   commands: [removeCommand, setCommand, statusCommand],
 };
-
-function statusOf(session: Session): Promise<witnesspb.WitnessStatusResponse> {
-  return supported(session.call(services.Witness.Status, {}));
-}
-
-function supported<Response>(call: Promise<Response>): Promise<Response> {
-  return call.catch((error: unknown) => {
-    if (!(error instanceof EtcdError && error.grpc === grpcCodes.unimplemented)) throw error;
-    throw new ExitError(exitCodes.error, "this server does not support a witness: it needs etcd-ts 1.1 or later");
-  });
-}
 
 function show(session: Session, { state, url, folder, problems }: witnesspb.WitnessStatusResponse): void {
   const lines = [["state", state], ["url", url], ["folder", folder], ...problems.map((text) => ["problem", text])];
