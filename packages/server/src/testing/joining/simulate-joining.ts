@@ -147,8 +147,10 @@ async function converge(world: JoiningWorld): Promise<void> {
   }
 }
 
+/** Returns the member with the most entries. A removed member does not count, because it refuses a recovery. */
 function newest({ members }: JoiningWorld): FullMember | undefined {
-  return members.sort((left, right) => right.appliedIndex - left.appliedIndex)[0];
+  const current = members.filter(({ membership, memberId }) => !membership.isRemoved(memberId));
+  return current.sort((left, right) => right.appliedIndex - left.appliedIndex)[0];
 }
 
 /** Returns whether the disks that are left hold no majority of the voters, while they hold some data. */
