@@ -165,12 +165,15 @@ class Simulation {
   /** Once the leader reports the witness as released, cuts the power of half of the hosts. The others must then commit a write. */
   async #loseHalf(witness: WitnessSimulation): Promise<void> {
     const hosts = this.#hosts;
-    // Changes that the operator has requested may still be in flight.
+    // A removal that the operator has requested may still be in flight.
+    const isRemoved = () => hosts.some(({ life }) => life?.member?.cluster.witness?.setting === undefined);
+    // Members that serve may still be electing a leader, which takes seconds without pre-vote.
+    await this.#holds(() => hosts.some(({ life }) => life?.member?.isLeader === true), recoveryMs);
     await this.#pass(1_000);
-    if (hosts.some(({ life }) => life?.member?.cluster.witness?.setting === undefined) || hosts.length % 2 === 1)
-      return;
-    if (!(await this.#holds(() => witness.isReleased, recoveryMs)))
+    if (hosts.length % 2 === 1) return;
+    if (!(await this.#holds(() => witness.isReleased || isRemoved(), recoveryMs)))
       return this.#complain("the witness is not released");
+    if (isRemoved()) return;
     const first = this.#plan.seed % hosts.length;
     for (let i = 0; i < hosts.length / 2; i++) hosts[(first + i) % hosts.length]!.crash("power", 2 * failoverMs);
     const host = (first + hosts.length / 2) % hosts.length;
