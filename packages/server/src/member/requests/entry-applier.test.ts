@@ -17,11 +17,14 @@ import { Lifetime } from "../lifetime.ts";
 import { MemberEvents } from "../member-events.ts";
 import type { OpenedLog } from "../replicated-log.ts";
 import type { MemberState } from "../start/member-state.ts";
-import { EntryApplier } from "./entry-applier.ts";
+import { EntryApplier, type EntryApplierParts } from "./entry-applier.ts";
 import type { ReadRounds } from "./read-rounds.ts";
 
 /** An applier over `backend` whose store holds everything up to `held`; the core's node ids are written down. */
-function applier(backend: MemoryBackend, { held, refuses }: { held: number; refuses: readonly bigint[] }) {
+function applier(
+  backend: MemoryBackend,
+  { held, refuses, ...more }: { held: number; refuses: readonly bigint[] } & Partial<EntryApplierParts>,
+) {
   const nodes: bigint[] = [];
   const applyConfChange = ({ changes }: ConfChangeV2) => {
     nodes.push(...changes.map(({ nodeId }) => nodeId));
@@ -46,14 +49,14 @@ function applier(backend: MemoryBackend, { held, refuses }: { held: number; refu
     lifetime: new Lifetime(),
     warningApplyMs: 100,
     slowApplies: new RecordedMetrics().counter({ name: "slow", help: "" }),
-    opened: { applyConfChange, onApplied: () => {} } as unknown as OpenedLog,
+    opened: { applyConfChange, onApplied: () => {}, replicatedLog: {} } as unknown as OpenedLog,
     applyTimes: { observe: () => {} },
     responseTimes: { observe: () => {} },
     pending: { requestOf: () => undefined, settle: () => undefined },
     commitScheduler: { staged: () => {} },
     reads: { release: () => {} } as unknown as ReadRounds,
   };
-  return { applier: new EntryApplier(parts), nodes };
+  return { applier: new EntryApplier({ ...parts, ...more }), nodes };
 }
 
 function removal(index: number, nodeId: bigint): Entry {
@@ -70,4 +73,15 @@ test("a refused change does not reach the core, nor when the log is replayed ove
   const replay = applier(backend, { held: 3, refuses: [] });
   replay.applier.apply(entries);
   assert.deepEqual(replay.nodes, [0n, 8n, 0n]);
+});
+
+test("a stopping member that has left part of a batch to its next start applies no later batch", async () => {
+  const lifetime = new Lifetime();
+  const waits = [undefined, Promise.resolve()];
+  const stopping = applier(new MemoryBackend(), { held: 0, refuses: [], lifetime, beforeEntry: () => waits.shift() });
+  stopping.applier.apply([removal(1, 7n), removal(2, 8n)]);
+  lifetime.isStopping = true;
+  await stopping.applier.paused;
+  stopping.applier.apply([removal(3, 9n)]);
+  assert.deepEqual([stopping.nodes, stopping.applier.appliedIndex], [[7n], 1]);
 });

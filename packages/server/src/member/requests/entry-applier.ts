@@ -60,6 +60,8 @@ export class EntryApplier {
   #appliedIndex = 0;
   #confState: ConfState = emptyConfState();
   #paused: Promise<void> | undefined;
+  /** Whether entries were left to the next start. The log may still deliver later ones before it stops. */
+  #hasAbandoned = false;
 
   constructor(parts: EntryApplierParts) {
     this.#parts = parts;
@@ -94,7 +96,7 @@ export class EntryApplier {
    */
   apply(entries: readonly Entry[]): void {
     assert(this.#paused === undefined, "a batch is applied only after the one before it");
-    this.#applyFrom(entries, 0);
+    if (!this.#hasAbandoned) this.#applyFrom(entries, 0);
   }
 
   /** Like `apply`, where the entries before position `first` have just been completed. */
@@ -165,7 +167,7 @@ export class EntryApplier {
     } while (step.done !== true);
     this.#paused = undefined;
     this.#complete(entry, step.value, startMs);
-    this.#resume(() => this.#applyFrom(this.#abandonsBatch ? [entry] : entries, 1));
+    this.#resume(() => this.#applyFrom(this.#abandonIfStopping() ? [entry] : entries, 1));
     return this.paused;
   }
 
@@ -198,7 +200,7 @@ export class EntryApplier {
   #pause(work: Promise<void>, rest: readonly Entry[]): void {
     this.#paused = work.then(() => {
       this.#paused = undefined;
-      if (!this.#abandonsBatch) this.#resume(() => this.apply(rest));
+      if (!this.#abandonIfStopping()) this.#resume(() => this.apply(rest));
       return this.paused;
     });
   }
@@ -210,9 +212,10 @@ export class EntryApplier {
     else replicatedLog.resumeBatch(applyRest);
   }
 
-  /** Whether the entries after a pause are left to the next start, because the member is stopping. */
-  get #abandonsBatch(): boolean {
-    return this.#parts.lifetime.isOver && this.#parts.opened.replicatedLog.resumeBatch === undefined;
+  /** Leaves the entries after a pause to the next start if the member is stopping, and returns whether it has. */
+  #abandonIfStopping(): boolean {
+    this.#hasAbandoned ||= this.#parts.lifetime.isOver && this.#parts.opened.replicatedLog.resumeBatch === undefined;
+    return this.#hasAbandoned;
   }
 
   #changeMembership(entry: Entry, held: boolean): void {
