@@ -7,7 +7,7 @@ import { parseArgs } from "node:util";
 import { median } from "../median.ts";
 import { brief, positive } from "./main.ts";
 import { SecureCluster } from "./secure-cluster.ts";
-import { runTool, type SimpleLoad, type WatchLoad } from "./simple-load.ts";
+import { runClient, runTool, type SimpleLoad, type WatchLoad } from "./simple-load.ts";
 
 const put = { kind: "put", valueBytes: 4096, keyCount: 5000, clients: 64, total: 12_000 } as const;
 /** The rows, in the order in which they run. With several members, a row shows the one with the busiest thread: the leader. */
@@ -20,6 +20,8 @@ const rows: Readonly<Record<string, { readonly members: number; readonly load: S
   "put-256k": { members: 1, load: { ...put, valueBytes: 256 * 1024, clients: 8, total: 600 } },
   "leader-put-64": { members: 3, load: put },
 };
+/** Not a row of the table: whether one thread beside the main one helps on two cores. */
+const parallel = "parallel";
 const tableHead = [
   "| load | I/O threads | busiest thread, µs | all threads, µs | etcd, µs | cores with which etcd catches up | per second: ours / etcd | anonymous MB |",
   "| --- | --- | --- | --- | --- | --- | --- | --- |",
@@ -51,7 +53,13 @@ export async function main(args: string[], ours: string): Promise<number> {
   };
   const { values } = parseArgs({ args, options });
   const names = values.only?.split(",") ?? Object.keys(rows);
-  if (names.some((name) => !(name in rows))) throw new Error(`--only takes some of ${Object.keys(rows).join(",")}`);
+  if (values.only === parallel)
+    return compareParallel(values.exec ?? ours, {
+      tool: values.benchmark ?? "benchmark",
+      rounds: positive("--rounds", values.rounds ?? "3"),
+    });
+  if (names.some((name) => !(name in rows)))
+    throw new Error(`--only takes ${parallel}, or some of ${Object.keys(rows).join(",")}`);
   const run = { tool: values.benchmark ?? "benchmark", scale: positive("--scale", values.scale ?? "1") };
   const counts = (values["io-threads"] ?? "0,8").split(",");
   const etcd: Side = { binary: values.etcd ?? "etcd", flags: [], rounds: new Map() };
@@ -95,6 +103,34 @@ async function runRound(
   } finally {
     await cluster.stop();
   }
+}
+
+/** Prints the rate of pages that our own client gets, which does not decode them, and the p99 of one client's puts beside such pages. */
+async function compareParallel(binary: string, { tool, rounds }: { tool: string; rounds: number }): Promise<number> {
+  const pages = { kind: "page", limit: 500, clients: 4, total: 400 } as const;
+  const sides = [0, 1].map((count) => ({ count, rates: [] as number[], p99s: [] as number[] }));
+  for (let round = 0; round < rounds; round++) {
+    for (const { count, rates, p99s } of sides) {
+      const cluster = await SecureCluster.start(binary, 1, [`--io-threads=${count}`]);
+      try {
+        await runTool(cluster, { ...put, tool });
+        await runClient(cluster, pages);
+        rates.push((await runClient(cluster, pages)).throughput);
+        let isPutting = true;
+        const puts = runTool(cluster, { ...put, clients: 1, total: 500, tool }).finally(() => {
+          isPutting = false;
+        });
+        while (isPutting) await runClient(cluster, pages);
+        p99s.push((await puts).p99Ms);
+      } finally {
+        await cluster.stop();
+      }
+    }
+  }
+  console.log("| I/O threads | pages per second | p99 of puts beside pages, ms |\n| --- | --- | --- |");
+  for (const { count, rates, p99s } of sides)
+    console.log(`| ${count} | ${brief(median(rates)!)} | ${brief(median(p99s)!)} |`);
+  return 0;
 }
 
 /** Returns the time that each thread of a process has run, by thread ID. */
