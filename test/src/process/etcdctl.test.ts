@@ -96,7 +96,7 @@ test("bash completes commands, flags and their values", async () => {
     return (await run("bash", ["-c", script.join("\n")])).stdout.trim();
   };
   assert.equal(await offersFor("etcdctl mem"), "member");
-  assert.equal(await offersFor("etcdctl member "), "add list promote remove update");
+  assert.equal(await offersFor("etcdctl member "), "add leave list promote remove update");
   assert.equal(await offersFor("etcdctl get k --ord"), "--order");
   assert.equal(await offersFor("etcdctl get k --order D"), "DESCEND");
   assert.equal(await offersFor("etcdctl get k --order=D"), "DESCEND");

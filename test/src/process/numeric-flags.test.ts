@@ -24,6 +24,9 @@ const restricted: Readonly<Record<string, readonly string[]>> = {
   "quota-backend-bytes": ["0", "-1", "33554433", ...beyond32Bits],
   "max-request-bytes": ["1001", ...beyond32Bits, "18446744073709551615"],
   "max-txn-ops": ["1", "3", ...beyond32Bits],
+  "min-voters": ["1", "3", "2147483648", "4294967295"],
+  // Any other value needs --join.
+  "bootstrap-expect": ["0"],
   "max-concurrent-streams": ["0", "3", "2147483648", "4294967295"],
   "compaction-batch-limit": ["0", "-1", "101", ...beyond32Bits],
   "compact-hash-check-time": ["1ns", "271.5ms", "596h31m23.648s", "2562047h"],
