@@ -1,6 +1,7 @@
 /**
  * Checks the files in `deploy/`. Needs helm, kube-apiserver, prometheus, promtool, docker-compose, rclone and systemd-analyze on PATH,
  * PostgreSQL, and no container engine. `--only WORD` selects checks; `--clone` builds the image from a clone instead of the release archive.
+ * `--sample` runs only the first scenario of the chart.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,12 +14,12 @@ import { checkSystemdUnit } from "./systemd.ts";
 
 /** Runs the checks and prints each result; returns the exit code. */
 export async function main(args: readonly string[]): Promise<number> {
-  const options = parseOptions(args, ["only", "clone"]);
+  const options = parseOptions(args, ["only", "clone", "sample"]);
   const checks = Object.entries({
     "systemd unit": checkSystemdUnit,
     "image: build steps and entry point": (dir: string) => checkImage(dir, { fromClone: "clone" in options }),
     "monitoring: compose file, alert rules and Grafana queries": checkMonitoring,
-    ...chartChecks,
+    ...("sample" in options ? Object.fromEntries(Object.entries(chartChecks).slice(0, 1)) : chartChecks),
   }).filter(([title]) => title.includes(textOption(options, "only", "")));
   let failures = checks.length === 0 ? 1 : 0;
   for (const [title, check] of checks) {
