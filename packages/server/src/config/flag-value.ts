@@ -67,8 +67,8 @@ const threadsMax = 16;
 
 function parseThreadCount(text: string): Parsed<number | "auto"> {
   const word = text.trim().toLowerCase();
-  if (word === "" || word === "auto") return accept("auto");
-  return /^\d+$/.test(word) && Number(word) <= threadsMax
+  if (word === "auto") return accept("auto");
+  return /^\d*$/.test(word) && Number(word) <= threadsMax
     ? accept(Number(word))
     : refuse(`expected auto, or 0 to ${threadsMax}`);
 }
