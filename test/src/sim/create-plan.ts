@@ -79,7 +79,7 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
   // A forced start may lose users and roles that somebody was told of.
   const auth = ending.forcedStart === undefined && !isLean ? drawAuth({ seed, durationMs }) : [];
   for (const [at, { atMs, what }] of auth.entries()) add(atMs, what, at % hosts);
-  if (witness) for (const { atMs, what } of drawWitness({ seed, hosts, durationMs })) add(atMs, what);
+  if (witness) for (const { atMs, what, host } of drawWitness({ seed, hosts, durationMs })) add(atMs, what, host);
   steps.sort((a, b) => a.atMs - b.atMs);
   const v2Dialect = seed % 3 === 0 ? "2.3" : "3.4";
   const plan = { seed, hosts, bootstrapMembers, durationMs, snapshotCount, v2Dialect, ...ending, steps } as const;

@@ -1,11 +1,19 @@
-/** The steps that a schedule with a witness adds: partitions of members and witness, a bad network to it, and the operator's changes. */
+/**
+ * The steps that a schedule with a witness adds: partitions of members and witness, a bad network to it, the operator's changes, and a
+ * bystander's lock.
+ */
 import { SeededRandom } from "@etcd-ts/server/testing";
-import type { FaultSpec, WitnessSpec } from "./step.ts";
+import { plainPut } from "./forced-start.ts";
+import type { CallSpec, FaultSpec, WitnessSpec } from "./step.ts";
 
-/** A step before it gets its number and host. */
+/** The bystander's lease. Its number is above those of other clients, and its TTL is shorter than a partition. */
+const lock = { lease: 1000, ttl: 2, grantMs: 2_000, renewalMs: 500 } as const;
+
+/** A step before it gets its number. Without a host, it gets a random one. */
 interface Drawn {
   readonly atMs: number;
-  readonly what: FaultSpec | WitnessSpec;
+  readonly what: CallSpec | FaultSpec | WitnessSpec;
+  readonly host?: number;
 }
 
 /** Returns the number of hosts: four for every third seed, else two. */
@@ -31,6 +39,18 @@ export function drawWitness({ seed, hosts, durationMs }: { seed: number; hosts: 
     const what = pick([place, place, { kind: "witnessSet" }, { kind: "witnessRemove" }] as const);
     drawn.push({ atMs: span().atMs, what });
   }
+  return [...drawn, ...holdLock(hosts, durationMs)];
+}
+
+/** Takes a lock before the first partition, and renews it at every member: a deposed leader must promise no more time. */
+function holdLock(hosts: number, durationMs: number): Drawn[] {
+  const { lease, ttl, grantMs, renewalMs } = lock;
+  const drawn: Drawn[] = [
+    { atMs: grantMs, what: { kind: "grant", lease, ttl } },
+    { atMs: grantMs + 200, what: { ...plainPut, key: "lock", value: "held", lease } },
+  ];
+  for (let atMs = grantMs + renewalMs; atMs < durationMs; atMs += renewalMs)
+    for (let host = 0; host < hosts; host++) drawn.push({ atMs, host, what: { kind: "keepAlive", lease } });
   return drawn;
 }
 
