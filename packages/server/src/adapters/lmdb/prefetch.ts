@@ -8,7 +8,7 @@
 import { totalmem } from "node:os";
 import { compareBytes } from "../../lib/bytes.ts";
 import type { Bucket } from "../../ports/index.ts";
-import { containerMemoryBytes } from "../os/container-memory.ts";
+import { containerMemoryBytes } from "../os/container-limits.ts";
 import { type Environment, pagesOf, statsOf } from "./environment.ts";
 import { loadLeaves } from "./file/index.ts";
 import { bodyDatabases, pageBytes } from "./record-format.ts";

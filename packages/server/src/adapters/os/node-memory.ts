@@ -12,7 +12,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { measureMemory, runInNewContext } from "node:vm";
 import type { Logger, MemoryUse, ProcessMemory } from "../../ports/index.ts";
-import { containerMemoryBytes, readOrEmpty } from "./container-memory.ts";
+import { containerMemoryBytes, readOrEmpty } from "./container-limits.ts";
 
 const mebibyte = 1024 * 1024;
 /** The part of V8's heap limit that is set aside for the young generation: three times `--max-semi-space-size` of bin/etcd. */

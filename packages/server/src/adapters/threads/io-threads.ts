@@ -7,6 +7,7 @@ import { availableParallelism } from "node:os";
 import { MessageChannel, Worker } from "node:worker_threads";
 import type { GrpcServer, WireLimits, WireObserver } from "@etcd-ts/wire";
 import type { Clock, Logger } from "../../ports/index.ts";
+import { containerCores } from "../os/container-limits.ts";
 import { IoThread, type ThreadedListener, type ThreadHandle } from "./io-thread.ts";
 import { sharedWords, type ThreadSettings, threadKinds } from "./protocol.ts";
 import type { ThreadData } from "./thread-sockets.ts";
@@ -44,7 +45,7 @@ export interface IoThreadsOptions {
 /** Returns the number of threads for a value of `--io-threads` in this process, and logs why if Node allows none. */
 export function ioThreadCount(
   wanted: number | "auto",
-  { memoryBytes, log, cores = availableParallelism() }: { memoryBytes: number; log: Logger; cores?: number },
+  { memoryBytes, log, cores = usableCores() }: { memoryBytes: number; log: Logger; cores?: number },
 ): number {
   // Half of the cores are left to the main thread, the store and V8.
   const fitting =
@@ -56,6 +57,10 @@ export function ioThreadCount(
   const message = "running without I/O threads: this release of Node cannot transfer sockets";
   log[wanted === "auto" ? "info" : "warn"](message, { "io-threads": wanted, runtime: process.version });
   return 0;
+}
+
+function usableCores(): number {
+  return Math.min(availableParallelism(), containerCores());
 }
 
 /** Returns whether Node can transfer sockets to threads: it then objects only to the state of an unconnected one. */
