@@ -4,7 +4,7 @@ import type { Clock } from "../../ports/index.ts";
 import { FileRecords } from "../lmdb/file-records.ts";
 import { type Channel, kept } from "./channel.ts";
 import { decodeJson, kvsKinds, requestKinds } from "./protocol.ts";
-import type { ThreadRecord } from "./ring.ts";
+import { copyBytes, type ThreadRecord } from "./ring.ts";
 
 /** A thread reads for this long, and then turns to its connections. */
 const sliceMs = 2;
@@ -59,7 +59,7 @@ export class ThreadKvs {
   #records: FileRecords | undefined;
 
   constructor(reads: ThreadReads) {
-    this.buffer = new KvsBuffer(reads.memory);
+    this.buffer = new KvsBuffer(reads.memory, copyBytes);
     this.#reads = reads;
   }
 

@@ -20,6 +20,10 @@ const idleBytesMax = 6 * mebibyte;
 const fieldHead = new Uint8Array(6).fill(kvsTag, 0, 1);
 const noBytes = new Uint8Array(0);
 
+/** Copies all of `source` to `target[offset…]`. */
+type Copy = (source: Uint8Array, target: Uint8Array, offset: number) => void;
+const copyWithSet: Copy = (source, target, offset) => target.set(source, offset);
+
 /** The memory that the buffers of one member share. */
 export class KvsMemory {
   readonly #pool = new BufferPool(idleBytesMax);
@@ -50,6 +54,7 @@ export class KvsMemory {
 /** The key-values of one response. Call `discard` when it is no longer needed. */
 export class KvsBuffer {
   readonly #memory: KvsMemory;
+  readonly #copy: Copy;
   /** All are full, except for the last. */
   readonly #chunks: Uint8Array[] = [];
   #last: Uint8Array = noBytes;
@@ -57,8 +62,10 @@ export class KvsBuffer {
   #sizeBytes = 0;
   #isComplete = true;
 
-  constructor(memory: KvsMemory) {
+  /** Pass `copy` if key-values come from shared memory, which `set` copies byte by byte. */
+  constructor(memory: KvsMemory, copy = copyWithSet) {
     this.#memory = memory;
+    this.#copy = copy;
   }
 
   /** Encoded size of all key-values that were added, whether they are still held or not. */
@@ -86,7 +93,7 @@ export class KvsBuffer {
     if (start + headBytes + kv.length <= this.#last.length) {
       this.#last[start] = kvsTag;
       writeVarint32(this.#last, start + headBytes, kv.length);
-      this.#last.set(kv, start + headBytes);
+      this.#copy(kv, this.#last, start + headBytes);
       this.#lastFilled += headBytes + kv.length;
     } else {
       writeVarint32(fieldHead, headBytes, kv.length);
@@ -131,7 +138,7 @@ export class KvsBuffer {
         this.#chunks.push(this.#last);
       }
       const part = bytes.subarray(at, at + chunkBytes - this.#lastFilled);
-      this.#last.set(part, this.#lastFilled);
+      this.#copy(part, this.#last, this.#lastFilled);
       this.#lastFilled += part.length;
       at += part.length;
     }
