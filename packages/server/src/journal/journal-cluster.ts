@@ -99,6 +99,7 @@ export class JournalCluster implements ClusterOperations {
       ...shared,
       network: mailbox,
       lessor: member.lessor,
+      store: member.store,
       confirmLeadership: async () => member.isLeader && (await catchUp(member)) === undefined && member.isLeader,
       confirmQuorum: async () =>
         member.isLeader && (await new Promise((done) => member.confirmQuorum(done))) === undefined && member.isLeader,
@@ -178,7 +179,7 @@ export class JournalCluster implements ClusterOperations {
     if (!keys || lease === undefined || lease instanceof Error) return lease;
     const error = member.store.isWriteSuspended ? await catchUp(member) : undefined;
     if (error !== undefined) return error;
-    return lessor.exists(id) ? { ...lease, keys: lessor.keys(id) } : undefined;
+    return member.store.betweenWrites(() => (lessor.exists(id) ? { ...lease, keys: lessor.keys(id) } : undefined));
   }
 
   #versionOf(id: bigint): PeerResponse {

@@ -94,6 +94,8 @@ export class MvccStore {
   #isWriting = false;
   /** Set between two slices of a write transaction. Settles when that ends. */
   #suspension: Promise<void> | undefined;
+  /** The reads of `betweenWrites` that wait for it. */
+  readonly #waitingReads: (() => void)[] = [];
   /** Keys that a write transaction handles between two pauses. */
   readonly sliceKeys: number;
   /** The index that `prepareReload` has built for the next `reload`. */
@@ -172,6 +174,16 @@ export class MvccStore {
   /** Whether a write transaction is between two slices. Key and byte counts then include its changes so far; reads do not. */
   get isWriteSuspended(): boolean {
     return this.#suspension !== undefined;
+  }
+
+  /** Reads what writes change in place, such as a lease's keys: now, or as the suspended write ends and before the next begins. */
+  betweenWrites<Result>(read: () => Result): Promise<Result> {
+    const suspension = this.#suspension;
+    if (suspension === undefined) return Promise.resolve(read());
+    return new Promise((resolve, reject) => {
+      this.#waitingReads.push(() => resolve(read()));
+      suspension.catch(reject);
+    });
   }
 
   /** Number of keys that exist now. */
@@ -359,7 +371,9 @@ export class MvccStore {
       throw error;
     }
     settle.resolve();
-    return this.#end(txn);
+    const applied = this.#end(txn);
+    for (const read of this.#waitingReads.splice(0)) read();
+    return applied;
   }
 
   #begin(leases: LeaseAttachments): WriteTxn {

@@ -14,6 +14,7 @@ function memberWith(confirmed: boolean) {
   lessor.grant(1n, 10);
   clock.advance(1000);
   const calls = new LeaseCalls({
+    store: { betweenWrites: async (read) => read() },
     lessor,
     clock,
     network: { request: () => Promise.reject(new Error("unreachable")) },
@@ -45,6 +46,7 @@ test("an answer of the leader that makes no sense is asked for again, within bou
   const clock = new FakeClock();
   const common = { clock, log: silentLogger, metrics: new RecordedMetrics() };
   const calls = new LeaseCalls({
+    store: { betweenWrites: async (read) => read() },
     lessor: Lessor.open({ ...common, backend: new MemoryBackend(), options: { minTtl: 1 } }),
     clock,
     network: { request: async () => ({ status: 200, headers: {}, body: Uint8Array.of(255, 255) }) },

@@ -12,6 +12,7 @@ import {
 } from "@etcd-ts/proto";
 import type { LeaseTimeToLive, Lessor } from "../../lease/index.ts";
 import { waitMs } from "../../lib/wait.ts";
+import type { MvccStore } from "../../mvcc/index.ts";
 import type { Clock, PeerNetwork, PeerResponse } from "../../ports/index.ts";
 
 const retryMs = 50;
@@ -22,6 +23,7 @@ export type RenewedHere = { readonly ttl: number } | "leaseNotFound" | "notLeade
 /** Dependencies of `LeaseCalls`: the local lessor, and the network for forwarding to the leader. */
 export interface LeaseCallsParts {
   readonly lessor: Lessor;
+  readonly store: Pick<MvccStore, "betweenWrites">;
   readonly network: Pick<PeerNetwork, "request">;
   readonly clock: Clock;
   readonly timeoutMs: number;
@@ -95,7 +97,9 @@ export class LeaseCalls {
     options: { readonly keys: boolean },
   ): Promise<{ readonly lease: LeaseTimeToLive | undefined } | undefined> {
     if (!(await this.#parts.confirmLeadership())) return undefined;
-    return { lease: this.#parts.lessor.timeToLive(id, options) };
+    const { lessor, store } = this.#parts;
+    const read = () => ({ lease: lessor.timeToLive(id, options) });
+    return options.keys ? store.betweenWrites(read) : read();
   }
 
   /** Runs `here` if this member is the leader, and otherwise forwards `request` to the leader. Retries until the timeout. */

@@ -102,6 +102,7 @@ export class MemberCluster {
     this.leases = new LeaseCalls({
       ...shared,
       lessor: member.lessor,
+      store: member.store,
       confirmLeadership: () => this.#leadershipConfirmed(),
       confirmQuorum: () => this.#quorumConfirmed(),
       proposeCheckpoint: (request, done) => member.propose("leaseCheckpoint", request, done),

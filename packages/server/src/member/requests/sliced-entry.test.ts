@@ -12,14 +12,16 @@ import { countOf, FakeCluster, FakeHost, text } from "../testing/index.ts";
 
 const keyCount = 120;
 const options = { applySliceKeys: 1, snapshotCount: 5, snapshotCatchupEntries: 1 };
-const putOf = (key: string) => PutRequest.create({ key: text(key) });
+const putOf = (key: string, lease = 0n) => PutRequest.create({ key: text(key), lease });
 const ignore = () => {};
 
 /** Runs the fakes of a host or a cluster. */
 type Time = Pick<FakeHost, "until">;
 
-async function fill(time: Time, member: Member): Promise<void> {
-  const success = Array.from({ length: keyCount }, (_, at) => RequestOp.create({ requestPut: putOf(`big/${at}`) }));
+async function fill(time: Time, member: Member, lease = 0n): Promise<void> {
+  const success = Array.from({ length: keyCount }, (_, at) =>
+    RequestOp.create({ requestPut: putOf(`big/${at}`, lease) }),
+  );
   member.propose("txn", TxnRequest.encode(TxnRequest.create({ success })), ignore);
   await time.until(() => member.store.keyCount === keyCount);
 }
@@ -61,6 +63,37 @@ test("reads and hashes see the state before the entry, and a snapshot the state 
   assert.deepEqual(during, await cluster.finish(hashOf(member, 3)));
   assert.equal(await cluster.finish(hashing), await cluster.finish(member.store.hash()));
 });
+
+for (const log of ["Raft", "a journal"]) {
+  test(`on ${log}, the keys of a lease are never those from the middle of an entry`, async () => {
+    const cluster = await (log === "Raft" ? FakeCluster.start(3, options) : new FakeJournalCluster(options).found(3));
+    const members = cluster.hosts.map(({ member }) => member!);
+    await cluster.finish(Promise.all(members.map((member) => member.published())));
+    const member = members.find(({ isLeader }) => isLeader)!;
+    member.propose("leaseGrant", LeaseGrantRequest.encode({ id: 1n, ttl: 10 }), ignore);
+    await fill(cluster, member, 1n);
+    const counts: Promise<unknown>[] = [];
+    const countKeys = () => {
+      const leases = members.map(({ cluster }) => cluster.leases.timeToLive(1n, { keys: true }));
+      counts.push(
+        ...leases.map((lease) => lease.then((found) => (found instanceof Error ? found : found?.keys.length))),
+      );
+    };
+    for (const [prefix, left] of [
+      ["big/1", 89],
+      ["big/2", 78],
+      ["big/", 0],
+    ] as const) {
+      // A read that is confirmed together with the entry resumes after its first slice.
+      countKeys();
+      const range = DeleteRangeRequest.create({ key: text(prefix), rangeEnd: text(`${prefix}~`) });
+      member.propose("deleteRange", DeleteRangeRequest.encode(range), ignore);
+      await cluster.until(() => member.store.keyCount === left && !member.store.isWriteSuspended);
+    }
+    for (const count of await cluster.finish(Promise.all(counts)))
+      assert.ok([keyCount, 89, 78, 0].includes(count as number), `${count} keys`);
+  });
+}
 
 test("a member that is killed in the middle has committed none of the entry, and applies it again", async () => {
   const cluster = await FakeCluster.start(3, options);
