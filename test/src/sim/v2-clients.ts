@@ -25,6 +25,9 @@ const methods = {
   read: "GET",
 } as const;
 const flag = (is: boolean) => (is ? "true" : undefined);
+/** Requests that wait for a quorum commit at once. More than this could pass through a member's history before it is dumped. */
+const pendingMax = 600;
+const pendingMs = 10_000;
 /** A request that nobody gives up. */
 const never = new AbortController().signal;
 
@@ -48,7 +51,9 @@ export class V2Clients {
 
   /** Sends many writes at once. */
   flood(count: number, target: V2Target): void {
-    for (let i = 0; i < count; i++) {
+    const sinceMs = this.#world.clock.nowMs() - pendingMs;
+    const pending = this.#history.calls.filter(({ index, calledMs }) => index === undefined && calledMs > sinceMs);
+    for (let i = 0; i < Math.min(count, pendingMax - pending.length); i++) {
       this.ask({ method: "PUT", key: `/f/${i % 5}`, form: { value: `f${target.step}.${i}` } }, target);
     }
   }
