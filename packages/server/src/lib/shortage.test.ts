@@ -8,6 +8,7 @@ test("a shortage is recognized by code, by number, by text, and as a cause", () 
   assert.equal(shortageOf(coded("EMFILE")), "too many open files");
   assert.equal(shortageOf(coded(28)), "no space left on device");
   assert.equal(shortageOf(new Error("Too many open files")), "too many open files");
+  assert.equal(shortageOf(new Error("Cannot read package config /a: too many open files.")), "too many open files");
   assert.equal(shortageOf(new RangeError("Array buffer allocation failed")), "cannot allocate memory");
   assert.equal(messageWithShortage(new Error("copy", { cause: coded("ENOSPC") })), "copy: no space left on device");
 });

@@ -24,8 +24,8 @@ export function shortageOf(error: unknown): string | undefined {
   for (let depth = 0; depth < causeDepthMax && cause instanceof Error; depth++) {
     const known = shortages.get((cause as { code?: unknown }).code);
     if (known !== undefined) return known;
-    // Some native calls give the system's text and no code.
-    const text = cause.message.toLowerCase();
+    // Some native calls give only the system's text. Node 26 ends its error for an unreadable package.json with it.
+    const text = /(?:^|: )([^:]*?)\.?$/.exec(cause.message.slice(-64).toLowerCase())?.[1] ?? "";
     if ([noSpace, noDescriptors, noMemory].includes(text)) return text;
     // V8 gives a failed allocation no code.
     if (cause instanceof RangeError && cause.message.includes("allocation failed")) return noMemory;
