@@ -71,9 +71,13 @@ export class ForwardedUnary extends Forwarded {
     this.#call = call;
   }
 
-  /** Passes the waiting pieces to the call: while it has room, or all of them if `isForced`. */
-  feed({ isForced = false } = {}): void {
+  /** Passes the waiting pieces to the call: while it has room and the thread has time, or all of them if `isForced`. */
+  resume({ isForced = false } = {}): void {
     while (this.#waiting.length > 0 && (this.#hasRoom || isForced)) {
+      if (!isForced && !this.#reads.hasTime()) {
+        this.#reads.wait(this);
+        return this.noteRoom(false);
+      }
       const next = this.#waiting[0]!.next();
       if (next.done === true) this.#waiting.shift();
       else {
@@ -117,14 +121,14 @@ export class ForwardedUnary extends Forwarded {
     this.#pieces = this.#call.replyInPieces(sizeBytes);
     this.#pieces.onWritable(() => {
       this.#hasRoom = true;
-      this.feed();
+      this.resume();
     });
   }
 
   #add(sizeBytes: number, pieces: Iterator<Uint8Array>): void {
     this.waitingBytes += sizeBytes;
     this.#waiting.push(pieces);
-    this.feed();
+    this.resume();
   }
 }
 

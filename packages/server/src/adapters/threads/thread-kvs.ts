@@ -6,16 +6,21 @@ import { type Channel, kept } from "./channel.ts";
 import { decodeJson, kvsKinds, requestKinds } from "./protocol.ts";
 import { copyBytes, type ThreadRecord } from "./ring.ts";
 
-/** A thread reads for this long, and then turns to its connections. */
-const sliceMs = 2;
+/** A thread reads and sends large responses for this long, and then turns to other calls. */
+const sliceMs = 0.25;
+
+/** Work that goes on in a later slice. */
+interface Resumable {
+  resume(): void;
+}
 
 /** The time and memory that the ranges of one thread share. */
 export class ThreadReads {
   readonly memory: KvsMemory;
   readonly channel: Channel;
   readonly #clock: Clock;
-  /** The ranges with records that wait for time, in the order of their turns. */
-  readonly #waiting = new Set<ThreadKvs>();
+  /** The work that waits for time, in the order of its turns. */
+  readonly #waiting = new Set<Resumable>();
   /** The end of this turn's slice, once it has begun. */
   #endMs: number | undefined;
 
@@ -25,7 +30,7 @@ export class ThreadReads {
     this.#clock = clock;
   }
 
-  /** Returns whether a record may be read in this turn. */
+  /** Returns whether a record may be read or a piece sent in this turn. */
   hasTime(): boolean {
     const nowMs = this.#clock.nowMs();
     if (this.#endMs !== undefined) return nowMs < this.#endMs;
@@ -34,17 +39,17 @@ export class ThreadReads {
     return true;
   }
 
-  /** Calls the range's `resume` in a later turn. Only after `hasTime` has returned false. */
-  wait(kvs: ThreadKvs): void {
-    this.#waiting.add(kvs);
+  /** Calls `resume` in a later turn. Only after `hasTime` has returned false. */
+  wait(work: Resumable): void {
+    this.#waiting.add(work);
   }
 
   readonly #nextSlice = (): void => {
     this.#endMs = undefined;
-    for (const kvs of this.#waiting) {
+    for (const work of this.#waiting) {
       if (!this.hasTime()) return;
-      this.#waiting.delete(kvs);
-      kvs.resume();
+      this.#waiting.delete(work);
+      work.resume();
     }
   };
 }

@@ -288,7 +288,7 @@ export class ThreadServer {
     const isUnderPressure = Atomics.load(shared, sharedWords.isUnderPressure) === 1;
     const tightBytes = shareOf(budgets.connectionBytes / (isUnderPressure ? 4 : 1));
     if (heldBytes <= tightBytes) return 0;
-    for (const unary of [...this.#inPieces]) unary.feed({ isForced: true });
+    for (const unary of [...this.#inPieces]) unary.resume({ isForced: true });
     return this.#grpc.shed(shareOf(budgets.connectionBytes)) + this.#grpc.shed(tightBytes, { sparesUploads: true });
   }
 }
