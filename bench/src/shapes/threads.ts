@@ -6,20 +6,23 @@ import { readdirSync, readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { median } from "../median.ts";
 import { brief, positive } from "./main.ts";
+import { compareParallel } from "./parallel.ts";
 import { SecureCluster } from "./secure-cluster.ts";
-import { runClient, runTool, type SimpleLoad, type WatchLoad } from "./simple-load.ts";
+import { runTool, type SimpleLoad, type WatchLoad } from "./simple-load.ts";
 
 const put = { kind: "put", valueBytes: 4096, keyCount: 5000, clients: 64, total: 12_000 } as const;
 /** The rows, in the order in which they run. With several members, a row shows the one with the busiest thread: the leader. */
 const rows: Readonly<Record<string, { readonly members: number; readonly load: SimpleLoad | WatchLoad }>> = {
   "put-64": { members: 1, load: put },
-  "page-500": { members: 1, load: { kind: "page", limit: 500, clients: 8, total: 600 } },
+  "page-500": { members: 1, load: { kind: "page", limit: 500, clients: 8, total: 400 } },
   // More than the record cache holds, so each page is read from the store.
-  "page-3500": { members: 1, load: { kind: "page", limit: 3500, clients: 4, total: 80 } },
-  "watch-50": { members: 1, load: { kind: "watch", valueBytes: 4096, clients: 50, total: 50_000 } },
-  "put-256k": { members: 1, load: { ...put, valueBytes: 256 * 1024, clients: 8, total: 600 } },
-  "leader-put-64": { members: 3, load: put },
+  "page-3500": { members: 1, load: { kind: "page", limit: 3500, clients: 4, total: 40 } },
+  "watch-50": { members: 1, load: { kind: "watch", valueBytes: 4096, clients: 50, total: 40_000 } },
+  "put-256k": { members: 1, load: { ...put, valueBytes: 256 * 1024, clients: 8, total: 400 } },
+  "leader-put-64": { members: 3, load: { ...put, total: 8000 } },
 };
+/** Each thread compiles its own code, from its share of the load. */
+const warmUpRounds = 3;
 /** Not a row of the table: whether one thread beside the main one helps on two cores. */
 const parallel = "parallel";
 const tableHead = [
@@ -29,12 +32,12 @@ const tableHead = [
 
 /** CPU time per operation of one member, operations per second, and memory afterwards. */
 type Figures = Readonly<Record<"busiestUs" | "allUs" | "throughput" | "anonymousMb", number>>;
+type ToolLoad = Parameters<typeof runTool>[1];
 
-/** A server to measure, and its figures of each round by row. */
+/** A server to measure. */
 interface Side {
   readonly binary: string;
-  readonly flags: readonly string[];
-  readonly rounds: Map<string, Figures[]>;
+  readonly ioThreads?: string;
 }
 
 /** Runs the command and returns its exit code. `ours` is the default of `--exec`. */
@@ -52,85 +55,56 @@ export async function main(args: string[], ours: string): Promise<number> {
     "io-threads": text,
   };
   const { values } = parseArgs({ args, options });
-  const names = values.only?.split(",") ?? Object.keys(rows);
-  if (values.only === parallel)
-    return compareParallel(values.exec ?? ours, {
-      tool: values.benchmark ?? "benchmark",
-      rounds: positive("--rounds", values.rounds ?? "3"),
-    });
+  const [binary, names] = [values.exec ?? ours, values.only?.split(",") ?? Object.keys(rows)];
+  const [tool, rounds] = [values.benchmark ?? "benchmark", positive("--rounds", values.rounds ?? "3")];
+  if (values.only === parallel) return compareParallel(binary, { put: { ...put, tool }, rounds });
   if (names.some((name) => !(name in rows)))
     throw new Error(`--only takes ${parallel}, or some of ${Object.keys(rows).join(",")}`);
-  const run = { tool: values.benchmark ?? "benchmark", scale: positive("--scale", values.scale ?? "1") };
-  const counts = (values["io-threads"] ?? "0,8").split(",");
-  const etcd: Side = { binary: values.etcd ?? "etcd", flags: [], rounds: new Map() };
-  const sides = counts.map((count): Side => {
-    return { binary: values.exec ?? ours, flags: [`--io-threads=${count}`], rounds: new Map() };
-  });
-  for (let round = positive("--rounds", values.rounds ?? "3"); round > 0; round--)
-    for (const side of [...sides, etcd]) for (const members of [1, 3]) await runRound(side, { ...run, names, members });
+  const scale = positive("--scale", values.scale ?? "1");
+  const sides = (values["io-threads"] ?? "0,8").split(",").map((ioThreads): Side => ({ binary, ioThreads }));
   console.log(tableHead);
-  for (const name of names)
-    for (const [i, side] of sides.entries())
-      console.log(`| ${[name, counts[i], ...cellsOf(name, side, etcd)].join(" | ")} |`);
+  for (const members of [1, 3]) {
+    const loads = Object.entries(rows)
+      .filter(([name, row]) => names.includes(name) && row.members === members)
+      .map(([name, { load }]) => ({ ...load, name, tool, total: Math.ceil(load.total * scale) }));
+    if (loads.length > 0) await printRows([{ binary: values.etcd ?? "etcd" }, ...sides], { members, loads, rounds });
+  }
   return 0;
 }
 
-/** Runs the selected rows of one cluster size on a fresh cluster. Half of each load comes first, as a warm-up. */
-async function runRound(
-  { binary, flags, rounds }: Side,
-  { tool, scale, names, members }: { tool: string; scale: number; names: readonly string[]; members: number },
+/** Starts a cluster for each side, of which the first is etcd, and prints the others' rows. The clusters take turns in each round. */
+async function printRows(
+  sides: readonly Side[],
+  { members, loads, rounds }: { members: number; loads: readonly (ToolLoad & { name: string })[]; rounds: number },
 ): Promise<void> {
-  const selected = Object.entries(rows).filter(([name, row]) => names.includes(name) && row.members === members);
-  if (selected.length === 0) return;
-  const cluster = await SecureCluster.start(binary, members, flags);
+  const clusters: SecureCluster[] = [];
   try {
-    await runTool(cluster, { ...put, total: put.keyCount, tool });
-    for (const [name, { load }] of selected) {
-      const total = Math.ceil(load.total * scale);
-      await runTool(cluster, { ...load, total: Math.ceil(total / 2), tool });
-      const before = cluster.pids.map(threadTimesUs);
-      const { throughput } = await runTool(cluster, { ...load, total, tool });
-      const spent = cluster.pids.map((pid, i) =>
-        [...threadTimesUs(pid)].map(([id, us]) => us - (before[i]!.get(id) ?? 0)),
-      );
-      const [times] = spent.sort((left, right) => Math.max(...right) - Math.max(...left));
-      const [busiestUs, allUs] = [Math.max(...times!) / total, times!.reduce((sum, us) => sum + us) / total];
-      rounds.set(name, [
-        ...(rounds.get(name) ?? []),
-        { busiestUs, allUs, throughput, anonymousMb: cluster.anonymousMb },
-      ]);
+    for (const { binary, ioThreads } of sides) {
+      clusters.push(await SecureCluster.start(binary, members, ioThreads ? [`--io-threads=${ioThreads}`] : []));
+      await runTool(clusters.at(-1)!, { ...put, total: put.keyCount, tool: loads[0]!.tool });
+    }
+    for (const load of loads) {
+      // etcd compiles nothing, so a short warm-up fills its caches.
+      for (const [i, cluster] of clusters.entries())
+        await runTool(cluster, { ...load, total: Math.ceil(load.total * (i === 0 ? 0.5 : warmUpRounds)) });
+      const figures = clusters.map((): Figures[] => []);
+      for (let round = 0; round < rounds; round++)
+        for (const [i, cluster] of clusters.entries()) figures[i]!.push(await measure(cluster, load));
+      for (let i = 1; i < sides.length; i++)
+        console.log(`| ${[load.name, sides[i]!.ioThreads, ...cellsOf(figures[i]!, figures[0]!)].join(" | ")} |`);
     }
   } finally {
-    await cluster.stop();
+    for (const cluster of clusters) await cluster.stop();
   }
 }
 
-/** Prints the rate of pages that our own client gets, which does not decode them, and the p99 of one client's puts beside such pages. */
-async function compareParallel(binary: string, { tool, rounds }: { tool: string; rounds: number }): Promise<number> {
-  const pages = { kind: "page", limit: 500, clients: 4, total: 400 } as const;
-  const sides = [0, 1].map((count) => ({ count, rates: [] as number[], p99s: [] as number[] }));
-  for (let round = 0; round < rounds; round++) {
-    for (const { count, rates, p99s } of sides) {
-      const cluster = await SecureCluster.start(binary, 1, [`--io-threads=${count}`]);
-      try {
-        await runTool(cluster, { ...put, tool });
-        await runClient(cluster, pages);
-        rates.push((await runClient(cluster, pages)).throughput);
-        let isPutting = true;
-        const puts = runTool(cluster, { ...put, clients: 1, total: 500, tool }).finally(() => {
-          isPutting = false;
-        });
-        while (isPutting) await runClient(cluster, pages);
-        p99s.push((await puts).p99Ms);
-      } finally {
-        await cluster.stop();
-      }
-    }
-  }
-  console.log("| I/O threads | pages per second | p99 of puts beside pages, ms |\n| --- | --- | --- |");
-  for (const { count, rates, p99s } of sides)
-    console.log(`| ${count} | ${brief(median(rates)!)} | ${brief(median(p99s)!)} |`);
-  return 0;
+async function measure(cluster: SecureCluster, load: ToolLoad): Promise<Figures> {
+  const before = cluster.pids.map(threadTimesUs);
+  const { throughput } = await runTool(cluster, load);
+  const spent = cluster.pids.map((pid, i) => [...threadTimesUs(pid)].map(([id, us]) => us - (before[i]!.get(id) ?? 0)));
+  const [times] = spent.sort((left, right) => Math.max(...right) - Math.max(...left));
+  const [busiestUs, allUs] = [Math.max(...times!) / load.total, times!.reduce((sum, us) => sum + us) / load.total];
+  return { busiestUs, allUs, throughput, anonymousMb: cluster.anonymousMb };
 }
 
 /** Returns the time that each thread of a process has run, by thread ID. */
@@ -139,8 +113,8 @@ function threadTimesUs(pid: number): Map<string, number> {
   return new Map(readdirSync(`/proc/${pid}/task`).map((id) => [id, timeOf(id)]));
 }
 
-function cellsOf(name: string, ours: Side, etcd: Side): string[] {
-  const of = ({ rounds }: Side, figure: keyof Figures) => median(rounds.get(name)!.map((figures) => figures[figure]))!;
+function cellsOf(ours: readonly Figures[], etcd: readonly Figures[]): string[] {
+  const of = (rounds: readonly Figures[], figure: keyof Figures) => median(rounds.map((round) => round[figure]))!;
   const [busiestUs, etcdUs] = [of(ours, "busiestUs"), of(etcd, "allUs")];
   return [
     ...[busiestUs, of(ours, "allUs"), etcdUs].map(brief),
