@@ -35,7 +35,13 @@ export { parseYaml } from "./os/parse-yaml.ts";
 export { notifyServiceManager, type ServiceState } from "./os/service-manager.ts";
 export { readStatefulSetSize, runProgram } from "./os/statefulset.ts";
 export { PostgresJournal } from "./postgres/postgres-journal.ts";
-export { IoThreads, type IoThreadsOptions, ioThreadCount, type ThreadMemory } from "./threads/io-threads.ts";
+export {
+  IoThreads,
+  type IoThreadsOptions,
+  ioThreadCount,
+  type ThreadMemory,
+  usableCores,
+} from "./threads/io-threads.ts";
 export { certificateExpiries } from "./tls/certificate-expiry.ts";
 export { openPeerTls, type PeerTlsConfig, PeerTlsMaterial } from "./tls/peer-tls-material.ts";
 export { provesDomain } from "./tls/secure-endpoint.ts";

@@ -86,6 +86,23 @@ test("sustained scans get a quarter of the time while writes arrive, and all of 
   assert.equal(workedMs.get("noisy"), 1000);
 });
 
+test("the work of I/O threads counts toward the share of scans, unless there are cores to spare", () => {
+  for (const [cores, expectedMs] of [
+    [2, 62],
+    [4, 125],
+    [8, 250],
+    [64, 250],
+  ] as const) {
+    const { world, scheduler, scan, runFor, workedMs } = fixture();
+    scheduler.countThreads(cores);
+    scan("noisy");
+    world.isWriting = true;
+    runFor(1000);
+    runFor(1000);
+    assert.ok(Math.abs(workedMs.get("noisy")! - expectedMs) < 5, `${cores} cores: ${[...workedMs]}`);
+  }
+});
+
 test("throttled scans run between writes, and keep their share if there is no gap", () => {
   const { world, scheduler, runFor, workedMs, work } = fixture();
   let collisions = 0;

@@ -18,6 +18,10 @@ import { ConnectionQueue, RecentUse } from "./connection-queue.ts";
 
 const turnMs = 1;
 const scanShare = 0.25;
+/** With I/O threads, all threads together spend about this multiple of a slice's time on it. */
+const threadedCost = 4;
+/** The share of all cores that long reads then get: the same as one thread's `scanShare` on two cores. */
+const machineShare = scanShare / 2;
 const burstMs = 100;
 const reserveMs = 4;
 /** Long reads stay throttled for this long after the last write. */
@@ -49,6 +53,7 @@ export class FairScheduler {
   /** Token bucket of long reads: the time that they may take before the next pause. */
   #creditMs = burstMs;
   #creditedAtMs: number;
+  #share = scanShare;
   #writeCount = 0;
   #wroteAtMs = Number.NEGATIVE_INFINITY;
   #isScheduled = false;
@@ -76,6 +81,11 @@ export class FairScheduler {
   /** Whether `runShort` would queue a read. */
   get isSaturated(): boolean {
     return this.#spentMs >= turnMs || this.#shortReads.size > 0;
+  }
+
+  /** Takes into account that I/O threads do most of the work of long reads, on a machine with this many cores. */
+  countThreads(cores: number): void {
+    this.#share = Math.min(scanShare, (machineShare * cores) / threadedCost);
   }
 
   /** Returns whether a connection's queued reads have taken little time lately. */
@@ -142,7 +152,7 @@ export class FairScheduler {
   #runSlice(): void {
     const { clock, writeCount, isWriteInFlight } = this.#parts;
     const startedMs = clock.nowMs();
-    this.#creditMs = Math.min(burstMs, this.#creditMs + (startedMs - this.#creditedAtMs) * scanShare);
+    this.#creditMs = Math.min(burstMs, this.#creditMs + (startedMs - this.#creditedAtMs) * this.#share);
     this.#creditedAtMs = startedMs;
     if (this.#creditMs < reserveMs && isWriteInFlight?.() === true) return this.#pause(turnMs);
     // The next call credits the share of this time.
@@ -152,7 +162,7 @@ export class FairScheduler {
     this.#writeCount = writeCount();
     // Time that nobody else wanted leaves no debt, and one slow slice (a page fault, a collection) leaves a small one.
     this.#creditMs = Math.max(this.#creditMs, startedMs - this.#wroteAtMs < writeMemoryMs ? -2 * turnMs : 0);
-    const pauseMs = -this.#creditMs / scanShare - tookMs;
+    const pauseMs = -this.#creditMs / this.#share - tookMs;
     if (pauseMs > 0) this.#pause(pauseMs);
   }
 

@@ -59,7 +59,8 @@ export function ioThreadCount(
   return 0;
 }
 
-function usableCores(): number {
+/** Returns the cores that this process may use, within its CPU affinity and its cgroup's quota. */
+export function usableCores(): number {
   return Math.min(availableParallelism(), containerCores());
 }
 

@@ -15,6 +15,7 @@ import {
   ioThreadCount,
   openSha256,
   PageServer,
+  usableCores,
 } from "../../adapters/index.ts";
 import {
   createGateway,
@@ -203,6 +204,7 @@ export class ClientServer {
     const count = ioThreadCount(config.ioThreads, { memoryBytes, log: ports.log });
     if (count === 0) return undefined;
     ports.log.info("starting I/O threads", { count });
+    member.overload.scheduler.countThreads(usableCores());
     return new IoThreads({ ...this.#threadOptions, count });
   }
 
