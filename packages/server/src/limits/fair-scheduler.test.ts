@@ -86,16 +86,22 @@ test("sustained scans get a quarter of the time while writes arrive, and all of 
   assert.equal(workedMs.get("noisy"), 1000);
 });
 
-test("the work of I/O threads counts toward the share of scans, unless there are cores to spare", () => {
+test("the bytes that scans leave to I/O threads count toward their share, and less so with more cores", () => {
+  // Each slice takes 0.5 ms here, and 1.5 ms on a thread.
   for (const [cores, expectedMs] of [
     [2, 62],
-    [4, 125],
-    [8, 250],
-    [64, 250],
+    [6, 125],
+    [1000, 250],
   ] as const) {
-    const { world, scheduler, scan, runFor, workedMs } = fixture();
+    const { world, scheduler, work, runFor, workedMs } = fixture();
+    const scan = () =>
+      scheduler.queueSlice("noisy", () => {
+        work("noisy");
+        scheduler.handedOver(2 ** 20);
+        scan();
+      });
     scheduler.countThreads(cores);
-    scan("noisy");
+    scan();
     world.isWriting = true;
     runFor(1000);
     runFor(1000);

@@ -18,10 +18,8 @@ import { ConnectionQueue, RecentUse } from "./connection-queue.ts";
 
 const turnMs = 1;
 const scanShare = 0.25;
-/** With I/O threads, all threads together spend about this multiple of a slice's time on it. */
-const threadedCost = 4;
-/** The share of all cores that long reads then get: the same as one thread's `scanShare` on two cores. */
-const machineShare = scanShare / 2;
+/** The time that an I/O thread takes to encrypt and send a byte. */
+const threadMsPerByte = 1.5 / 2 ** 20;
 const burstMs = 100;
 const reserveMs = 4;
 /** Long reads stay throttled for this long after the last write. */
@@ -53,7 +51,7 @@ export class FairScheduler {
   /** Token bucket of long reads: the time that they may take before the next pause. */
   #creditMs = burstMs;
   #creditedAtMs: number;
-  #share = scanShare;
+  #handedMsPerByte = 0;
   #writeCount = 0;
   #wroteAtMs = Number.NEGATIVE_INFINITY;
   #isScheduled = false;
@@ -83,9 +81,14 @@ export class FairScheduler {
     return this.#spentMs >= turnMs || this.#shortReads.size > 0;
   }
 
-  /** Takes into account that I/O threads do most of the work of long reads, on a machine with this many cores. */
+  /** Makes `handedOver` count: in full on two cores, and less on more, where the threads take less time from other work. */
   countThreads(cores: number): void {
-    this.#share = Math.min(scanShare, (machineShare * cores) / threadedCost);
+    this.#handedMsPerByte = threadMsPerByte * Math.min(1, 2 / cores);
+  }
+
+  /** Counts bytes that a long read has left to an I/O thread toward the share of long reads. */
+  handedOver(sizeBytes: number): void {
+    this.#creditMs -= sizeBytes * this.#handedMsPerByte;
   }
 
   /** Returns whether a connection's queued reads have taken little time lately. */
@@ -152,7 +155,7 @@ export class FairScheduler {
   #runSlice(): void {
     const { clock, writeCount, isWriteInFlight } = this.#parts;
     const startedMs = clock.nowMs();
-    this.#creditMs = Math.min(burstMs, this.#creditMs + (startedMs - this.#creditedAtMs) * this.#share);
+    this.#creditMs = Math.min(burstMs, this.#creditMs + (startedMs - this.#creditedAtMs) * scanShare);
     this.#creditedAtMs = startedMs;
     if (this.#creditMs < reserveMs && isWriteInFlight?.() === true) return this.#pause(turnMs);
     // The next call credits the share of this time.
@@ -162,7 +165,7 @@ export class FairScheduler {
     this.#writeCount = writeCount();
     // Time that nobody else wanted leaves no debt, and one slow slice (a page fault, a collection) leaves a small one.
     this.#creditMs = Math.max(this.#creditMs, startedMs - this.#wroteAtMs < writeMemoryMs ? -2 * turnMs : 0);
-    const pauseMs = -this.#creditMs / this.#share - tookMs;
+    const pauseMs = -this.#creditMs / scanShare - tookMs;
     if (pauseMs > 0) this.#pause(pauseMs);
   }
 

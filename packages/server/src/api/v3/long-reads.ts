@@ -75,6 +75,11 @@ export class LongReads {
     this.snapshots = new Places(snapshotsMax, () => false, { checksMemory: false, isThrottled: false });
   }
 
+  /** Counts bytes of a response that an I/O thread will send. */
+  handedOver(sizeBytes: number): void {
+    this.#scheduler.handedOver(sizeBytes);
+  }
+
   /**
    * Starts a read that may take a millisecond before it responds or calls `run`: now, or in its connection's turn. Passes any
    * exception to `fail`. Does nothing if the call is cancelled by then.

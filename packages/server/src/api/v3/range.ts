@@ -192,18 +192,19 @@ function* collectOnThread(
 }
 
 function respondFromThread(
-  { member, call }: RangeCall,
+  { member, reads, call }: RangeCall,
   { cursor, sizeBytes }: { cursor: RangeCursor; sizeBytes: number },
 ): void {
   const [head, tail] = envelopeOf(member.header(cursor.headerRevision), cursor);
   const pieces = call.replyInPieces(head.length + sizeBytes + tail.length);
   pieces.write(head);
+  reads.handedOver(sizeBytes);
   call.remoteKvs!.send();
   pieces.write(tail);
 }
 
 /** Sends a range that was read to its end, with backpressure. */
-function* respondInPieces({ member, call }: RangeCall, range: OpenRange): LongRead {
+function* respondInPieces({ member, reads, call }: RangeCall, range: OpenRange): LongRead {
   const [head, tail] = envelopeOf(member.header(range.cursor.headerRevision), range.cursor);
   const sizeBytes = head.length + range.kvs.sizeBytes + tail.length;
   if (sizeBytes > messageBytesMax) {
@@ -213,6 +214,7 @@ function* respondInPieces({ member, call }: RangeCall, range: OpenRange): LongRe
   const pieces = call.replyInPieces(sizeBytes);
   pieces.write(head);
   for (const bytes of range.kvs.isComplete ? range.kvs.drain() : readAgain(range.cursor)) {
+    if (call.remoteKvs !== undefined) reads.handedOver(bytes.length);
     yield pieces.write(bytes) ? undefined : pieces;
   }
   pieces.write(tail);
