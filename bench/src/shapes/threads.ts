@@ -34,7 +34,7 @@ const tableHead = [
 type Figures = Readonly<Record<"busiestUs" | "allUs" | "throughput" | "anonymousMb", number>>;
 type ToolLoad = Parameters<typeof runTool>[1];
 
-/** A server to measure. */
+/** A server to measure: ours with a setting of `--io-threads`, or etcd without. */
 interface Side {
   readonly binary: string;
   readonly ioThreads?: string;
