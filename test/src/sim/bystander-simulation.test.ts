@@ -51,7 +51,7 @@ test("renewals move on from a leader that is paused or whose disk hangs", async 
     assert.equal(await simulateBystanders({ seed, disturbances: ["longPause", "hungDisk", "longPause"] }), undefined);
 });
 
-test("a leadership transfer fails no write and no probe", async () => {
+test("a leadership transfer fails no write, read or probe", async () => {
   for (const seed of [1, 2, 3])
     assert.equal(
       await simulateBystanders({ seed, disturbances: ["moveLeader", "moveLeader", "moveLeader"] }),

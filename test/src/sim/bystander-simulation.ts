@@ -6,7 +6,7 @@
  * every fourth has a single member, and every fifth runs on a journal. With a witness there are two or four members, and half of them or
  * the witness may also fail.
  */
-import { authpb, type MethodInfo, PutRequest, RequestOp, services } from "@etcd-ts/proto";
+import { authpb, type MethodInfo, PutRequest, RangeRequest, RequestOp, services } from "@etcd-ts/proto";
 import { buckets, createOpsMember, type MemberPorts } from "@etcd-ts/server";
 import { SeededRandom } from "@etcd-ts/server/testing";
 import { bytesOf } from "./build-request.ts";
@@ -30,6 +30,8 @@ const putsPerTxn = 100;
 const probeMsMax = 1_000;
 /** That of the real peer transport. */
 const peerTimeoutMs = 5_000;
+/** One read per millisecond. */
+const transferReadCount = 30;
 const calmMs = 4_000;
 const recoveryMs = 30_000;
 
@@ -179,17 +181,20 @@ class BystanderSimulation {
     await this.#pass(forMs);
   }
 
-  /** Every member is probed and gets a write just as the transfer begins, and none of that may fail. */
+  /** Every member is probed and gets a write as the transfer begins, and reads throughout. None of that may fail. */
   async #moveLeader(leader: SimulatedHost): Promise<void> {
     const targetId = this.#pick(this.#hosts).life?.member?.memberId ?? 0n;
-    let pending = this.#hosts.length;
+    let pending = 0;
+    const succeeded = () => pending--;
     for (const host of this.#hosts) {
+      pending += 1 + transferReadCount;
       this.#probe(host);
-      this.#write(host, () => pending--);
+      this.#write(host, succeeded);
+      for (let ms = 0; ms < transferReadCount; ms++) this.#world.clock.setTimer(ms, () => this.#read(host, succeeded));
     }
     await this.#call(Maintenance.MoveLeader, { targetId }, { host: leader });
     await this.#pass(2_000);
-    if (pending > 0) this.#complain(`${pending} writes during a leadership transfer were not acknowledged`);
+    if (pending > 0) this.#complain(`${pending} requests during a leadership transfer did not succeed`);
   }
 
   /** Writes keys, watched or not, and removes them in one entry that takes longer than a bystander's TTL. */
@@ -268,6 +273,11 @@ class BystanderSimulation {
         onAcknowledged?.();
       }),
     );
+  }
+
+  #read({ life }: SimulatedHost, onSuccess: () => void): void {
+    const request = RangeRequest.create({ key: bytesOf("w/0") });
+    life?.clock.enter(() => life.calls.call(KV.Range, request, (answer) => answer.ok && onSuccess()));
   }
 
   #expect(revision: number, count: number): void {

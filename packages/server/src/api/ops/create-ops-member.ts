@@ -1,5 +1,5 @@
 /** A member as the pages for operators see it. */
-import { AlarmType, EtcdError, etcdError, RangeRequest } from "@etcd-ts/proto";
+import { AlarmType, etcdError, RangeRequest } from "@etcd-ts/proto";
 import { Role } from "@etcd-ts/raft";
 import { alarmName } from "../../alarm/index.ts";
 import { waitMs } from "../../lib/wait.ts";
@@ -30,7 +30,7 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
         // A probe would time out before the read does.
         if (member.cluster.isolation.isActive) return etcdError("noLeader").text;
         if (member.applyMonitor.isStalled) return "this member cannot apply committed entries; check its disk";
-        const error = await confirmQuorum(member);
+        const error = await new Promise<Error | undefined>((resolve) => member.confirmQuorum(resolve));
         if (error !== undefined) return error.message;
       }
       if (member.failure !== undefined) return member.failure.message;
@@ -47,13 +47,6 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
     debugVars: () => ({ ...process.vars(), "raft.status": raftStatus(member) }),
     setLogLevel: (level) => process.setLogLevel(level),
   };
-}
-
-/** Resolves with the error, if a quorum does not confirm a read. A new leader is no failure: like a client, it retries then. */
-async function confirmQuorum(member: Member): Promise<Error | undefined> {
-  const confirm = () => new Promise<Error | undefined>((resolve) => member.confirmQuorum(resolve));
-  const error = await confirm();
-  return error instanceof EtcdError && error.code === "leaderChanged" ? confirm() : error;
 }
 
 const stateNames = {

@@ -6,7 +6,6 @@
  * Once the v3 user `root` exists, `auth enable` is one entry away, and every change waits. Before that, one read index covers the
  * changes of the next `freshMs`, so clusters without users pay almost nothing.
  */
-import { EtcdError } from "@etcd-ts/proto";
 import type { Clock } from "../../ports/index.ts";
 
 /** The member as the barrier needs it. */
@@ -19,8 +18,6 @@ export interface AuthBarrierParts {
 }
 
 const freshMs = 250;
-/** Read indexes that are requested for one change while leaders keep changing. */
-const attemptsMax = 3;
 
 /** See the top of this file. */
 export class AuthBarrier {
@@ -41,12 +38,9 @@ export class AuthBarrier {
   /** Resolves when this member has applied everything that was committed before the call, or with the error that prevented it. */
   async catchUp(): Promise<Error | undefined> {
     const { clock, linearizableRead } = this.#parts;
-    for (let attempt = 1; ; attempt++) {
-      const startMs = clock.nowMs();
-      const error = await new Promise<Error | undefined>((resolve) => linearizableRead(resolve));
-      if (error === undefined) this.#caughtUpMs = Math.max(this.#caughtUpMs, startMs);
-      const isNewLeader = error instanceof EtcdError && error.code === "leaderChanged";
-      if (!isNewLeader || attempt === attemptsMax) return error;
-    }
+    const startMs = clock.nowMs();
+    const error = await new Promise<Error | undefined>((resolve) => linearizableRead(resolve));
+    if (error === undefined) this.#caughtUpMs = Math.max(this.#caughtUpMs, startMs);
+    return error;
   }
 }

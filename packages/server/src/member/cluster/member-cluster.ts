@@ -103,8 +103,8 @@ export class MemberCluster {
       ...shared,
       lessor: member.lessor,
       store: member.store,
-      confirmLeadership: () => this.#leadershipConfirmed(),
-      confirmQuorum: () => this.#quorumConfirmed(),
+      confirmLeadership: () => this.#confirmLeadership("linearizableRead"),
+      confirmQuorum: () => this.#confirmLeadership("confirmQuorum"),
       proposeCheckpoint: (request, done) => member.propose("leaseCheckpoint", request, done),
     });
     this.downgrades = new Downgrades(member);
@@ -247,16 +247,14 @@ export class MemberCluster {
     }
   }
 
-  /** Confirms leadership with a linearizable read, which succeeds only after a quorum has acknowledged the leader. */
-  async #leadershipConfirmed(): Promise<boolean> {
+  /** Confirms leadership with a read index. It must be of this member's term, since a later leader would confirm the read too. */
+  async #confirmLeadership(read: "linearizableRead" | "confirmQuorum"): Promise<boolean> {
     const { member } = this.#parts;
-    return member.isLeader && (await catchUp(member)) === undefined && member.isLeader;
-  }
-
-  async #quorumConfirmed(): Promise<boolean> {
-    const { member } = this.#parts;
-    if (!member.isLeader) return false;
-    return (await new Promise((resolve) => member.confirmQuorum(resolve))) === undefined && member.isLeader;
+    const { isLeader, term } = member;
+    if (!isLeader) return false;
+    return (
+      (await new Promise((resolve) => member[read](resolve))) === undefined && member.isLeader && member.term === term
+    );
   }
 
   #leaveIfRemoved(): void {

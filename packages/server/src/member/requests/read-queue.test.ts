@@ -82,20 +82,3 @@ test("a late answer to an early round does not put a read back behind what was c
   reads.release(8);
   assert.deepEqual(seen, []);
 });
-
-test("failUnconfirmed() leaves rounds that only wait to be applied", () => {
-  const { reads, add, seen } = queue();
-  add("a");
-  reads.startRound(0);
-  reads.confirm(1, 9);
-  add("b");
-  reads.startRound(0);
-  add("c");
-  assert.equal(
-    reads.failUnconfirmed(() => new Error("changed")),
-    1,
-  );
-  reads.release(9);
-  assert.deepEqual(seen, ["b:changed", "a"]);
-  assert.equal(reads.collecting, true);
-});

@@ -103,14 +103,6 @@ export class ReadQueue {
     return last?.index === undefined ? last?.number : undefined;
   }
 
-  /** Fails all unconfirmed rounds and returns their count. */
-  failUnconfirmed(error: () => Error): number {
-    const first = this.#rounds.findIndex((round) => round.index === undefined);
-    const failed = first === -1 ? [] : this.#rounds.splice(first);
-    for (const { reads } of failed) this.#answer(reads, error());
-    return failed.length;
-  }
-
   /** Fails the rounds that are past their deadline, and returns their count. */
   expire(nowMs: number, error: () => Error): number {
     const young = this.#rounds.findIndex((round) => round.deadlineMs > nowMs);

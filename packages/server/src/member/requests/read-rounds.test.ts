@@ -55,15 +55,16 @@ test("20418, 21378: an answer to another member, or to this one before it restar
   assert.deepEqual(now.seen, ["new"]);
 });
 
-test("21378: a read that was asked of the leader before fails at once when there is a new one", () => {
+test("an unconfirmed read is sent to a new leader at once, instead of failing", () => {
   const { rounds, seen, asked, counted, read } = fixture(1n);
   read("a");
   rounds.leaderChanged();
-  assert.deepEqual(seen, ["a: etcdserver: leader changed"]);
-  assert.equal(counted.failed, 1);
-  rounds.confirm([{ context: asked[0]!, index: 1 }]);
+  assert.deepEqual([seen, asked.length, counted.failed], [[], 2, 1]);
+  rounds.confirm([{ context: asked[1]!, index: 1 }]);
+  rounds.leaderChanged();
+  assert.deepEqual([asked.length, counted.failed], [2, 1], "a confirmed read only waits for its index");
   rounds.release(1);
-  assert.equal(seen.length, 1);
+  assert.deepEqual(seen, ["a"]);
 });
 
 test("an unanswered round is asked again every half second, and given up after the time of a request", () => {

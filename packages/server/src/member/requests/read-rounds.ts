@@ -29,7 +29,7 @@ export interface ReadRoundsParts {
   readonly clock: Pick<Clock, "nowMs">;
   readonly replicatedLog: Pick<ReplicatedLog, "requestReadIndex" | "atEndOfTurn">;
   readonly lifetime: Pick<Lifetime, "isOver">;
-  /** Counters for rounds that timed out and for rounds that failed because the leader changed. */
+  /** Counters for rounds that timed out and for requests that a leader change made void. */
   readonly counters: Pick<MemberCounters, "slowReadIndexes" | "readIndexesFailed">;
   /** A nonce included in every read index context, so that responses meant for another member, or for this one before a restart, are ignored. */
   readonly nonce: bigint;
@@ -107,10 +107,15 @@ export class ReadRounds {
     if (round !== undefined && nowMs - this.#lastRequestMs >= retryMs) this.#ask(round, nowMs);
   }
 
-  /** Fails all unconfirmed reads, since the previous leader will not respond. Call it when a new leader is elected. */
+  /**
+   * Repeats an unconfirmed request, since the previous leader will not respond. Call it when a new leader is elected. etcd fails these
+   * reads with `leader changed` instead.
+   */
   leaderChanged(): void {
-    this.#parts.counters.readIndexesFailed.inc(this.#queue.failUnconfirmed(() => etcdError("leaderChanged")));
-    this.#begin();
+    const round = this.#queue.unconfirmed;
+    if (round === undefined) return;
+    this.#parts.counters.readIndexesFailed.inc();
+    this.#ask(round, this.#parts.clock.nowMs());
   }
 
   failAll(error: () => Error): void {
