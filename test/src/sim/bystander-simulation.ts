@@ -4,7 +4,7 @@
  *
  * Deleting a key blocks its member for `deleteMs`, so that a few hundred keys stand for millions. Odd seeds have authentication on,
  * every fourth has a single member, and every fifth runs on a journal. With a witness there are two or four members, and half of them or
- * the witness may also fail.
+ * the witness may also fail. Each of those schedules has a partition, so that 3,072 consecutive seeds cut every set of links.
  */
 import { authpb, type MethodInfo, PutRequest, RangeRequest, RequestOp, services } from "@etcd-ts/proto";
 import { buckets, createOpsMember, type MemberPorts } from "@etcd-ts/server";
@@ -17,6 +17,7 @@ import { Network } from "./network.ts";
 import type { ProcessClock } from "./process-clock.ts";
 import { memberOptions } from "./simulate.ts";
 import { type Mutation, SimulatedHost } from "./simulated-host.ts";
+import { leavesQuorum, witnessPartition } from "./witness-partition.ts";
 import { witnessHosts } from "./witness-plan.ts";
 import { WitnessSimulation } from "./witness-simulation.ts";
 import { World } from "./world.ts";
@@ -47,9 +48,9 @@ const disturbances = [
   "maintenance",
 ] as const;
 const witnessDisturbances = ["halfLoss", "halfLoss", "witnessLoss"] as const;
-type Disturbance = (typeof disturbances | typeof witnessDisturbances)[number];
+type Disturbance = (typeof disturbances | typeof witnessDisturbances)[number] | "partition";
 
-/** One run. By default the seed chooses eight disturbances. */
+/** One run. By default the seed chooses eight disturbances, or with a witness two and a partition. */
 export interface BystanderPlan {
   readonly seed: number;
   readonly disturbances?: readonly Disturbance[];
@@ -81,6 +82,7 @@ class BystanderSimulation {
   readonly #plan: BystanderPlan;
   readonly #world = new World();
   readonly #random: SeededRandom;
+  readonly #network: Network;
   readonly #hosts: SimulatedHost[];
   readonly #witness: WitnessSimulation | undefined;
   readonly #bystanders: Bystander[] = [];
@@ -95,7 +97,7 @@ class BystanderSimulation {
     const { seed, mutation } = plan;
     this.#plan = plan;
     this.#random = new SeededRandom(seed);
-    const network = new Network(this.#world, seed, peerTimeoutMs);
+    this.#network = new Network(this.#world, seed, peerTimeoutMs);
     const bootstrapMembers = plan.witness === true ? witnessHosts(seed) : seed % 4 === 0 ? 1 : 3;
     const cluster = { bootstrapMembers, snapshotCount: 50, tickAdvance: true, preVote: true };
     const around = { world: this.#world, hosts: () => this.#hosts, complain: (text: string) => this.#complain(text) };
@@ -106,7 +108,7 @@ class BystanderSimulation {
       const own: Mutation = { ...mutation, ports: (ports) => this.#withHangs(withCostlyDeletes(ports), index) };
       return new SimulatedHost({
         world: this.#world,
-        network,
+        network: this.#network,
         index,
         seed: seed * 16 + index,
         options: { ...memberOptions(cluster, index), walTuning: { segmentSizeBytes: 256 * 1024 } },
@@ -126,8 +128,7 @@ class BystanderSimulation {
     await this.#recover();
     if (this.#plan.seed % 2 === 1) await this.#enableAuth();
     for (const home of this.#hosts.keys()) await this.#addBystander(home);
-    const possible = this.#witness === undefined ? disturbances : [...disturbances, ...witnessDisturbances];
-    for (const name of this.#plan.disturbances ?? Array.from({ length: 8 }, () => this.#pick<Disturbance>(possible))) {
+    for (const name of this.#plan.disturbances ?? this.#draw()) {
       if (this.#complaint !== undefined) break;
       this.#phase = name;
       this.#healthy = this.#hosts;
@@ -138,6 +139,12 @@ class BystanderSimulation {
     return this.#complaint;
   }
 
+  #draw(): Disturbance[] {
+    if (this.#witness === undefined) return Array.from({ length: 8 }, () => this.#pick(disturbances));
+    const possible = [...disturbances, ...witnessDisturbances];
+    return [this.#pick(possible), this.#pick(possible), "partition"];
+  }
+
   async #disturb(name: Disturbance): Promise<void> {
     const random = this.#random;
     const leader = this.#leader;
@@ -145,6 +152,7 @@ class BystanderSimulation {
     if (name === "delete" || name === "revoke") return this.#deleteMany(name);
     if (name === "maintenance") return this.#maintain();
     if (name === "halfLoss") return this.#loseHalf(victim);
+    if (name === "partition") return this.#partition();
     if (name === "witnessLoss") {
       this.#witness?.do({ kind: "witnessCut", hosts: [...this.#hosts.keys()], forMs: 5_000 }, 0);
       return this.#pass(5_000);
@@ -178,6 +186,26 @@ class BystanderSimulation {
     const forMs = 2 * bystanderTtl * 1000;
     this.#healthy = [];
     for (let i = 0; i < hosts.length / 2; i++) hosts[(hosts.indexOf(victim) + i) % hosts.length]!.crash("power", forMs);
+    await this.#pass(forMs);
+  }
+
+  /**
+   * Cuts the seed's set of links for longer than a bystander's TTL, at times with lost and late responses of the witness. No lease may
+   * be lost, and renewals may pause only without a quorum.
+   */
+  async #partition(): Promise<void> {
+    const partition = witnessPartition(this.#hosts.length, Math.floor(this.#plan.seed / 3));
+    const forMs = (bystanderTtl + 2) * 1000;
+    const isLossy = this.#random.below(4) === 0;
+    this.#healthy = [];
+    this.#network.cut(partition.links, forMs);
+    this.#witness?.do({ kind: "witnessCut", hosts: partition.cutOff, forMs }, 0);
+    if (isLossy) this.#witness?.do({ kind: "witnessWeather", lossShare: 200, delayMs: 700, forMs }, 0);
+    const cutOff = isLossy ? [...this.#hosts.keys()] : partition.cutOff;
+    for (const bystander of this.#bystanders) {
+      bystander.partition(forMs);
+      if (!leavesQuorum({ ...partition, cutOff })) bystander.excuse(forMs);
+    }
     await this.#pass(forMs);
   }
 

@@ -1,6 +1,6 @@
 /**
  * A well-behaved client in the simulation. It renews a short lease on time, holds a lock and watches a prefix. Like a gRPC client with
- * keep-alive pings, it leaves its member only when that stops responding or ends a stream.
+ * keep-alive pings, it leaves its member only when that stops responding or ends a stream. During a partition it renews at every member.
  */
 import { type mvccpb, services, WatchCreateRequest, WatchRequest, type WatchResponse } from "@etcd-ts/proto";
 import { bytesOf, textOf } from "./build-request.ts";
@@ -14,6 +14,8 @@ export const bystanderTtl = 5;
 export const watchedRange = { key: bytesOf("w/"), rangeEnd: bytesOf("w0") };
 
 const renewalMs = 1_000;
+/** A member ends a renewal that it cannot complete after this time. */
+const requestTimeoutMs = 7_000;
 const pingTimeoutMs = 1_000;
 /** An acknowledged event must arrive within this time, which includes the detection of a hung disk. */
 const eventMsMax = 7_000;
@@ -43,6 +45,8 @@ export class Bystander {
   #watching: Connection<WatchRequest> | undefined;
   #sentMs = Number.NEGATIVE_INFINITY;
   #renewedMs: number;
+  /** The end of the latest partition. */
+  #healedMs = Number.NEGATIVE_INFINITY;
   #nextRevision = 1;
   /** The number of events received, by revision. */
   readonly #received = new Map<number, number>();
@@ -68,6 +72,11 @@ export class Bystander {
     this.#renewedMs = this.#nowMs + forMs;
   }
 
+  /** Announces a partition, in which a member without a quorum may refuse renewals and delay events. */
+  partition(forMs: number): void {
+    this.#healedMs = this.#nowMs + forMs;
+  }
+
   tick(): void {
     const { lease, complain } = this.#parts;
     if (!this.#isUsable(this.#renewing)) this.#connectRenewals();
@@ -76,10 +85,12 @@ export class Bystander {
     if (renewing !== undefined && this.#nowMs - this.#sentMs >= renewalMs) {
       this.#sentMs = this.#nowMs;
       renewing.life.clock.enter(() => renewing.stream?.send({ id: lease }));
+      if (this.#mayBeCutOff)
+        for (const { life } of this.#parts.hosts) if (life?.serving === true) this.#renewOnce(life);
     }
     // Go's client then closes the session.
     if (this.#nowMs - this.#renewedMs > bystanderTtl * 1000) complain("no renewal was answered for a whole TTL");
-    while (this.#expected[0] !== undefined && this.#expected[0].dueMs <= this.#nowMs) {
+    while (this.#expected[0] !== undefined && this.#expected[0].dueMs <= this.#nowMs && !this.#mayBeCutOff) {
       const { revision, count } = this.#expected.shift()!;
       const received = this.#received.get(revision) ?? 0;
       if (received !== count) complain(`the watch has ${received} of ${count} events of revision ${revision}`);
@@ -88,6 +99,27 @@ export class Bystander {
 
   get #nowMs(): number {
     return this.#parts.world.clock.nowMs();
+  }
+
+  get #mayBeCutOff(): boolean {
+    return this.#nowMs < this.#healedMs + requestTimeoutMs;
+  }
+
+  #renewOnce(life: Life): void {
+    life.clock.enter(() => {
+      const message = ({ ttl }: { ttl: number }) => {
+        this.#onRenewed(ttl);
+        life.clock.setTimer(0, () => stream.cancel());
+        return true;
+      };
+      const stream = life.calls.open(services.Lease.LeaseKeepAlive, { message }, bystanderUser);
+      stream.send({ id: this.#parts.lease });
+    });
+  }
+
+  #onRenewed(ttl: number): void {
+    if (ttl <= 0) this.#parts.complain("the lease is lost");
+    this.#renewedMs = Math.max(this.#renewedMs, this.#nowMs);
   }
 
   /** Pings the member, and returns whether the connection is worth keeping. */
@@ -116,13 +148,13 @@ export class Bystander {
     this.#renewing = connection;
     this.#sentMs = Number.NEGATIVE_INFINITY;
     const message = ({ ttl }: { ttl: number }) => {
-      if (ttl <= 0) this.#parts.complain("the lease is lost");
-      if (connection?.isEnded === false) this.#renewedMs = Math.max(this.#renewedMs, this.#nowMs);
+      if (ttl <= 0 || connection?.isEnded === false) this.#onRenewed(ttl);
       return true;
     };
     connection?.life.clock.enter(() => {
       const end = (text: string) => {
-        if (!connection.isEnded && connection.life.serving) this.#parts.complain(`a renewal was refused: ${text}`);
+        if (!connection.isEnded && connection.life.serving && !this.#mayBeCutOff)
+          this.#parts.complain(`a renewal was refused: ${text}`);
         connection.isEnded = true;
       };
       connection.stream = connection.life.calls.open(services.Lease.LeaseKeepAlive, { message, end }, bystanderUser);

@@ -5,6 +5,7 @@
 import { SeededRandom } from "@etcd-ts/server/testing";
 import { plainPut } from "./forced-start.ts";
 import type { CallSpec, FaultSpec, WitnessSpec } from "./step.ts";
+import { witnessPartition } from "./witness-partition.ts";
 
 /** The bystander's lease. Its number is above those of other clients, and its TTL is shorter than a partition. */
 const lock = { lease: 1000, ttl: 2, grantMs: 2_000, renewalMs: 500 } as const;
@@ -56,12 +57,7 @@ function holdLock(hosts: number, durationMs: number): Drawn[] {
 
 /** Cuts the links that the bits of `mask` select, among the hosts and between them and the witness. */
 function partition(hosts: number, mask: number, { atMs, forMs }: { atMs: number; forMs: number }): Drawn[] {
-  let bit = 0;
-  const isCut = () => (mask >> bit++) % 2 === 1;
-  const links: [number, number][] = [];
-  for (let from = 0; from < hosts; from++)
-    for (let to = 0; to < from; to++) if (isCut()) links.push([from, to], [to, from]);
-  const cutOff = Array.from({ length: hosts }, (_, index) => index).filter(isCut);
+  const { links, cutOff } = witnessPartition(hosts, mask);
   return [
     { atMs, what: { kind: "partition", links, forMs } },
     { atMs, what: { kind: "witnessCut", hosts: cutOff, forMs } },

@@ -20,6 +20,17 @@ test("a bystander keeps its lease, lock and events when a half or the witness fa
   for (const seed of [2, 3]) assert.equal(await simulateBystanders({ seed, witness: true, disturbances }), undefined);
 });
 
+test("a bystander is served in every partition that leaves a quorum, and notices if it is not", async () => {
+  const plan = { witness: true, disturbances: ["partition"] } as const;
+  for (let seed = 1; seed <= 24; seed += 3) assert.equal(await simulateBystanders({ ...plan, seed }), undefined);
+  // Seed 4 cuts only the link between the two members.
+  const mutation: Mutation = {
+    member: ({ cluster }, { clock }) =>
+      void clock.setTimer(3_000, () => cluster.witness!.connect(() => new Promise(() => {}))),
+  };
+  assert.match(String(await simulateBystanders({ ...plan, seed: 4, mutation })), /no renewal was answered/);
+});
+
 test("the checks notice two leaders that commit when the store enforces no condition", async () => {
   const mutation: Mutation = {
     member: ({ cluster }) => cluster.witness!.connect(async (_, step) => step(new Uint8Array(0)) ?? new Uint8Array(0)),

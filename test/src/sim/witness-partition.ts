@@ -1,0 +1,31 @@
+/** A partition of members and witness. Numbers enumerate all of them: one bit for each link. */
+
+/** The links that are cut. */
+export interface WitnessPartition {
+  readonly hosts: number;
+  /** Both directions of each link between two hosts. */
+  readonly links: readonly (readonly [number, number])[];
+  /** The hosts that do not reach the witness. */
+  readonly cutOff: readonly number[];
+}
+
+/** Returns the partition that the low bits of `mask` select: there are 8 for two hosts, and 1,024 for four. */
+export function witnessPartition(hosts: number, mask: number): WitnessPartition {
+  let bit = 0;
+  const isCut = () => (mask >> bit++) % 2 === 1;
+  const links: [number, number][] = [];
+  for (let from = 0; from < hosts; from++)
+    for (let to = 0; to < from; to++) if (isCut()) links.push([from, to], [to, from]);
+  return { hosts, links, cutOff: Array.from({ length: hosts }, (_, index) => index).filter(isCut) };
+}
+
+/** Returns whether a majority of hosts and witness all reach each other, so that the cluster must serve. */
+export function leavesQuorum({ hosts, links, cutOff }: WitnessPartition): boolean {
+  for (let mask = 1; mask < 2 ** hosts; mask++) {
+    const group = Array.from({ length: hosts }, (_, index) => index).filter((index) => (mask >> index) % 2 === 1);
+    if (links.some(([from, to]) => group.includes(from) && group.includes(to))) continue;
+    const votes = group.length + (group.some((index) => cutOff.includes(index)) ? 0 : 1);
+    if (2 * votes > hosts + 1) return true;
+  }
+  return false;
+}
