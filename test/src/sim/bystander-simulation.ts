@@ -17,7 +17,7 @@ import { Network } from "./network.ts";
 import type { ProcessClock } from "./process-clock.ts";
 import { memberOptions } from "./simulate.ts";
 import { type Mutation, SimulatedHost } from "./simulated-host.ts";
-import { leavesQuorum, witnessPartition } from "./witness-partition.ts";
+import { leavesQuorum, waitsForWitness, witnessPartition } from "./witness-partition.ts";
 import { witnessHosts } from "./witness-plan.ts";
 import { WitnessSimulation } from "./witness-simulation.ts";
 import { World } from "./world.ts";
@@ -33,6 +33,8 @@ const probeMsMax = 1_000;
 const peerTimeoutMs = 5_000;
 /** One read per millisecond. */
 const transferReadCount = 30;
+/** The time for which a leader with half of the members waits for the witness. */
+const witnessWaitMs = 2_000;
 const calmMs = 4_000;
 const recoveryMs = 30_000;
 
@@ -195,16 +197,17 @@ class BystanderSimulation {
    */
   async #partition(): Promise<void> {
     const partition = witnessPartition(this.#hosts.length, Math.floor(this.#plan.seed / 3));
-    const forMs = (bystanderTtl + 2) * 1000;
+    const forMs = bystanderTtl * 1000 + witnessWaitMs + 1_000;
     const isLossy = this.#random.below(4) === 0;
     this.#healthy = [];
     this.#network.cut(partition.links, forMs);
     this.#witness?.do({ kind: "witnessCut", hosts: partition.cutOff, forMs }, 0);
     if (isLossy) this.#witness?.do({ kind: "witnessWeather", lossShare: 200, delayMs: 700, forMs }, 0);
-    const cutOff = isLossy ? [...this.#hosts.keys()] : partition.cutOff;
+    const reliable = isLossy ? { ...partition, cutOff: [...this.#hosts.keys()] } : partition;
     for (const bystander of this.#bystanders) {
       bystander.partition(forMs);
-      if (!leavesQuorum({ ...partition, cutOff })) bystander.excuse(forMs);
+      if (!leavesQuorum(reliable)) bystander.excuse(forMs);
+      else if (waitsForWitness(reliable, this.#hosts.indexOf(this.#leader))) bystander.excuse(witnessWaitMs);
     }
     await this.#pass(forMs);
   }

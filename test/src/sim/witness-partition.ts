@@ -29,3 +29,9 @@ export function leavesQuorum({ hosts, links, cutOff }: WitnessPartition): boolea
   }
   return false;
 }
+
+/** Returns whether a leader keeps a follower, but would need the witness and does not reach it. It waits before it steps down. */
+export function waitsForWitness({ hosts, links, cutOff }: WitnessPartition, leader: number): boolean {
+  const reached = hosts - links.filter(([from]) => from === leader).length;
+  return reached > 1 && 2 * reached === hosts && cutOff.includes(leader);
+}
