@@ -4,7 +4,7 @@ import { FairScheduler } from "./fair-scheduler.ts";
 
 /** A scheduler on a clock that only work and timers advance. */
 function fixture() {
-  const world = { nowMs: 0, writes: 0, isWriting: false, isInFlight: (): boolean => false };
+  const world = { nowMs: 0, sliceMs: 0.5, writes: 0, isWriting: false, isInFlight: (): boolean => false };
   const turns: (() => void)[] = [];
   const timers: { dueMs: number; run: () => void }[] = [];
   const clock = {
@@ -28,8 +28,8 @@ function fixture() {
   };
   const workedMs = new Map<string, number>();
   const work = (connection: string) => {
-    world.nowMs += 0.5;
-    workedMs.set(connection, (workedMs.get(connection) ?? 0) + 0.5);
+    world.nowMs += world.sliceMs;
+    workedMs.set(connection, (workedMs.get(connection) ?? 0) + world.sliceMs);
   };
   const scan = (connection: string) =>
     scheduler.queueSlice(connection, () => {
@@ -84,6 +84,15 @@ test("sustained scans get a quarter of the time while writes arrive, and all of 
   runFor(100);
   runFor(1000);
   assert.equal(workedMs.get("noisy"), 1000);
+});
+
+test("slow slices get no more than that quarter", () => {
+  const { world, scan, runFor, workedMs } = fixture();
+  Object.assign(world, { isWriting: true, sliceMs: 8 });
+  scan("noisy");
+  runFor(1000);
+  runFor(1000);
+  assert.ok(Math.abs(workedMs.get("noisy")! - 250) < 20, String([...workedMs]));
 });
 
 test("the bytes that scans leave to I/O threads count toward their share, and less so with more cores", () => {

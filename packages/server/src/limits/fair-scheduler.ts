@@ -22,6 +22,8 @@ const scanShare = 0.25;
 const threadMsPerByte = 1.5 / 2 ** 20;
 const burstMs = 100;
 const reserveMs = 4;
+/** The most that slow slices can overdraw the share. They are slow above all when the machine is short of CPU time. */
+const debtMsMax = 10;
 /** Long reads stay throttled for this long after the last write. */
 const writeMemoryMs = 50;
 const queuedMax = 100_000;
@@ -164,7 +166,7 @@ export class FairScheduler {
     if (writeCount() !== this.#writeCount) this.#wroteAtMs = startedMs;
     this.#writeCount = writeCount();
     // Time that nobody else wanted leaves no debt, and one slow slice (a page fault, a collection) leaves a small one.
-    this.#creditMs = Math.max(this.#creditMs, startedMs - this.#wroteAtMs < writeMemoryMs ? -2 * turnMs : 0);
+    this.#creditMs = Math.max(this.#creditMs, startedMs - this.#wroteAtMs < writeMemoryMs ? -debtMsMax : 0);
     const pauseMs = -this.#creditMs / scanShare - tookMs;
     if (pauseMs > 0) this.#pause(pauseMs);
   }

@@ -29,7 +29,9 @@ export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Wat
   return {
     Watch: streaming((call) => {
       const { memory } = member.overload;
-      const stream = member.watchHub.openStream(sinkOf(call, memory, { readOn: () => readOn(), close: () => close() }));
+      const stream = member.watchHub.openStream(
+        sinkOf(call, member.overload, { readOn: () => readOn(), close: () => close() }),
+      );
       const api = (call.peer as CallPeer).gateway === undefined ? "grpc" : "json";
       const client = () => router.callers.clientOf(call);
       const allowance = watchAllowanceOf(router, member, call);
@@ -90,7 +92,7 @@ export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Wat
 /** Returns the sink that sends a stream's responses on its call, and reports their memory. */
 function sinkOf(
   call: StreamCall,
-  memory: V3Member["overload"]["memory"],
+  { memory, scheduler }: V3Member["overload"],
   handler: { readOn(): void; close(): void },
 ): WatchSink {
   // One event can fill the queues of thousands of streams before any timer runs.
@@ -101,6 +103,7 @@ function sinkOf(
   return {
     send: (response) => call.send(response) || queued(response),
     sendFramed: (frames, count) => call.sendFramed(frames, count) || queued(frames),
+    queueReplay: (slice) => scheduler.queueSlice(call.peer.address, slice),
     pieces: {
       begin: (sizeBytes) => call.beginMessage(sizeBytes),
       write(bytes) {

@@ -21,3 +21,19 @@ test("many streams that resume together are served a few per turn, and each gets
   assert.deepEqual(revisions, Array(60).fill([2, 3, 4, 5]));
   assert.ok(Math.max(...eventsPerTurn) <= 30, String(eventsPerTurn));
 });
+
+test("a replay waits for its turn among long reads, and what was written meanwhile does not", () => {
+  const fixture = new WatchFixture({ sliceEvents: 1 });
+  const slices: (() => void)[] = [];
+  const client = fixture.client({ queueReplay: (slice) => slices.push(slice) });
+  const revisions = () => client.take().flatMap(({ events }) => events.map(({ kv }) => kv!.modRevision));
+  fixture.write("k=old");
+  client.create("k", { startRevision: 2 });
+  for (let i = 0; i < 3; i++) fixture.write("k=new");
+  fixture.clock.advance(100);
+  assert.deepEqual([revisions(), slices.length], [[], 1]);
+  slices.pop()!();
+  assert.deepEqual(revisions(), [2]);
+  fixture.clock.advance(100);
+  assert.deepEqual([revisions(), slices.length], [[3, 4, 5], 0]);
+});

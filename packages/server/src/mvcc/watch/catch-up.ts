@@ -6,6 +6,9 @@
  * more than its share in slices of others waits for its turn to come again (deficit round robin), so that no stream and
  * no watcher starves another (etcd-io/etcd#15402, #17529). A watcher whose place was compacted is ended, never skipped.
  *
+ * A replay of revisions from before a watch was created is a long read, and gives way to writes as those do. Watchers that fell behind
+ * later never give way, so that they catch up.
+ *
  * A large revision takes many turns: one scan measures it for all watchers that stand at it, then each is sent its share.
  */
 import { keyString } from "../../lib/key-string.ts";
@@ -49,6 +52,8 @@ export class CatchUp {
   readonly #index = new WatcherIndex();
   /** Streams with watchers that are behind and a sink that takes events, in the order of their turns. */
   readonly #turns = new Set<WatcherStream>();
+  /** Streams that wait for a turn among the long reads instead. */
+  readonly #replays = new Set<WatcherStream>();
   readonly #pins: HistoryPins;
   #timer: Timer | undefined;
 
@@ -91,30 +96,36 @@ export class CatchUp {
 
   /** Gives a stream turns again that takes events again, or has another watcher behind. */
   wake(stream: WatcherStream): void {
-    if (stream.lagging.size === 0 || !stream.hasRoom) return;
-    this.#turns.add(stream);
-    this.#schedule();
+    if (stream.lagging.size === 0 || !stream.hasRoom || this.#replays.has(stream)) return;
+    if (stream.queueReplay === undefined || nextWatcherOf(stream)?.isReplaying !== true) {
+      this.#turns.add(stream);
+      return this.#schedule();
+    }
+    this.#turns.delete(stream);
+    this.#replays.add(stream);
+    stream.queueReplay(() => this.#replays.delete(stream) && this.#serveStream(stream));
   }
 
   /** Stops; nothing is delivered any more. */
   close(): void {
     this.#timer?.cancel();
     this.#turns.clear();
+    this.#replays.clear();
   }
 
   #schedule(): void {
     this.#timer ??= this.#parts.clock.setTimer(0, () => {
+      for (let read = 0; read < runEvents && this.#turns.size > 0; )
+        read += this.#serveStream(this.#turns.values().next().value!);
       this.#timer = undefined;
-      for (let read = 0; read < runEvents && this.#turns.size > 0; ) read += this.#serveNextStream();
       if (this.#turns.size > 0) this.#schedule();
     });
   }
 
-  /** Gives the next stream its turn, which goes to its next watcher; returns the cost in events. */
-  #serveNextStream(): number {
-    const stream = this.#turns.values().next().value!;
+  /** Gives a stream its turn, which goes to its next watcher; returns the cost in events. */
+  #serveStream(stream: WatcherStream): number {
     this.#turns.delete(stream);
-    const watcher = stream.sendingTo ?? stream.lagging.values().next().value;
+    const watcher = nextWatcherOf(stream);
     if (watcher === undefined || !stream.hasRoom) return 1;
     stream.deficitBytes = Math.min(stream.deficitBytes + quantumBytes, quantumBytes);
     let cost = 1;
@@ -123,7 +134,7 @@ export class CatchUp {
       stream.lagging.add(watcher);
       cost = this.#serve(watcher);
     }
-    if (stream.lagging.size > 0 && stream.hasRoom) this.#turns.add(stream);
+    this.wake(stream);
     return cost;
   }
 
@@ -246,4 +257,8 @@ export class CatchUp {
     else this.#leaveLarge(watcher);
     this.wake(watcher.stream);
   }
+}
+
+function nextWatcherOf(stream: WatcherStream): Watcher | undefined {
+  return stream.sendingTo ?? stream.lagging.values().next().value;
 }

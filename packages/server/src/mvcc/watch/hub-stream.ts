@@ -82,12 +82,14 @@ export class HubStream implements WatchStream, WatcherStream {
   resumeCount = 0;
   readonly lagging = new Set<Watcher>();
   deficitBytes = 0;
+  readonly queueReplay: WatchSink["queueReplay"];
   /** Number of events that wait for this stream. */
   pendingEvents = 0;
 
   constructor(sink: WatchSink, parts: StreamParts) {
     this.#parts = parts;
     this.#outbox = new Outbox(sink, parts.writer);
+    this.queueReplay = sink.queueReplay;
   }
 
   get ready(): boolean {
@@ -130,6 +132,7 @@ export class HubStream implements WatchStream, WatcherStream {
       id: watchId === 0 ? this.#nextId++ : watchId,
       range,
       position: startRevision === 0 ? this.#parts.revision() + 1 : startRevision,
+      createdAt: this.#parts.revision(),
       noPut: filters.includes(filterNoPut),
       noDelete: filters.includes(filterNoDelete),
       prevKv: request.prevKv,

@@ -19,6 +19,8 @@ export interface WatchSink {
   sendFramed?(frames: Uint8Array, count: number): boolean;
   /** Takes the responses of large revisions. A sink without it gets each response whole. */
   readonly pieces?: PieceSink;
+  /** Runs a slice of a replay later, in its turn among long reads. Without it, a replay is served like any watcher that is behind. */
+  readonly queueReplay?: (slice: () => void) => void;
 }
 
 /** Takes a response in pieces. */

@@ -76,7 +76,11 @@ class Run {
       maxRequestBytes: -512 * 1024 + 60,
       largeRevisionBytes,
     });
-    this.clients = [true, false, true].map((framed) => ({ client: this.store.client({ framed }), watches: new Map() }));
+    const queueReplay = (slice: () => void) => void this.store.clock.setTimer(0, slice);
+    this.clients = [{}, { framed: false }, { queueReplay }].map((options) => ({
+      client: this.store.client(options),
+      watches: new Map(),
+    }));
   }
 
   play(each: Step): void {

@@ -29,6 +29,8 @@ export interface WatcherStream {
   readonly lagging: Set<Watcher>;
   /** Bytes that the catch-up may still send to this stream; negative after it got more than its share. */
   deficitBytes: number;
+  /** As in `WatchSink`. */
+  readonly queueReplay: ((slice: () => void) => void) | undefined;
   /** Returns whether one more event can wait for a watcher. Without a pause, it will leave at once. */
   hasRoomFor(watcher: Watcher): boolean;
   /** Lets an event wait for a watcher of this stream; `drain` sends it. */
@@ -60,6 +62,8 @@ export interface WatcherOptions {
   readonly range: WatchedRange;
   /** First revision whose events it wants. */
   readonly position: number;
+  /** The last revision before its creation. */
+  readonly createdAt: number;
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prevKv: boolean;
@@ -74,6 +78,7 @@ export class Watcher {
   /** Field `watch_id` of its responses, encoded. */
   readonly idField: Uint8Array;
   readonly range: WatchedRange;
+  readonly #createdAt: number;
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prevKv: boolean;
@@ -96,11 +101,17 @@ export class Watcher {
     this.idField = encodeIdField(options.id);
     this.range = options.range;
     this.position = options.position;
+    this.#createdAt = options.createdAt;
     this.noPut = options.noPut;
     this.noDelete = options.noDelete;
     this.prevKv = options.prevKv;
     this.fragment = options.fragment;
     this.progressNotify = options.progressNotify;
+  }
+
+  /** Whether it reads revisions that are older than itself. Unlike falling behind, that is a finite amount of work. */
+  get isReplaying(): boolean {
+    return this.position <= this.#createdAt && this.large === undefined;
   }
 
   /** Returns whether it wants an event of this revision and type in its range. */

@@ -30,11 +30,11 @@ export class WatchClient implements WatchSink {
   missingBytes = 0;
   #received: WatchResponse[] = [];
 
-  constructor(hub: WatchHub, { framed }: { framed: boolean }) {
+  constructor(hub: WatchHub, { framed, queueReplay }: { framed: boolean } & Pick<WatchSink, "queueReplay">) {
     this.framed = framed;
     const sink: WatchSink = { send: (message) => this.send(message), ...(framed && { pieces: this.#pieceSink() }) };
     if (framed) sink.sendFramed = (frames) => this.sendFramed(frames);
-    this.stream = hub.openStream(sink);
+    this.stream = hub.openStream({ ...sink, ...(queueReplay && { queueReplay }) });
   }
 
   send(message: Uint8Array): boolean {
@@ -142,8 +142,8 @@ export class WatchFixture {
     });
   }
 
-  client({ framed = true }: { framed?: boolean } = {}): WatchClient {
-    return new WatchClient(this.hub, { framed });
+  client(options: { framed?: boolean } & Pick<WatchSink, "queueReplay"> = {}): WatchClient {
+    return new WatchClient(this.hub, { framed: true, ...options });
   }
 
   /** Writes one revision, announced but not flushed. */
