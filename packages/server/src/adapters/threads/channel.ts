@@ -134,7 +134,7 @@ function allocate(sizeBytes: number): Uint8Array {
 export class SendWindow {
   readonly #channel: Channel;
   readonly #confirm: { readonly kind: number; readonly id: number };
-  readonly #sizeBytes: number;
+  #sizeBytes: number;
   /** For each request for confirmation that awaits its response, the bytes that were sent before it. */
   readonly #asked: number[] = [];
   #sentBytes = 0;
@@ -148,7 +148,8 @@ export class SendWindow {
   }
 
   /** Counts bytes that were just sent. Returns false on backpressure: wait until `onConfirmed` returns true. */
-  spend(sizeBytes: number): boolean {
+  spend(sizeBytes: number, newSizeBytes = this.#sizeBytes): boolean {
+    this.#sizeBytes = newSizeBytes;
     this.#sentBytes += sizeBytes;
     const hasRoom = this.#hasRoom && !this.#channel.isCongested;
     if (!hasRoom || 2 * this.#unaskedBytes >= this.#sizeBytes) {

@@ -256,6 +256,21 @@ testBoth(
   },
 );
 
+testBoth("many streams of a thread share their room", async (context, start) => {
+  const { seen, dial, next } = await serve(context, start);
+  const client = await dial();
+  const roomOf = (call: StreamCall) => {
+    let kibibytes = 1;
+    while (call.send(bytesOf(1024))) kibibytes++;
+    return kibibytes;
+  };
+  client.open();
+  assert.equal(roomOf(await next(seen.streams)), 128);
+  for (let i = 1; i < 128; i++) client.open();
+  await until(() => seen.streams.length === 127);
+  assert.equal(roomOf(seen.streams[0]!), 32);
+});
+
 testBoth("a graceful shutdown waits for the calls under way", async (context, start) => {
   const { seen, dial, next, threads } = await serve(context, start);
   const result = (await dial()).call();

@@ -22,6 +22,8 @@ import type { ThreadRecord } from "./ring.ts";
 
 /** Bytes that a handler may send beyond the call's own queue on the I/O thread. A response in pieces gets as much as one that is sent whole. */
 const windowBytes = { stream: 128 * 1024, pieces: 1024 * 1024 } as const;
+/** The requests of a thread share this much, down to a minimum each, so that many clients that do not read hold little. */
+const sharedWindow = { bytes: 4 * 1024 * 1024, bytesEachMin: 16 * 1024 } as const;
 const scratch = new Uint8Array(1024 * 1024);
 const okStatus: GrpcStatus = { code: GrpcCode.ok, message: "" };
 
@@ -85,9 +87,11 @@ export abstract class RemoteRequest {
   }
 
   /** Counts bytes that were sent, and returns whether the handler may go on. */
-  protected spend(sizeBytes: number, windowSizeBytes: number = windowBytes.stream): boolean {
-    this.#window ??= new SendWindow(this.owner.channel, { kind: responseKinds.confirm, id: this.id }, windowSizeBytes);
-    const hasRoom = this.#window.spend(sizeBytes);
+  protected spend(sizeBytes: number, windowBytesMax: number = windowBytes.stream): boolean {
+    const { channel, requests } = this.owner;
+    const shareBytes = Math.max(sharedWindow.bytes / requests.size, sharedWindow.bytesEachMin);
+    this.#window ??= new SendWindow(channel, { kind: responseKinds.confirm, id: this.id }, windowBytesMax);
+    const hasRoom = this.#window.spend(sizeBytes, Math.min(shareBytes, windowBytesMax));
     this.#needsDrain ||= !hasRoom;
     return hasRoom;
   }

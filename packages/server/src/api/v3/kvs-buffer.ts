@@ -12,8 +12,8 @@ const mebibyte = 1024 * 1024;
 /** One burst of a connection. */
 const chunkBytes = 128 * 1024;
 const smallBytesMax = mebibyte;
-/** Holds a page of 500 objects of 32 KiB. */
-const bufferBytesMax = 16 * mebibyte;
+/** The size of the largest buffer, which holds a page of 500 objects of 32 KiB. */
+export const bufferBytesMax = 16 * mebibyte;
 const sharedBytesMax = 32 * mebibyte;
 const idleBytesMax = 6 * mebibyte;
 /** Scratch space for a tag and a length. */

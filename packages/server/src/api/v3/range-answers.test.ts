@@ -168,3 +168,21 @@ test("RangeStream refuses the orders and filters that etcd's does", () => {
     assert.match(ends[0]!.message, text);
   }
 });
+
+test("an I/O thread gets only a sample of a range that is far too large for it", () => {
+  const { backend } = fixture(Array.from({ length: 2000 }, () => bytes("v")));
+  const sharing = { staged: () => undefined, open: () => ({ file: "", close() {} }) };
+  const { run } = fixture([], openStore(Object.assign(backend, { sharing })));
+  const appended: number[] = [];
+  const remoteKvs = {
+    append(records: readonly unknown[], _file: string, done: (sizeBytes: number) => void) {
+      appended.push(records.length);
+      done(records.length * 100_000);
+    },
+  };
+  const { kvs } = ranged(
+    (path, call) => run(path, { ...call, remoteKvs }),
+    RangeRequest.create({ ...everything, serializable: true }),
+  );
+  assert.deepEqual([appended, kvs.length], [[32], 2000]);
+});

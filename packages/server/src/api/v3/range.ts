@@ -8,7 +8,7 @@ import type { UnaryCall } from "@etcd-ts/wire";
 import { checkRange, type Failure, isFailure, type RangeCursor, type RangeResult } from "../../mvcc/index.ts";
 import type { LocatedRecord, MaybeThreaded, RemoteKvs } from "../../ports/index.ts";
 import { failCall, guard } from "./fail-call.ts";
-import { KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
+import { bufferBytesMax, KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
 import { envelopeOf, messageBytesMax, readKvs } from "./kvs-field.ts";
 import type { LongRead, LongReads, Writable } from "./long-reads.ts";
 import { type Handlers, undecoded, type V3Router } from "./unary.ts";
@@ -23,6 +23,8 @@ const slice = { bytesMax: 256 * 1024, keysMax: 512 } as const;
 const piece = { bytesMax: 128 * 1024, keysMax: 512 } as const;
 /** Budget of the records that go to an I/O thread at one time. */
 const batch = { bytesMax: 4 * 1024 * 1024, keysMax: 1024 } as const;
+/** A range of more than one batch begins with this many records, whose size shows whether a thread can hold all. */
+const sampleKeys = 32;
 /** A single key-value up to this size is sent at once, without waiting for its connection's turn. */
 const unqueuedBytesMax = 16 * 1024;
 
@@ -169,25 +171,42 @@ function* collectOnThread(
   range: OpenRange,
 ): Generator<Writable | undefined, number | undefined, void> {
   const { cursor } = range;
-  let sizeBytes: number | undefined = 0;
-  do {
-    const located = range.located!.splice(0).concat(cursor.locate(batch));
-    if (located.length === 0) {
+  const pending = range.located!;
+  let [sizeBytes, sentCount] = [0, 0];
+  while (pending.length > 0 || !cursor.done) {
+    const isSample = sentCount === 0 && cursor.expectedCount > batch.keysMax;
+    if (!isSample || pending.length === 0) pending.push(...cursor.locate(batch));
+    if (pending.length === 0) {
       yield;
       continue;
     }
-    const shared = located.every((one) => one instanceof Uint8Array) ? undefined : cursor.share();
-    const append = (resume: () => void) =>
-      remote.append(located, shared?.file ?? "", (result) => {
-        sizeBytes = result;
-        resume();
-      });
-    try {
-      yield { onWritable: append };
-    } finally {
-      shared?.close();
-    }
-  } while (!cursor.done && sizeBytes !== undefined);
+    const located = pending.splice(0, isSample ? sampleKeys : pending.length);
+    const appended = yield* appendOnThread(remote, cursor, located);
+    sentCount += located.length;
+    if (appended === undefined || (appended / sentCount) * cursor.expectedCount > 2 * bufferBytesMax) return undefined;
+    sizeBytes = appended;
+  }
+  return sizeBytes;
+}
+
+/** Waits for `RemoteKvs.append`, and keeps the store's file open for it. */
+function* appendOnThread(
+  remote: RemoteKvs,
+  cursor: RangeCursor,
+  located: readonly LocatedRecord[],
+): Generator<Writable, number | undefined, void> {
+  const shared = located.every((one) => one instanceof Uint8Array) ? undefined : cursor.share();
+  let sizeBytes: number | undefined;
+  const append = (resume: () => void) =>
+    remote.append(located, shared?.file ?? "", (result) => {
+      sizeBytes = result;
+      resume();
+    });
+  try {
+    yield { onWritable: append };
+  } finally {
+    shared?.close();
+  }
   return sizeBytes;
 }
 

@@ -77,6 +77,11 @@ export class RangeCursor {
     return this.#scan.count;
   }
 
+  /** The keys that are known to be in the interval, up to the limit. At an earlier revision, more may turn up. */
+  get expectedCount(): number {
+    return Math.min(this.#scan.count, this.#plan.limit);
+  }
+
   /** Returns the encoded key-values that follow, which may be none before the end. The end closes the cursor. */
   next(budget: SliceBudget): Uint8Array[] {
     const found: Uint8Array[] = [];
