@@ -160,7 +160,7 @@ const member: FlagGroup = {
     row(
       "io-threads",
       "threads",
-      "0",
+      "auto",
       "Threads for the TLS, HTTP/2 and socket I/O of client connections, 0 to 16 (auto: half the cores, at most 8 and one per 512MiB of --memory-limit; none below 4 cores or 1GiB).",
     ),
     row("backend-bbolt-freelist-type", "text", "map", "Freelist type of the bbolt backend: array or map.", inert),
