@@ -11,16 +11,17 @@ const mebibyte = 1024 * 1024;
 
 /** A guard over a process with a limit of 100 MiB, whose use the test sets in MiB. */
 function fixture() {
-  const use = { live: 10, garbage: 0, mapped: 0, buffers: 0, heapShare: 0, collections: 0 };
+  const use = { live: 10, garbage: 0, young: 0, mapped: 0, buffers: 0, heapShare: 0, collections: 0 };
   const memory = {
     limitBytes: 100 * mebibyte,
     measure: () => ({
-      anonymousBytes: (use.live + use.garbage) * mebibyte,
+      anonymousBytes: (use.live + use.garbage + use.young) * mebibyte,
       mappedBytes: use.mapped * mebibyte,
       bufferBytes: use.buffers * mebibyte,
       heapShare: use.heapShare,
     }),
-    collect: () => void Object.assign(use, { garbage: 0, collections: use.collections + 1 }),
+    collect: () => void Object.assign(use, { garbage: 0, young: 0, collections: use.collections + 1 }),
+    collectYoung: () => void Object.assign(use, { young: 0 }),
     releaseMappedPages: () => void Object.assign(use, { mapped: 0 }),
   };
   const clock = new FakeClock();
@@ -55,6 +56,14 @@ test("a nearly full JavaScript heap sheds load although the process is far below
 test("steady use is not collected again and again", () => {
   const { use, after } = fixture();
   after({ live: 65 }, 60_000);
+  assert.equal(use.collections, 1);
+});
+
+test("recent garbage needs no full collection", () => {
+  const { use, after } = fixture();
+  assert.deepEqual(after({ young: 80 }), [true, true]);
+  assert.deepEqual([use.young, use.collections], [0, 0]);
+  assert.deepEqual(after({ young: 10, garbage: 70 }), [true, true]);
   assert.equal(use.collections, 1);
 });
 

@@ -195,6 +195,11 @@ export class MemoryGuard {
       if (this.hasRoomFor(size)) this.#roomMs[size] = this.#parts.clock.nowMs();
     let use = memory.measure();
     this.#shedConnections(use);
+    if (memory.collectYoung !== undefined && this.#hasGrown(shareOf(use, memory))) {
+      // Most garbage is the buffers of requests that have just ended, and a full collection takes many times as long.
+      memory.collectYoung();
+      use = memory.measure();
+    }
     if (this.#isCollectionDue(shareOf(use, memory))) use = this.#collect(memory);
     this.#releaseMappedPages(use, memory);
     const share = shareOf(use, memory);
@@ -218,9 +223,12 @@ export class MemoryGuard {
     }
   }
 
+  #hasGrown(share: number): boolean {
+    return share >= Math.max(collectShare, this.#lowestShare + growthShare);
+  }
+
   #isCollectionDue(share: number): boolean {
-    if (share < collectShare) return false;
-    if (share >= this.#lowestShare + growthShare) return true;
+    if (this.#hasGrown(share)) return true;
     if (share < highShare) return false;
     // Delayed requests allocate nothing, so only a collection can show that the pressure is over.
     const pauseMs = this.#isPersistent("large")

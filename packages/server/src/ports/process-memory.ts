@@ -20,6 +20,8 @@ export interface ProcessMemory {
   measure(): MemoryUse;
   /** Runs a full garbage collection and returns free memory to the operating system. Blocks for milliseconds or more. */
   collect(): void;
+  /** Like `collect`, but quick, and only for recent garbage. */
+  collectYoung?(): void;
   /** Removes the store's pages from resident memory. They stay in the page cache, and later reads map them again. */
   releaseMappedPages(): void;
 }

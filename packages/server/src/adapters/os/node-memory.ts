@@ -44,13 +44,15 @@ export function openProcessMemory(configured: number | "auto" | "off", log: Logg
 
 let gc: ((isMinor?: boolean) => void) | undefined;
 
-/** Runs a full, blocking garbage collection of this thread's heap. */
-export function collectGarbage(): void {
+/** Runs a blocking garbage collection of this thread's heap. One of the young generation takes about a millisecond. */
+export function collectGarbage(generation: "young" | "all" = "all"): void {
   if (gc === undefined) {
     setFlagsFromString("--expose-gc");
     gc = runInNewContext("gc") as () => void;
   }
-  gc();
+  // Any argument, even false, asks for the young generation.
+  if (generation === "young") gc(true);
+  else gc();
   // Buffers are freed on another thread, which the next collection waits for.
   gc(true);
 }
@@ -87,6 +89,11 @@ export class NodeMemory implements ProcessMemory {
 
   collect(): void {
     collectGarbage();
+    this.#trim();
+  }
+
+  collectYoung(): void {
+    collectGarbage("young");
     this.#trim();
   }
 

@@ -125,6 +125,7 @@ export class ThreadServer {
   #lastId = 0;
   #unreported = { receivedBytes: 0, sentBytes: 0 };
   #uncheckedBytes = 0;
+  #uncollectedBytes = 0;
   #isCheckDue = false;
 
   constructor(channel: Channel, { clock, settings }: { clock: Clock; settings: ThreadSettings }) {
@@ -142,6 +143,7 @@ export class ThreadServer {
       onTraffic: (receivedBytes: number, sentBytes: number) => {
         this.#unreported.receivedBytes += receivedBytes;
         this.#unreported.sentBytes += sentBytes;
+        this.#uncollectedBytes += receivedBytes + sentBytes;
         this.#checkLater();
       },
     };
@@ -174,6 +176,15 @@ export class ThreadServer {
     this.#uncheckedBytes += record.payload.length;
     if (this.#uncheckedBytes >= checkAfter.bytes) this.#check();
     else this.#checkLater();
+    this.#collectIfDue();
+  }
+
+  /** Traffic leaves dead buffers, and V8 would let each thread gather more of them than a small memory limit has room for. */
+  #collectIfDue(): void {
+    const { budgets, shared } = this.#settings;
+    if (this.#uncollectedBytes < budgets.connectionBytes / 4 / (shared.length - sharedWords.held)) return;
+    this.#uncollectedBytes = 0;
+    collectGarbage("young");
   }
 
   #onUnary(route: number, call: UnaryCall): void {
