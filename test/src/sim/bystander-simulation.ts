@@ -31,7 +31,7 @@ const putsPerTxn = 100;
 const probeMsMax = 1_000;
 /** That of the real peer transport. */
 const peerTimeoutMs = 5_000;
-/** One read per millisecond. */
+/** The reads that each member gets during a leadership transfer, one per millisecond. */
 const transferReadCount = 30;
 /** The time for which a leader with half of the members waits for the witness. */
 const witnessWaitMs = 2_000;

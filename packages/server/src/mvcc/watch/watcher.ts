@@ -29,7 +29,7 @@ export interface WatcherStream {
   readonly lagging: Set<Watcher>;
   /** Bytes that the catch-up may still send to this stream; negative after it got more than its share. */
   deficitBytes: number;
-  /** As in `WatchSink`. */
+  /** Runs a slice of a replay among the long reads; undefined if the sink has none. */
   readonly queueReplay: ((slice: () => void) => void) | undefined;
   /** Returns whether one more event can wait for a watcher. Without a pause, it will leave at once. */
   hasRoomFor(watcher: Watcher): boolean;
