@@ -98,6 +98,11 @@ export class IoThread implements RequestOwner {
   readonly channel: Channel;
   readonly observer: WireObserver;
   readonly requests = new Map<number, RemoteRequest>();
+  #onStarted = () => {};
+  /** Resolves once the thread serves without delay, or has ended. */
+  readonly started = new Promise<void>((resolve) => {
+    this.#onStarted = resolve;
+  });
   readonly #host: ThreadHost;
   readonly #handle: ThreadHandle;
   readonly #listeners = new Map<ThreadedListener, KnownListener>();
@@ -189,6 +194,7 @@ export class IoThread implements RequestOwner {
     else if (kind === requestKinds.call) this.#onCall(record);
     else if (kind === requestKinds.exchange) this.#onExchange(record);
     else if (kind === requestKinds.rejected) this.#onRejected(args);
+    else if (kind === threadKinds.started) this.#onStarted();
     else if (kind === threadKinds.drained) this.#onDrained?.();
     else if (kind === threadKinds.report) {
       this.observer.onTraffic(args[0]!, args[1]!);
@@ -268,6 +274,7 @@ export class IoThread implements RequestOwner {
     this.#host.onEnded(this);
     for (const request of this.requests.values()) request.cancel(GrpcCode.cancelled);
     for (const id of this.#connections.keys()) this.#onClosed(id);
+    this.#onStarted();
     this.#onDrained?.();
   }
 }

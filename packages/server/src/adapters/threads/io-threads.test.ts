@@ -100,6 +100,7 @@ async function serve(
   const handles: ThreadHandle[] = [];
   const options = { count: 2, grpc, limits: {}, observer, memory, clock, log };
   const threads = new IoThreads(options, (data) => handles[handles.push(start(data)) - 1]!);
+  await threads.started();
   const [pages, limit] = [
     new PageServer({ handler: page, clock, log, grpc }),
     new ConnectionLimit({ descriptors: 1000 }),
@@ -370,4 +371,17 @@ test("auto takes half of the cores, and none on a small machine or where Node ca
   ];
   assert.deepEqual(counts, canTransferSockets() ? [0, 0, 2, 8, 2, 3] : [0, 0, 0, 0, 0, 0]);
   assert.equal(warnings.length, canTransferSockets() ? 0 : 1);
+});
+
+test("the start waits for a thread that is still loading, but not for one that has ended", async (context) => {
+  const loading = Object.assign(new EventEmitter(), { postMessage() {}, terminate() {} });
+  const starts = [() => loading, startHere];
+  let hasStarted = false;
+  const serving = serve(context, (data) => starts.shift()!(data)).finally(() => {
+    hasStarted = true;
+  });
+  for (let turn = 0; turn < 100; turn++) await nextTurn();
+  assert.equal(hasStarted, false);
+  loading.emit("exit");
+  assert.equal((await serving).threads.count, 1);
 });

@@ -121,6 +121,11 @@ export class IoThreads {
     return this.#threads.size;
   }
 
+  /** Resolves once every thread has loaded its program or ended. A connection that comes earlier waits for that. */
+  async started(): Promise<void> {
+    await Promise.all(Array.from(this.#threads, (thread) => thread.started));
+  }
+
   /**
    * Transfers a TCP socket that has not begun to read, and calls `onClosed` when its connection has closed. Returns false if no
    * thread can take it.

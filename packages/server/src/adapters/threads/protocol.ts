@@ -86,6 +86,8 @@ export const threadKinds = {
   drained: 66,
   /** Memory is short: collect garbage. */
   collect: 67,
+  /** From the I/O thread, once it has loaded its program. */
+  started: 68,
 } as const;
 
 /** Words of the memory that all threads share. From `held` on, each I/O thread has one: the KiB that its streams buffer. */

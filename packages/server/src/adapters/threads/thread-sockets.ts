@@ -14,6 +14,7 @@ import {
   requestKinds,
   type ThreadCommand,
   type ThreadSettings,
+  threadKinds,
 } from "./protocol.ts";
 import type { ThreadRecord } from "./ring.ts";
 import { ForwardingConnection, ThreadServer } from "./thread-server.ts";
@@ -44,6 +45,7 @@ export class ThreadSockets {
       record.kind < requestKinds.call ? this.#connections.get(record.id)?.(record) : this.#server.onRecord(record);
     this.#channel = new Channel(memory, { notify, onRecord });
     this.#server = new ThreadServer(this.#channel, { clock: ports.clock, settings });
+    this.#channel.send(threadKinds.started, 0);
   }
 
   onCommand(command: ThreadCommand): void {

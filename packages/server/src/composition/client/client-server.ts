@@ -65,8 +65,7 @@ export interface ClientServerParts {
 export class ClientServer {
   readonly #parts: ClientServerParts;
   readonly #grpc: GrpcServer;
-  readonly #threadOptions: Omit<IoThreadsOptions, "count">;
-  #threads: IoThreads | undefined;
+  readonly #threads: IoThreads | undefined;
   readonly #tracing: Tracing | undefined;
   readonly #pages = new Map<Dialect, PageServer>();
   readonly #metricsPages: PageServer;
@@ -113,7 +112,6 @@ export class ClientServer {
     });
     this.#grpc = grpc;
     memory.watch(grpc);
-    this.#threadOptions = { grpc, limits: grpcLimits, observer, memory: threadMemoryOf(memory), clock, log };
 
     const gatewayAs = (dialect: GatewayDialect) =>
       config.enableGrpcGateway ? createGateway({ calls, log, observed: { observer, clock }, dialect }) : undefined;
@@ -143,6 +141,14 @@ export class ClientServer {
     }
     const metricsHandler = firstRoute(createMetricsRoutes(opsFor(config.compat)));
     this.#metricsPages = new PageServer({ handler: metricsHandler, clock, log });
+    this.#threads = this.#startThreads({
+      grpc,
+      limits: grpcLimits,
+      observer,
+      memory: threadMemoryOf(memory),
+      clock,
+      log,
+    });
   }
 
   #createDashboard(callers: ReturnType<typeof createCallers>): Dashboard {
@@ -180,8 +186,8 @@ export class ClientServer {
       onHttp2: (stream) => this.#grpc.accept(stream),
     };
     const pagesOf = (dialect: Dialect) => this.#pages.get(dialect)!;
-    const ioThreads = this.#startThreads();
-    this.#threads = ioThreads;
+    const ioThreads = this.#threads;
+    await ioThreads?.started();
     this.#listeners = await openClientListeners({ config, limit: this.#limit, ...ports }, [
       ...config.listenClientUrls.map((url) => ({
         url,
@@ -195,8 +201,8 @@ export class ClientServer {
     this.access.start();
   }
 
-  /** Starts the I/O threads, unless there are to be none. */
-  #startThreads(): IoThreads | undefined {
+  /** Starts the I/O threads, unless there are to be none. They load while the member waits for a leader. */
+  #startThreads(options: Omit<IoThreadsOptions, "count">): IoThreads | undefined {
     const { config, member, ports } = this.#parts;
     const help = "The number of I/O threads that are running.";
     ports.metrics.gaugeOf({ name: "etcd_ts_io_threads", help }, () => this.#threads?.count ?? 0);
@@ -205,7 +211,7 @@ export class ClientServer {
     if (count === 0) return undefined;
     ports.log.info("starting I/O threads", { count });
     member.overload.scheduler.countThreads(usableCores());
-    return new IoThreads({ ...this.#threadOptions, count });
+    return new IoThreads({ ...options, count });
   }
 
   /** Serves gRPC on this stream, whether or not the listeners are open. */
