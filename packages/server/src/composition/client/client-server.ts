@@ -141,14 +141,7 @@ export class ClientServer {
     }
     const metricsHandler = firstRoute(createMetricsRoutes(opsFor(config.compat)));
     this.#metricsPages = new PageServer({ handler: metricsHandler, clock, log });
-    this.#threads = this.#startThreads({
-      grpc,
-      limits: grpcLimits,
-      observer,
-      memory: threadMemoryOf(memory),
-      clock,
-      log,
-    });
+    this.#threads = this.#startThreads({ grpc, limits: grpcLimits, observer });
   }
 
   #createDashboard(callers: ReturnType<typeof createCallers>): Dashboard {
@@ -202,7 +195,7 @@ export class ClientServer {
   }
 
   /** Starts the I/O threads, unless there are to be none. They load while the member waits for a leader. */
-  #startThreads(options: Omit<IoThreadsOptions, "count">): IoThreads | undefined {
+  #startThreads(server: Pick<IoThreadsOptions, "grpc" | "limits" | "observer">): IoThreads | undefined {
     const { config, member, ports } = this.#parts;
     const help = "The number of I/O threads that are running.";
     ports.metrics.gaugeOf({ name: "etcd_ts_io_threads", help }, () => this.#threads?.count ?? 0);
@@ -211,7 +204,13 @@ export class ClientServer {
     if (count === 0) return undefined;
     ports.log.info("starting I/O threads", { count });
     member.overload.scheduler.countThreads(usableCores());
-    return new IoThreads({ ...options, count });
+    return new IoThreads({
+      ...server,
+      memory: threadMemoryOf(member.overload.memory),
+      clock: ports.clock,
+      log: ports.log,
+      count,
+    });
   }
 
   /** Serves gRPC on this stream, whether or not the listeners are open. */
