@@ -385,3 +385,8 @@ test("the start waits for a thread that is still loading, but not for one that h
   loading.emit("exit");
   assert.equal((await serving).threads.count, 1);
 });
+
+test("auto starts no threads under a low limit on open files", () => {
+  const countAt = (descriptors: number) => ioThreadCount("auto", { memoryBytes: 2 ** 34, log, cores: 8, descriptors });
+  assert.deepEqual([countAt(200), countAt(1024)], [0, canTransferSockets() ? 4 : 0]);
+});

@@ -7,13 +7,14 @@ import { availableParallelism } from "node:os";
 import { MessageChannel, Worker } from "node:worker_threads";
 import type { GrpcServer, WireLimits, WireObserver } from "@etcd-ts/wire";
 import type { Clock, Logger } from "../../ports/index.ts";
+import { descriptorLimit } from "../net/connection-limit.ts";
 import { containerCores } from "../os/container-limits.ts";
 import { IoThread, type ThreadedListener, type ThreadHandle } from "./io-thread.ts";
 import { sharedWords, type ThreadSettings, threadKinds } from "./protocol.ts";
 import type { ThreadData } from "./thread-sockets.ts";
 
-/** With fewer cores or less memory than this, `auto` starts no threads. */
-const autoFrom = { cores: 4, memoryBytes: 1024 ** 3 } as const;
+/** With less than this, `auto` starts no threads. Their event loops take file descriptors from the reserve for files. */
+const autoFrom = { cores: 4, memoryBytes: 1024 ** 3, descriptors: 1024 } as const;
 const autoCountMax = 8;
 /** `auto` starts one thread for this much of the memory limit, of which the thread uses about a tenth. */
 const limitBytesEach = 512 * 1024 ** 2;
@@ -45,11 +46,16 @@ export interface IoThreadsOptions {
 /** Returns the number of threads for a value of `--io-threads` in this process, and logs why if Node allows none. */
 export function ioThreadCount(
   wanted: number | "auto",
-  { memoryBytes, log, cores = usableCores() }: { memoryBytes: number; log: Logger; cores?: number },
+  {
+    memoryBytes,
+    log,
+    cores = usableCores(),
+    descriptors = descriptorLimit(),
+  }: { memoryBytes: number; log: Logger; cores?: number; descriptors?: number },
 ): number {
   // Half of the cores are left to the main thread, the store and V8.
   const fitting =
-    cores < autoFrom.cores || memoryBytes < autoFrom.memoryBytes
+    cores < autoFrom.cores || memoryBytes < autoFrom.memoryBytes || descriptors < autoFrom.descriptors
       ? 0
       : Math.min(cores / 2, memoryBytes / limitBytesEach);
   const count = wanted === "auto" ? Math.floor(Math.min(fitting, autoCountMax)) : wanted;
