@@ -6,6 +6,7 @@
  * Once the v3 user `root` exists, `auth enable` is one entry away, and every change waits. Before that, one read index covers the
  * changes of the next `freshMs`, so clusters without users pay almost nothing.
  */
+import { catchUp } from "../../member/index.ts";
 import type { Clock } from "../../ports/index.ts";
 
 /** The member as the barrier needs it. */
@@ -37,9 +38,8 @@ export class AuthBarrier {
 
   /** Resolves when this member has applied everything that was committed before the call, or with the error that prevented it. */
   async catchUp(): Promise<Error | undefined> {
-    const { clock, linearizableRead } = this.#parts;
-    const startMs = clock.nowMs();
-    const error = await new Promise<Error | undefined>((resolve) => linearizableRead(resolve));
+    const startMs = this.#parts.clock.nowMs();
+    const error = await catchUp(this.#parts);
     if (error === undefined) this.#caughtUpMs = Math.max(this.#caughtUpMs, startMs);
     return error;
   }
