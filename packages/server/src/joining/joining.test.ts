@@ -233,6 +233,24 @@ test("quorum recovery is canceled while the cluster has a leader", async () => {
   assert.deepEqual(world.actions, { bootstrap: 3, "cancel-quorum-recovery": 1 });
 });
 
+test("quorum recovery on a member that knows of its removal is canceled, so that it can join again", async () => {
+  const { world, hosts, waitFor, converge } = await clusterOf(3);
+  await world.pass(5_000);
+  const removed = hosts.find(({ member }) => member!.isLeader)!;
+  const { memberId, cluster, membership } = removed.member!;
+  void cluster.changes.remove(memberId);
+  await waitFor(() => membership.isRemoved(memberId) && removed.member === undefined);
+  for (const host of hosts) host.kill();
+  assert.equal(await scheduleRecovery(removed.disk, { dataDir, once: undefined }), "scheduled");
+  removed.start();
+  await waitFor(() => world.actions["cancel-quorum-recovery"] === 1 && removed.process === undefined);
+  for (const host of hosts) if (host !== removed) host.start();
+  await waitFor(() => world.members.some(({ isLeader }) => isLeader));
+  await converge();
+  assert.equal(world.actions["recover-quorum"], undefined);
+  assert.equal(world.missingKey(removed.member!), undefined);
+});
+
 test("quorum recovery on all members at once does not split the cluster", async () => {
   const { world, hosts, converge } = await clusterOf(3);
   for (const host of hosts) {

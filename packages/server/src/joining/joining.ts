@@ -10,6 +10,7 @@ import {
   type MemberCallbacks,
   type MemberOptions,
   type MemberPorts,
+  RemovedMemberError,
   recordAction,
   type StartPlan,
   whenFree,
@@ -101,7 +102,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     await this.#auth.token();
     if (options.join !== undefined) await finishSettingAside(disk, options);
     await this.#checkRecovery();
-    const member = await this.#startMember(callbacks).catch(async (error) => {
+    const member = await this.#startOrCancelRecovery(callbacks).catch(async (error) => {
       if (!(error instanceof ObsoleteDataError)) throw error;
       const path = await setAside(disk, options, `${error.memberId}-${Math.floor(clock.wallMs())}`);
       log.warn("set the old data aside, to join as a new member", { reason: error.message, path });
@@ -125,6 +126,17 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const { join } = this.#options;
     if (join !== undefined)
       void watchMembership(member, { urls: join.urls, client, network: this.#network!, onRemoved });
+  }
+
+  /** Cancels a recovery that can never succeed, because its request would fail every later start. */
+  async #startOrCancelRecovery(callbacks: MemberCallbacks): Promise<Started> {
+    try {
+      return await this.#startMember(callbacks);
+    } catch (error) {
+      if (!(this.#isRecovering && error instanceof RemovedMemberError)) throw error;
+      await this.#cancelRecovery("this member was removed from its cluster: recover from another one");
+      return this.#startMember(callbacks);
+    }
   }
 
   #startMember(callbacks: MemberCallbacks): Promise<Started> {

@@ -47,6 +47,7 @@ export { SpaceManager } from "./space/space-manager.ts";
 export { backUpV2 } from "./start/back-up-v2.ts";
 export { exportSnapshot } from "./start/export-snapshot.ts";
 export { type ExportedStore, type ExportOptions, exportStore } from "./start/export-store.ts";
+export { RemovedMemberError } from "./start/force-new-cluster.ts";
 export type { MemberState, StatePorts, StateSource } from "./start/member-state.ts";
 export { openState, reloadState } from "./start/member-state.ts";
 export { isJournalDirectory, journalMarkerPath } from "./start/missing-log.ts";

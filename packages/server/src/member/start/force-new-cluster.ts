@@ -47,7 +47,10 @@ export interface ForcedStart {
   readonly log: Logger;
 }
 
-/** Converts the stored state into a single-member cluster. Throws without writing anything if this member was removed from the cluster. */
+/** Refuses to force a new cluster from a member whose log records its removal. */
+export class RemovedMemberError extends Error {}
+
+/** Converts the stored state into a single-member cluster. Throws `RemovedMemberError` before it writes anything. */
 export async function forceNewCluster(start: ForcedStart): Promise<void> {
   const { raftLog, identity, wal } = start.storage;
   const known = committedGroup(start);
@@ -135,7 +138,7 @@ function changesTo({ storage, members, peerUrls }: ForcedStart, { standings }: C
   const self = storage.identity.memberId;
   const standing = standings.get(self);
   if (standing === "removed") {
-    throw new Error(
+    throw new RemovedMemberError(
       `--force-new-cluster: member ${formatId(self)} does not belong to the cluster in its data directory`,
     );
   }
