@@ -1,12 +1,16 @@
 // The third-party packages of a release, as package-lock.json locks them: their list, their licenses and the SBOM.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { root } from "./setup.mjs";
 
 const { packages: locked } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
 
 /** The development dependencies whose code is in the dashboard's page. */
 export const dashboardPackages = ["node_modules/preact", "node_modules/uplot"];
+
+/** The path of GCC's libatomic, if this Node has loaded it. Builds from nodejs.org need it since Node 25, and minimal systems lack it. */
+export const libatomic = process.report.getReport().sharedObjects.find((path) => basename(path) === "libatomic.so.1");
+const libatomicLicense = "GPL-3.0-or-later WITH GCC-exception-3.1";
 
 /** Returns the sorted folders of the packages that the product needs at run time on this platform. */
 export function runtimePackages() {
@@ -33,7 +37,7 @@ function nameOf(folder) {
   return folder.split("node_modules/").at(-1);
 }
 
-/** Returns the license and notice texts of Node and of the packages in `folders`. */
+/** Returns the license and notice texts of Node, of its libatomic and of the packages in `folders`. */
 export function licensesOf(folders) {
   const prefix = dirname(dirname(process.execPath));
   const ofNode = ["LICENSE", "share/doc/nodejs/LICENSE"].map((path) => join(prefix, path)).find(existsSync);
@@ -44,7 +48,16 @@ export function licensesOf(folders) {
     const contents = files.sort().map((file) => readFileSync(join(root, folder, file), "utf8").trim());
     return [`${nameOf(folder)} ${version} (${license})`, ...contents].join("\n\n");
   });
-  return `${[`Node.js ${process.version}\n\n${readFileSync(ofNode, "utf8")}`, ...texts].join(`\n\n${"-".repeat(80)}\n\n`)}\n`;
+  const runtime = [`Node.js ${process.version}\n\n${readFileSync(ofNode, "utf8")}`];
+  if (libatomic !== undefined) runtime.push(libatomicNotice());
+  return `${[...runtime, ...texts].join(`\n\n${"-".repeat(80)}\n\n`)}\n`;
+}
+
+/** The license texts are where Debian and Ubuntu keep them. */
+function libatomicNotice() {
+  const files = ["/usr/share/doc/libatomic1/copyright", "/usr/share/common-licenses/GPL-3"].filter(existsSync);
+  const heading = `libatomic (${libatomicLicense}), part of GCC. Source and license: https://gcc.gnu.org`;
+  return [heading, ...files.map((file) => readFileSync(file, "utf8").trim())].join("\n\n");
 }
 
 /** Returns a CycloneDX document. It has no timestamp and no serial number, so that it is reproducible. */
@@ -68,6 +81,8 @@ export function sbomOf(folders, { version, commit }) {
     version: process.versions.node,
     purl: `pkg:generic/node@${process.versions.node}`,
   };
+  if (libatomic !== undefined)
+    libraries.push({ type: "library", name: "libatomic", licenses: [{ expression: libatomicLicense }] });
   const component = { type: "application", name: "etcd-ts", version, properties: [{ name: "commit", value: commit }] };
   const document = {
     bomFormat: "CycloneDX",

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
-import { dashboardPackages, licensesOf, runtimePackages, sbomOf } from "./release-dependencies.mjs";
+import { dashboardPackages, libatomic, licensesOf, runtimePackages, sbomOf } from "./release-dependencies.mjs";
 import { writeTarball } from "./release-tar.mjs";
 import { build, describeBuild, install, root, run } from "./setup.mjs";
 
@@ -49,12 +49,9 @@ function writeArchive() {
       filter: (source) => basename(source) !== "node_modules",
     });
   cpSync(process.execPath, join(folder, "runtime/node"));
-  // As in bin/etcd, whose shell line would run the `node` on the PATH.
-  const options = { etcd: "--max-semi-space-size=32 ", etcdctl: "", etcdutl: "" };
-  for (const [command, option] of Object.entries(options)) {
-    const script = `#!/bin/sh\nself=$(readlink -f -- "$0") || exit\nexec "\${self%/*}/runtime/node" ${option}"\${self%/*}/bin/${command}" "$@"\n`;
-    writeFileSync(join(folder, command), script, { mode: 0o755 });
-  }
+  if (libatomic !== undefined) cpSync(libatomic, join(folder, "runtime/lib/libatomic.so.1"), { dereference: true });
+  for (const command of ["etcd", "etcdctl", "etcdutl"])
+    writeFileSync(join(folder, command), launcherOf(command), { mode: 0o755 });
   const shipped = [...packages, ...dashboardPackages];
   for (const [file, text] of [
     ["third-party-licenses.txt", licensesOf(shipped)],
@@ -64,6 +61,18 @@ function writeArchive() {
     writeFileSync(join(out, `${name}.${file}`), text);
   }
   writeTarball(join(out, `${name}.tar.gz`), { parent: work, name });
+}
+
+/** Returns the shell script that replaces itself with the archive's Node, also when it is started through a symlink. */
+function launcherOf(command) {
+  // As in bin/etcd, whose shell line would run the `node` on the PATH.
+  const option = command === "etcd" ? "--max-semi-space-size=32 " : "";
+  const libraryPath = `export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$home/runtime/lib"\n`;
+  return `#!/bin/sh
+self=$(readlink -f -- "$0") || exit
+home=\${self%/*}
+${libatomic === undefined ? "" : libraryPath}exec "$home/runtime/node" ${option}"$home/bin/${command}" "$@"
+`;
 }
 
 function fail(message) {

@@ -32,6 +32,7 @@ jobs:
         if: runner.os == 'Linux'
         run: |
           docker build -f unpacked/deploy/docker/Dockerfile -t "etcd-ts:${GITHUB_REF_NAME#v}" unpacked
+          docker run --rm "etcd-ts:${GITHUB_REF_NAME#v}" --version
           docker save "etcd-ts:${GITHUB_REF_NAME#v}" | gzip >release/etcd-ts-image.tgz
           cd release && sha256sum etcd-ts-image.tgz >>SHA256SUMS
       - uses: actions/upload-artifact@v4

@@ -7,8 +7,8 @@ COPY . source
 RUN test -d source/runtime || (cd source && rm -rf node_modules && npm run release -- ../release)
 RUN if test -d source/runtime; then mv source etcd-ts; else mkdir etcd-ts && tar -xzf release/*.tar.gz -C etcd-ts --strip-components=1; fi
 
-# This base has the system libraries that Node needs.
-FROM node:26-bookworm-slim
+# The archive includes Node.
+FROM debian:bookworm-slim
 COPY --from=build /build/etcd-ts /opt/etcd-ts
 # Any uid can create its data directory here, which etcd makes private.
 RUN install -d -m 1777 /var/lib/etcd

@@ -9,6 +9,8 @@ import { deployDir, output, Service } from "./programs.ts";
 const isRoot = process.getuid?.() === 0;
 /** OpenShift ignores the image's user, and assigns a uid like this one. */
 const arbitraryUid = 1_000_650_000;
+/** Makes any Node need libatomic, as the builds from nodejs.org do since Node 25. The image's base does not have it. */
+const needsLibatomic = { LD_PRELOAD: "libatomic.so.1" };
 
 /** The result of a stage: its root directory and the settings for running it. */
 interface Stage {
@@ -24,7 +26,7 @@ export async function checkImage(dir: string, { fromClone }: { readonly fromClon
   const context = join(dir, "context");
   if (fromClone) await output(["git", "clone", "--quiet", workingTree, context]);
   else {
-    await output(["npm", "run", "release", "--", join(dir, "release")], { cwd: workingTree });
+    await output(["npm", "run", "release", "--", join(dir, "release")], { cwd: workingTree, env: needsLibatomic });
     mkdirSync(context);
     await output(["sh", "-c", "tar -xzf release/*.tar.gz -C context --strip-components=1"], { cwd: dir });
   }
@@ -33,7 +35,7 @@ export async function checkImage(dir: string, { fromClone }: { readonly fromClon
   assert.notEqual(uid, 0);
   const [client, peer] = await freePorts(2);
   const local = command.map((word) => word.replace(/(0\.0\.0\.0|localhost):2379/, `127.0.0.1:${client}`));
-  const env = { PATH: path };
+  const env = { PATH: path, ...needsLibatomic };
   const server = new Service(
     [...local, `--listen-peer-urls=http://127.0.0.1:${peer}`],
     isRoot ? { env, uid: arbitraryUid } : { env },
@@ -44,6 +46,7 @@ export async function checkImage(dir: string, { fromClone }: { readonly fromClon
       await eventually("the entry point serves", async () => (server.isRunning ? put() : server.log), 120_000),
       "OK\n",
     );
+    assert.match(readFileSync(`/proc/${server.pid}/maps`, "utf8"), /etcd-ts\/runtime\/lib\/libatomic/);
   } finally {
     await server.stop();
   }
@@ -73,7 +76,7 @@ async function build(dir: string, context: string): Promise<Stage> {
 
 async function execute(stage: Stage, instruction: string, rest: string): Promise<void> {
   if (instruction === "RUN") {
-    await output(["sh", "-c", rest], { cwd: stage.cwd });
+    await output(["sh", "-c", rest], { cwd: stage.cwd, env: needsLibatomic });
   } else if (instruction === "WORKDIR") {
     mkdirSync(rest, { recursive: true });
     stage.cwd = rest;

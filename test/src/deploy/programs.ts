@@ -40,7 +40,7 @@ export class Service {
   isRunning = true;
   /** Resolves with the exit code, or null after a signal. */
   readonly exited: Promise<number | null>;
-  readonly #pid: number;
+  readonly pid: number;
 
   constructor(
     [program = "", ...args]: readonly string[],
@@ -49,23 +49,23 @@ export class Service {
     const env = { PATH: imagePath, ...options.env };
     const child = spawn(program, args, { ...options, env, detached: true, stdio: ["ignore", "pipe", "pipe"] });
     if (child.pid === undefined) throw new Error(`cannot run ${program}: is it on PATH?`);
-    this.#pid = child.pid;
+    this.pid = child.pid;
     for (const stream of [child.stdout, child.stderr])
       stream.on("data", (chunk) => {
         this.log = (this.log + chunk).slice(-6_000);
       });
-    groups.add(this.#pid);
+    groups.add(this.pid);
     this.exited = once(child, "exit").then(([code]) => {
       this.isRunning = false;
-      groups.delete(this.#pid);
-      signal(-this.#pid, "SIGKILL");
+      groups.delete(this.pid);
+      signal(-this.pid, "SIGKILL");
       return code;
     });
   }
 
   /** Sends a signal to the first process, and resolves with its exit code. */
   stop(name: NodeJS.Signals = "SIGTERM"): Promise<number | null> {
-    if (this.isRunning) signal(this.#pid, name);
+    if (this.isRunning) signal(this.pid, name);
     return this.exited;
   }
 }
