@@ -23,9 +23,10 @@ install();
 build();
 const work = mkdtempSync(join(tmpdir(), "etcd-ts-release-"));
 process.on("exit", () => rmSync(work, { recursive: true, force: true }));
-run("npm", ["pack", "--silent", "--ignore-scripts", "--pack-destination", out, ".", "./packages/client"]);
+writePackage("./packages/client", `etcd-ts-client-${version}.tgz`);
+const unpacked = writePackage(".", `etcd-ts-${version}.tgz`);
 writeTarball(join(out, `etcd-ts-chart-${version}.tgz`), { parent: join(root, "deploy/helm"), name: "etcd-ts" });
-writeArchive();
+writeArchive(unpacked);
 const sums = readdirSync(out)
   .sort()
   .map(
@@ -37,11 +38,19 @@ const sums = readdirSync(out)
 writeFileSync(join(out, "SHA256SUMS"), sums.join(""));
 process.stdout.write(sums.join(""));
 
+/** Writes an npm package, and returns a folder with its files. It is repacked, because npm keeps modes that depend on the umask. */
+function writePackage(source, file) {
+  const parent = mkdtempSync(join(work, "package-"));
+  run("npm", ["pack", "--silent", "--ignore-scripts", "--pack-destination", parent, source]);
+  run("tar", ["-xzf", join(parent, file), "-C", parent]);
+  writeTarball(join(out, file), { parent, name: "package" });
+  return join(parent, "package");
+}
+
 /** Writes the self-contained archive: the npm package, its dependencies, this Node, and a launcher for each command. */
-function writeArchive() {
+function writeArchive(packageFolder) {
   const folder = join(work, name);
-  run("tar", ["-xzf", join(out, `etcd-ts-${version}.tgz`), "-C", work]);
-  renameSync(join(work, "package"), folder);
+  renameSync(packageFolder, folder);
   const packages = runtimePackages();
   for (const path of packages)
     cpSync(join(root, path), join(folder, path), {

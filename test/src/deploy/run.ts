@@ -1,7 +1,7 @@
 /**
  * Checks the files in `deploy/`. Needs helm, kube-apiserver, prometheus, promtool, docker-compose, rclone and systemd-analyze on PATH,
  * PostgreSQL, and no container engine. `--only WORD` selects checks; `--clone` builds the image from a clone instead of the release archive.
- * `--sample` runs only the first scenario of the chart.
+ * `--sample` runs only the first scenario of the chart, and builds only one release.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,6 +10,7 @@ import { parseOptions, textOption } from "../harness/index.ts";
 import { chartChecks } from "./chart.ts";
 import { checkImage } from "./image.ts";
 import { checkMonitoring } from "./monitoring.ts";
+import { checkReproducible } from "./reproducible.ts";
 import { checkSystemdUnit } from "./systemd.ts";
 
 /** Runs the checks and prints each result; returns the exit code. */
@@ -19,7 +20,9 @@ export async function main(args: readonly string[]): Promise<number> {
     "systemd unit": checkSystemdUnit,
     "image: build steps and entry point": (dir: string) => checkImage(dir, { fromClone: "clone" in options }),
     "monitoring: compose file, alert rules and Grafana queries": checkMonitoring,
-    ...("sample" in options ? Object.fromEntries(Object.entries(chartChecks).slice(0, 1)) : chartChecks),
+    ...("sample" in options
+      ? Object.fromEntries(Object.entries(chartChecks).slice(0, 1))
+      : { ...chartChecks, "release: two builds of the last commit are identical": checkReproducible }),
   }).filter(([title]) => title.includes(textOption(options, "only", "")));
   let failures = checks.length === 0 ? 1 : 0;
   for (const [title, check] of checks) {
