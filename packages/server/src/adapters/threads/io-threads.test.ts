@@ -43,6 +43,13 @@ const until = async (condition: () => boolean) => {
   while (!condition()) await nextTurn();
 };
 
+/** A clock whose timers never fire. A client that uses it sends its deadlines, and leaves it to the server to enforce them. */
+class ClockWithoutTimers extends NodeClock {
+  override setTimer() {
+    return { cancel: () => {} };
+  }
+}
+
 /** Runs the program of a thread on this one, so that every release of Node tests it. */
 function startHere(data: ThreadData): ThreadHandle {
   const [events, sockets] = [new EventEmitter(), new Set<Socket>()];
@@ -113,9 +120,10 @@ async function serve(
     await Promise.all([listener.close(), pages.close({ graceMs: 0 })]);
   });
   const port = Number(listener.address.split(":")[1]);
-  const dial = async (secure?: ConnectionOptions) => {
+  const dial = async (secure?: ConnectionOptions, clientClock = clock) => {
     const stream = await connect({ port, ...(secure && { tls: secure }) });
-    const client = new GrpcClient(stream, { clock, authority: "test", limits: { messageSizeMax: 64 * mebibyte } });
+    const limits = { messageSizeMax: 64 * mebibyte };
+    const client = new GrpcClient(stream, { clock: clientClock, authority: "test", limits });
     context.after(() => client.close());
     const call = (message: Uint8Array = bytesOf(1), request: RequestOptions = {}) =>
       new Promise<UnaryResult>((resolve) => client.unary("/t.T/Unary", message, request, resolve));
@@ -175,15 +183,16 @@ testBoth(
   "a deadline cancels the handler, and a request that is too large is counted without reaching one",
   async (context, start) => {
     const { seen, dial, next } = await serve(context, start);
-    const { call } = await dial();
+    const { call } = await dial(undefined, new ClockWithoutTimers());
     await call(bytesOf(3 * mebibyte));
     await until(() => seen.codes.length === 1);
     assert.deepEqual([seen.codes, seen.unary], [[GrpcCode.resourceExhausted], []]);
-    void call(bytesOf(1), { timeoutMs: 20 });
+    const result = call(bytesOf(1), { timeoutMs: 20 });
     const late = await next(seen.unary);
     await until(() => late.cancelled);
     late.reply(bytesOf(1));
-    assert.equal(seen.codes.length, 2);
+    assert.equal((await result).ok, false);
+    assert.deepEqual(seen.codes, [GrpcCode.resourceExhausted, GrpcCode.deadlineExceeded]);
   },
 );
 
