@@ -3,6 +3,7 @@
  * time passing would keep its thread, and all that wait for it, for ever. A thread whose pulse stands still is ended, and
  * its schedule has failed; the next one gets a new thread.
  */
+import { setFlagsFromString } from "node:v8";
 import { Worker } from "node:worker_threads";
 import type { PlanOptions } from "./create-plan.ts";
 import { Pulse } from "./pulse.ts";
@@ -84,6 +85,8 @@ export class SimulationThread {
   }
 
   #start(): Worker {
+    // Node 20 aborts in `NodePlatform::ForIsolate` if V8's background compiler allocates for a worker that is ending.
+    if (process.versions.node.startsWith("20.")) setFlagsFromString("--no-concurrent-recompilation");
     this.#pulse = new Pulse();
     const workerData: WorkerInput = { memory: this.#pulse.memory };
     return new Worker(new URL("./simulation-worker.js", import.meta.url), {
