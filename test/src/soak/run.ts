@@ -17,6 +17,8 @@ import { trendOf } from "./leveling.ts";
 
 const mebibyte = 1024 * 1024;
 const sampleIntervalMs = 5_000;
+/** Memory that `malloc` keeps grows for about 3,000 rounds. At this rate, they are over in the first third of an hour. */
+const usualRate = 3;
 const maxWals = 2;
 const failuresShown = 20;
 
@@ -28,10 +30,10 @@ interface Gauge {
   readonly samples: number[];
 }
 
-/** Runs the soak for `--minutes` (60), with `--rate` (1) rounds of each kind per second; returns the exit code. */
+/** Runs the soak for `--minutes` (60), with `--rate` (3) rounds of each kind per second; returns the exit code. */
 export async function main(args: readonly string[]): Promise<number> {
   const options = parseOptions(args, ["minutes", "rate"]);
-  const [minutes, rate] = [numberOption(options, "minutes", 60), numberOption(options, "rate", 1)];
+  const [minutes, rate] = [numberOption(options, "minutes", 60), numberOption(options, "rate", usualRate)];
   assert.ok(minutes > 0 && rate > 0, "--minutes and --rate must be at least 1");
   const dir = mkdtempSync(join(tmpdir(), "etcd-soak-"));
   const cluster = await SecureCluster.plan(dir);
