@@ -17,7 +17,7 @@ import { trendOf } from "./leveling.ts";
 
 const mebibyte = 1024 * 1024;
 const sampleIntervalMs = 5_000;
-/** Memory that `malloc` keeps grows for about 3,000 rounds. At this rate, they are over in the first third of an hour. */
+/** A member's memory grows for about 3,000 rounds. At this rate, they are over in the first third of an hour. */
 const usualRate = 3;
 const maxWals = 2;
 const failuresShown = 20;
