@@ -24,7 +24,7 @@ if (selected.length === 0) {
   console.error(`no test file matches ${wanted.join(" ")}`);
   process.exit(1);
 }
-const files = isUnitOnly ? inSharedProcesses(selected) : selected;
+const files = [...selected.filter((file) => !isUnitTest(file)), ...inSharedProcesses(selected.filter(isUnitTest))];
 const fileLimitMs = 15 * 60_000;
 // By default one processor is left out: with two, the files would run one by one.
 const limits = [`--test-timeout=${fileLimitMs}`, `--test-concurrency=${availableParallelism()}`];

@@ -1,4 +1,4 @@
-// Selects and groups the tests of `npm run test:unit`. unit-guard.mjs fails a selected test that starts a process or uses a port anyway.
+// Selects and groups the unit tests. In `npm run test:unit`, unit-guard.mjs fails one that starts a process or uses a port anyway.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative, sep } from "node:path";
