@@ -1,4 +1,4 @@
-// `npm run clients [-- --exec BINARY] [--only NAME] [--etcdctl BINARY] [--with-perf]`: see test/src/clients/run.ts. Each client's checks are a process of
+// `npm run clients [-- --exec BINARY] [--only NAME] [--sample] [--etcdctl BINARY] [--with-perf]`: see test/src/clients/run.ts. Each client's checks are a process of
 // their own, two side by side, because they mostly wait; but etcdctl's test of a server's speed wants the machine for itself.
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";

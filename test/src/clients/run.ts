@@ -259,10 +259,14 @@ function checksOf(options: Options): ClientCheck[] {
   ];
   const exactly = options["exactly"];
   if (exactly !== undefined) return checks.filter(({ name }) => name === exactly);
-  return checks.filter(({ name }) => name.includes(textOption(options, "only", "")));
+  const leftOut = "sample" in options ? outsideSample : [];
+  return checks.filter(({ name }) => name.includes(textOption(options, "only", "")) && !leftOut.includes(name));
 }
 
-const known = ["exec", "etcdctl", "with-perf", "only", "exactly", "cuts", "seed", "lines"];
+/** These start our etcdctl hundreds of times. `--sample` compares it with the real one on generated lines only. */
+const outsideSample = ["own etcdctl", ownEtcdctlV2Check.name];
+
+const known = ["exec", "etcdctl", "with-perf", "only", "exactly", "sample", "cuts", "seed", "lines"];
 
 /** Names of those checks, for `--exactly`. */
 export function namesOfChecks(args: readonly string[]): string[] {

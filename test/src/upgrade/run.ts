@@ -1,4 +1,7 @@
-/** The upgrade suite: checks the working tree against every released commit. `--only WORD` runs the checks whose name contains the word. */
+/**
+ * The upgrade suite: checks the working tree against every released commit. `--only WORD` runs the checks whose name contains the word.
+ * `--sample` checks the flags of the newest release only.
+ */
 import { parseOptions, textOption } from "../harness/index.ts";
 import { checkArchiveUpgrade } from "./archive-upgrade.ts";
 import { checkDataDirectory } from "./data-directory.ts";
@@ -27,12 +30,14 @@ const particularChecks: Readonly<Record<string, Record<string, Check>>> = {
 
 /** Runs the suite and prints a line per check; returns the exit code. */
 export async function main(args: readonly string[]): Promise<number> {
-  const only = textOption(parseOptions(args, ["only"]), "only", "");
+  const options = parseOptions(args, ["only", "sample"]);
+  const only = textOption(options, "only", "");
   const outcomes: boolean[] = [];
   for (const released of releasedCommits) {
     for (const [name, check] of Object.entries({ ...checks, ...particularChecks[released.commit] })) {
       const title = `${released.commit} ${name}`;
       if (!title.includes(only)) continue;
+      if ("sample" in options && check === checkFlags && released !== releasedCommits.at(-1)) continue;
       const release = await buildRelease(released);
       outcomes.push(await report(title, () => check(release)));
     }
