@@ -1,7 +1,7 @@
 /**
  * Checks the files in `deploy/`. Needs helm, kube-apiserver, prometheus, promtool, docker-compose, rclone and systemd-analyze on PATH,
  * PostgreSQL, and no container engine. `--only WORD` selects checks; `--clone` builds the image from a clone instead of the release archive.
- * `--sample` runs only the first scenario of the chart, and builds only one release.
+ * `--sample` leaves out the chart's scenarios, and builds only one release.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -21,7 +21,7 @@ export async function main(args: readonly string[]): Promise<number> {
     "image: build steps and entry point": (dir: string) => checkImage(dir, { fromClone: "clone" in options }),
     "monitoring: compose file, alert rules and Grafana queries": checkMonitoring,
     ...("sample" in options
-      ? Object.fromEntries(Object.entries(chartChecks).slice(0, 1))
+      ? {}
       : { ...chartChecks, "release: two builds of the last commit are identical": checkReproducible }),
   }).filter(([title]) => title.includes(textOption(options, "only", "")));
   let failures = checks.length === 0 ? 1 : 0;

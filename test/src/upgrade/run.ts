@@ -1,6 +1,6 @@
 /**
  * The upgrade suite: checks the working tree against every released commit. `--only WORD` runs the checks whose name contains the word.
- * `--sample` checks the flags of the newest release only.
+ * `--sample` leaves out the flags, whose check starts every command.
  */
 import { parseOptions, textOption } from "../harness/index.ts";
 import { checkArchiveUpgrade } from "./archive-upgrade.ts";
@@ -37,7 +37,7 @@ export async function main(args: readonly string[]): Promise<number> {
     for (const [name, check] of Object.entries({ ...checks, ...particularChecks[released.commit] })) {
       const title = `${released.commit} ${name}`;
       if (!title.includes(only)) continue;
-      if ("sample" in options && check === checkFlags && released !== releasedCommits.at(-1)) continue;
+      if ("sample" in options && check === checkFlags) continue;
       const release = await buildRelease(released);
       outcomes.push(await report(title, () => check(release)));
     }
