@@ -34,7 +34,10 @@ export {
   type ProgramOptions,
   runProgram,
 } from "./program.ts";
+export { defineSuite, runSuite } from "./run-suite.ts";
 export { SeededRandom } from "./seeded-random.ts";
 export { type ServerOptions, ServerProcess } from "./server-process.ts";
 export { makeSmallDisk, type SmallDisk } from "./small-disk.ts";
+export type { Check, CheckContext, OptionValues, Resources, Suite, SuiteContext } from "./suite.ts";
+export type { Tool } from "./tools.ts";
 export { usedBytesBelow } from "./used-bytes.ts";

@@ -1,4 +1,5 @@
 /** Child processes of tests and benchmarks. Their output is collected, and those that still run are killed when this process exits. */
+import { AsyncLocalStorage } from "node:async_hooks";
 import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -39,6 +40,13 @@ export function endAll(): void {
   for (const program of running) program[Symbol.dispose]();
 }
 
+const observers = new AsyncLocalStorage<(program: Program) => void>();
+
+/** Returns the result of `work`, and passes each program that it starts, now or later, to `observer`. The innermost observer wins. */
+export function observePrograms<T>(observer: (program: Program) => void, work: () => T): T {
+  return observers.run(observer, work);
+}
+
 /** A child process. If it cannot be started, it exits at once with the reason in `stderr`. */
 export class Program {
   readonly child: ChildProcess;
@@ -68,6 +76,7 @@ export class Program {
         for (const listener of this.#listeners) listener();
       });
     });
+    observers.getStore()?.(this);
   }
 
   /** The process ID, or 0 if the program could not be started. */

@@ -1,0 +1,86 @@
+/**
+ * The evidence of one run of a suite: its own output in `output.log`, and a folder for each check with a log for each program.
+ * Everything is written as it arrives, so it survives however the run ends.
+ */
+import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join, resolve } from "node:path";
+import type { Program } from "./program.ts";
+
+/** A longer log is rotated to `NAME.1`, which replaces the previous one. */
+const logBytesMax = 16 * 1024 * 1024;
+
+/** A new folder below `$ETCD_TS_ARTIFACTS`, or below the system's temporary folder. It records this process's output until `close`. */
+export class Artifacts {
+  readonly dir: string;
+  readonly #restoreStreams: (() => void)[];
+  #programCount = 0;
+  #isClosed = false;
+
+  constructor(suite: string) {
+    const parent = resolve(process.env["ETCD_TS_ARTIFACTS"] || tmpdir());
+    mkdirSync(parent, { recursive: true });
+    this.dir = mkdtempSync(join(parent, `etcd-ts-${fileName(suite)}-`));
+
+    const append = this.#openLog(join(this.dir, "output.log"));
+    this.#restoreStreams = [process.stdout, process.stderr].map((stream) => copyWrites(stream, append));
+  }
+
+  /** Logs the command line, output and exit of a program that has just been started, in the folder of its owner. */
+  record({ child }: Program, owner: string): void {
+    if (this.#isClosed) return;
+
+    const folder = join(this.dir, fileName(owner));
+    const number = String(++this.#programCount).padStart(4, "0");
+    mkdirSync(folder, { recursive: true });
+    const append = this.#openLog(join(folder, `${number}-${fileName(labelOf(child.spawnargs))}.log`));
+
+    append(`# ${new Date().toISOString()} ${child.spawnargs.join(" ")}\n`);
+    child.stdout?.on("data", append);
+    child.stderr?.on("data", append);
+    child.once("close", (code, signal) => append(`# ${new Date().toISOString()} exited with ${signal ?? code}\n`));
+  }
+
+  /** Stops recording, and removes the folder unless it is to be kept. */
+  close({ keep }: { keep: boolean }): void {
+    this.#isClosed = true;
+    for (const restore of this.#restoreStreams) restore();
+    if (!keep) rmSync(this.dir, { recursive: true, force: true });
+  }
+
+  #openLog(path: string): (chunk: string | Uint8Array) => void {
+    let sizeBytes = 0;
+    return (chunk) => {
+      if (this.#isClosed) return;
+      if (sizeBytes >= logBytesMax) {
+        renameSync(path, `${path}.1`);
+        sizeBytes = 0;
+      }
+      appendFileSync(path, chunk);
+      sizeBytes += Buffer.byteLength(chunk);
+    };
+  }
+}
+
+/** Passes everything that is written to the stream to `copy` as well. Returns a function that undoes this. */
+function copyWrites(stream: NodeJS.WriteStream, copy: (chunk: string | Uint8Array) => void): () => void {
+  const { write } = stream;
+  stream.write = (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
+    const hasRoom = Reflect.apply(write, stream, [chunk, ...rest]);
+    copy(chunk);
+    return hasRoom;
+  };
+  return () => {
+    stream.write = write;
+  };
+}
+
+/** Returns a member's name, or else the program's. */
+function labelOf(command: readonly string[]): string {
+  const nameAt = command.lastIndexOf("--name");
+  return basename(command[nameAt < 0 ? 0 : nameAt + 1] ?? "");
+}
+
+function fileName(text: string): string {
+  return text.replace(/\W+/g, "-").slice(0, 100);
+}

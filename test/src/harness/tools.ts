@@ -1,0 +1,30 @@
+/** External programs and libraries that a check needs. */
+import { accessSync, constants, statSync } from "node:fs";
+import { delimiter, join } from "node:path";
+
+/** A program's name on the PATH, its path, or anything else with a test of its own. */
+export type Tool = string | { readonly name: string; readonly isInstalled: () => boolean };
+
+/** Returns the names of the tools that are not installed. */
+export function missingTools(tools: readonly Tool[]): string[] {
+  return tools.flatMap((tool) => {
+    if (typeof tool === "string") return isProgram(tool) ? [] : [tool];
+    return tool.isInstalled() ? [] : [tool.name];
+  });
+}
+
+function isProgram(name: string): boolean {
+  if (name.includes("/")) return isExecutableFile(name);
+
+  const folders = (process.env["PATH"] ?? "").split(delimiter);
+  return folders.some((folder) => isExecutableFile(join(folder, name)));
+}
+
+function isExecutableFile(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
