@@ -3,7 +3,14 @@
  * power cut loses what was not synced, in any subset. They can be slow, full, damaged or new.
  */
 import type { Backend, Clock } from "@etcd-ts/server";
-import { type DiskOperation, FakeDisk, MemoryBackend, MemoryDisk, type SeededRandom } from "@etcd-ts/server/testing";
+import {
+  DiskError,
+  type DiskOperation,
+  FakeDisk,
+  MemoryBackend,
+  MemoryDisk,
+  type SeededRandom,
+} from "@etcd-ts/server/testing";
 
 /** The process that uses the drives, and hears of their trouble. */
 export interface DriveUser {
@@ -127,7 +134,7 @@ export class Drives {
       clock.setTimer(0.5 + this.#delayMs({ kind: "sync" }) * 4, () => {
         if (!this.#full) return resolve();
         onTrouble();
-        reject(new Error("the store's disk is full"));
+        reject(new DiskError("ENOSPC", { operation: "commit", path: "/data/member/store" }));
       });
     });
   }

@@ -2,9 +2,11 @@
  * The database of a schedule that runs on a journal in place of Raft, and its faults: slow, lost and late statements, lost
  * responses and hints, and servers that are cut off. Some schedules end with a failover that loses the journal's tail.
  */
+
 import { PutRequest } from "@etcd-ts/proto";
 import type { Member, MemberOptions, MemberPorts } from "@etcd-ts/server";
 import {
+  JournalError,
   type JournalLink,
   JournalUnavailableError,
   MemoryJournal,
@@ -12,6 +14,7 @@ import {
   SeededRandom,
   startJournalMember,
 } from "@etcd-ts/server/testing";
+import type { Excuse } from "./excuses.ts";
 import type { Weather } from "./network.ts";
 import type { Life, SimulatedHost } from "./simulated-host.ts";
 import type { Step } from "./step.ts";
@@ -21,7 +24,17 @@ import type { World } from "./world.ts";
 const silenceMs = 3_000;
 /** Even in calm weather, one statement in a hundred fails. */
 const calm: Weather = { lossShare: 10, duplicateShare: 0, delayMs: 0 };
-const lostTailMessage = "entries were lost or replaced";
+
+const unreachable: Excuse = {
+  name: "no start without the database",
+  errorClass: JournalError,
+  message: /^cannot open the journal.*the connection was lost/,
+};
+const lostTail: Excuse = {
+  name: "exit after a lossy failover",
+  errorClass: JournalError,
+  message: /entries were lost or replaced/,
+};
 
 /** The world and the hosts that a `JournalSimulation` acts on. */
 export interface JournalSimulationParts {
@@ -56,9 +69,10 @@ export class JournalSimulation {
     return startJournalMember(ports, options, { database, openDigest: openSha256, checkpointIntervalMs: 0, onFatal });
   }
 
-  /** Returns whether a member may end with this error. */
-  excuses({ message }: Error): boolean {
-    return message.startsWith("cannot open the journal") || (this.#hasLostTail && message.includes(lostTailMessage));
+  /** Returns the errors with which a member may exit now. */
+  excuses(life: Life): Excuse[] {
+    const excuses = life.member === undefined ? [unreachable] : [];
+    return this.#hasLostTail ? [...excuses, lostTail] : excuses;
   }
 
   /** Carries out a step that means something else on a journal. Returns false for all others. */

@@ -7,10 +7,12 @@
  * `--bystander` runs the schedules of `bystander-simulation.ts`. `--witness` gives those, or the usual schedules, a witness.
  * `--witness-model` runs the model check of `witness-model.ts`.
  */
+
 import { numberOption, parseOptions } from "../harness/index.ts";
 import { runBackupOperatorSeeds } from "./backup-operator.ts";
 import { runBystanderSeeds } from "./bystander-simulation.ts";
 import { createPlan, type PlanOptions } from "./create-plan.ts";
+import { Excuses } from "./excuses.ts";
 import { runJoiningSeeds } from "./joining-operator.ts";
 import { runJournalOperatorSeeds } from "./journal-operator.ts";
 import { runQuotaSeeds } from "./quota-simulation.ts";
@@ -59,8 +61,10 @@ export async function main(args: readonly string[], print: (line: string) => voi
   const begunMs = performance.now();
   const goesOn = options["all"] === true;
   const totals = { schedules: 0, failed: 0, calls: 0, answered: 0, lives: 0, events: 0 };
+  const excuses = new Excuses();
   const failed = await runSeeds({ seed, end: seed + seeds, seconds, hosts, journal, witness }, (each, report) => {
     totals.schedules++;
+    excuses.add(report.excused);
     if (report.complaints.length > 0) {
       totals.failed++;
       if (!goesOn) return false;
@@ -77,6 +81,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
     `${seeds - totals.failed} of ${seeds} schedules of ${seconds} s passed in ${tookSeconds.toFixed(1)} s (${(seeds / tookSeconds).toFixed(1)} a second): ` +
       `${totals.calls} calls, ${totals.answered} answered, ${totals.lives} lives, ${totals.events} events`,
   );
+  print(excuses.summary());
   return totals.failed === 0 ? 0 : 1;
 }
 
@@ -87,6 +92,10 @@ async function runOne(options: PlanOptions, print: (line: string) => void): Prom
     if (report.complaints.length > 0) return await fail(options, { report, thread, print });
     print(`seed ${options.seed} passed: history ${report.hash}`);
     print(`${report.calls} calls, ${report.lives} lives, ${report.events} events`);
+
+    const excuses = new Excuses();
+    excuses.add(report.excused);
+    print(excuses.summary());
     return 0;
   } finally {
     await thread.stop();

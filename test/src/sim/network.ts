@@ -5,7 +5,15 @@
  */
 
 import { type Message, MessageType } from "@etcd-ts/raft";
-import type { PeerClient, PeerIdentity, PeerNetwork, PeerReceiver, PeerRequest, PeerResponse } from "@etcd-ts/server";
+import type {
+  Logger,
+  PeerClient,
+  PeerIdentity,
+  PeerNetwork,
+  PeerReceiver,
+  PeerRequest,
+  PeerResponse,
+} from "@etcd-ts/server";
 import { extensionKinds, SeededRandom, WireLinks } from "@etcd-ts/server/testing";
 import type { ProcessClock } from "./process-clock.ts";
 import type { World } from "./world.ts";
@@ -25,6 +33,8 @@ const chunkMs = 1;
 /** The run of a process that is on the network; its messages end with its clock. */
 interface NetworkedProcess {
   readonly clock: ProcessClock;
+  /** Receives the errors of its handlers. */
+  readonly log: Logger;
 }
 
 /** One member's life on the network. */
@@ -189,7 +199,11 @@ export class Network {
     target.life.clock.enter(() => {
       target.receiver!.onSnapshot(announced, chunks).then(
         () => end(true),
-        () => end(false),
+        (error) => {
+          // The content is read from the sender, whose store is closed once it is dead.
+          if (!from.life.clock.dead) target.life.log.warn("failed to receive a snapshot", { error });
+          end(false);
+        },
       );
     });
   }
@@ -223,7 +237,8 @@ export class Network {
       };
       this.#world.clock.setTimer(this.#delayMs(), () => {
         if (this.#stations.get(target.index) !== target) return;
-        target.life.clock.enter(() => void target.receiver?.onRequest(request).then(answered, () => {}));
+        const failed = (error: unknown) => target.life.log.warn("a peer request failed", { error });
+        target.life.clock.enter(() => void target.receiver?.onRequest(request).then(answered, failed));
       });
     });
   }

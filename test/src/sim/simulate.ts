@@ -2,10 +2,13 @@
  * Runs one schedule: hosts, clients and watches on one clock; then heals everything, lets leases run out, reads the
  * state, restarts in order and reads it again. Answers what clients saw, for the checkers.
  */
+
 import { services } from "@etcd-ts/proto";
 import type { Member, MemberOptions } from "@etcd-ts/server";
 import { AuthSimulation } from "./auth-simulation.ts";
+import { describeError, reportAssertions } from "./bugs.ts";
 import { Clients } from "./clients.ts";
+import type { ExcuseCounts } from "./excuses.ts";
 import { ForcedStart, plainPut } from "./forced-start.ts";
 import type { History, WatchLog } from "./history.ts";
 import { JournalSimulation } from "./journal-simulation.ts";
@@ -48,6 +51,7 @@ export interface Outcome {
   readonly v2: V2History;
   /** Complaints from while the schedule ran. */
   readonly complaints: readonly string[];
+  readonly excused: ExcuseCounts;
   /** When the last lease could still be renewed. */
   readonly lastCallMs: number;
   readonly events: number;
@@ -122,7 +126,8 @@ class Simulation {
   }
 
   async run(): Promise<Outcome> {
-    const { clock } = this.#world;
+    const { clock, excuses } = this.#world;
+    reportAssertions((text) => this.#complain(text));
     for (const host of this.#hosts) host.start();
     for (const step of this.#plan.steps) clock.setTimer(step.atMs, () => this.#do(step));
     let v2 = this.#v2.history;
@@ -134,12 +139,12 @@ class Simulation {
         if (this.#plan.seed % 2 === 1) await this.#loseTail(this.#journal);
       }
     } catch (error) {
-      this.#complain(`the simulation ended: ${error instanceof Error ? error.stack : String(error)}`);
+      this.#complain(`the simulation ended: ${describeError(error)}`);
     }
     const lives = this.#hosts.reduce((sum, host) => sum + host.lives, 0);
     const { eventCount: events } = this.#world;
     const { history, complaints } = { history: this.#history, complaints: this.#complaints };
-    return { history, v2, complaints, lastCallMs: this.#lastCallMs, events, lives };
+    return { history, v2, complaints, excused: excuses.counts, lastCallMs: this.#lastCallMs, events, lives };
   }
 
   async #conclude(): Promise<void> {

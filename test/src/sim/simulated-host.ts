@@ -3,18 +3,21 @@
  * in memory; a supervisor starts it again, until the member is removed from its cluster: then the host waits for new
  * drives and a new place. What the host does wrong on purpose is switched from outside.
  */
+
 import {
   type HttpRoute,
+  type Logger,
   type Member,
   type MemberOptions,
   type MemberPorts,
   registerV3,
-  silentLogger,
   startMember,
   type V2Dialect,
 } from "@etcd-ts/server";
-import { type MemoryDisk, RecordedMetrics, SeededRandom } from "@etcd-ts/server/testing";
+import { DiskError, type MemoryDisk, RecordedMetrics, SeededRandom, WalCorruptionError } from "@etcd-ts/server/testing";
+import { bugReportingLogger, describeError, isBug } from "./bugs.ts";
 import { Drives, type DriveUser } from "./drives.ts";
+import type { Excuse } from "./excuses.ts";
 import { withFiles } from "./forwarding.ts";
 import { LocalCalls, type Tampering } from "./local-calls.ts";
 import type { Network } from "./network.ts";
@@ -62,7 +65,8 @@ export interface HostJournal {
     host: { readonly index: number; readonly life: Life; onFatal(error: Error): void },
     member: { readonly ports: MemberPorts; readonly options: MemberOptions },
   ): Promise<Member>;
-  excuses(error: Error): boolean;
+  /** Returns the errors with which a member may exit now. */
+  excuses(life: Life): readonly Excuse[];
 }
 
 /** One run of the member's process. */
@@ -70,11 +74,13 @@ export interface Life {
   readonly number: number;
   readonly clock: ProcessClock;
   readonly calls: LocalCalls;
+  /** Complains about the bugs that are logged to it. */
+  readonly log: Logger;
   member: Member | undefined;
   /** The v2 API; there once the member is. */
   v2: HttpRoute | undefined;
   serving: boolean;
-  /** Its disk failed it: that it ends is no fault of its own. */
+  /** Whether an operation has failed because the disk was full. */
   troubled: boolean;
 }
 
@@ -84,6 +90,17 @@ const restartMs = 250;
 /** So long it takes to damage a disk. */
 const damageMs = 10;
 
+const fullDisk: Excuse = { name: "exit on a full disk", errorClass: DiskError, message: /ENOSPC/ };
+const flippedBit: Excuse = { name: "no start after a flipped bit", errorClass: WalCorruptionError };
+const failedJoins: readonly Excuse[] = [
+  { name: "join without a reachable peer", errorClass: Error, message: /^cannot fetch cluster info from peer urls/ },
+  {
+    name: "join through a lagging peer",
+    errorClass: Error,
+    message: /^error validating peerURLs|has already been bootstrapped$|report different IDs for this member/,
+  },
+];
+
 /** A computer with its drives, on which a member lives many times. */
 export class SimulatedHost {
   readonly #parts: SimulatedHostParts;
@@ -91,8 +108,10 @@ export class SimulatedHost {
   readonly #drives: Drives;
   /** How it starts; undefined while it has no place in the cluster. */
   #options: MemberOptions | undefined;
-  /** That it cannot start is no fault of its own: it has never served, and nobody may be there to tell it its place. */
-  #excused = false;
+  /** Whether it is a new member that has not started yet. */
+  #isJoining = false;
+  /** Whether a bit was flipped on its current drives. */
+  #isDamaged = false;
   #life: Life | undefined;
   #lives = 0;
   #stopping: Life | undefined;
@@ -165,6 +184,7 @@ export class SimulatedHost {
     this.#options = undefined;
     if (this.#life !== undefined) this.#end(this.#life, "kill");
     this.#drives.replace();
+    this.#isDamaged = false;
   }
 
   /** Kills the process, and starts it again on new drives. */
@@ -178,13 +198,13 @@ export class SimulatedHost {
   /** Gives it a place in a cluster that runs. */
   join(options: MemberOptions): void {
     this.#options = options;
-    this.#excused = true;
+    this.#isJoining = true;
     this.start();
   }
 
-  /** Kills the process and damages what it wrote; from now on nobody wonders if it does not start. */
+  /** Kills the process and damages what it wrote. From now on it may refuse to start because of corruption. */
   damage(): void {
-    this.#excused = true;
+    this.#isDamaged = true;
     this.crash("kill", damageMs);
     void this.#drives.damage();
   }
@@ -229,6 +249,9 @@ export class SimulatedHost {
       number: this.#lives,
       clock,
       calls,
+      log: bugReportingLogger((text) => {
+        if (!clock.dead) this.#parts.onComplaint(text);
+      }),
       member: undefined,
       v2: undefined,
       serving: false,
@@ -251,7 +274,7 @@ export class SimulatedHost {
       clock: life.clock,
       random: this.#random,
       disk: this.#drives.disk,
-      log: silentLogger,
+      log: life.log,
       metrics: new RecordedMetrics(),
       openBackend: () => this.#drives.openBackend(this.#userOf(life)),
       openNetwork: (self) => this.#parts.network.open(this.#parts.index, life, self),
@@ -270,10 +293,11 @@ export class SimulatedHost {
   #started(life: Life, member: Member): void {
     if (life.clock.dead) return;
     life.member = member;
+    this.#isJoining = false;
     const login = { passwords: noPasswords, random: this.#random, clock: life.clock, trustsCertificates: true };
-    registerV3(life.calls, { member, log: silentLogger, login });
+    registerV3(life.calls, { member, log: life.log, login });
     const { mutation, v2Dialect } = this.#parts;
-    const v2 = openV2({ member, clock: life.clock, dialect: v2Dialect });
+    const v2 = openV2({ member, clock: life.clock, log: life.log, dialect: v2Dialect });
     life.v2 = mutation?.v2?.(v2, life) ?? v2;
     mutation?.member?.(member, life);
     // As `ListenerOpening` does in a real process.
@@ -285,21 +309,31 @@ export class SimulatedHost {
         stopWatching();
         isolation.end();
         life.serving = true;
-        this.#excused = false;
         this.#forced = false;
         this.#parts.onServing(life);
       },
-      () => {},
+      (error) => life.log.warn("failed to publish the member", { error }),
     );
   }
 
   #failed(life: Life, error: Error): void {
     if (life.clock.dead) return;
-    if (this.#drives.disk.isOff) return this.#end(life, "power");
-    const isExpected = life.troubled || this.#excused || this.#parts.journal?.excuses(error) === true;
-    if (!isExpected) this.#parts.onComplaint(`the member ended by itself: ${error.stack}`);
+    if (this.#drives.disk.isOff && !isBug(error)) return this.#end(life, "power");
+
+    const isExpected = this.#parts.world.excuses.accept(error, this.#excusesOf(life));
+    if (!isExpected) this.#parts.onComplaint(`the member ended by itself: ${describeError(error)}`);
+
     this.#downUntilMs = Math.max(this.#downUntilMs, this.#parts.world.clock.nowMs() + restartMs);
     this.#end(life, "kill");
+  }
+
+  /** Returns the errors that the faults injected so far can explain. */
+  #excusesOf(life: Life): Excuse[] {
+    const excuses = [...(this.#parts.journal?.excuses(life) ?? [])];
+    if (life.troubled) excuses.push(fullDisk);
+    if (this.#isJoining) excuses.push(...failedJoins);
+    if (this.#isDamaged && life.member === undefined) excuses.push(flippedBit);
+    return excuses;
   }
 
   #removed(life: Life): void {

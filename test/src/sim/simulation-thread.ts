@@ -3,9 +3,11 @@
  * time passing would keep its thread, and all that wait for it, for ever. A thread whose pulse stands still is ended, and
  * its schedule has failed; the next one gets a new thread.
  */
+
 import { setFlagsFromString } from "node:v8";
 import { Worker } from "node:worker_threads";
 import type { PlanOptions } from "./create-plan.ts";
+import type { ExcuseCounts } from "./excuses.ts";
 import { Pulse } from "./pulse.ts";
 import type { Plan } from "./step.ts";
 
@@ -21,6 +23,7 @@ export interface Job {
 export interface Report {
   /** Complaints about the schedule; none when all is well. */
   readonly complaints: readonly string[];
+  readonly excused: ExcuseCounts;
   /** An event of it had no end: to run it again takes as long again. */
   readonly isStuck: boolean;
   /** The hash of everything that clients saw, if it was asked for. */
@@ -111,6 +114,15 @@ export class SimulationThread {
   #stuck(): Report {
     const { nowMs } = this.#pulse;
     const complaint = `at ${nowMs.toFixed(1)} ms: what happens then had no end within ${this.#patienceSeconds} s of real time`;
-    return { complaints: [complaint], isStuck: true, hash: "", calls: 0, answered: 0, lives: 0, events: 0 };
+    return {
+      complaints: [complaint],
+      excused: {},
+      isStuck: true,
+      hash: "",
+      calls: 0,
+      answered: 0,
+      lives: 0,
+      events: 0,
+    };
   }
 }

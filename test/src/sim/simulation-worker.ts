@@ -27,6 +27,7 @@ function reportOf({ outcome, complaints }: Verdict, detailed: boolean): Report {
   const { calls } = outcome.history;
   return {
     complaints,
+    excused: outcome.excused,
     isStuck: false,
     hash: detailed ? hashOf(outcome) : "",
     calls: calls.length,

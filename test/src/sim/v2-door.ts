@@ -9,6 +9,7 @@ import {
   type HttpRequest,
   type HttpResponse,
   type HttpRoute,
+  type Logger,
   type Member,
   V2AuthGuard,
   V2AuthStore,
@@ -19,6 +20,7 @@ import {
 export interface V2DoorParts {
   readonly member: Member;
   readonly clock: Clock;
+  readonly log: Logger;
   readonly dialect: V2Dialect;
 }
 
@@ -38,21 +40,31 @@ const passwords = {
   hash: () => Promise.reject(new Error("no schedule makes users")),
   matches: () => Promise.resolve(false),
 };
+const notFound: HttpResponse = { status: 404, headers: {}, body: "" };
 const encoder = new TextEncoder();
 
-/** Opens the API of a member. */
-export function openV2({ member: inner, clock, dialect }: V2DoorParts): HttpRoute {
+/** Opens the API of a member. Errors of its handlers are logged, as the listener logs them. */
+export function openV2({ member: inner, clock, log, dialect }: V2DoorParts): HttpRoute {
   const member = createV2Member(inner, { clock, stats: undefined });
   const store = new V2AuthStore({ member, passwords });
   const guard = new V2AuthGuard({ store, passwords, trustsCertificates: false });
-  return createV2Routes({ member, dialect, auth: { store, guard } });
+  const route = createV2Routes({ member, dialect, auth: { store, guard } });
+
+  return async (request) => {
+    try {
+      return (await route(request)) ?? notFound;
+    } catch (error) {
+      log.error("a v2 request failed", { error });
+      throw error;
+    }
+  };
 }
 
 /** Sends a request; whatever the handler throws is an answer with status 500, as the listener gives. */
 export async function askV2(route: HttpRoute, asked: V2Asked, signal: AbortSignal): Promise<HttpResponse> {
   try {
     const response = await route(requestOf(asked, signal));
-    return response ?? { status: 404, headers: {}, body: "" };
+    return response ?? notFound;
   } catch (error) {
     return { status: 500, headers: {}, body: String(error) };
   }

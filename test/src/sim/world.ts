@@ -2,7 +2,9 @@
  * Time in the simulation: jumps from timer to timer, and lets every promise that a timer settled run on before the next.
  * Nothing in a simulation waits for anything real, so an immediate is reached exactly when all of that is done.
  */
+
 import { FakeClock } from "@etcd-ts/server/testing";
+import { Excuses } from "./excuses.ts";
 import type { Pulse } from "./pulse.ts";
 
 /** More turns than this without time passing is a loop. */
@@ -18,6 +20,7 @@ const waiting: (() => void)[] = [];
 /** The one clock, and how it moves. */
 export class World {
   readonly clock = new FakeClock();
+  readonly excuses = new Excuses();
   readonly #pulse: Pulse | undefined;
   #sequence = 0;
   /** Timers that ran: the measure of a schedule's length. */

@@ -1,0 +1,62 @@
+/**
+ * Recognizes the errors that only a bug can cause. No injected fault excuses one, whether it ends a member, is wrapped in another
+ * error, or is only logged.
+ */
+import { RaftInvariantError } from "@etcd-ts/raft";
+import type { Logger } from "@etcd-ts/server";
+import { AssertionError, type LogFields } from "@etcd-ts/server/testing";
+
+/** Records a violation, which fails the run. */
+export type Complain = (text: string) => void;
+
+/** Matches names, because logs hold errors as text, and several packages have an `AssertionError`. */
+const bugName = /\b(Assertion|RaftInvariant|Type|Range|Reference|Syntax)Error\b/;
+const causesMax = 32;
+
+/** Returns the error, followed by all errors that it wraps. */
+export function withCauses(error: unknown): unknown[] {
+  const found = [error];
+  for (let index = 0; index < found.length && index < causesMax; index++) {
+    const each = found[index];
+    if (each instanceof Error && each.cause !== undefined) found.push(each.cause);
+    if (each instanceof AggregateError) found.push(...(each.errors as unknown[]));
+  }
+  return found;
+}
+
+/** Returns whether an error, its text or one of its causes shows a bug. */
+export function isBug(error: unknown): boolean {
+  return withCauses(error).some((each) => bugName.test(String(each)));
+}
+
+/** Returns the stack traces of an error and its causes. */
+export function describeError(error: unknown): string {
+  const traces = withCauses(error).map((each) => (each instanceof Error ? each.stack : String(each)));
+  return traces.join("\ncaused by ");
+}
+
+/** Returns a logger that complains about each line whose `error` field shows a bug. */
+export function bugReportingLogger(complain: Complain): Logger {
+  const write = (message: string, fields?: LogFields) => {
+    const error = fields?.["error"];
+    if (error !== undefined && isBug(error)) complain(`a bug was logged: ${message}: ${describeError(error)}`);
+  };
+  return { debug: write, info: write, warn: write, error: write };
+}
+
+/**
+ * Complains about every failed assertion of the server and of Raft as it happens, so that no `catch` can hide it. A thread runs one
+ * world at a time, so each call replaces the previous one.
+ */
+export function reportAssertions(complain: Complain): void {
+  class ReportedError extends Error {
+    constructor(message?: string, options?: ErrorOptions) {
+      super(message, options);
+      complain(`an assertion failed: ${this.stack}`);
+    }
+  }
+
+  // This redirects the `super` call of their constructors, so production code needs no hook.
+  Object.setPrototypeOf(AssertionError, ReportedError);
+  Object.setPrototypeOf(RaftInvariantError, ReportedError);
+}
