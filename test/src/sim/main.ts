@@ -9,11 +9,11 @@
  */
 
 import { numberOption, parseOptions } from "../harness/index.ts";
-import { runBackupOperatorSeeds } from "./backup-operator.ts";
+import { runBackupOperatorSeeds } from "./backup-operator/run-backup-operator-seeds.ts";
 import { runBystanderSeeds } from "./bystander-simulation.ts";
 import { createPlan, type PlanOptions } from "./create-plan.ts";
 import { Excuses } from "./excuses.ts";
-import { runJoiningSeeds } from "./joining-operator.ts";
+import { runJoiningSeeds } from "./joining/run-joining-seeds.ts";
 import { runJournalOperatorSeeds } from "./journal-operator.ts";
 import { runQuotaSeeds } from "./quota-simulation.ts";
 import { runSeeds } from "./run-seeds.ts";

@@ -1,13 +1,35 @@
 export { openSha256, PostgresJournal } from "../adapters/index.ts";
 export { MemoryNetwork, type NetworkFaults } from "../adapters/memory/index.ts";
 export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";
+export { nobody } from "../auth/index.ts";
+export {
+  chooseTimeline,
+  deleteTimeline,
+  isArchiveDamage,
+  isHeartbeatName,
+  locateTarget,
+  obsoleteTimelines,
+  setDefaultTimeline,
+  standingOf,
+} from "../backup/archive/index.ts";
+export { detachFromCluster } from "../backup/index.ts";
 export { type FlagRow, flagRows } from "../config/index.ts";
 export { extensionKinds, startJournalMember } from "../features/index.ts";
+export { Joining, type JoiningOptions, scheduleRecovery } from "../joining/index.ts";
 export { type JournalDatabase, JournalError, type JournalOrigin, JournalUnavailableError } from "../journal/index.ts";
 export { type JournalLink, journalDatabaseContract, MemoryJournal } from "../journal/testing/index.ts";
 export { AssertionError } from "../lib/assert.ts";
+export { memberPaths, restoreMember } from "../member/index.ts";
+export { formatId } from "../membership/index.ts";
+export { isFailure } from "../mvcc/index.ts";
 export type { LogFields } from "../ports/index.ts";
-export { DiskError, objectStoreContract, witnessStoreContract } from "../ports/index.ts";
+export {
+  DiskError,
+  ObjectStoreError,
+  objectStoreContract,
+  type PeerRelease,
+  witnessStoreContract,
+} from "../ports/index.ts";
 export { WalCorruptionError } from "../wal/index.ts";
 export { baseOptions } from "./base-options.ts";
 export { DatagramReceiver } from "./datagram-receiver.ts";
@@ -18,14 +40,12 @@ export type { FakeDiskOptions } from "./fake-disk.ts";
 export { FakeDisk } from "./fake-disk.ts";
 export type { Survival } from "./fake-file.ts";
 export { survivals } from "./fake-file.ts";
-export { type JoiningHost, JoiningWorld, simulateJoining } from "./joining/index.ts";
 export { LifeClock } from "./life-clock.ts";
 export { LonelyNetwork } from "./lonely-network.ts";
 export { MemoryArchive } from "./memory-archive.ts";
 export { type BeforeCommit, MemoryBackend, MemoryDisk } from "./memory-backend.ts";
-export { MemoryObjectStore, type ObjectOperation } from "./memory-object-store.ts";
+export { keyIdOfObject, MemoryObjectStore, type ObjectOperation } from "./memory-object-store.ts";
 export { MemoryWitnessStore, type WitnessOperation } from "./memory-witness-store.ts";
-export { simulateOperator } from "./operator/index.ts";
 export { fromHex, recordedEntries, toHex } from "./recorded-entries.ts";
 export { RecordedMetrics } from "./recorded-metrics.ts";
 export { SeededRandom } from "./seeded-random.ts";

@@ -1,5 +1,5 @@
-/** Runs seeds of the operator model for joining, which is in `packages/server/src/testing/joining`. */
-import { simulateJoining } from "@etcd-ts/server/testing";
+/** Runs seeds of the operator model for joining. */
+import { simulateJoining } from "./simulate-joining.ts";
 
 /** Runs and checks a range of seeds, prints those that fail, and returns the exit code. A single seed also prints its log. */
 export async function runJoiningSeeds(

@@ -1,5 +1,5 @@
-/** Runs seeds of the operator model for backup and replicas, which is in `packages/server/src/testing/operator`. */
-import { simulateOperator } from "@etcd-ts/server/testing";
+/** Runs seeds of the operator model for backup and replicas. */
+import { simulateOperator } from "./simulate-operator.ts";
 
 /** Runs and checks a range of seeds, prints those that fail, and returns the exit code. */
 export async function runBackupOperatorSeeds(

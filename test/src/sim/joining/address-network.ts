@@ -3,17 +3,16 @@
  * if either can dial the other, while a request or a snapshot needs the recipient's current URL.
  */
 import type { Message } from "@etcd-ts/raft";
-import { extensionKinds } from "../../features/index.ts";
 import type {
   Clock,
   PeerIdentity,
   PeerNetwork,
   PeerReceiver,
-  PeerRelease,
   PeerRequest,
   PeerResponse,
   Random,
-} from "../../ports/index.ts";
+} from "@etcd-ts/server";
+import { extensionKinds, type PeerRelease } from "@etcd-ts/server/testing";
 
 const requestTimeoutMs = 5_000;
 

@@ -1,16 +1,16 @@
 /** The actions of operators on clusters with continuous backup, right or mistaken, and the faults that happen meanwhile. */
 
-import { nobody } from "../../auth/index.ts";
+import { buckets } from "@etcd-ts/server";
 import {
   chooseTimeline,
   deleteTimeline,
+  detachFromCluster,
   isArchiveDamage,
   locateTarget,
+  nobody,
   obsoleteTimelines,
   setDefaultTimeline,
-} from "../../backup/archive/index.ts";
-import { detachFromCluster } from "../../backup/index.ts";
-import { buckets } from "../../ports/index.ts";
+} from "@etcd-ts/server/testing";
 import type { OperatorWorld } from "./operator-world.ts";
 import { type Host, readingOf, type Site } from "./site.ts";
 

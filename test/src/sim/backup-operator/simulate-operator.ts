@@ -2,7 +2,7 @@
  * The operator model: a seeded sequence of `operatorActions` on real members with fake clocks, disks, networks and archive. After
  * every action, each green status must be true. At the end the operator tidies up, and production's status must turn green.
  */
-import type { MemoryArchive } from "../memory-archive.ts";
+import type { MemoryArchive } from "@etcd-ts/server/testing";
 import { chooseProduction, operatorActions } from "./operator-actions.ts";
 import { isGreen, OperatorWorld } from "./operator-world.ts";
 

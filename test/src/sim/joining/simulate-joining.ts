@@ -3,10 +3,8 @@
  * the real autopilot. `JoiningWorld` checks the invariants throughout. At the end the faults stop, and the cluster must converge with
  * every acknowledged write. The operator steps in only if the disks of half the voters are gone.
  */
-import type { FullMember } from "../../features/index.ts";
-import { scheduleRecovery } from "../../joining/index.ts";
-import { formatId } from "../../membership/index.ts";
-import { baseOptions } from "../base-options.ts";
+import type { Member } from "@etcd-ts/server";
+import { baseOptions, formatId, scheduleRecovery } from "@etcd-ts/server/testing";
 import type { JoiningHost } from "./joining-host.ts";
 import { JoiningWorld } from "./joining-world.ts";
 
@@ -148,7 +146,7 @@ async function converge(world: JoiningWorld): Promise<void> {
 }
 
 /** Returns the member with the most entries. A removed member does not count, because it refuses a recovery. */
-function newest({ members }: JoiningWorld): FullMember | undefined {
+function newest({ members }: JoiningWorld): Member | undefined {
   const current = members.filter(({ membership, memberId }) => !membership.isRemoved(memberId));
   return current.sort((left, right) => right.appliedIndex - left.appliedIndex)[0];
 }

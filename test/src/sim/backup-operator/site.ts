@@ -1,18 +1,21 @@
 /** One cluster of the operator model: production, a drill, a clone or a replica. Sites share only the clock and the archive. */
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
-import { MemoryNetwork } from "../../adapters/memory/index.ts";
-import { type FullMember, startMember } from "../../features/index.ts";
-import { restoreMember } from "../../member/index.ts";
-import { type Backend, ObjectStoreError, silentLogger } from "../../ports/index.ts";
-import { baseOptions } from "../base-options.ts";
-import type { FakeClock } from "../fake-clock.ts";
-import { FakeDisk } from "../fake-disk.ts";
-import { LifeClock } from "../life-clock.ts";
-import type { MemoryArchive } from "../memory-archive.ts";
-import { MemoryBackend, MemoryDisk } from "../memory-backend.ts";
-import type { MemoryObjectStore } from "../memory-object-store.ts";
-import { RecordedMetrics } from "../recorded-metrics.ts";
-import type { SeededRandom } from "../seeded-random.ts";
+import { type Backend, type Member, silentLogger, startMember } from "@etcd-ts/server";
+import {
+  baseOptions,
+  type FakeClock,
+  FakeDisk,
+  LifeClock,
+  type MemoryArchive,
+  MemoryBackend,
+  MemoryDisk,
+  MemoryNetwork,
+  type MemoryObjectStore,
+  ObjectStoreError,
+  RecordedMetrics,
+  restoreMember,
+  type SeededRandom,
+} from "@etcd-ts/server/testing";
 
 /** The surroundings that all sites share. `complaints` collects the violations. */
 export interface Surroundings {
@@ -31,7 +34,7 @@ export interface Host {
   keys: readonly string[];
   wallOffsetMs: number;
   isCutOffFromArchive: boolean;
-  process: { readonly clock: LifeClock; member?: FullMember } | undefined;
+  process: { readonly clock: LifeClock; member?: Member } | undefined;
 }
 
 /** The revision of a store, and the value of the one key that clients write. Every value is written once. */
@@ -46,7 +49,7 @@ const text = (value: string) => new TextEncoder().encode(value);
 const key = text("k");
 
 /** Returns the current reading of a store. */
-export function readingOf({ store }: Pick<FullMember, "store">): Reading {
+export function readingOf({ store }: Pick<Member, "store">): Reading {
   const [kv] = (store.range(RangeRequest.create({ key })) as { kvs: Uint8Array[] }).kvs;
   return { revision: store.currentRevision, value: kv ? new TextDecoder().decode(KeyValue.decode(kv).value) : "" };
 }
@@ -81,7 +84,7 @@ export class Site {
     }));
   }
 
-  get members(): FullMember[] {
+  get members(): Member[] {
     return this.hosts.flatMap(({ process }) => process?.member ?? []);
   }
 

@@ -1,8 +1,7 @@
 /** The right answers to single mistakes of operators. The operator model checks that green is true; these check that it is green. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nobody } from "../../auth/index.ts";
-import { obsoleteTimelines, standingOf } from "../../backup/archive/index.ts";
+import { nobody, obsoleteTimelines, standingOf } from "@etcd-ts/server/testing";
 import { operatorActions } from "./operator-actions.ts";
 import { isGreen, OperatorWorld } from "./operator-world.ts";
 import { intervalMs, readingOf, type Site } from "./site.ts";

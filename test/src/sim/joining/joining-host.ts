@@ -1,15 +1,19 @@
 /** One machine of the joining model: a disk, flags, and a server that is started as the `etcd` process starts it. */
-import { type FullMember, startMember } from "../../features/index.ts";
-import { Joining, type JoiningOptions } from "../../joining/index.ts";
-import { memberPaths } from "../../member/index.ts";
-import type { LogFields, Logger, PeerIdentity } from "../../ports/index.ts";
-import { baseOptions } from "../base-options.ts";
-import type { FakeClock } from "../fake-clock.ts";
-import { FakeDisk } from "../fake-disk.ts";
-import { LifeClock } from "../life-clock.ts";
-import { MemoryBackend, MemoryDisk } from "../memory-backend.ts";
-import { RecordedMetrics } from "../recorded-metrics.ts";
-import type { SeededRandom } from "../seeded-random.ts";
+import { type Logger, type Member, type PeerIdentity, startMember } from "@etcd-ts/server";
+import {
+  baseOptions,
+  type FakeClock,
+  FakeDisk,
+  Joining,
+  type JoiningOptions,
+  LifeClock,
+  type LogFields,
+  MemoryBackend,
+  MemoryDisk,
+  memberPaths,
+  RecordedMetrics,
+  type SeededRandom,
+} from "@etcd-ts/server/testing";
 import { type AddressNetwork, ProcessEnd } from "./address-network.ts";
 
 /** The surroundings that all hosts share, and the events that they report. */
@@ -22,7 +26,7 @@ export interface HostSurroundings {
   log(host: JoiningHost, line: { readonly message: string; readonly fields: LogFields | undefined }): void;
   /** The host is about to contact peers under this identity. */
   identified(host: JoiningHost, self: PeerIdentity): void;
-  started(host: JoiningHost, member: FullMember): void;
+  started(host: JoiningHost, member: Member): void;
 }
 
 /** The errors with which a start is meant to fail. */
@@ -37,7 +41,7 @@ export class JoiningHost {
   disk: FakeDisk;
   /** The live stores by member ID, which stand for the `store` folders on the disk. */
   stores = new Map<bigint, MemoryDisk>();
-  process: { clock: LifeClock; end: ProcessEnd; options: JoiningOptions; member?: FullMember } | undefined;
+  process: { clock: LifeClock; end: ProcessEnd; options: JoiningOptions; member?: Member } | undefined;
   /** The message with which the last start was refused. */
   refusal: string | undefined;
   readonly #world: HostSurroundings;
@@ -49,7 +53,7 @@ export class JoiningHost {
     this.disk = new FakeDisk({ random: world.random, traced: false });
   }
 
-  get member(): FullMember | undefined {
+  get member(): Member | undefined {
     return this.process?.member;
   }
 

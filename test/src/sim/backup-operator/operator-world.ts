@@ -1,10 +1,6 @@
 /** The sites of one run of the operator model, the passing of time, and the invariants behind every green status. */
-import { isHeartbeatName } from "../../backup/archive/index.ts";
-import type { FullMember } from "../../features/index.ts";
-import { FakeClock } from "../fake-clock.ts";
-import { MemoryArchive } from "../memory-archive.ts";
-import { keyIdOfObject } from "../memory-object-store.ts";
-import { SeededRandom } from "../seeded-random.ts";
+import type { Member } from "@etcd-ts/server";
+import { FakeClock, isHeartbeatName, keyIdOfObject, MemoryArchive, SeededRandom } from "@etcd-ts/server/testing";
 import { type Host, intervalMs, type Reading, readingOf, Site, type Surroundings } from "./site.ts";
 
 const stepMs = 50;
@@ -118,6 +114,6 @@ export class OperatorWorld implements Surroundings {
 
 /** Returns whether `etcdctl snapshot backup-status` would exit with 0 for a host of a writable cluster. */
 export function isGreen({ process }: Host): boolean {
-  const member: FullMember | undefined = process?.member;
+  const member: Member | undefined = process?.member;
   return member?.serving === true && !member.replica.isReadOnly && member.backupStatus()!.error === undefined;
 }

@@ -1,12 +1,14 @@
 /** The hosts of one run of the joining model, the passing of time, a writing client, and the invariants that hold at every moment. */
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
-import type { FullMember } from "../../features/index.ts";
-import type { JoiningOptions } from "../../joining/index.ts";
-import { formatId } from "../../membership/index.ts";
-import { isFailure } from "../../mvcc/index.ts";
-import type { LogFields, PeerIdentity } from "../../ports/index.ts";
-import { FakeClock } from "../fake-clock.ts";
-import { SeededRandom } from "../seeded-random.ts";
+import type { Member, PeerIdentity } from "@etcd-ts/server";
+import {
+  FakeClock,
+  formatId,
+  isFailure,
+  type JoiningOptions,
+  type LogFields,
+  SeededRandom,
+} from "@etcd-ts/server/testing";
 import { AddressNetwork } from "./address-network.ts";
 import { type HostSurroundings, JoiningHost } from "./joining-host.ts";
 
@@ -54,7 +56,7 @@ export class JoiningWorld implements HostSurroundings {
     this.network = new AddressNetwork(this.random);
   }
 
-  get members(): FullMember[] {
+  get members(): Member[] {
     return [...this.hosts, ...this.strays].flatMap(({ member }) => member ?? []);
   }
 
@@ -108,7 +110,7 @@ export class JoiningWorld implements HostSurroundings {
     if (other !== undefined) this.complaints.push(`two clusters: ${host.name} starts one while ${other.name} has data`);
   }
 
-  started(_host: JoiningHost, member: FullMember): void {
+  started(_host: JoiningHost, member: Member): void {
     member.events.acted.subscribe(({ action, error }) => {
       if (error === undefined) this.actions[action] = (this.actions[action] ?? 0) + 1;
     });
@@ -155,7 +157,7 @@ export class JoiningWorld implements HostSurroundings {
   }
 
   /** Returns an acknowledged key of the member's cluster that the member does not have. */
-  missingKey({ store, clusterId }: FullMember): string | undefined {
+  missingKey({ store, clusterId }: Member): string | undefined {
     return this.acknowledged.find((write) => {
       const result = store.range(RangeRequest.create({ key: text(write.key), countOnly: true }));
       return write.clusterId === clusterId && (isFailure(result) || result.count === 0);
@@ -164,7 +166,7 @@ export class JoiningWorld implements HostSurroundings {
 
   /** Returns whether the listed hosts are exactly the voters of one cluster, at their current URLs, and all have a leader. */
   isConverged(): boolean {
-    const isListed = (member: FullMember | undefined) =>
+    const isListed = (member: Member | undefined) =>
       member?.serving === true &&
       member.membership.members.length === this.hosts.length &&
       this.hosts.every(({ member: other, url }) => {
@@ -188,7 +190,7 @@ export class JoiningWorld implements HostSurroundings {
     }
   }
 
-  #linkOf(leader: FullMember, id: bigint): { upMs: number; downMs: number } {
+  #linkOf(leader: Member, id: bigint): { upMs: number; downMs: number } {
     const key = `${leader.memberId} ${leader.term} ${id}`;
     const link = this.#links.get(key) ?? { upMs: Number.NEGATIVE_INFINITY, downMs: this.clock.nowMs() };
     this.#links.set(key, link);
@@ -196,7 +198,7 @@ export class JoiningWorld implements HostSurroundings {
   }
 
   /** Complains if a change loses a quorum or removes a live member, unless a fault was too recent to notice. */
-  #checkChange(leader: FullMember, { removed, promoted }: { removed?: bigint; promoted?: bigint }): void {
+  #checkChange(leader: Member, { removed, promoted }: { removed?: bigint; promoted?: bigint }): void {
     const sinceMs = this.clock.nowMs() - noticeMs;
     const isUp = (id: bigint) => id === leader.memberId || leader.cluster.connectionOf(id).isConnected;
     const wasUp = (id: bigint) => isUp(id) || this.#linkOf(leader, id).upMs >= sinceMs;

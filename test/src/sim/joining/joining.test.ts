@@ -1,8 +1,9 @@
 /** Scripted situations of joining, on the hosts of the operator model. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { baseOptions, type JoiningHost, JoiningWorld } from "../testing/index.ts";
-import { scheduleRecovery } from "./quorum-recovery.ts";
+import { baseOptions, scheduleRecovery } from "@etcd-ts/server/testing";
+import type { JoiningHost } from "./joining-host.ts";
+import { JoiningWorld } from "./joining-world.ts";
 
 const { dataDir } = baseOptions;
 type Three = [JoiningHost, JoiningHost, JoiningHost];

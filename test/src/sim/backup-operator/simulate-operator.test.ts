@@ -1,7 +1,7 @@
 /** A sample of the operator model, and the proof that the model notices a restore that goes by recency. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryArchive } from "../memory-archive.ts";
+import { MemoryArchive } from "@etcd-ts/server/testing";
 import { simulateOperator } from "./simulate-operator.ts";
 
 test("every green status of the first seeds is true", async () => {

@@ -1,3 +1,0 @@
-export type { JoiningHost } from "./joining-host.ts";
-export { JoiningWorld } from "./joining-world.ts";
-export { simulateJoining } from "./simulate-joining.ts";

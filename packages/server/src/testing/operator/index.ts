@@ -1,1 +1,0 @@
-export { simulateOperator } from "./simulate-operator.ts";
