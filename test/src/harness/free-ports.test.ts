@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { test } from "node:test";
 import { freePorts } from "./free-ports.ts";
+import { runProgram } from "./program.ts";
 
 const module = new URL("./free-ports.js", import.meta.url).href;
 /** Takes ports where this process does, and keeps them until its input ends. */
@@ -23,4 +24,18 @@ test("ports are free, none that the system gives out by itself, and nobody else'
   const ports = (await Promise.all([freePorts(30), ...others])).flat();
   assert.equal(new Set(ports).size, 90);
   assert.ok(ports.every((port) => port >= 10_000 && port < 15_000));
+});
+
+test("port 10080, to which fetch and browsers refuse to connect, is never chosen", async () => {
+  // This process ID starts the search at 10050.
+  const script = `
+    Object.defineProperty(process, "pid", { value: 1 });
+    const { freePorts } = await import("${module}");
+    console.log(JSON.stringify(await freePorts(40)));
+  `;
+  const { stdout } = await runProgram(process.execPath, ["--input-type=module", "--eval", script]);
+
+  const ports: number[] = JSON.parse(stdout);
+  assert.equal(ports.length, 40);
+  assert.ok(!ports.includes(10_080));
 });

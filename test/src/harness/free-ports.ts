@@ -1,14 +1,16 @@
 /**
- * Ports that nobody listens on right now, for servers that cannot be told "any". They lie below those that systems give out by
- * themselves, from 32768 on, so nobody is given one by chance before it is used or while its server is started again. Processes
- * that choose in this way keep out of each other's: each listens, as long as it lives, `portCount` above every port it took.
+ * Free ports for servers that cannot bind port 0. They lie below the ephemeral ranges of Linux and macOS, so the kernel gives none
+ * away before a server starts or while it restarts. To reserve a port against other test processes, a process listens on the port
+ * `portCount` above it until it exits.
  */
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 
 const firstPort = 10_000;
 const portCount = 5_000;
-/** Where processes begin to look is so far apart. */
+/** The Fetch standard blocks this port, so `fetch` and browsers cannot reach a server on it. */
+const blockedPort = 10_080;
+/** The distance between the ports at which processes start their search. */
 const portsOfProcess = 50;
 let next = (process.pid * portsOfProcess) % portCount;
 
@@ -18,7 +20,7 @@ export async function freePorts(count: number): Promise<number[]> {
   for (let tried = 0; tried < portCount && ports.length < count; tried++) {
     const port = firstPort + next;
     next = (next + 1) % portCount;
-    if (await take(port)) ports.push(port);
+    if (port !== blockedPort && (await take(port))) ports.push(port);
   }
   if (ports.length < count) throw new Error(`no ${count} free ports from ${firstPort} on`);
   return ports;
@@ -27,6 +29,7 @@ export async function freePorts(count: number): Promise<number[]> {
 async function take(port: number): Promise<boolean> {
   const mark = await listen(port + portCount);
   if (mark === undefined) return false;
+
   const listener = await listen(port);
   const unused = listener ?? mark;
   unused.close();
