@@ -5,7 +5,7 @@ import type { BystanderCommand, BystanderOptions, BystanderReport } from "./byst
 import { BystanderLease } from "./bystander-lease.ts";
 import { BystanderView, type Contact, tickMs } from "./bystander-view.ts";
 import { BystanderWatch } from "./bystander-watch.ts";
-import { eventually } from "./process-cluster.ts";
+import { eventually } from "./eventually.ts";
 
 const writeEveryMs = 250;
 const probeEveryMs = 1_000;

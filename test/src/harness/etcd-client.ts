@@ -7,6 +7,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import * as grpc from "@grpc/grpc-js";
 import { loadSync, type MethodDefinition } from "@grpc/proto-loader";
+import type { TlsClientOptions } from "./tls-files.ts";
 
 /** A message as proto-loader decodes it; the suites read what they know to be there. */
 // biome-ignore lint/suspicious/noExplicitAny: the messages are described at run time only.
@@ -30,8 +31,10 @@ export class EtcdClient {
   /** Goes with every call and new stream while it is set. */
   token: string | undefined;
 
-  constructor(endpoint: string) {
-    this.#client = new grpc.Client(endpoint, grpc.credentials.createInsecure(), {
+  /** Connects on the first call. With `tls`, the server's certificate must name `localhost`, because SNI allows no IP address. */
+  constructor(endpoint: string, tls?: TlsClientOptions) {
+    this.#client = new grpc.Client(endpoint, credentialsOf(tls), {
+      ...(tls && { "grpc.ssl_target_name_override": "localhost" }),
       "grpc.use_local_subchannel_pool": 1,
       "grpc.max_receive_message_length": -1,
       "grpc.max_send_message_length": -1,
@@ -80,6 +83,13 @@ export class EtcdClient {
   close(): void {
     this.#client.close();
   }
+}
+
+function credentialsOf(tls: TlsClientOptions | undefined): grpc.ChannelCredentials {
+  if (tls === undefined) return grpc.credentials.createInsecure();
+
+  const { ca, key, cert, rejectUnauthorized = true } = tls;
+  return grpc.credentials.createSsl(ca, key, cert, { rejectUnauthorized });
 }
 
 function methodOf(name: string): MethodDefinition<Message, Message> {

@@ -1,5 +1,7 @@
 export { Bystander, type BystanderOptions, type BystanderReport, describeBystander } from "./bystander.ts";
+export { enableAuth } from "./enable-auth.ts";
 export { EtcdClient, type Message, type Stream } from "./etcd-client.ts";
+export { eventually } from "./eventually.ts";
 export { freePorts } from "./free-ports.ts";
 export { type JournalServerOptions, journalServerOptions, startJournalServer } from "./journal-server.ts";
 export { encodeNodeLease, encodePod, nodeLeaseKey, podKey } from "./kubernetes-objects.ts";
@@ -17,7 +19,7 @@ export { printedId } from "./printed-id.ts";
 export {
   type ClusterMember,
   type ClusterOptions,
-  eventually,
+  loopbackPlace,
   type Place,
   ProcessCluster,
   snapshotsSentBy,
@@ -39,5 +41,6 @@ export { SeededRandom } from "./seeded-random.ts";
 export { type ServerOptions, ServerProcess } from "./server-process.ts";
 export { makeSmallDisk, type SmallDisk } from "./small-disk.ts";
 export type { Check, CheckContext, OptionValues, Resources, Suite, SuiteContext } from "./suite.ts";
+export { readTlsFiles, type TlsFiles, tlsFilesIn } from "./tls-files.ts";
 export type { Tool } from "./tools.ts";
 export { usedBytesBelow } from "./used-bytes.ts";

@@ -1,22 +1,29 @@
 /**
  * A cluster of real processes on loopback, for suites that kill, restart, add and remove members. Data directories belong
- * to the cluster and outlive their processes; `stop` ends and removes everything.
+ * to the cluster and outlive their processes; `stop`, or the exit of this process, kills the members and removes their data.
  */
+import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { EtcdClient } from "./etcd-client.ts";
+import { eventually } from "./eventually.ts";
 import { freePorts } from "./free-ports.ts";
 import { bin } from "./program.ts";
-import { ServerProcess } from "./server-process.ts";
+import { clientOptionsFor, ServerProcess, type ServerTls, urlsOf } from "./server-process.ts";
+import type { TlsFiles } from "./tls-files.ts";
 
-/** More than etcd keeps behind a snapshot, 5,000 entries unless later releases are told otherwise, and than it lets pass until the next one. */
+/** More than the 5,000 entries that etcd retains behind a snapshot, plus those that it applies until the next one. */
 const manyEntries = 7_000;
 const entriesAtATime = 200;
-const startTimeoutMs = 60_000;
-/** No single question takes longer. */
-const askMsMost = 6_000;
+/** `--join` names only the first members, like a configuration that nobody updates when the cluster grows. */
+const joinUrlsMax = 3;
+const logTailLines = 40;
+const busyMachineWarning = /request stats|took too long|slow fdatasync/;
+
+/** The directories of the clusters that have not been stopped. */
+const directories = new Set<string>();
+process.on("exit", () => directories.forEach(removeDirectory));
 
 /** The host and ports of a member, and the way to run commands there. */
 export interface Place {
@@ -30,23 +37,37 @@ export interface Place {
   readonly dataDir?: string;
 }
 
-/** Settings in which a cluster may differ from one on loopback. */
-export interface ClusterOptions {
+/** The settings that all members of a cluster share. */
+export interface ClusterOptions extends ServerTls {
   /** Program of the members; default: this project's server. */
   readonly binary?: string;
   /** More flags for every member. */
   readonly flags?: readonly string[];
-  /** Finds a place for a member. */
+  /** Returns more flags for every start of one member. */
+  readonly flagsOf?: (name: string) => readonly string[];
+  /** Makes the members find each other with `--join` and this `--bootstrap-expect`; default: `--initial-cluster`. */
+  readonly bootstrapExpect?: number;
+  /** Finds a place for a member; default: free ports on 127.0.0.1. */
   readonly place?: (name: string) => Promise<Place>;
+  /** Where the cluster creates its directory; default: the system's temporary directory. */
+  readonly parentDir?: string;
+  /** Longest wait for a member to serve; default 60 s. */
+  readonly startTimeoutMs?: number;
 }
 
-/** A member's name, ports and, while it runs, its process. */
+/** A member's name, addresses and data directory, which outlive its processes. */
 export interface ClusterMember {
   readonly name: string;
   readonly place: Place;
   readonly ports: readonly [number, number];
-  readonly peerUrl: string;
+  /** Host and port for clients. */
+  readonly endpoint: string;
+  readonly clientUrl: string;
+  readonly dataDir: string;
   readonly client: EtcdClient;
+  /** Changes with `usePeerTls`. */
+  peerUrl: string;
+  /** The latest process, which may have exited; undefined before the first start. */
   process: ServerProcess | undefined;
 }
 
@@ -57,86 +78,146 @@ export interface MoreFlags {
   readonly binary?: string;
 }
 
-/** Members by name; see the top of this file. */
+/** Plans, starts and observes members. It never calls the membership API. */
 export class ProcessCluster {
+  /** The current members, running or not. */
   readonly members: ClusterMember[] = [];
-  readonly #root = mkdtempSync(join(tmpdir(), "etcd-cluster-"));
-  readonly #options: ClusterOptions;
+  /** Holds the data directories, and any file that should be removed with them. */
+  readonly dir: string;
+  /** Includes the members that were forgotten. */
+  readonly #planned: ClusterMember[] = [];
+  #options: ClusterOptions;
+  #token: string | undefined;
 
   constructor(options: ClusterOptions = {}) {
     this.#options = options;
+    this.dir = mkdtempSync(join(options.parentDir ?? tmpdir(), "etcd-cluster-"));
+    directories.add(this.dir);
   }
 
-  /** Bootstraps a cluster and waits until every member serves. */
-  static async start(count: number, options: ClusterOptions = {}): Promise<ProcessCluster> {
+  /** Returns a cluster of the members m1, m2, … without starting them. */
+  static async plan(count: number, options: ClusterOptions = {}): Promise<ProcessCluster> {
     const cluster = new ProcessCluster(options);
     for (let i = 1; i <= count; i++) await cluster.plan(`m${i}`);
-    await Promise.all(cluster.members.map((member) => cluster.run(member)));
     return cluster;
   }
 
-  /** Host and port of every member, for etcdctl. */
-  get endpoints(): string {
-    return this.members.map(({ place, ports }) => `${place.host}:${ports[0]}`).join(",");
+  /** Bootstraps a cluster and waits until every member serves. If one does not, stops all and rejects with its output. */
+  static async start(count: number, options: ClusterOptions = {}): Promise<ProcessCluster> {
+    const cluster = await ProcessCluster.plan(count, options);
+    try {
+      await cluster.runAll();
+    } catch (error) {
+      await cluster.stop();
+      throw error;
+    }
+    return cluster;
   }
 
-  /** Chooses ports for a member that is to be started. */
+  /** Host and port of every member, separated by commas as etcdctl takes them. */
+  get endpoints(): string {
+    return this.members.map(({ endpoint }) => endpoint).join(",");
+  }
+
+  /** The latest process of every member that has been started. */
+  get processes(): ServerProcess[] {
+    return this.members.flatMap(({ process }) => process ?? []);
+  }
+
+  /** The end of the latest log of every member, forgotten or not, for the report of a failure. */
+  get logs(): string {
+    return this.#planned.map(({ name, process }) => `--- ${name}\n${tailOf(process?.output ?? "")}`).join("\n");
+  }
+
+  /** Returns the current member with this name, and throws if there is none. */
+  member(name: string): ClusterMember {
+    const found = this.members.find((member) => member.name === name);
+    assert(found !== undefined, `the cluster has no member ${name}`);
+    return found;
+  }
+
+  /** Chooses the ports and the data directory of a new member, without starting it. */
   async plan(name: string): Promise<ClusterMember> {
-    const place = await (this.#options.place?.(name) ?? loopback());
-    const { host, ports } = place;
+    const place = await (this.#options.place?.(name) ?? loopbackPlace());
+    const endpoint = `${place.host}:${place.ports[0]}`;
+
+    const client = new EtcdClient(endpoint, clientOptionsFor(this.#options));
+    client.token = this.#token;
+
     const member: ClusterMember = {
       name,
       place,
-      ports,
-      peerUrl: `http://${host}:${ports[1]}`,
-      client: new EtcdClient(`${host}:${ports[0]}`),
+      ports: place.ports,
+      endpoint,
+      ...urlsOf(place, this.#options),
+      dataDir: place.dataDir ?? join(this.dir, name),
+      client,
       process: undefined,
     };
     this.members.push(member);
+    this.#planned.push(member);
     return member;
   }
 
-  /** Starts a member, or starts it again, and waits until it serves. */
-  async run(member: ClusterMember, state: "new" | "existing" = "new", more: MoreFlags = {}): Promise<void> {
-    const process = await this.spawn(member, state, more);
-    await process.waitUntilHealthy(startTimeoutMs);
+  /** Starts or restarts all members together, and waits until they serve. */
+  async runAll(more: MoreFlags = {}): Promise<void> {
+    await Promise.all(this.members.map((member) => this.run(member, "new", more)));
   }
 
-  /** Starts a member without waiting. */
-  async spawn(member: ClusterMember, state: "new" | "existing", more: MoreFlags = {}): Promise<ServerProcess> {
-    const initialCluster = this.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
+  /** Starts or restarts a member, and waits until it serves. */
+  async run(member: ClusterMember, state: "new" | "existing" = "new", more: MoreFlags = {}): Promise<void> {
+    const process = await this.spawn(member, state, more);
+    await process.waitUntilHealthy(this.#options.startTimeoutMs ?? 60_000);
+  }
+
+  /** Starts a member without waiting. `state` is its `--initial-cluster-state`, which `--join` does not need. */
+  async spawn(member: ClusterMember, state: "new" | "existing" = "new", more: MoreFlags = {}): Promise<ServerProcess> {
+    const { binary = bin("etcd"), flags = [], flagsOf } = this.#options;
+
     member.process = await ServerProcess.spawn({
-      binary: more.binary ?? this.#options.binary ?? bin("etcd"),
+      ...this.#options,
       ...member.place,
-      dataDir: this.dataDirOf(member),
-      flags: [
-        ...["--name", member.name, "--initial-cluster", initialCluster, "--initial-cluster-state", state],
-        ...(this.#options.flags ?? []),
-        ...(more.flags ?? []),
-      ],
+      binary: more.binary ?? binary,
+      name: member.name,
+      dataDir: member.dataDir,
+      bootstrapsAlone: false,
+      flags: [this.#bootstrapFlags(state), flags, flagsOf?.(member.name) ?? [], more.flags ?? []].flat(),
     });
     return member.process;
   }
 
-  /** Leaves out a member that was removed and has ended. */
+  /** Drops a member from `members` and closes its client. If it still runs, `stop` kills it. */
   forget(member: ClusterMember): void {
+    assert(this.members.includes(member), `${member.name} is not a current member`);
+
     member.client.close();
     this.members.splice(this.members.indexOf(member), 1);
   }
 
-  /** The member that leads, by its own word. */
+  /** Makes the clients of all members, present and future, send this authentication token. */
+  useToken(token: string): void {
+    this.#token = token;
+    for (const { client } of this.members) client.token = token;
+  }
+
+  /** Makes every member require mutual TLS of its peers from its next start on. */
+  usePeerTls(peerTls: TlsFiles): void {
+    this.#options = { ...this.#options, peerTls };
+    for (const member of this.#planned) member.peerUrl = urlsOf(member.place, this.#options).peerUrl;
+  }
+
+  /** Waits until a member reports that it is the leader. Of several, returns the one with the highest term. */
   async leader(): Promise<ClusterMember> {
-    const running = () => this.members.filter(({ process }) => process?.alive === true);
     return eventually("one member leads", async () => {
-      // One that does not serve yet, or stands still, must not hide the one that leads.
-      const claims = await Promise.allSettled(running().map((member) => claimOf(member)));
+      // A member that is starting or paused must not hide the leader.
+      const claims = await Promise.allSettled(this.#running().map((member) => claimOf(member)));
       const leaders = claims.flatMap((claim) => (claim.status === "fulfilled" ? (claim.value ?? []) : []));
       if (leaders.length === 0) for (const claim of claims) if (claim.status === "rejected") throw claim.reason;
       return leaders.sort((left, right) => right.term - left.term)[0]?.member;
     });
   }
 
-  /** Brings leadership to a member. */
+  /** Transfers leadership to a member. */
   async lead(member: ClusterMember): Promise<void> {
     await eventually(`${member.name} leads`, async () => {
       const leader = await this.leader();
@@ -147,20 +228,20 @@ export class ProcessCluster {
     });
   }
 
-  /** Waits until all members, of whatever make, hold the same keys up to the latest revision of any; others may write meanwhile. */
+  /** Waits until all members, ours or Go's, hold the same keys up to the latest revision of any; others may write meanwhile. */
   async agreeOnKeys(): Promise<void> {
     const hashesAt = (revision: number) =>
       Promise.all(this.members.map(({ client }) => client.call("Maintenance.HashKV", { revision }, 2_000)));
     await eventually("all members hold the same keys", async () => {
       const latest = await hashesAt(0);
       const revisions = new Set(latest.map(({ header }) => Number(header.revision)));
-      // Etcd 3.4 does not hash a revision that it is told, if that is the compacted one.
+      // etcd 3.4 rejects an explicit revision that equals the compacted one.
       const hashes = revisions.size === 1 ? latest : await hashesAt(Math.max(...revisions));
       return new Set(hashes.map(({ hash }) => hash)).size === 1 ? true : undefined;
     });
   }
 
-  /** Moves the log, and nothing else, so far ahead that a leader of any make can send nobody what was before but in a snapshot. */
+  /** Appends so many entries, without changing a key, that a member which missed them needs a snapshot. */
   async outrun(leader: ClusterMember): Promise<void> {
     const nothing = { key: Buffer.from("none") };
     for (let count = 0; count < manyEntries; count += entriesAtATime)
@@ -169,69 +250,77 @@ export class ProcessCluster {
       );
   }
 
-  /** Waits until every running member has the same revision and hash; for members of this make. */
+  /** Waits until every running member has the same revision and hash. Go members hash differently: see `agreeOnKeys`. */
   async agree(): Promise<void> {
     await eventually("all members hold the same", async () => {
-      const running = this.members.filter(({ process }) => process?.alive === true);
+      const running = this.#running();
       const hashes = await Promise.all(running.map(({ client }) => client.call("Maintenance.Hash", {}, 1_000)));
-      const told = hashes.map(({ hash, header }) => `${hash} at revision ${header.revision}`);
-      if (new Set(told).size === 1) return true;
-      throw new Error(running.map(({ name }, index) => `${name} has ${told[index]}`).join(", "));
+      const states = hashes.map(({ hash, header }) => `${hash} at revision ${header.revision}`);
+      if (new Set(states).size === 1) return true;
+      throw new Error(running.map(({ name }, index) => `${name} has ${states[index]}`).join(", "));
     });
   }
 
-  /** Where a member keeps its data. */
-  dataDirOf({ name, place }: ClusterMember): string {
-    return place.dataDir ?? join(this.#root, name);
+  /** Returns the data directory of a member. */
+  dataDirOf({ dataDir }: ClusterMember): string {
+    return dataDir;
   }
 
-  /** Ends every member at once; their data stay until `stop`. */
+  /** Kills every member and closes its client. The data stays until `stop`. */
   async kill(): Promise<void> {
-    for (const { client } of this.members) client.close();
-    await Promise.all(
-      this.members.map(({ process }) => (process?.alive === true ? process.kill("SIGKILL") : undefined)),
-    );
+    for (const { client } of this.#planned) client.close();
+    await Promise.all(this.#planned.map(({ process }) => process?.kill("SIGKILL")));
   }
 
+  /** Kills every member and removes the cluster's directory. */
   async stop(): Promise<void> {
     await this.kill();
-    rmSync(this.#root, { recursive: true, force: true });
+    removeDirectory(this.dir);
+  }
+
+  #running(): ClusterMember[] {
+    return this.members.filter(({ process }) => process?.alive === true);
+  }
+
+  #bootstrapFlags(state: "new" | "existing"): string[] {
+    const { bootstrapExpect } = this.#options;
+    if (bootstrapExpect !== undefined) {
+      const urls = this.#planned.slice(0, joinUrlsMax).map(({ peerUrl }) => peerUrl);
+      return ["--join", urls.join(","), "--bootstrap-expect", String(bootstrapExpect)];
+    }
+
+    const peers = this.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`);
+    return ["--initial-cluster", peers.join(","), "--initial-cluster-state", state];
   }
 }
 
-/** Returns how many snapshots a member has sent that the receiver has taken. */
-export async function snapshotsSentBy({ place, ports }: ClusterMember): Promise<number> {
-  const metrics = await (await fetch(`http://${place.host}:${ports[0]}/metrics`)).text();
+/** Returns how many snapshots a member has sent successfully. */
+export async function snapshotsSentBy({ clientUrl }: ClusterMember): Promise<number> {
+  const metrics = await (await fetch(`${clientUrl}/metrics`)).text();
   const counts = metrics.matchAll(/^etcd_network_snapshot_send_success\{.*\} (\d+)$/gm);
   return Array.from(counts, ([, count]) => Number(count)).reduce((sum, count) => sum + count, 0);
 }
 
-/** A member's word that it leads, and since which term; undefined: it does not. */
+/** Returns the member and its term if it reports that it is the leader. */
 async function claimOf(member: ClusterMember): Promise<{ member: ClusterMember; term: number } | undefined> {
   const { header, leader } = await member.client.call("Maintenance.Status", {}, 1_000);
   if (leader === "0" || header.memberId !== leader) return undefined;
   return { member, term: Number(header.raftTerm) };
 }
 
-async function loopback(): Promise<Place> {
+/** Returns a place with free ports on 127.0.0.1. */
+export async function loopbackPlace(): Promise<Place> {
   const [client = 0, peer = 0] = await freePorts(2);
   return { host: "127.0.0.1", ports: [client, peer] };
 }
 
-/** Asks until there is an answer; errors count as none. */
-export async function eventually<T>(what: string, ask: () => Promise<T | undefined>, timeoutMs = 30_000): Promise<T> {
-  let deadline = performance.now() + timeoutMs;
-  let last: unknown = "no answer";
-  for (let askedMs = performance.now(); askedMs < deadline; askedMs = performance.now()) {
-    try {
-      const response = await ask();
-      if (response !== undefined) return response;
-    } catch (error) {
-      last = error;
-    }
-    await sleep(20);
-    // A machine that stood still asked nothing meanwhile.
-    deadline += Math.max(0, performance.now() - askedMs - askMsMost);
-  }
-  throw new Error(`not within ${timeoutMs} ms: ${what} (${String(last)})`);
+function tailOf(log: string): string {
+  const lines = log.split("\n").filter((line) => !busyMachineWarning.test(line));
+  return lines.slice(-logTailLines).join("\n");
+}
+
+function removeDirectory(path: string): void {
+  // At exit, a member that was just killed may still be creating a file.
+  rmSync(path, { recursive: true, force: true, maxRetries: 3 });
+  directories.delete(path);
 }

@@ -1,7 +1,6 @@
 /**
- * One etcd-compatible server as a child process on loopback: started with etcd's own flags, watched, killed and started
- * again on the same directory. It knows nothing of who made the binary, so every suite that uses it can be checked
- * against the real etcd first. Children die with this process.
+ * One etcd-compatible server as a child process. It is started with etcd's own flags only, so every suite that uses it can be
+ * checked against Go etcd. It is killed when this process exits.
  */
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -12,11 +11,24 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePorts } from "./free-ports.ts";
 import { type Exit, Program } from "./program.ts";
+import { mutualTlsFlags, readTlsFiles, type TlsClientOptions, type TlsFiles } from "./tls-files.ts";
+
+/** Which listeners of a server use TLS; default: none. */
+export interface ServerTls {
+  /** Serves clients over TLS with a self-signed certificate (`--auto-tls`). */
+  readonly isSecure?: boolean;
+  /** Requires mutual TLS of clients. The harness presents the same certificate as a client. */
+  readonly clientTls?: TlsFiles;
+  /** Requires mutual TLS of peers. */
+  readonly peerTls?: TlsFiles;
+}
 
 /** How to start a server. */
-export interface ServerOptions {
+export interface ServerOptions extends ServerTls {
   /** Program to run, found by path or on PATH. */
   readonly binary: string;
+  /** Member name; default: n1. */
+  readonly name?: string;
   /** Data directory to open; default: a fresh one, removed by `stop`. */
   readonly dataDir?: string;
   /** Address to listen on; default: 127.0.0.1. */
@@ -29,60 +41,57 @@ export interface ServerOptions {
   readonly ports?: readonly [number, number];
   /** False when `flags` let the server find the other members; default: it bootstraps a cluster of its own. */
   readonly bootstrapsAlone?: boolean;
-  /** Command-line flags in addition to the usual ones. */
+  /** Command-line flags that follow the generated ones, and so override them. */
   readonly flags?: readonly string[];
-  /** Serve clients over TLS, with a certificate that the server makes for itself. */
-  readonly isSecure?: boolean;
   /** Longest wait for `/health` to succeed; default 30 s. */
   readonly startTimeoutMs?: number;
 }
 
+/** The host of a server, and its client and peer port. */
+interface Address {
+  readonly host: string;
+  readonly ports: readonly [number, number];
+}
+
+/** The options of a server after its address and data directory are chosen. */
+type PlacedOptions = ServerOptions & Address & { readonly dataDir: string };
+
 /** A server that was started; see `ServerProcess.start`. */
 export class ServerProcess extends Program {
-  readonly #ownsDirectory: boolean;
-  readonly #isSecure: boolean;
   /** Host and port for clients. */
   readonly endpoint: string;
   readonly ports: readonly [number, number];
   readonly dataDir: string;
+  readonly binary: string;
+  /** The whole command line after the binary. */
+  readonly flags: readonly string[];
+  readonly #tls: ServerTls;
+  readonly #ownsDirectory: boolean;
 
-  private constructor(
-    command: readonly string[],
-    options: ServerOptions & { dataDir: string; owns: boolean; host: string; ports: readonly [number, number] },
-  ) {
-    super(command, { env: { ...process.env, ...options.env }, outputLengthMax: 512 * 1024 });
-    this.#isSecure = options.isSecure ?? false;
-    this.#ownsDirectory = options.owns;
-    this.dataDir = options.dataDir;
-    this.ports = options.ports;
+  private constructor(options: PlacedOptions, ownsDirectory: boolean) {
+    const { via = [], binary, env } = options;
+    const flags = flagsOf(options);
+    super([...via, binary, ...flags], { env: { ...process.env, ...env }, outputLengthMax: 512 * 1024 });
+
     this.endpoint = `${options.host}:${options.ports[0]}`;
+    this.ports = options.ports;
+    this.dataDir = options.dataDir;
+    this.binary = binary;
+    this.flags = flags;
+    this.#tls = options;
+    this.#ownsDirectory = ownsDirectory;
   }
 
   /** Starts the process without waiting until it serves. */
   static async spawn(options: ServerOptions): Promise<ServerProcess> {
+    const host = options.host ?? "127.0.0.1";
     const [client = 0, peer = 0] = options.ports ?? (await freePorts(2));
     const dataDir = options.dataDir ?? mkdtempSync(join(tmpdir(), "etcd-test-"));
-    const { host = "127.0.0.1", via = [], isSecure = false } = options;
-    const [clientUrl, peerUrl] = [`http${isSecure ? "s" : ""}://${host}:${client}`, `http://${host}:${peer}`];
-    const flags = [
-      ["--name", "n1", "--data-dir", dataDir, "--log-level", "error"],
-      ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
-      ["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl],
-      options.bootstrapsAlone === false ? [] : ["--initial-cluster", `n1=${peerUrl}`],
-      isSecure ? ["--auto-tls"] : [],
-      options.flags ?? [],
-    ].flat();
-    const owns = options.dataDir === undefined;
-    return new ServerProcess([...via, options.binary, ...flags], {
-      ...options,
-      dataDir,
-      owns,
-      host,
-      ports: [client, peer],
-    });
+
+    return new ServerProcess({ ...options, host, ports: [client, peer], dataDir }, options.dataDir === undefined);
   }
 
-  /** Starts a server and waits until it serves; throws with its last output when it ends or stays silent, and ends it then. */
+  /** Starts a server and waits until it serves. If it does not, stops it and rejects with its last output. */
   static async start(options: ServerOptions): Promise<ServerProcess> {
     const server = await ServerProcess.spawn(options);
     try {
@@ -94,11 +103,13 @@ export class ServerProcess extends Program {
     return server;
   }
 
-  /** Polls `/health` until it returns 200. */
+  /** Polls `/health` until it returns 200. Rejects with the last output if the process exits or the timeout passes. */
   async waitUntilHealthy(timeoutMs: number): Promise<void> {
     const tail = () => this.output.slice(-16_384);
     const deadline = performance.now() + timeoutMs;
-    while (!(await isHealthy(this.endpoint, this.#isSecure))) {
+    const tls = clientOptionsFor(this.#tls);
+
+    while (!(await isHealthy(this.endpoint, tls))) {
       if (!this.alive) {
         const { code, signal } = await this.exited;
         throw new Error(`the server ended with ${signal ?? code} while starting: ${tail()}`);
@@ -108,23 +119,54 @@ export class ServerProcess extends Program {
     }
   }
 
-  /** Ends the process, forcibly after 10 s, and removes a directory that was made for it. */
+  /** Shuts the server down gracefully, or kills it after 10 s. Removes the data directory unless the caller chose it. */
   async stop(): Promise<Exit> {
     const force = setTimeout(() => this.child.kill("SIGKILL"), 10_000);
     const exit = await this.kill("SIGTERM");
     clearTimeout(force);
+
     if (this.#ownsDirectory) rmSync(this.dataDir, { recursive: true, force: true });
     return exit;
   }
 }
 
-async function isHealthy(endpoint: string, isSecure: boolean): Promise<boolean> {
+/** Returns the URLs that a server listens on and advertises. */
+export function urlsOf({ host, ports }: Address, tls: ServerTls): { clientUrl: string; peerUrl: string } {
+  const clientScheme = tls.isSecure || tls.clientTls ? "https" : "http";
+  const peerScheme = tls.peerTls ? "https" : "http";
+  return { clientUrl: `${clientScheme}://${host}:${ports[0]}`, peerUrl: `${peerScheme}://${host}:${ports[1]}` };
+}
+
+/** Returns the TLS options with which a client reaches such a server, or undefined if it serves clients without TLS. */
+export function clientOptionsFor({ isSecure, clientTls }: ServerTls): TlsClientOptions | undefined {
+  if (clientTls !== undefined) return readTlsFiles(clientTls);
+  return isSecure ? { rejectUnauthorized: false } : undefined;
+}
+
+function flagsOf(options: PlacedOptions): string[] {
+  const { name = "n1", dataDir, bootstrapsAlone = true, isSecure, clientTls, peerTls } = options;
+  const { clientUrl, peerUrl } = urlsOf(options, options);
+
+  return [
+    ["--name", name, "--data-dir", dataDir, "--log-level", "error"],
+    ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
+    ["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl],
+    bootstrapsAlone ? ["--initial-cluster", `${name}=${peerUrl}`] : [],
+    isSecure ? ["--auto-tls"] : [],
+    clientTls ? mutualTlsFlags("--", clientTls) : [],
+    peerTls ? mutualTlsFlags("--peer-", peerTls) : [],
+    options.flags ?? [],
+  ].flat();
+}
+
+async function isHealthy(endpoint: string, tls: TlsClientOptions | undefined): Promise<boolean> {
   const options = { timeout: 2_000, agent: false } as const;
-  const call = isSecure
-    ? requestSecurely(`https://${endpoint}/health`, { ...options, rejectUnauthorized: false })
+  const call = tls
+    ? requestSecurely(`https://${endpoint}/health`, { ...options, ...tls })
     : request(`http://${endpoint}/health`, options);
   call.end();
   call.on("timeout", () => call.destroy());
+
   try {
     const [response] = await once(call, "response");
     response.resume();

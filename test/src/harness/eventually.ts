@@ -1,0 +1,30 @@
+/** Polls for a state that real processes reach in their own time. */
+import { setTimeout as sleep } from "node:timers/promises";
+
+const pollMs = 20;
+/** An attempt that takes longer shows that the machine stalled. The excess does not count towards the timeout. */
+const attemptMsMax = 6_000;
+
+/** Resolves with the first result of `attempt` that is not undefined. Errors are retried, and the last is reported on timeout. */
+export async function eventually<T>(
+  what: string,
+  attempt: () => Promise<T | undefined>,
+  timeoutMs = 30_000,
+): Promise<T> {
+  let deadline = performance.now() + timeoutMs;
+  let last: unknown = "no answer";
+
+  for (let startedMs = performance.now(); startedMs < deadline; startedMs = performance.now()) {
+    try {
+      const result = await attempt();
+      if (result !== undefined) return result;
+    } catch (error) {
+      last = error;
+    }
+
+    await sleep(pollMs);
+    deadline += Math.max(0, performance.now() - startedMs - attemptMsMax);
+  }
+
+  throw new Error(`not within ${timeoutMs} ms: ${what} (${String(last)})`);
+}
