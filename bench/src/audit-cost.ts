@@ -7,12 +7,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { services } from "@etcd-ts/client";
-import { bin, numberOption, parseOptions, processFigures } from "@etcd-ts/test";
+import { bin, numberOption, type ProcessCluster, parseOptions } from "@etcd-ts/test";
 import { startCalls } from "./call-load.ts";
 import { median } from "./median.ts";
 import { Meter } from "./meter.ts";
 import { keyOf, putRequest, valueOfSize } from "./requests.ts";
-import { Cluster } from "./servers.ts";
+import { cpuUsOf, startCluster } from "./servers.ts";
 import { connectWire } from "./wire-client.ts";
 
 const binary = bin("etcd");
@@ -25,13 +25,12 @@ interface Round {
   readonly cpuUs: number;
 }
 
-async function runRound({ endpoints, pids }: Cluster): Promise<Round> {
-  const connections = await Promise.all(endpoints.map((endpoint) => connectWire(endpoint)));
+async function runRound(cluster: ProcessCluster): Promise<Round> {
+  const connections = await Promise.all(cluster.members.map(({ endpoint }) => connectWire(endpoint)));
   const [meter, value] = [new Meter(), valueOfSize(256)];
-  const cpuUs = () => pids.reduce((sum, pid) => sum + processFigures(pid).cpuUs, 0);
   let count = 0;
   const next = () => ({ path: services.KV.Put.path, request: putRequest(keyOf(count++ % keyCount), value) });
-  const cpuBeforeUs = cpuUs();
+  const cpuBeforeUs = cpuUsOf(cluster);
   meter.open();
   const stop = startCalls(connections, { clients: numberOption(options, "clients", 64), next, meter });
   await sleep(numberOption(options, "seconds", 3) * 1_000);
@@ -39,15 +38,15 @@ async function runRound({ endpoints, pids }: Cluster): Promise<Round> {
   stop();
   for (const connection of connections) connection.close();
   if (firstError !== undefined) throw new Error(firstError);
-  return { perSecond: operations / seconds, cpuUs: (cpuUs() - cpuBeforeUs) / operations };
+  return { perSecond: operations / seconds, cpuUs: (cpuUsOf(cluster) - cpuBeforeUs) / operations };
 }
 
 const folder = mkdtempSync(join(tmpdir(), "etcd-audit-cost-"));
-const clusters: Cluster[] = [];
+const clusters: ProcessCluster[] = [];
 try {
   // The members append to one file, which only one of them could rotate.
   for (const flags of [[], ["--audit-log", join(folder, "audit.log"), "--audit-log-max-size", "0"]])
-    clusters.push(await Cluster.start(binary, { members: numberOption(options, "members", 3), flags }));
+    clusters.push(await startCluster(binary, { members: numberOption(options, "members", 3), flags }));
   const rounds: [off: Round, on: Round][] = [];
   for (let round = 0; round <= numberOption(options, "rounds", 7); round++)
     rounds.push([await runRound(clusters[0]!), await runRound(clusters[1]!)]);

@@ -3,16 +3,13 @@
  * until they take a write again. `cpuUsPerOp` is the processor time that the members used until then, `rssMb` their memory at that time.
  */
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { request } from "node:http";
 import { connect } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePorts, processFigures, ServerProcess } from "@etcd-ts/test";
+import { ProcessCluster, type ServerProcess } from "@etcd-ts/test";
 import { type Measurement, residentMb } from "./measurement.ts";
 import { type Row, rowOf } from "./report.ts";
-import { type Binaries, type Effort, type Side, sides } from "./servers.ts";
+import { type Binaries, cpuUsOf, type Effort, type Side, sides, targetOf } from "./servers.ts";
 
 const attemptMs = 250;
 /** Between two looks at a member that starts: whoever looks takes the processors that it needs. */
@@ -24,8 +21,8 @@ const keysBefore = 100;
 
 /** Measures of starting, by the names of their rows. */
 export const coldStarts = {
-  "start-1": (binary: string) => found(binary, 1),
-  "start-3": (binary: string) => found(binary, 3),
+  "start-1": (binary: string) => bootstrap(binary, 1),
+  "start-3": (binary: string) => bootstrap(binary, 3),
   "restart-3": recover,
 } as const;
 
@@ -44,75 +41,42 @@ export async function measureColdStart(
   return rowOf(name, rounds);
 }
 
-/** A member's place: ports, directory and flags that outlive its process. */
-interface Seat {
-  readonly ports: readonly [number, number];
-  readonly dataDir: string;
-  readonly flags: readonly string[];
-}
-
-async function seatsFor(count: number): Promise<Seat[]> {
-  const ports = await freePorts(2 * count);
-  const initial = Array.from({ length: count }, (_, i) => `m${i + 1}=http://127.0.0.1:${ports[2 * i + 1]}`).join();
-  return Array.from({ length: count }, (_, i) => ({
-    ports: [ports[2 * i]!, ports[2 * i + 1]!],
-    dataDir: mkdtempSync(join(tmpdir(), "etcd-bench-")),
-    flags: ["--name", `m${i + 1}`, "--initial-cluster", initial],
-  }));
-}
-
-const spawnAll = (binary: string, seats: readonly Seat[]): Promise<ServerProcess[]> =>
-  Promise.all(seats.map((seat) => ServerProcess.spawn({ binary, ...seat })));
-const killAll = (members: readonly ServerProcess[]) => Promise.all(members.map((member) => member.kill("SIGKILL")));
-
-/** Runs `act` with fresh places for members, and removes what they wrote. */
-async function withSeats<T>(count: number, act: (seats: readonly Seat[]) => Promise<T>): Promise<T> {
-  const seats = await seatsFor(count);
+async function bootstrap(binary: string, count: number): Promise<Measurement> {
+  const cluster = await ProcessCluster.plan(count, { binary });
   try {
-    return await act(seats);
+    const begunMs = performance.now();
+    await spawnAll(cluster);
+    await Promise.all(cluster.processes.map(waitUntilHealthy));
+    return measurementOf(cluster, performance.now() - begunMs);
   } finally {
-    for (const { dataDir } of seats) rmSync(dataDir, { recursive: true, force: true });
+    await cluster.stop();
   }
 }
 
-function found(binary: string, count: number): Promise<Measurement> {
-  return withSeats(count, async (seats) => {
+async function recover(binary: string): Promise<Measurement> {
+  const cluster = await ProcessCluster.start(3, { binary });
+  try {
+    for (let i = 0; i < keysBefore; i++) await writeUntilAnswered(cluster.processes, `before/${i}`);
+    await sleep(settleMs);
+    await cluster.kill();
+
     const begunMs = performance.now();
-    const members = await spawnAll(binary, seats);
-    try {
-      await Promise.all(members.map(waitUntilHealthy));
-      return measurementOf(members, performance.now() - begunMs);
-    } finally {
-      await killAll(members);
-    }
-  });
+    await spawnAll(cluster);
+    await writeUntilAnswered(cluster.processes, "after");
+    return measurementOf(cluster, performance.now() - begunMs);
+  } finally {
+    await cluster.stop();
+  }
 }
 
-function recover(binary: string): Promise<Measurement> {
-  return withSeats(3, async (seats) => {
-    const first = await spawnAll(binary, seats);
-    try {
-      await Promise.all(first.map(waitUntilHealthy));
-      for (let i = 0; i < keysBefore; i++) await writeUntilAnswered(first, `before/${i}`);
-      await sleep(settleMs);
-    } finally {
-      await killAll(first);
-    }
-    const begunMs = performance.now();
-    const second = await spawnAll(binary, seats);
-    try {
-      await writeUntilAnswered(second, "after");
-      return measurementOf(second, performance.now() - begunMs);
-    } finally {
-      await killAll(second);
-    }
-  });
+/** Unlike `runAll`, does not poll `/health`, which would take CPU time from the members that are measured. */
+async function spawnAll(cluster: ProcessCluster): Promise<void> {
+  await Promise.all(cluster.members.map((member) => cluster.spawn(member)));
 }
 
-function measurementOf(members: readonly ServerProcess[], tookMs: number): Measurement {
-  const pids = members.map(({ pid }) => pid);
-  const cpuUsPerOp = pids.reduce((sum, pid) => sum + processFigures(pid).cpuUs, 0);
-  const rssMb = residentMb({ endpoints: [], pids });
+function measurementOf(cluster: ProcessCluster, tookMs: number): Measurement {
+  const cpuUsPerOp = cpuUsOf(cluster);
+  const rssMb = residentMb(targetOf(cluster));
   return { figures: { throughput: 1_000 / tookMs, p50Ms: tookMs, cpuUsPerOp, rssMb }, generatorBusy: 0 };
 }
 

@@ -4,10 +4,10 @@
  * what is measured is the cluster and not a client's patience.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { EtcdClient, type ServerProcess } from "@etcd-ts/test";
+import type { EtcdClient } from "@etcd-ts/test";
 import type { Measurement } from "./measurement.ts";
 import { type Row, rowOf } from "./report.ts";
-import { type Binaries, Cluster, type Effort, placeOfLeader, type Side, sides } from "./servers.ts";
+import { type Binaries, type Effort, indexOfLeader, type Side, sides, startCluster } from "./servers.ts";
 
 /** Name of this load's row in the report. */
 export const failoverName = "failover-3";
@@ -28,22 +28,21 @@ export async function measureFailover({ binaries, effort }: { binaries: Binaries
 }
 
 async function killLeader(binary: string): Promise<Measurement> {
-  const cluster = await Cluster.start(binary, { members: 3 });
-  const clients = cluster.members.map(({ endpoint }) => new EtcdClient(endpoint));
+  const cluster = await startCluster(binary, { members: 3 });
+  const clients = cluster.members.map(({ client }) => client);
   try {
     await Promise.all(clients.map((client) => put(client)));
     await sleep(settleMs);
-    const leader = await placeOfLeader(cluster.members);
+    const leader = await indexOfLeader(cluster.processes);
     const survivor = clients[(leader + 1) % clients.length] as EtcdClient;
     const begunMs = performance.now();
-    await (cluster.members[leader] as ServerProcess).kill("SIGKILL");
+    await cluster.processes[leader]!.kill("SIGKILL");
     while (!(await put(survivor))) {
       if (performance.now() - begunMs > giveUpMs) throw new Error("no write was taken after the leader's death");
     }
     const tookMs = performance.now() - begunMs;
     return { figures: { throughput: 1_000 / tookMs, p50Ms: tookMs }, generatorBusy: 0 };
   } finally {
-    for (const client of clients) client.close();
     await cluster.stop();
   }
 }

@@ -4,6 +4,7 @@
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
+import type { ProcessCluster } from "@etcd-ts/test";
 import { measureBigStore } from "./big-store.ts";
 import { coldStarts, measureColdStart } from "./cold-start.ts";
 import { failoverName, measureFailover } from "./failover.ts";
@@ -11,7 +12,7 @@ import { bigStoreLoads, type Load, loads } from "./loads.ts";
 import { type Measurement, measure } from "./measurement.ts";
 import { countsHead, countsLines } from "./member-counts.ts";
 import { type Row, rowOf, tableFoot, tableHead, tableLine } from "./report.ts";
-import { type Binaries, Cluster, type Effort, type Side, sides, startServer } from "./servers.ts";
+import { type Binaries, type Effort, type Side, sides, startCluster, startServer, targetOf } from "./servers.ts";
 
 const fullEffort = {
   rounds: 5,
@@ -59,12 +60,12 @@ function roundsOf({ effort, onCounts }: Measuring): boolean[] {
 /** Measures both servers in turn, after they have run for a while. */
 async function measureWarm(load: Load, measuring: Measuring): Promise<Rounds> {
   const { binaries, effort } = measuring;
-  const servers: Partial<Record<Side, Cluster>> = {};
+  const servers: Partial<Record<Side, ProcessCluster>> = {};
   const rounds: Rounds = { ours: [], etcd: [] };
   try {
     const start = async (side: Side): Promise<void> => {
       const binary = binaries[side];
-      if (binary !== undefined) servers[side] = await Cluster.start(binary, load);
+      if (binary !== undefined) servers[side] = await startCluster(binary, load);
     };
     await Promise.all(sides.map(start));
     for (const side of sides) {
@@ -72,12 +73,13 @@ async function measureWarm(load: Load, measuring: Measuring): Promise<Rounds> {
       // At full speed: a load of few requests would take minutes to have a server compiled.
       const unmeasured = { ...load, perSecond: undefined };
       const seconds = effort.unmeasuredSeconds * (load.unmeasuredTimes ?? 1);
-      if (servers[side] !== undefined) await measure(servers[side], { ...effort, load: unmeasured, fill, seconds });
+      if (servers[side] !== undefined)
+        await measure(targetOf(servers[side]), { ...effort, load: unmeasured, fill, seconds });
     }
     for (const counts of roundsOf(measuring)) {
       for (const side of sides) {
         if (servers[side] === undefined) continue;
-        rounds[side].push(await measure(servers[side], { ...effort, load, fill: false, counts }));
+        rounds[side].push(await measure(targetOf(servers[side]), { ...effort, load, fill: false, counts }));
       }
     }
   } finally {
@@ -94,9 +96,9 @@ async function measureCold(load: Load, measuring: Measuring): Promise<Rounds> {
     for (const side of sides) {
       const binary = binaries[side];
       if (binary === undefined) continue;
-      const servers = await Cluster.start(binary, load);
+      const servers = await startCluster(binary, load);
       try {
-        rounds[side].push(await measure(servers, { ...effort, load, fill: false, counts, warmUpSeconds: 0 }));
+        rounds[side].push(await measure(targetOf(servers), { ...effort, load, fill: false, counts, warmUpSeconds: 0 }));
       } finally {
         await servers.stop();
       }

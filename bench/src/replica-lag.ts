@@ -8,11 +8,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { EtcdClient, services } from "@etcd-ts/client";
-import { bin, numberOption, parseOptions, processFigures } from "@etcd-ts/test";
+import { bin, numberOption, type ProcessCluster, parseOptions } from "@etcd-ts/test";
 import { startCalls } from "./call-load.ts";
 import { Meter } from "./meter.ts";
 import { keyOf, putRequest, valueOfSize } from "./requests.ts";
-import { Cluster } from "./servers.ts";
+import { cpuUsOf, startCluster } from "./servers.ts";
 import { connectWire } from "./wire-client.ts";
 
 const binary = bin("etcd");
@@ -39,14 +39,13 @@ async function sampleLags(primary: EtcdClient, replica: EtcdClient): Promise<num
   return lagsMs.sort((a, b) => a - b);
 }
 
-async function measure(primary: Cluster, replica: Cluster): Promise<boolean> {
-  const connection = await connectWire(primary.endpoints[0]!);
-  const clients = [primary, replica].map(({ endpoints }) => new EtcdClient({ endpoints: endpoints.at(-1)! }));
+async function measure(primary: ProcessCluster, replica: ProcessCluster): Promise<boolean> {
+  const connection = await connectWire(primary.members[0]!.endpoint);
+  const clients = [primary, replica].map(({ members }) => new EtcdClient({ endpoints: members.at(-1)!.endpoint }));
   const [meter, value] = [new Meter(), valueOfSize(256)];
-  const cpuUs = () => replica.pids.reduce((sum, pid) => sum + processFigures(pid).cpuUs, 0);
   let count = 0;
   const next = () => ({ path: services.KV.Put.path, request: putRequest(keyOf(count++), value) });
-  const cpuBeforeUs = cpuUs();
+  const cpuBeforeUs = cpuUsOf(replica);
   meter.open();
   const stop = startCalls([connection], { clients: 256, next, meter, perSecond: rate });
   const lagsMs = await sampleLags(clients[0]!, clients[1]!);
@@ -55,7 +54,7 @@ async function measure(primary: Cluster, replica: Cluster): Promise<boolean> {
   await Promise.all([connection, ...clients].map((client) => client.close()));
   const [medianMs, maxMs] = [lagsMs[lagsMs.length >> 1]!, lagsMs.at(-1)!];
   const load = `${Math.round(operations / tookSeconds)} puts/s, ${errors} errors`;
-  const cpu = `${((cpuUs() - cpuBeforeUs) / operations).toFixed(1)} µs of replica CPU time per put`;
+  const cpu = `${((cpuUsOf(replica) - cpuBeforeUs) / operations).toFixed(1)} µs of replica CPU time per put`;
   console.log(
     `${load}: lag median ${Math.round(medianMs)} ms, maximum ${Math.round(maxMs)} ms (limit ${lagMsMax}); ${cpu}`,
   );
@@ -63,11 +62,11 @@ async function measure(primary: Cluster, replica: Cluster): Promise<boolean> {
 }
 
 const folder = mkdtempSync(join(tmpdir(), "etcd-replica-lag-"));
-const clusters: Cluster[] = [];
+const clusters: ProcessCluster[] = [];
 try {
-  clusters.push(await Cluster.start(binary, { flags: ["--backup-url", `file://${folder}`] }));
+  clusters.push(await startCluster(binary, { flags: ["--backup-url", `file://${folder}`] }));
   const members = numberOption(options, "members", 1);
-  clusters.push(await Cluster.start(binary, { members, flags: ["--replica-of", `file://${folder}`] }));
+  clusters.push(await startCluster(binary, { members, flags: ["--replica-of", `file://${folder}`] }));
   process.exitCode = (await measure(clusters[0]!, clusters[1]!)) ? 0 : 1;
 } finally {
   for (const cluster of clusters) await cluster.stop();

@@ -1,9 +1,7 @@
 /**
  * The two servers that are compared, alone or as clusters, and how much effort a comparison takes.
  */
-import { rmSync } from "node:fs";
-import { EtcdClient } from "@etcd-ts/client";
-import { freePorts, ServerProcess } from "@etcd-ts/test";
+import { enableAuth, ProcessCluster, processFigures, ServerProcess } from "@etcd-ts/test";
 import { benchUser, type Load } from "./loads.ts";
 
 /** How long and how often. */
@@ -34,90 +32,59 @@ export interface Target {
   readonly peerPorts?: readonly number[];
 }
 
-/** Room for what the longest load writes; both get it. */
-const flags = ["--quota-backend-bytes", String(8 * 2 ** 30)];
+/** Leaves room for what the longest load writes. */
+export const quotaFlag = `--quota-backend-bytes=${8 * 2 ** 30}`;
 const startTimeoutMs = 120_000;
 
 /** Starts a server for measuring, on a fresh directory unless one is given. */
 export function startServer(binary: string, where: { dataDir?: string } = {}): Promise<ServerProcess> {
-  return ServerProcess.start({ binary, flags, startTimeoutMs, ...where });
-}
-
-/** A server by itself, to be measured. */
-export function targetOf(server: ServerProcess): Target {
-  return { endpoints: [server.endpoint], pids: [server.pid] };
+  return ServerProcess.start({ binary, flags: [quotaFlag], startTimeoutMs, ...where });
 }
 
 /** The fields of a load that choose the servers it runs against. */
 export type ClusterWanted = Pick<Load, "members" | "flags" | "isSecure" | "hasAuth">;
 
-async function enableAuth(endpoint: string): Promise<void> {
-  const client = new EtcdClient({ endpoints: endpoint });
+/** Starts the cluster that a load needs. The leader comes first in `members`, so a load with one connection always writes to it. */
+export async function startCluster(binary: string, load: ClusterWanted): Promise<ProcessCluster> {
+  const { members: count = 1, flags = [], isSecure = false } = load;
+  const cluster = await ProcessCluster.start(count, { binary, isSecure, startTimeoutMs, flags: [quotaFlag, ...flags] });
+
   try {
-    await client.access.addUser(benchUser.name, benchUser);
-    await client.access.grantRole(benchUser.name, { role: "root" });
-    await client.access.enable();
-  } finally {
-    client.close();
+    if (count > 1) cluster.members.unshift(...cluster.members.splice(await indexOfLeader(cluster.processes), 1));
+    if (load.hasAuth) await enableAuth(cluster, benchUser.password);
+  } catch (error) {
+    await cluster.stop();
+    throw error;
   }
+  return cluster;
 }
 
-/** Returns the place of the member that says it leads; rejects when none does. */
-export async function placeOfLeader(members: readonly ServerProcess[]): Promise<number> {
+/** Returns the addresses and process IDs by which a server or a cluster is measured. */
+export function targetOf(servers: ServerProcess | ProcessCluster): Target {
+  if (servers instanceof ServerProcess) return { endpoints: [servers.endpoint], pids: [servers.pid] };
+
+  const { processes } = servers;
+  return {
+    endpoints: processes.map(({ endpoint }) => endpoint),
+    pids: processes.map(({ pid }) => pid),
+    peerPorts: processes.map(({ ports }) => ports[1]),
+  };
+}
+
+/** Returns the CPU time of all members so far, in microseconds. */
+export function cpuUsOf({ processes }: ProcessCluster): number {
+  return processes.reduce((sum, { pid }) => sum + processFigures(pid).cpuUs, 0);
+}
+
+/** Returns the mean anonymous memory of a member, in megabytes. */
+export function anonymousMbOf({ processes }: ProcessCluster): number {
+  return processes.reduce((sum, { pid }) => sum + processFigures(pid).ownBytes, 0) / processes.length / 1e6;
+}
+
+/** Returns the index of the leader, and rejects if there is none. It reads the metrics, so the gRPC code of a new server stays cold. */
+export async function indexOfLeader(members: readonly ServerProcess[]): Promise<number> {
   const pages = members.map(async ({ endpoint }) => (await fetch(`http://${endpoint}/metrics`)).text());
-  const place = (await Promise.all(pages)).findIndex((page) => /^etcd_server_is_leader 1$/m.test(page));
-  if (place < 0) throw new Error("no member says that it leads");
-  return place;
-}
-
-/** Members of one cluster on fresh directories; `stop` ends those that still run and removes everything. */
-export class Cluster implements Target {
-  /** The first one led when the cluster was founded: whoever has one connection writes to the leader, of either server. */
-  readonly members: ServerProcess[];
-
-  private constructor(members: ServerProcess[]) {
-    this.members = members;
-  }
-
-  /** Founds the cluster that a load wants and waits until all of its members serve. */
-  static async start(binary: string, load: ClusterWanted): Promise<Cluster> {
-    const { members: count = 1, flags: more = [], isSecure = false } = load;
-    const ports = await freePorts(2 * count);
-    const names = Array.from({ length: count }, (_, i) => `m${i + 1}`);
-    const initial = names.map((name, i) => `${name}=http://127.0.0.1:${ports[2 * i + 1]}`).join(",");
-    const start = (name: string, i: number): Promise<ServerProcess> =>
-      ServerProcess.spawn({
-        binary,
-        isSecure,
-        ports: [ports[2 * i] as number, ports[2 * i + 1] as number],
-        flags: [...flags, ...more, "--name", name, "--initial-cluster", initial],
-      });
-    const cluster = new Cluster(await Promise.all(names.map(start)));
-    try {
-      await Promise.all(cluster.members.map((member) => member.waitUntilHealthy(startTimeoutMs)));
-      if (count > 1) cluster.members.unshift(...cluster.members.splice(await placeOfLeader(cluster.members), 1));
-      if (load.hasAuth) await enableAuth(cluster.endpoints[0]!);
-    } catch (error) {
-      await cluster.stop();
-      throw error;
-    }
-    return cluster;
-  }
-
-  get endpoints(): readonly string[] {
-    return this.members.map(({ endpoint }) => endpoint);
-  }
-
-  get pids(): readonly number[] {
-    return this.members.map(({ pid }) => pid);
-  }
-
-  get peerPorts(): readonly number[] {
-    return this.members.map(({ ports }) => ports[1]);
-  }
-
-  async stop(): Promise<void> {
-    await Promise.all(this.members.map((member) => (member.alive ? member.stop() : undefined)));
-    for (const { dataDir } of this.members) rmSync(dataDir, { recursive: true, force: true });
-  }
+  const index = (await Promise.all(pages)).findIndex((page) => /^etcd_server_is_leader 1$/m.test(page));
+  if (index < 0) throw new Error("no member reports that it is the leader");
+  return index;
 }

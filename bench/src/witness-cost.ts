@@ -10,7 +10,7 @@ import { eventually, Link, numberOption, openMinio, parseOptions, useTestCredent
 import { loads } from "./loads.ts";
 import { measure } from "./measurement.ts";
 import { median } from "./median.ts";
-import { Cluster, targetOf } from "./servers.ts";
+import { startCluster, targetOf } from "./servers.ts";
 
 /** Each kind is named after the state that its witness must report. */
 const kinds = ["none", "ready", "degraded"] as const;
@@ -51,8 +51,8 @@ async function measurePuts(
   kind: Kind,
   { binary, seconds, url }: { binary: string; seconds: number; url: string },
 ): Promise<number> {
-  const cluster = await Cluster.start(binary, { members: 2, flags: kind === "none" ? [] : ["--witness-url", url] });
-  const leader = cluster.members[0]!;
+  const cluster = await startCluster(binary, { members: 2, flags: kind === "none" ? [] : ["--witness-url", url] });
+  const leader = cluster.processes[0]!;
   const client = new EtcdClient({ endpoints: leader.endpoint });
   const reach = (state: Kind) =>
     eventually(
@@ -60,7 +60,7 @@ async function measurePuts(
       async () => (await client.call(services.Witness.Status, {})).state === state || undefined,
     );
   try {
-    if (kind === "degraded") await reach("ready").then(() => cluster.members[1]!.kill());
+    if (kind === "degraded") await reach("ready").then(() => cluster.processes[1]!.kill());
     await reach(kind);
     const load = loads.find(({ name }) => name === "put-256")!;
     const { figures } = await measure(targetOf(leader), {

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePorts, type PostgresProcess, Program, processFigures, startJournalServer } from "@etcd-ts/test";
 import type { LoadClient } from "../load-client.ts";
-import { Cluster } from "../servers.ts";
+import { startCluster } from "../servers.ts";
 import { connectWire } from "../wire-client.ts";
 
 const startTimeoutMs = 120_000;
@@ -66,9 +66,9 @@ export class Deployment {
 
   /** Bootstraps a Raft cluster. Its first server is the leader. */
   static async onRaft(binary: string, members: number): Promise<Deployment> {
-    const cluster = await Cluster.start(binary, { members });
+    const cluster = await startCluster(binary, { members });
     const deployment = new Deployment("", () => cluster.stop());
-    for (const member of cluster.members) await deployment.add(member);
+    for (const server of cluster.processes) await deployment.add(server);
     return deployment;
   }
 

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { services } from "@etcd-ts/proto";
 import type { LoadClient } from "../load-client.ts";
-import { Cluster } from "../servers.ts";
+import { startCluster } from "../servers.ts";
 import { connectWire } from "../wire-client.ts";
 import { ask, inParallel, mebibytes, putRandom } from "./calls.ts";
 
@@ -27,9 +27,9 @@ export interface ChurnRun {
 /** Runs the benchmark, prints its figures, and resolves with whether the cluster met the targets. */
 export async function runChurn({ binary, quotaBytes, times }: ChurnRun): Promise<boolean> {
   const flags = ["--quota-backend-bytes", String(quotaBytes), "--auto-compaction-retention", "200ms"];
-  const cluster = await Cluster.start(binary, { members: 3, flags });
+  const cluster = await startCluster(binary, { members: 3, flags });
   try {
-    const clients = await Promise.all(cluster.endpoints.map((endpoint) => connectWire(endpoint)));
+    const clients = await Promise.all(cluster.members.map(({ endpoint }) => connectWire(endpoint)));
     const client = clients[0]!;
     const keys = Math.floor((liveShare * quotaBytes) / valueBytes);
     let [failures, peakBytes] = [0, 0];

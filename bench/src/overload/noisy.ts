@@ -8,10 +8,17 @@ import { once } from "node:events";
 import { setPriority } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { services } from "@etcd-ts/proto";
-import { Bystander, describeBystander, freePorts, processFigures, ServerProcess } from "@etcd-ts/test";
+import {
+  Bystander,
+  describeBystander,
+  loopbackPlace,
+  ProcessCluster,
+  processFigures,
+  type ServerProcess,
+} from "@etcd-ts/test";
 import { LatencyHistogram } from "../latency-histogram.ts";
 import type { LoadClient } from "../load-client.ts";
-import { placeOfLeader } from "../servers.ts";
+import { indexOfLeader } from "../servers.ts";
 import { connectWire } from "../wire-client.ts";
 import { ask, inParallel, mebibytes, putRandom } from "./calls.ts";
 import { MemoryCap } from "./memory-cap.ts";
@@ -34,25 +41,26 @@ export interface NoisyRun extends Omit<NeighbourPlan, "endpoints"> {
 /** Runs the benchmark, prints its figures, and resolves with whether the cluster met the targets. */
 export async function runNoisy(run: NoisyRun): Promise<boolean> {
   const caps: MemoryCap[] = [];
-  const members: ServerProcess[] = [];
+  const place = async () => {
+    if (run.capBytes === undefined) return loopbackPlace();
+    const cap = new MemoryCap(run.capBytes);
+    caps.push(cap);
+    return { ...(await loopbackPlace()), via: cap.via };
+  };
+  const cluster = new ProcessCluster({ binary: run.binary, flags: run.flags, place });
+
   const cleanUp = async () => {
-    await Promise.all(members.map((member) => member.kill().then(() => member.stop())));
+    await cluster.stop();
     for (const cap of caps.splice(0)) cap.remove();
   };
   // Cgroups and data directories would outlive an interrupted run.
   const onSignal = () => void cleanUp().finally(() => process.exit(1));
   process.on("SIGINT", onSignal).on("SIGTERM", onSignal);
+
   try {
-    const ports = await freePorts(6);
-    const initial = [0, 1, 2].map((i) => `m${i}=http://127.0.0.1:${ports[2 * i + 1]}`).join(",");
-    for (const i of [0, 1, 2]) {
-      if (run.capBytes !== undefined) caps.push(new MemoryCap(run.capBytes));
-      const flags = [...run.flags, "--name", `m${i}`, "--initial-cluster", initial];
-      const place = { ports: [ports[2 * i]!, ports[2 * i + 1]!] as const, via: caps[i]?.via ?? [] };
-      members.push(await ServerProcess.spawn({ binary: run.binary, flags, ...place }));
-    }
-    await Promise.all(members.map((member) => member.waitUntilHealthy(60_000)));
-    return await measure(members, run);
+    for (const name of ["m1", "m2", "m3"]) await cluster.plan(name);
+    await cluster.runAll();
+    return await measure(cluster.processes, run);
   } finally {
     await cleanUp();
     process.off("SIGINT", onSignal).off("SIGTERM", onSignal);
@@ -67,7 +75,7 @@ async function measure(members: readonly ServerProcess[], run: NoisyRun): Promis
       peak.ownBytes = Math.max(peak.ownBytes, ownBytes);
     }
   }, 200).unref();
-  const client = await connectWire(members[await placeOfLeader(members)]!.endpoint);
+  const client = await connectWire(members[await indexOfLeader(members)]!.endpoint);
   const term = () => inTime(ask(client, services.Maintenance.Status).then(({ raftTerm }) => Number(raftTerm)));
   await inParallel(Math.ceil(run.dataBytes / run.valueBytes), (i) => putRandom(client, `/data/${i}`, run.valueBytes));
   await putFor(client, 3);

@@ -13,12 +13,12 @@ import {
   WatchCreateRequest,
   WatchRequest,
 } from "@etcd-ts/proto";
-import { encodeNodeLease, encodePod, nodeLeaseKey, podKey, SeededRandom } from "@etcd-ts/test";
+import { encodeNodeLease, encodePod, nodeLeaseKey, type ProcessCluster, podKey, SeededRandom } from "@etcd-ts/test";
 import { LatencyHistogram } from "../latency-histogram.ts";
 import { callUnary, type LoadClient } from "../load-client.ts";
 import { scanWatchResponse } from "../watch-scan.ts";
 import { writeGuarded } from "./guarded-write.ts";
-import type { SecureCluster } from "./secure-cluster.ts";
+import { connectWithMutualTls } from "./mutual-tls.ts";
 import type { LoadResult } from "./simple-load.ts";
 
 const podCount = 3000;
@@ -43,7 +43,7 @@ interface StoredObject {
 
 /** The load on one cluster. Its objects persist from one `run` to the next. */
 export class KubernetesLoad {
-  readonly #cluster: SecureCluster;
+  readonly #cluster: ProcessCluster;
   readonly #random = new SeededRandom(1);
   readonly #pods = objectsOf(podCount, { keyOf: podKey, encode: encodePod });
   readonly #leases = objectsOf(nodeCount, { keyOf: nodeLeaseKey, encode: encodeNodeLease });
@@ -51,13 +51,13 @@ export class KubernetesLoad {
   #writes = 0;
   #revision = 0;
 
-  constructor(cluster: SecureCluster) {
+  constructor(cluster: ProcessCluster) {
     this.#cluster = cluster;
   }
 
   /** Performs `total` writes with their events, lists and compactions. The result counts the writes. Rejects if anything fails. */
   async run(total: number): Promise<LoadResult> {
-    const clients = await Promise.all(this.#cluster.endpoints.map((endpoint) => this.#cluster.connect(endpoint)));
+    const clients = await Promise.all(this.#cluster.members.map(({ endpoint }) => connectWithMutualTls(endpoint)));
     try {
       const watches = await Promise.all(clients.map((client) => watchResources(client, total)));
       this.#latencies.clear();

@@ -4,9 +4,11 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import type { ProcessCluster } from "@etcd-ts/test";
 import { median } from "../median.ts";
+import { anonymousMbOf, cpuUsOf } from "../servers.ts";
+import { startWithMutualTls } from "./mutual-tls.ts";
 import { type Step, scenariosOf, stepsFor } from "./scenarios.ts";
-import { SecureCluster } from "./secure-cluster.ts";
 
 const columns = ["throughput", "p99Ms", "cpuUs", "anonymousMb"] as const;
 /** Idle time before a memory row. The rows of loads show the memory at their end. */
@@ -60,13 +62,13 @@ async function runRound(
   results: ReadonlyMap<Step, Rounds>,
   { binaries, members, isReversed }: { binaries: readonly string[]; members: number; isReversed: boolean },
 ): Promise<void> {
-  const clusters = new Map<number, SecureCluster>();
+  const clusters = new Map<number, ProcessCluster>();
   const sides = isReversed ? [1, 0] : [0, 1];
   try {
     for (const [step, rounds] of results) {
       if (step.run === undefined) await sleep(restMs);
       for (const side of sides) {
-        const cluster = clusters.get(side) ?? (await SecureCluster.start(binaries[side]!, members));
+        const cluster = clusters.get(side) ?? (await startWithMutualTls(binaries[side]!, { members }));
         clusters.set(side, cluster);
         rounds[side]!.push(await runStep(step, cluster));
       }
@@ -76,10 +78,11 @@ async function runRound(
   }
 }
 
-async function runStep(step: Step, cluster: SecureCluster): Promise<Figures> {
-  const cpuBeforeUs = cluster.cpuUs;
+async function runStep(step: Step, cluster: ProcessCluster): Promise<Figures> {
+  const cpuBeforeUs = cpuUsOf(cluster);
   const result = await step.run?.(cluster);
-  const { cpuUs, anonymousMb } = cluster;
+  const cpuUs = cpuUsOf(cluster);
+  const anonymousMb = anonymousMbOf(cluster);
   if (result === undefined) return { anonymousMb };
   return { ...result, cpuUs: (cpuUs - cpuBeforeUs) / result.operations, anonymousMb };
 }

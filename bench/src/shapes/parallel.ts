@@ -4,12 +4,13 @@
  */
 import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { promisify } from "node:util";
 import { RangeRequest, services } from "@etcd-ts/proto";
+import type { ProcessCluster } from "@etcd-ts/test";
 import { median } from "../median.ts";
 import { brief } from "./main.ts";
-import { SecureCluster } from "./secure-cluster.ts";
+import { startWithMutualTls } from "./mutual-tls.ts";
 import { runTool, type SimpleLoad } from "./simple-load.ts";
 
 const pages = { limit: 500, clients: 4, total: 800 } as const;
@@ -20,10 +21,11 @@ export async function compareParallel(
   binary: string,
   { put, rounds }: { put: SimpleLoad & { kind: "put"; tool: string }; rounds: number },
 ): Promise<number> {
-  const sides: { cluster: SecureCluster; rates: number[]; p99s: number[] }[] = [];
+  const sides: { cluster: ProcessCluster; rates: number[]; p99s: number[] }[] = [];
   try {
     for (const count of [0, 1]) {
-      const cluster = await SecureCluster.start(binary, 1, [`--io-threads=${count}`, ...withoutClientCertificates]);
+      const flags = [`--io-threads=${count}`, ...withoutClientCertificates];
+      const cluster = await startWithMutualTls(binary, { members: 1, flags });
       sides.push({ cluster, rates: [], p99s: [] });
       await runTool(cluster, put);
       await readPages(cluster, put.valueBytes);
@@ -48,17 +50,17 @@ export async function compareParallel(
 }
 
 /** Returns the pages per second, or 0 if aborted. Rejects unless the responses hold all values, because `h2load` ignores gRPC's status. */
-async function readPages(cluster: SecureCluster, valueBytes: number, signal?: AbortSignal): Promise<number> {
+async function readPages(cluster: ProcessCluster, valueBytes: number, signal?: AbortSignal): Promise<number> {
   const { limit, clients, total } = pages;
   const request = RangeRequest.encode(
     RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), limit }),
   );
-  const body = join(dirname(cluster.certificates.ca), "range");
+  const body = join(cluster.dir, "range");
   writeFileSync(body, Uint8Array.of(0, 0, 0, 0, request.length, ...request));
   const args = [
     ...[`--requests=${total}`, `--clients=${clients}`, `--data=${body}`],
     ...["--header=content-type: application/grpc", "--header=te: trailers"],
-    `https://${cluster.endpoints[0]}${services.KV.Range.path}`,
+    `${cluster.members[0]!.clientUrl}${services.KV.Range.path}`,
   ];
   try {
     const { stdout } = await promisify(execFile)("h2load", args, { signal });

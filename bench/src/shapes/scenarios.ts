@@ -1,6 +1,7 @@
 /** The rows of `npm run bench -- shapes`, as scenarios: sequences of steps on one fresh cluster. */
+
+import type { ProcessCluster } from "@etcd-ts/test";
 import { KubernetesLoad } from "./kubernetes-load.ts";
-import type { SecureCluster } from "./secure-cluster.ts";
 import { type LoadResult, runClient, runTool, type SimpleLoad } from "./simple-load.ts";
 
 /** One load, or a reading of the members' memory if it has no `run`. */
@@ -9,7 +10,7 @@ export interface Step {
   readonly row?: string;
   /** Whether later rows depend on it, so that it runs even when its own row is not selected. */
   readonly isRequired?: boolean;
-  run?(cluster: SecureCluster): Promise<LoadResult>;
+  run?(cluster: ProcessCluster): Promise<LoadResult>;
 }
 
 /** Steps that run in order on one cluster. */
@@ -29,13 +30,13 @@ export interface ScenarioOptions {
 /** Returns all scenarios in the order of the table. */
 export function scenariosOf({ tool, scale }: ScenarioOptions): Scenario[] {
   const scaled = (total: number) => Math.ceil(total * scale);
-  const simple = (load: SimpleLoad) => (cluster: SecureCluster) => {
+  const simple = (load: SimpleLoad) => (cluster: ProcessCluster) => {
     const sized = { ...load, total: scaled(load.total) };
     return tool === undefined ? runClient(cluster, sized) : runTool(cluster, { ...sized, tool });
   };
   const put = { kind: "put", valueBytes: 4096, keyCount: 5000 } as const;
-  const loads = new WeakMap<SecureCluster, KubernetesLoad>();
-  const kubernetes = (total: number) => (cluster: SecureCluster) => {
+  const loads = new WeakMap<ProcessCluster, KubernetesLoad>();
+  const kubernetes = (total: number) => (cluster: ProcessCluster) => {
     const load = loads.get(cluster) ?? new KubernetesLoad(cluster);
     loads.set(cluster, load);
     return load.run(scaled(total));

@@ -3,10 +3,11 @@ import { execFile } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
 import { promisify } from "node:util";
 import { RangeRequest, services } from "@etcd-ts/proto";
+import type { ProcessCluster } from "@etcd-ts/test";
 import { LatencyHistogram } from "../latency-histogram.ts";
 import { callUnary } from "../load-client.ts";
 import { keyOf, putRequest } from "../requests.ts";
-import type { SecureCluster } from "./secure-cluster.ts";
+import { connectWithMutualTls, sharedCertificate } from "./mutual-tls.ts";
 
 /** Puts of random values to random keys, or reads of the first page of all keys. Each client has its own connection. */
 export type SimpleLoad = { readonly clients: number; readonly total: number } & (
@@ -31,13 +32,13 @@ export interface WatchLoad {
 
 /** Runs a load with the `benchmark` program at `tool`. Rejects if any request fails. */
 export async function runTool(
-  cluster: SecureCluster,
+  cluster: ProcessCluster,
   load: (SimpleLoad | WatchLoad) & { tool: string },
 ): Promise<LoadResult> {
-  const { ca, cert, key } = cluster.certificates;
+  const { ca, cert, key } = await sharedCertificate();
   const args = [
     ...[`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`, `--conns=${load.clients}`, `--clients=${load.clients}`],
-    `--endpoints=${cluster.endpoints.map((endpoint) => `https://${endpoint}`).join(",")}`,
+    `--endpoints=${cluster.members.map(({ clientUrl }) => clientUrl).join(",")}`,
     ...[...commandOf(load), "--precise"],
   ];
   const { stdout } = await promisify(execFile)(load.tool, args, { maxBuffer: 2 ** 26 });
@@ -58,9 +59,9 @@ function commandOf(load: SimpleLoad | WatchLoad): string[] {
 }
 
 /** Runs a load with our own client. Rejects if any request fails. */
-export async function runClient(cluster: SecureCluster, load: SimpleLoad): Promise<LoadResult> {
-  const { endpoints } = cluster;
-  const connect = (_: unknown, i: number) => cluster.connect(endpoints[i % endpoints.length]!);
+export async function runClient(cluster: ProcessCluster, load: SimpleLoad): Promise<LoadResult> {
+  const { members } = cluster;
+  const connect = (_: unknown, i: number) => connectWithMutualTls(members[i % members.length]!.endpoint);
   const clients = await Promise.all(Array.from({ length: load.clients }, connect));
   const path = load.kind === "put" ? services.KV.Put.path : services.KV.Range.path;
   const nextRequest = requestsOf(load);

@@ -4,10 +4,12 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import type { ProcessCluster } from "@etcd-ts/test";
 import { median } from "../median.ts";
+import { anonymousMbOf, targetOf } from "../servers.ts";
 import { brief, positive } from "./main.ts";
+import { startWithMutualTls } from "./mutual-tls.ts";
 import { compareParallel } from "./parallel.ts";
-import { SecureCluster } from "./secure-cluster.ts";
 import { runTool, type SimpleLoad, type WatchLoad } from "./simple-load.ts";
 
 const put = { kind: "put", valueBytes: 4096, keyCount: 5000, clients: 64, total: 12_000 } as const;
@@ -77,10 +79,11 @@ async function printRows(
   sides: readonly Side[],
   { members, loads, rounds }: { members: number; loads: readonly (ToolLoad & { name: string })[]; rounds: number },
 ): Promise<void> {
-  const clusters: SecureCluster[] = [];
+  const clusters: ProcessCluster[] = [];
   try {
     for (const { binary, ioThreads } of sides) {
-      clusters.push(await SecureCluster.start(binary, members, ioThreads ? [`--io-threads=${ioThreads}`] : []));
+      const flags = ioThreads ? [`--io-threads=${ioThreads}`] : [];
+      clusters.push(await startWithMutualTls(binary, { members, flags }));
       await runTool(clusters.at(-1)!, { ...put, total: put.keyCount, tool: loads[0]!.tool });
     }
     for (const load of loads) {
@@ -98,13 +101,14 @@ async function printRows(
   }
 }
 
-async function measure(cluster: SecureCluster, load: ToolLoad): Promise<Figures> {
-  const before = cluster.pids.map(threadTimesUs);
+async function measure(cluster: ProcessCluster, load: ToolLoad): Promise<Figures> {
+  const { pids } = targetOf(cluster);
+  const before = pids.map(threadTimesUs);
   const { throughput } = await runTool(cluster, load);
-  const spent = cluster.pids.map((pid, i) => [...threadTimesUs(pid)].map(([id, us]) => us - (before[i]!.get(id) ?? 0)));
+  const spent = pids.map((pid, i) => [...threadTimesUs(pid)].map(([id, us]) => us - (before[i]!.get(id) ?? 0)));
   const [times] = spent.sort((left, right) => Math.max(...right) - Math.max(...left));
   const [busiestUs, allUs] = [Math.max(...times!) / load.total, times!.reduce((sum, us) => sum + us) / load.total];
-  return { busiestUs, allUs, throughput, anonymousMb: cluster.anonymousMb };
+  return { busiestUs, allUs, throughput, anonymousMb: anonymousMbOf(cluster) };
 }
 
 /** Returns the time that each thread of a process has run, by thread ID. */

@@ -2,14 +2,11 @@
  * Three members are killed during a delete. Then they revoke a large lease and delete a large prefix, while a client of each renews a
  * short lease. It fails if a lease is lost, the term changes, a renewal takes 250 ms, or the members differ after the kill.
  */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { LeaseGrantRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
 import type { ServerProcess } from "@etcd-ts/test";
-import { LargeCluster } from "./large-cluster.ts";
+import { call, encoded, type LargeStore, startAgain, startLargeStore, statusOf } from "./large-store.ts";
 
 const renewalMsMax = 250;
 const retriesMax = 8;
@@ -25,23 +22,20 @@ export async function main(args: string[], binary: string): Promise<number> {
     killed: { type: "string", default: "300000" },
   } as const;
   const { values } = parseArgs({ args, options });
-  const root = await mkdtemp(join(tmpdir(), "etcd-ts-delete-"));
-  const cluster = new LargeCluster({ binary, root, members: 3 });
+  const store = await startLargeStore(3, { binary });
   try {
-    await cluster.start();
-    await fill(cluster, { count: Number(values.killed), lease: 0n });
-    const passed = [await killDuringDelete(cluster, Number(values.killed))];
-    const first = cluster.members[0]!;
-    await cluster.request("Lease/LeaseGrant", LeaseGrantRequest, { id: largeLease, ttl: 3600 });
-    await fill(cluster, { count: Number(values.leased), lease: largeLease });
-    passed.push(await observe(cluster, "revoke", () => post(first, "lease/revoke", { ID: String(largeLease) })));
-    await fill(cluster, { count: Number(values.keys), lease: 0n });
-    passed.push(await observe(cluster, "delete", () => post(first, "kv/deleterange", prefix)));
+    await fill(store, { count: Number(values.killed), lease: 0n });
+    const passed = [await killDuringDelete(store, Number(values.killed))];
+    const first = store.cluster.processes[0]!;
+    await call(store.client, "Lease/LeaseGrant", encoded(LeaseGrantRequest, { id: largeLease, ttl: 3600 }));
+    await fill(store, { count: Number(values.leased), lease: largeLease });
+    passed.push(await observe(store, "revoke", () => post(first, "lease/revoke", { ID: String(largeLease) })));
+    await fill(store, { count: Number(values.keys), lease: 0n });
+    passed.push(await observe(store, "delete", () => post(first, "kv/deleterange", prefix)));
     return passed.includes(false) ? 1 : 0;
   } finally {
-    await Promise.all(cluster.members.map((member) => member.kill("SIGKILL")));
-    await cluster.stop();
-    await rm(root, { recursive: true, force: true });
+    store.client.close();
+    await store.cluster.stop();
   }
 }
 
@@ -50,14 +44,14 @@ async function post({ endpoint }: ServerProcess, path: string, body: object): Pr
   return (await response.json()) as Record<string, unknown>;
 }
 
-async function fill(cluster: LargeCluster, { count, lease }: { count: number; lease: bigint }): Promise<void> {
+async function fill(store: LargeStore, { count, lease }: { count: number; lease: bigint }): Promise<void> {
   let next = 0;
   const put = () => RequestOp.create({ requestPut: PutRequest.create({ key: Buffer.from(`/big/${next++}`), lease }) });
   const write = async () => {
     while (next < count) {
       const success = Array.from({ length: Math.min(putsPerTxn, count - next) }, put);
       // Writes can time out while the members commit an earlier delete.
-      const send = () => cluster.request("KV/Txn", TxnRequest, { success });
+      const send = () => call(store.client, "KV/Txn", encoded(TxnRequest, { success }));
       let sent = send();
       for (let retry = 0; retry < retriesMax; retry++) sent = sent.catch(send);
       await sent;
@@ -86,10 +80,10 @@ async function gaugeAt({ endpoint }: ServerProcess): Promise<number> {
   return Number(/^etcd_debugging_mvcc_keys_total (\S+)/m.exec(metrics)?.[1]);
 }
 
-async function observe(cluster: LargeCluster, name: string, operation: () => Promise<unknown>): Promise<boolean> {
-  const { raftTerm } = await cluster.status();
+async function observe(store: LargeStore, name: string, operation: () => Promise<unknown>): Promise<boolean> {
+  const { raftTerm } = await statusOf(store.client);
   let [isRunning, slowestMs, failures] = [true, 0, 0];
-  const renewing = cluster.members.map(async (member) => {
+  const renewing = store.cluster.processes.map(async (member) => {
     const { ID } = await post(member, "lease/grant", { TTL: 2 });
     for (; isRunning; await sleep(100)) {
       const sentMs = performance.now();
@@ -101,31 +95,34 @@ async function observe(cluster: LargeCluster, name: string, operation: () => Pro
   await sleep(1000);
   const beganMs = performance.now();
   await operation();
-  const left = Math.max(...(await Promise.all(cluster.members.map(countAt))));
+  const left = Math.max(...(await Promise.all(store.cluster.processes.map(countAt))));
   const tookMs = Math.round(performance.now() - beganMs);
   // A member with a large delete to commit accepts a write only after that.
-  await Promise.all(cluster.members.map((member) => postUntilServed(member, "kv/put", { key: btoa("/small") })));
+  await Promise.all(
+    store.cluster.processes.map((member) => postUntilServed(member, "kv/put", { key: btoa("/small") })),
+  );
   await sleep(2000);
   isRunning = false;
   await Promise.all(renewing);
-  const elections = (await cluster.status()).raftTerm - raftTerm;
+  const elections = (await statusOf(store.client)).raftTerm - raftTerm;
   console.log(name, { tookMs, left, slowestRenewalMs: Math.round(slowestMs), failedRenewals: failures, elections });
   return left + failures + elections === 0 && slowestMs < renewalMsMax;
 }
 
-async function killDuringDelete(cluster: LargeCluster, keys: number): Promise<boolean> {
-  const deleting = post(cluster.members[0]!, "kv/deleterange", prefix).then(
+async function killDuringDelete(store: LargeStore, keys: number): Promise<boolean> {
+  const deleting = post(store.cluster.processes[0]!, "kv/deleterange", prefix).then(
     () => false,
     () => true,
   );
   let leftAtKill = keys;
-  for (let poll = 0; poll < 10_000 && leftAtKill > 0.8 * keys; poll++) leftAtKill = await gaugeAt(cluster.members[0]!);
-  await Promise.all(cluster.members.map((member) => member.kill("SIGKILL")));
+  for (let poll = 0; poll < 10_000 && leftAtKill > 0.8 * keys; poll++)
+    leftAtKill = await gaugeAt(store.cluster.processes[0]!);
+  await store.cluster.kill();
   const wasInterrupted = await deleting;
-  await cluster.stop();
-  await cluster.restart();
-  const counts = await Promise.all(cluster.members.map(countAt));
-  const hashes = await Promise.all(cluster.members.map(hashAt));
+  store.client.close();
+  await startAgain(store);
+  const counts = await Promise.all(store.cluster.processes.map(countAt));
+  const hashes = await Promise.all(store.cluster.processes.map(hashAt));
   console.log("kill", { wasInterrupted, leftAtKill, counts, hashes });
   const isWhole = counts.every((count) => count === 0) || counts.every((count) => count === keys);
   return wasInterrupted && isWhole && hashes.every((hash) => hash !== undefined && hash === hashes[0]);

@@ -1,9 +1,7 @@
 /** `npm run bench -- store`: fills one server with a large store and measures its maintenance. See README.md in this folder. */
-import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { numberOption, parseOptions, textOption } from "@etcd-ts/test";
-import { LargeCluster } from "./large-cluster.ts";
+import { startLargeStore } from "./large-store.ts";
 import { printHeading } from "./observer.ts";
 import { operations, valuesOf } from "./operations.ts";
 
@@ -31,21 +29,22 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
   const members = numberOption(options, "members", 1);
   const isLive = options["live"] !== undefined;
   if (isLive && members < 3 && wanted.includes("restart")) throw new Error("a restart with --live needs --members 3");
-  const root = mkdtempSync(join(textOption(options, "dir", tmpdir()), "etcd-bench-store-"));
-  process.on("exit", () => rmSync(root, { recursive: true, force: true, maxRetries: 5 }));
+
+  // Exiting ends the members and removes their files, which the default action of a signal would not.
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
-  const cluster = new LargeCluster({ binary, root, members });
   const data = { keys, batch: numberOption(options, "batch", 1), valueOf: valuesOf(kind) };
-  const run = { binary, root, members, cluster, data, isCold: options["cold"] !== undefined, isLive };
   console.log(`${binary}: ${members} member(s), ${keys} keys of ${kind === "pods" ? kind : `${kind} random bytes`}`);
+
+  const store = await startLargeStore(members, { binary, parentDir: textOption(options, "dir", tmpdir()) });
+  const run = { binary, store, data, isCold: options["cold"] !== undefined, isLive };
   try {
-    await cluster.start();
     printHeading();
     for (const [name, operation] of Object.entries(operations)) if (wanted.includes(name)) await operation(run);
   } catch (error) {
-    for (const member of cluster.members) console.error(member.output.slice(-2000));
+    console.error(store.cluster.logs);
     throw error;
   } finally {
-    await cluster.stop();
+    store.client.close();
+    await store.cluster.stop();
   }
 }

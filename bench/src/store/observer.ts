@@ -5,7 +5,7 @@ import { processFigures } from "@etcd-ts/test";
 import { LatencyHistogram } from "../latency-histogram.ts";
 import type { LoadClient } from "../load-client.ts";
 import { connectWire } from "../wire-client.ts";
-import { call, type LargeCluster } from "./large-cluster.ts";
+import { call, type LargeStore, statusOf } from "./large-store.ts";
 
 const putIntervalMs = 10;
 const sampleIntervalMs = 100;
@@ -26,9 +26,9 @@ export function printHeading(): void {
 }
 
 /** Runs the operation and prints its row. CPU time is summed over the processes, and memory is the peak of the largest. */
-export async function observe(cluster: LargeCluster, { name, hasPuts, run }: Operation): Promise<void> {
-  const usage = new Usage(cluster);
-  const puts = hasPuts ? await Puts.begin(cluster) : undefined;
+export async function observe(store: LargeStore, { name, hasPuts, run }: Operation): Promise<void> {
+  const usage = new Usage(store);
+  const puts = hasPuts ? await Puts.begin(store) : undefined;
   const sampling = setInterval(() => usage.sample(), sampleIntervalMs);
   const startedMs = performance.now();
   try {
@@ -51,13 +51,13 @@ function printRow(cells: readonly string[], note: string): void {
 class Usage {
   readonly tools: number[] = [];
   peakBytes = 0;
-  readonly #cluster: LargeCluster;
+  readonly #store: LargeStore;
   readonly #cpuUsBefore: ReadonlyMap<number, number>;
   readonly #cpuUs = new Map<number, number>();
 
-  constructor(cluster: LargeCluster) {
-    this.#cluster = cluster;
-    this.#cpuUsBefore = new Map(cluster.members.map(({ pid }) => [pid, processFigures(pid).cpuUs]));
+  constructor(store: LargeStore) {
+    this.#store = store;
+    this.#cpuUsBefore = new Map(store.cluster.processes.map(({ pid }) => [pid, processFigures(pid).cpuUs]));
   }
 
   get cpuSeconds(): number {
@@ -65,7 +65,7 @@ class Usage {
   }
 
   sample(): void {
-    for (const pid of [...this.#cluster.members.map((member) => member.pid), ...this.tools]) {
+    for (const pid of [...this.#store.cluster.processes.map((member) => member.pid), ...this.tools]) {
       const { cpuUs, ownBytes } = processFigures(pid);
       if (cpuUs > 0) this.#cpuUs.set(pid, cpuUs);
       this.peakBytes = Math.max(this.peakBytes, ownBytes);
@@ -75,7 +75,7 @@ class Usage {
 
 /** Sends a put every few milliseconds on its own connection, without waiting for the one before, so that a stall counts for every put that it delays. */
 class Puts {
-  readonly #cluster: LargeCluster;
+  readonly #store: LargeStore;
   readonly #client: LoadClient;
   readonly #term: number;
   readonly #latencies = new LatencyHistogram();
@@ -83,12 +83,16 @@ class Puts {
   #pending = 0;
   #failed = 0;
 
-  static async begin(cluster: LargeCluster): Promise<Puts> {
-    return new Puts(cluster, await connectWire(cluster.members[0]!.endpoint), (await cluster.status()).raftTerm);
+  static async begin(store: LargeStore): Promise<Puts> {
+    return new Puts(
+      store,
+      await connectWire(store.cluster.processes[0]!.endpoint),
+      (await statusOf(store.client)).raftTerm,
+    );
   }
 
-  private constructor(cluster: LargeCluster, client: LoadClient, term: number) {
-    this.#cluster = cluster;
+  private constructor(store: LargeStore, client: LoadClient, term: number) {
+    this.#store = store;
     this.#client = client;
     this.#term = term;
   }
@@ -103,7 +107,7 @@ class Puts {
     clearInterval(this.#timer);
     while (this.#pending > 0) await sleep(putIntervalMs);
     if (this.#failed > 0) console.log(`${this.#failed} puts failed during the next operation`);
-    const terms = (await this.#cluster.status()).raftTerm - this.#term;
+    const terms = (await statusOf(this.#store.client)).raftTerm - this.#term;
     return [...[0.99, 1].map((share) => `${this.#latencies.percentileMs(share).toFixed(0)} ms`), `+${terms}`];
   }
 

@@ -9,7 +9,17 @@ import { promisify } from "node:util";
 import { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
 import { encodePod, Program } from "@etcd-ts/test";
 import { LatencyHistogram } from "../latency-histogram.ts";
-import { type ClusterOptions, call, type LargeCluster, storeBytesIn } from "./large-cluster.ts";
+import {
+  addLearner,
+  call,
+  encoded,
+  type LargeStore,
+  restartFollower,
+  shutDown,
+  startAgain,
+  statusOf,
+  storeBytesIn,
+} from "./large-store.ts";
 import { type Operation, observe } from "./observer.ts";
 
 /** Requests in flight during the fill: single puts, or transactions. */
@@ -33,8 +43,9 @@ export interface Data {
 }
 
 /** Everything that an operation works on. */
-export interface Run extends ClusterOptions {
-  readonly cluster: LargeCluster;
+export interface Run {
+  readonly binary: string;
+  readonly store: LargeStore;
   readonly data: Data;
   /** Evicts the data from the page cache before the restart and the restore. */
   readonly isCold: boolean;
@@ -55,46 +66,46 @@ export function valuesOf(kind: "pods" | number): Data["valueOf"] {
 /** The operations by name. `fill` comes first, and `restore` needs the file of `save`. */
 export const operations: Readonly<Record<string, (run: Run) => Promise<void>>> = {
   fill: (run) =>
-    observe(run.cluster, {
+    observe(run.store, {
       name: "fill",
       hasPuts: true,
       run: async () => `${await putKeys(run, run.data.keys)}, ${await sizeOf(run)}`,
     }),
-  page: (run) => observe(run.cluster, { name: "page", hasPuts: true, run: () => readPages(run) }),
-  hash: ({ cluster }) =>
+  page: (run) => observe(run.store, { name: "page", hasPuts: true, run: () => readPages(run) }),
+  hash: ({ store }) =>
     observe(
-      cluster,
-      silent("hash", () => call(cluster.client, "Maintenance/HashKV")),
+      store,
+      silent("hash", () => call(store.client, "Maintenance/HashKV")),
     ),
-  restart: (run) => (run.isLive ? restartFollower(run) : restartAll(run)),
-  async add({ cluster, members }) {
-    if (members > 1) await sleep(settleMs);
+  restart: (run) => (run.isLive ? restartOne(run) : restartAll(run)),
+  async add({ store }) {
+    if (store.cluster.members.length > 1) await sleep(settleMs);
     const added: (() => Promise<void>)[] = [];
     await observe(
-      cluster,
-      silent("add member", async () => added.push(await cluster.addLearner())),
+      store,
+      silent("add member", async () => added.push(await addLearner(store))),
     );
     await added[0]!();
   },
   async compact(run) {
     await putKeys(run, Math.ceil(run.data.keys * shares.updated));
     await observe(
-      run.cluster,
+      run.store,
       silent("compact", () => compact(run)),
     );
   },
   defrag: (run) =>
-    observe(run.cluster, {
+    observe(run.store, {
       name: "defragment",
       hasPuts: true,
-      run: () => call(run.cluster.client, "Maintenance/Defragment").then(() => sizeOf(run)),
+      run: () => call(run.store.client, "Maintenance/Defragment").then(() => sizeOf(run)),
     }),
   save: (run) =>
-    observe(run.cluster, {
+    observe(run.store, {
       name: "snapshot save",
       hasPuts: true,
       async run(watch) {
-        const args = ["--endpoints", run.cluster.members[0]!.endpoint, "snapshot", "save", snapshotOf(run)];
+        const args = ["--endpoints", run.store.cluster.processes[0]!.endpoint, "snapshot", "save", snapshotOf(run)];
         await runTool(join(dirname(run.binary), "etcdctl"), { args, watch });
         return `snapshot ${megabytes(statSync(snapshotOf(run)).size)}`;
       },
@@ -103,22 +114,25 @@ export const operations: Readonly<Record<string, (run: Run) => Promise<void>>> =
     const range = { key: keyOf(0), rangeEnd: keyOf(Math.floor(run.data.keys * shares.deleted)) };
     // Either server may time out on the request, and still applies it.
     const request = () =>
-      run.cluster.request("KV/DeleteRange", DeleteRangeRequest, range).then(() => undefined, String);
-    await observe(run.cluster, { name: "delete 60 %", hasPuts: true, run: request });
+      call(run.store.client, "KV/DeleteRange", encoded(DeleteRangeRequest, range)).then(() => undefined, String);
+    await observe(run.store, { name: "delete 60 %", hasPuts: true, run: request });
     await observe(
-      run.cluster,
+      run.store,
       silent("compact them", () => compact(run)),
     );
   },
   async restore(run) {
     if (!run.isLive) {
-      await run.cluster.stop();
-      for (const { dataDir } of run.cluster.members.splice(0)) await rm(dataDir, { recursive: true });
+      await shutDown(run.store);
+      for (const member of [...run.store.cluster.members]) {
+        run.store.cluster.forget(member);
+        await rm(member.dataDir, { recursive: true });
+      }
     }
     if (run.isCold) await evictFromCache(snapshotOf(run));
-    const dataDir = join(run.root, "restored");
+    const dataDir = join(run.store.cluster.dir, "restored");
     const args = ["snapshot", "restore", snapshotOf(run), "--data-dir", dataDir];
-    await observe(run.cluster, {
+    await observe(run.store, {
       name: "restore",
       hasPuts: run.isLive,
       async run(watch) {
@@ -133,17 +147,17 @@ function silent(name: string, run: () => Promise<unknown>): Operation {
   return { name, hasPuts: true, run: () => run().then(() => undefined) };
 }
 
-async function restartAll({ cluster, root, isCold }: Run): Promise<void> {
-  await cluster.stop();
-  if (isCold) await evictFromCache(root);
-  await observe(cluster, { ...silent("restart", () => cluster.restart()), hasPuts: false });
+async function restartAll({ store, isCold }: Run): Promise<void> {
+  await shutDown(store);
+  if (isCold) await evictFromCache(store.cluster.dir);
+  await observe(store, { ...silent("restart", () => startAgain(store)), hasPuts: false });
 }
 
-function restartFollower({ cluster, isCold }: Run): Promise<void> {
+function restartOne({ store, isCold }: Run): Promise<void> {
   const whileStopped = isCold ? evictFromCache : async () => {};
   return observe(
-    cluster,
-    silent("restart one", () => cluster.restartFollower(whileStopped)),
+    store,
+    silent("restart one", () => restartFollower(store, whileStopped)),
   );
 }
 
@@ -151,8 +165,8 @@ function keyOf(n: number): Uint8Array {
   return Buffer.from(`/registry/pods/default/pod-${String(n).padStart(10, "0")}`);
 }
 
-function snapshotOf({ root }: Run): string {
-  return join(root, "snapshot.db");
+function snapshotOf({ store }: Run): string {
+  return join(store.cluster.dir, "snapshot.db");
 }
 
 /** Node has no `posix_fadvise`, but GNU dd calls it. */
@@ -165,11 +179,11 @@ function megabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(0)} MB`;
 }
 
-async function sizeOf({ cluster }: Run): Promise<string> {
-  return `dbSize ${megabytes((await cluster.status()).dbSize)}`;
+async function sizeOf({ store }: Run): Promise<string> {
+  return `dbSize ${megabytes((await statusOf(store.client)).dbSize)}`;
 }
 
-async function putKeys({ cluster, data }: Run, count: number): Promise<string> {
+async function putKeys({ store, data }: Run, count: number): Promise<string> {
   const latencies = new LatencyHistogram();
   let next = 0;
   const write = async () => {
@@ -179,11 +193,12 @@ async function putKeys({ cluster, data }: Run, count: number): Promise<string> {
         return PutRequest.create({ key: keyOf(n), value: data.valueOf(n) });
       });
       const startedMs = performance.now();
-      if (data.batch === 1) await cluster.request("KV/Put", PutRequest, puts[0]!);
-      else
-        await cluster.request("KV/Txn", TxnRequest, {
-          success: puts.map((requestPut) => RequestOp.create({ requestPut })),
-        });
+      if (data.batch === 1) {
+        await call(store.client, "KV/Put", encoded(PutRequest, puts[0]!));
+      } else {
+        const success = puts.map((requestPut) => RequestOp.create({ requestPut }));
+        await call(store.client, "KV/Txn", encoded(TxnRequest, { success }));
+      }
       latencies.record(performance.now() - startedMs);
     }
   };
@@ -192,22 +207,22 @@ async function putKeys({ cluster, data }: Run, count: number): Promise<string> {
   return `p99 ${latencies.percentileMs(0.99).toFixed(0)} ms with ${clients} clients`;
 }
 
-async function readPages({ cluster, data }: Run): Promise<string> {
+async function readPages({ store, data }: Run): Promise<string> {
   const latencies = new LatencyHistogram();
   const endMs = performance.now() + pages.msMax;
   while (latencies.count < pages.countMax && performance.now() < endMs) {
     const key = keyOf((latencies.count * stride) % Math.max(1, data.keys - pages.keys));
     const startedMs = performance.now();
-    await cluster.request("KV/Range", RangeRequest, { key, rangeEnd: keyOf(data.keys), limit: pages.keys });
+    await call(store.client, "KV/Range", encoded(RangeRequest, { key, rangeEnd: keyOf(data.keys), limit: pages.keys }));
     latencies.record(performance.now() - startedMs);
   }
   const [p50, p99] = [0.5, 0.99].map((share) => latencies.percentileMs(share).toFixed(1));
   return `${latencies.count} pages of ${pages.keys} keys: p50 ${p50} ms, p99 ${p99} ms`;
 }
 
-async function compact({ cluster }: Run): Promise<void> {
-  const { revision } = (await cluster.status()).header!;
-  await cluster.request("KV/Compact", CompactionRequest, { revision, physical: true });
+async function compact({ store }: Run): Promise<void> {
+  const { revision } = (await statusOf(store.client)).header!;
+  await call(store.client, "KV/Compact", encoded(CompactionRequest, { revision, physical: true }));
 }
 
 async function runTool(path: string, { args, watch }: { args: string[]; watch(pid: number): void }): Promise<void> {
