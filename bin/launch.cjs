@@ -1,5 +1,7 @@
 // Runs a command from its bundle in `dist/`, an ordinary CommonJS module. There is no compile cache unless NODE_COMPILE_CACHE enables
 // Node's own: see docs/adr/0011-no-compile-cache.md.
+require("./signals.cjs");
+
 const { existsSync, writeFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { setFlagsFromString } = require("node:v8");

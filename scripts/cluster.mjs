@@ -3,6 +3,7 @@
 // stops all; a second start goes on with the same data. One member can be killed and started again by itself: the
 // printed command lines are complete. With `--journal-url URL` they are three servers on that journal, in
 // `./cluster/journal/`, without peer ports.
+import "../bin/signals.cjs";
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";

@@ -76,11 +76,13 @@ function writeArchive(packageFolder) {
 function launcherOf(command) {
   // As in bin/etcd, whose shell line would run the `node` on the PATH.
   const option = command === "etcd" ? "--max-semi-space-size=32 " : "";
+  // Unlike bin/signals.cjs, this also covers the time in which Node starts.
+  const noInspector = process.allowedNodeEnvironmentFlags.has("--disable-sigusr1") ? "--disable-sigusr1 " : "";
   const libraryPath = `export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$home/runtime/lib"\n`;
   return `#!/bin/sh
 self=$(readlink -f -- "$0") || exit
 home=\${self%/*}
-${libatomic === undefined ? "" : libraryPath}exec "$home/runtime/node" ${option}"$home/bin/${command}" "$@"
+${libatomic === undefined ? "" : libraryPath}exec "$home/runtime/node" ${noInspector}${option}"$home/bin/${command}" "$@"
 `;
 }
 

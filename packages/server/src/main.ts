@@ -1,11 +1,13 @@
 /**
  * The `etcd` process: reads its configuration, starts the server, stops it on SIGTERM or SIGINT. Exit codes: 0 after an orderly
- * stop, 1 when it could not start or go on, 2 for a mistyped command line.
+ * stop, 1 when it could not start or go on, 2 for a mistyped command line and after SIGQUIT.
  */
 import type { EventEmitter } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import {
   defaultHost,
+  handleDaemonSignals,
+  installedPage,
   NodeClock,
   NodeDisk,
   NodeRandom,
@@ -15,6 +17,7 @@ import {
   PromMetrics,
   parseYaml,
   releaseMemoryWhenIdle,
+  retainNativeLibraries,
   type ServiceState,
   watchDescriptors,
 } from "./adapters/index.ts";
@@ -54,6 +57,8 @@ function readBuild(): { readonly version: string; readonly commit: string } {
   return existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { version: "unknown", commit: "unknown" };
 }
 
+const build = readBuild();
+
 async function main(): Promise<void> {
   if (process.argv[2] === "gateway") return runGateway(process.argv.slice(3));
   if (process.argv[2] !== "statefulset") return runCommandLine(process.argv.slice(2));
@@ -65,7 +70,7 @@ async function main(): Promise<void> {
 
 async function runCommandLine(words: readonly string[], pod?: PodConfig): Promise<void> {
   const { leaving, argv } = splitLeave(words);
-  const { version, commit } = readBuild();
+  const { version, commit } = build;
   const parsed = parseConfig({
     argv,
     env: process.env,
@@ -103,6 +108,7 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   const tell = (state: ServiceState) => notifyServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
   const pod = inPod && new StatefulSetPod(inPod, config, { ...ports, metrics });
   let server: (Pick<RunningServer, "stop"> & Partial<RunningServer>) | undefined;
+  handleDaemonSignals(() => ({ ...build, ...describeMember(server?.member) }));
   const stop = async ({ graceMs, exitCode }: { graceMs: number; exitCode: number }) => {
     try {
       await server?.stop(graceMs);
@@ -124,6 +130,7 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   // A removed member that is started again and again would only be removed again and again.
   const onRemoved = shutDown;
   try {
+    retainInstallation();
     if (pod !== undefined) config = await pod.prepare(shutDown);
     const start = isLegacy(config.compat) ? startLegacyMachine : startServer;
     const attempt = () =>
@@ -150,10 +157,29 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   });
 }
 
+/** Opens or reads the files that a member first needs long after its start, so that an upgrade may remove them while it runs. */
+function retainInstallation(): void {
+  retainNativeLibraries();
+  installedPage.load();
+}
+
+/** Returns the state of a member for the diagnostics of SIGQUIT. */
+function describeMember(member: RunningServer["member"] | undefined): object {
+  if (member === undefined) return {};
+
+  return {
+    "local-member-id": member.memberId.toString(16),
+    "leader-id": member.leaderId.toString(16),
+    term: member.term,
+    "applied-index": member.appliedIndex,
+    "pending-requests": member.pendingCount,
+  };
+}
+
 function openMetrics(config: ServerConfig): PromMetrics {
   const metrics = new PromMetrics({ process: true, olderNames: olderMetricNames(config) });
   const help = "The version and commit of etcd-ts, as labels. Always 1.";
-  metrics.gauge({ name: "etcd_ts_build_info", help, labels: readBuild() }).set(1);
+  metrics.gauge({ name: "etcd_ts_build_info", help, labels: build }).set(1);
   return metrics;
 }
 
@@ -212,6 +238,7 @@ async function runGateway(words: readonly string[]): Promise<void> {
   if (parsed.value === "help") return void process.stdout.write(gatewayUsage);
   const log = new PinoLogger({ level: "info", format: "json", outputs: ["stderr"] });
   const tell = (state: ServiceState) => notifyServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
+  handleDaemonSignals();
   try {
     const gateway = await startGateway(parsed.value, { clock: new NodeClock(), random: new NodeRandom(), log });
     stopOnSignals(log, () => {

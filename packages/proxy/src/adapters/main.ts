@@ -11,6 +11,7 @@ import type { SecureContextOptions } from "node:tls";
 import { EtcdClient, type TlsOptions } from "@etcd-ts/client";
 import {
   discoverClients,
+  handleDaemonSignals,
   type Logger,
   NodeClock,
   notifyServiceManager,
@@ -36,6 +37,7 @@ async function main(words: readonly string[]): Promise<void> {
   if ("error" in parsed) throw new Error(`${parsed.error}\n${proxyUsage()}`);
   const log = new PinoLogger({ level: parsed.flags.debug ? "debug" : "info", format: "json", outputs: ["stderr"] });
   for (const name of effectlessFlags(parsed.flags)) log.warn(`--${name} has no effect in this proxy`);
+  handleDaemonSignals();
   await serve(parsed.flags, log);
 }
 

@@ -3,6 +3,7 @@
  * logger and discovery that a proxy shares with the server.
  */
 export {
+  handleDaemonSignals,
   NodeClock,
   notifyServiceManager,
   openArchive,

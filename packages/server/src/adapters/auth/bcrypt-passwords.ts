@@ -2,15 +2,7 @@
  * Hashes and verifies passwords with bcrypt, compatibly with etcd, off the event loop. The library is loaded on first
  * use: most members never handle a password, and it takes about 4 MB of memory.
  */
-import { createRequire } from "node:module";
-
-type Bcrypt = typeof import("@node-rs/bcrypt");
-let library: Bcrypt | undefined;
-
-function bcrypt(): Bcrypt {
-  library ??= createRequire(import.meta.url)("@node-rs/bcrypt") as Bcrypt;
-  return library;
-}
+import { nativeLibrary } from "../os/native-libraries.ts";
 
 export class BcryptPasswords {
   readonly #cost: number;
@@ -21,14 +13,14 @@ export class BcryptPasswords {
   }
 
   hash(password: string): Promise<string> {
-    return bcrypt().hash(password, this.#cost);
+    return nativeLibrary("@node-rs/bcrypt").hash(password, this.#cost);
   }
 
   /** Resolves to true if the password matches the hash. A malformed hash matches no password. */
   async matches(password: string, stored: string): Promise<boolean> {
     // Outside the try block: a failure to load the library (no free file descriptor, for example) is not a wrong
     // password.
-    const { verify } = bcrypt();
+    const { verify } = nativeLibrary("@node-rs/bcrypt");
     try {
       return await verify(password, stored);
     } catch {

@@ -1,6 +1,6 @@
 /**
- * Static files of the dashboard, from `dist/dashboard`. All of them (a few hundred kilobytes) are read and cached on
- * the first request. `x.js.br` and `x.js.gz` are precompressed variants of `x.js`.
+ * Static files of the dashboard, from `dist/dashboard`. All of them (a few hundred kilobytes) are read and cached
+ * together. `x.js.br` and `x.js.gz` are precompressed variants of `x.js`.
  */
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
@@ -37,10 +37,18 @@ export class BuiltPage implements PageFiles {
   }
 
   find(path: string): PageFile | undefined {
+    return this.load().get(path);
+  }
+
+  /** Returns all files by path, and reads them if that has not happened yet. */
+  load(): ReadonlyMap<string, PageFile> {
     this.#files ??= this.#folders.map(readFolder).find((files) => files.has("index.html")) ?? new Map();
-    return this.#files.get(path);
+    return this.#files;
   }
 }
+
+/** The dashboard of this installation, shared by all members of the process. */
+export const installedPage: BuiltPage = new BuiltPage();
 
 function readFolder(folder: string): ReadonlyMap<string, PageFile> {
   const contents = new Map(namesIn(folder).map((name) => [name, readFileSync(join(folder, name))]));

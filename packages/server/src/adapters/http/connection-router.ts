@@ -71,6 +71,8 @@ export class ConnectionRouter {
   }
 
   #route({ socket, raw }: { socket: Socket; raw: Socket }, { onHttp1, onHttp2 }: RouterTargets): void {
+    if (hasLostAddress(socket)) return void socket.destroy();
+
     routeSocket(socket, {
       sniffDeadlineMs,
       isDirect: true,
@@ -84,6 +86,14 @@ export class ConnectionRouter {
       },
     });
   }
+}
+
+/**
+ * Returns true for a TCP connection that was reset before its remote address was read. Its requests are still readable, and the audit log,
+ * rate limits and origin checks would take them for those of a Unix socket. Once read, Node keeps the address.
+ */
+function hasLostAddress(socket: Socket): boolean {
+  return socket.remoteAddress === undefined && socket.localAddress !== undefined;
 }
 
 /** Peeks at the first byte of a connection and passes it to `next`. Destroys the socket if none arrives in time. */

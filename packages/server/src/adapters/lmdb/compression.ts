@@ -3,7 +3,7 @@
  * (https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md). lz4-napi compresses. Its decompressor allocates a buffer for each call,
  * which takes half as long again as decoding into the reader's buffer here.
  */
-import { createRequire } from "node:module";
+import { nativeLibrary } from "../os/native-libraries.ts";
 
 /** Size from which a store compresses what it writes. A smaller one would save little, and pay for it with every list (ADR 0019). */
 export const compressionFromBytes = 256 * 1024 * 1024;
@@ -19,8 +19,6 @@ const matchBytesMin = 4;
 /** Of 64 sampled bytes, about 57 differ in random data, and about 30 in text. */
 const sample = { bytes: 64, distinctMax: 48 } as const;
 const seen = new Uint8Array(256);
-/** Loaded with the first payload that is worth compressing. */
-let lz4: typeof import("lz4-napi") | undefined;
 
 /** A buffer with both kinds of access to it. */
 export interface Workspace {
@@ -28,14 +26,20 @@ export interface Workspace {
   readonly view: DataView;
 }
 
-/** Returns the compressed form of a payload; undefined when that saves too little. */
+/** Returns the compressed form of a payload; undefined when that saves too little or fails. */
 export function compress(payload: Uint8Array): Uint8Array | undefined {
   if (payload.length < compressedBytesMin || payload.length > compressedBytesMax || looksRandom(payload)) {
     return undefined;
   }
-  lz4 ??= createRequire(import.meta.url)("lz4-napi") as typeof import("lz4-napi");
-  const compressed = lz4.compressSync(Buffer.from(payload.buffer, payload.byteOffset, payload.length));
-  return compressed.length <= ratioMax * payload.length ? compressed : undefined;
+
+  try {
+    const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
+    const compressed = nativeLibrary("lz4-napi").compressSync(bytes);
+    return compressed.length <= ratioMax * payload.length ? compressed : undefined;
+  } catch {
+    // Loading the library needs a free file descriptor. Compression only saves space, so it must not fail a commit.
+    return undefined;
+  }
 }
 
 /** Recognizes encrypted and already compressed data in a fiftieth of the time that an attempt takes. */

@@ -6,10 +6,8 @@
  * of a service (`NotifyAccess=main`), and only root may send them on behalf of another process.
  */
 import { closeSync, writeSync } from "node:fs";
-import { createRequire } from "node:module";
 import { getSystemErrorName } from "node:util";
-
-type Koffi = typeof import("koffi");
+import { nativeLibrary } from "../os/native-libraries.ts";
 
 // Linux values of AF_UNIX and SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC. systemd runs only on Linux.
 const unixFamily = 1;
@@ -21,7 +19,7 @@ export class DatagramSocket {
 
   /** Connects to the socket at `path`; `@name` is in the abstract namespace. Throws if no receiver is bound there. */
   constructor(path: string) {
-    const koffi = createRequire(import.meta.url)("koffi") as Koffi;
+    const koffi = nativeLibrary("koffi");
     const system = koffi.load(null);
     const open = system.func("int socket(int domain, int type, int protocol)");
     const connect = system.func("int connect(int descriptor, const uint8_t *address, uint32_t size)");

@@ -6,13 +6,13 @@
  * Where that fails, or outside Linux, they are left to the operating system.
  */
 import { openSync, readSync } from "node:fs";
-import { createRequire } from "node:module";
 import { totalmem } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { measureMemory, runInNewContext } from "node:vm";
 import type { Logger, MemoryUse, ProcessMemory } from "../../ports/index.ts";
 import { containerMemoryBytes, readOrEmpty } from "./container-limits.ts";
+import { nativeLibrary } from "./native-libraries.ts";
 
 const mebibyte = 1024 * 1024;
 /** The part of V8's heap limit that is set aside for the young generation: three times `--max-semi-space-size` of bin/etcd. */
@@ -140,7 +140,7 @@ export class NodeMemory implements ProcessMemory {
   #native(declaration: string): NativeFunction | undefined {
     if (!this.#functions.has(declaration) && process.platform === "linux") {
       try {
-        const koffi = createRequire(import.meta.url)("koffi") as typeof import("koffi");
+        const koffi = nativeLibrary("koffi");
         this.#functions.set(declaration, koffi.load(null).func(declaration) as NativeFunction);
       } catch {
         this.#functions.set(declaration, undefined);

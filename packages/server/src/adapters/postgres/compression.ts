@@ -2,23 +2,17 @@
  * Compresses batches and checkpoint chunks on the server, so that the one database writes, replicates and sends fewer bytes. A row
  * stores its original size, and its data is compressed exactly if it is shorter: the size in 4 bytes little endian, then one LZ4 block.
  */
-import { createRequire } from "node:module";
+import { nativeLibrary } from "../os/native-libraries.ts";
 import { bytesOf } from "./rows.ts";
 
 const compressedBytesMin = 1024;
 const ratioMax = 0.9;
 const sizeBytes = 4;
-let lz4: typeof import("lz4-napi") | undefined;
-
-function codec(): typeof import("lz4-napi") {
-  lz4 ??= createRequire(import.meta.url)("lz4-napi") as typeof import("lz4-napi");
-  return lz4;
-}
 
 /** Returns the bytes to store: the compressed data, or the data itself if that saves too little. */
 export function compress(data: Uint8Array): Uint8Array {
   if (data.length < compressedBytesMin) return data;
-  const compressed = codec().compressSync(Buffer.from(data.buffer, data.byteOffset, data.length));
+  const compressed = nativeLibrary("lz4-napi").compressSync(Buffer.from(data.buffer, data.byteOffset, data.length));
   return compressed.length <= ratioMax * data.length ? compressed : data;
 }
 
@@ -26,7 +20,7 @@ export function compress(data: Uint8Array): Uint8Array {
 export function decompress(stored: Buffer, size: number): Uint8Array {
   const isCompressed = stored.length < size && stored.length > sizeBytes && stored.readUInt32LE(0) === size;
   if (!isCompressed) return bytesOf(stored);
-  const { uncompressSync } = codec();
+  const { uncompressSync } = nativeLibrary("lz4-napi");
   try {
     return bytesOf(uncompressSync(stored));
   } catch {

@@ -43,7 +43,11 @@ export function isRunningOut({ validTo }: X509Certificate, clock: Clock): boolea
 export async function selfSignedCertificate(options: SelfSignedOptions): Promise<CertificateFiles> {
   const { dir, hosts, validityYears, clock, log } = options;
   const files = { certFile: join(dir, "cert.pem"), keyFile: join(dir, "key.pem") };
+
+  // Also for a usable certificate: by the time of its renewal, an upgrade may have removed the installation.
+  await loadGenerator();
   if (isUsable(files, options)) return files;
+
   const notBefore = new Date(clock.wallMs());
   const notAfter = new Date(Math.min(clock.wallMs() + validityYears * yearMs, lastDateMs));
   log.warn("automatically generate certificates", { "certificate-validity-bound-not-after": notAfter });
@@ -72,14 +76,23 @@ function isUsable(files: CertificateFiles, { clock, log }: SelfSignedOptions): b
   return false;
 }
 
+let generator: typeof import("@peculiar/x509") | undefined;
+
+/** Loads the library, which only auto TLS needs, after its polyfill. */
+async function loadGenerator(): Promise<typeof import("@peculiar/x509")> {
+  if (generator === undefined) {
+    await import("reflect-metadata");
+    generator = await import("@peculiar/x509");
+  }
+  return generator;
+}
+
 async function generate(options: {
   hosts: readonly string[];
   notBefore: Date;
   notAfter: Date;
 }): Promise<{ cert: string; key: string }> {
-  // Loaded lazily because only certificate generation needs it. The polyfill must be loaded first.
-  await import("reflect-metadata");
-  const x509 = await import("@peculiar/x509");
+  const x509 = await loadGenerator();
   const keys = (await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"])) as webcrypto.CryptoKeyPair;
   const { KeyUsageFlags: usage, ExtendedKeyUsage: purpose } = x509;
   const names = options.hosts.map((host) => {

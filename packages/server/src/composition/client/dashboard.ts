@@ -2,7 +2,7 @@
  * Assembles the dashboard: metric and event recording, routes for browsers, and routes for other members' dashboards.
  */
 import type { HandledCall } from "@etcd-ts/wire";
-import { BuiltPage, processLoad } from "../../adapters/index.ts";
+import { installedPage, processLoad } from "../../adapters/index.ts";
 import {
   ChangeStreams,
   ClusterWatch,
@@ -97,7 +97,7 @@ export class Dashboard {
       changes: this.#changes,
     };
     const api = new DashboardApi({ ...this.#parts, ...noted, peers: this.#peers, guard });
-    return createDashboardPages({ files: new BuiltPage(), api, others: offered });
+    return createDashboardPages({ files: installedPage, api, others: offered });
   }
 
   /** Handles a request from another member's dashboard. Returns undefined for any other peer request. */

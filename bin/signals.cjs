@@ -1,0 +1,21 @@
+// Makes a command ignore the signals that Go programs ignore. Every launcher loads this first. Libraries never do, because the signals
+// of a program that embeds a member are its own.
+//
+// On SIGUSR1, Node would open its inspector, which gives every local user the process without a password. The others would kill it.
+for (const signal of ["SIGUSR1", "SIGUSR2", "SIGALRM"]) process.on(signal, () => {});
+
+const nodeOptions = [...process.execArgv, process.env.NODE_OPTIONS ?? ""].join(" ");
+const isDebugged = /--inspect(-brk|-wait)?(?![-\w])/.test(nodeOptions);
+
+// Node has already acted on a SIGUSR1 that arrived while it started, and Node 20 has no `--disable-sigusr1`. Another thread requests the
+// inspector both by an interrupt and through the event loop, so it can open again after the first check.
+if (process.features.inspector && !isDebugged) {
+  closeInspector();
+  setImmediate(closeInspector);
+  setTimeout(closeInspector, 1000).unref();
+}
+
+function closeInspector() {
+  const inspector = require("node:inspector");
+  if (inspector.url() !== undefined) inspector.close();
+}

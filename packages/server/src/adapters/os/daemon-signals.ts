@@ -1,0 +1,57 @@
+/** SIGQUIT and SIGHUP in a process that runs a member, a proxy or a gateway. An embedded member does not use this. */
+import { readdirSync, writeSync } from "node:fs";
+import { performance } from "node:perf_hooks";
+import { isatty } from "node:tty";
+import { readOrEmpty } from "./container-limits.ts";
+
+/** The exit code of a Go program after SIGQUIT. */
+const quitExitCode = 2;
+
+/**
+ * Makes SIGQUIT write diagnostics to stderr and exit, and ignores SIGHUP in a process without a terminal. `describe` returns additional
+ * fields for the diagnostics, which must hold no secrets.
+ */
+export function handleDaemonSignals(describe: () => object = () => ({})): void {
+  // Node resets the signals that its parent ignores, which defeats `nohup`. The redirections of `nohup` are all that remains of it.
+  if (![0, 1, 2].some(isatty)) process.on("SIGHUP", () => {});
+
+  process.on("SIGQUIT", () => {
+    const heading = { level: "error", ts: new Date().toISOString(), msg: "received SIGQUIT; exiting" };
+    try {
+      writeSync(2, `${JSON.stringify({ ...heading, ...describe(), ...describeProcess() })}\n`);
+    } finally {
+      process.exit(quitExitCode);
+    }
+  });
+}
+
+/** Node's own diagnostic report is not used, because it contains the command line and the environment, and so passwords. */
+function describeProcess(): object {
+  const resources: Record<string, number> = {};
+  for (const kind of process.getActiveResourcesInfo()) resources[kind] = (resources[kind] ?? 0) + 1;
+
+  return {
+    runtime: process.version,
+    "uptime-seconds": process.uptime(),
+    "event-loop-utilization": performance.eventLoopUtilization().utilization,
+    "resource-usage": process.resourceUsage(),
+    "active-resources": resources,
+    "memory-bytes": ifAvailable(() => process.memoryUsage()),
+    threads: ifAvailable(() => readdirSync("/proc/self/task").map(describeThread)),
+  };
+}
+
+/** Returns the ID, name and state of a thread, and the kernel function in which it waits. */
+function describeThread(id: string): string {
+  const [state = id] = /^.*\) \S/.exec(readOrEmpty(`/proc/self/task/${id}/stat`)) ?? [];
+  return `${state} ${readOrEmpty(`/proc/self/task/${id}/wchan`)}`;
+}
+
+/** Reading `/proc` fails outside Linux, and without a free file descriptor. */
+function ifAvailable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

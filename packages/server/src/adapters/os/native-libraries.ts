@@ -1,0 +1,88 @@
+/**
+ * The native libraries that a member may first need long after it has started, when an upgrade may have removed its installation.
+ * Loading them at startup would add 12 MB to every idle member. On Linux, a server keeps their files open instead: an open file
+ * outlives its name, and can be loaded through `/proc/self/fd`.
+ */
+import { existsSync, openSync, readdirSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
+
+/** Lists only functions that the addon itself exports, because the package's JavaScript may be gone. */
+interface NativeLibraries {
+  "@node-rs/bcrypt": Pick<typeof import("@node-rs/bcrypt"), "hash" | "verify">;
+  "lz4-napi": Pick<typeof import("lz4-napi"), "compressSync" | "uncompressSync">;
+  koffi: Pick<typeof import("koffi"), "load" | "errno">;
+}
+
+type LibraryName = keyof NativeLibraries;
+
+const names: readonly LibraryName[] = ["@node-rs/bcrypt", "lz4-napi", "koffi"];
+const openFiles = "/proc/self/fd";
+const loaded = new Map<LibraryName, unknown>();
+/** The file descriptors of each library's addons. There can be one for glibc and one for musl. */
+const retained = new Map<LibraryName, readonly number[]>();
+
+/** Returns a library, and loads it on first use. Throws if that fails; the next call tries again. */
+export function nativeLibrary<Name extends LibraryName>(name: Name): NativeLibraries[Name] {
+  if (!loaded.has(name)) loaded.set(name, load(name));
+  return loaded.get(name) as NativeLibraries[Name];
+}
+
+/** Makes the libraries independent of the installation until the process exits. Never throws. */
+export function retainNativeLibraries(): void {
+  for (const name of names) {
+    try {
+      const files = existsSync(openFiles) ? addonFilesOf(name) : [];
+      const descriptors = files.map((file) => openSync(file, "r"));
+      retained.set(name, descriptors);
+
+      if (files.length === 0) nativeLibrary(name);
+    } catch {
+      // A member may never need the library. Its first use reports that it is missing.
+    }
+  }
+}
+
+function load(name: LibraryName): unknown {
+  try {
+    return createRequire(import.meta.url)(name);
+  } catch (error) {
+    const addon = loadRetained(name);
+    if (addon === undefined) throw error;
+    return addon;
+  }
+}
+
+function loadRetained(name: LibraryName): object | undefined {
+  for (const descriptor of retained.get(name) ?? []) {
+    const addon = { exports: {} };
+    try {
+      process.dlopen(addon, `${openFiles}/${descriptor}`);
+      return addon.exports;
+    } catch {
+      // This addon was built for the other C library.
+    }
+  }
+  return undefined;
+}
+
+/** Returns the installed addons of a library, which has one optional dependency for each platform. */
+function addonFilesOf(name: LibraryName): string[] {
+  const entry = createRequire(import.meta.url).resolve(name);
+  const manifest = readFileSync(join(dirname(entry), "package.json"), "utf8");
+  const { optionalDependencies = {} } = JSON.parse(manifest) as { optionalDependencies?: object };
+
+  return Object.keys(optionalDependencies)
+    .filter((dependency) => dependency.includes(`${process.platform}-${process.arch}`))
+    .flatMap((dependency) => filesOfPackage(dependency, entry))
+    .filter((file) => file.endsWith(".node"));
+}
+
+/** Returns no files if the package is not installed. */
+function filesOfPackage(name: string, importer: string): string[] {
+  const places = createRequire(importer).resolve.paths(name) ?? [];
+  const folder = places.map((place) => join(place, name)).find((path) => existsSync(path));
+  if (folder === undefined) return [];
+
+  return readdirSync(folder, { recursive: true, encoding: "utf8" }).map((file) => join(folder, file));
+}
