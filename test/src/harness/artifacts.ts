@@ -4,13 +4,25 @@
  */
 import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import type { Program } from "./program.ts";
 
 /** A longer log is rotated to `NAME.1`, which replaces the previous one. */
 const logBytesMax = 16 * 1024 * 1024;
 
-/** A new folder below `$ETCD_TS_ARTIFACTS`, or below the system's temporary folder. It records this process's output until `close`. */
+const variable = "ETCD_TS_ARTIFACTS";
+
+/**
+ * Creates a folder below `$ETCD_TS_ARTIFACTS`, or below the system's temporary folder, and returns its path.
+ * Within a suite, and in its child processes, the folder is part of the suite's artifacts.
+ */
+export function createArtifactsFolder(name: string): string {
+  const parent = resolve(process.env[variable] || tmpdir());
+  mkdirSync(parent, { recursive: true });
+  return mkdtempSync(join(parent, `${fileName(name)}-`));
+}
+
+/** The artifacts of one run. It records this process's output until `close`. */
 export class Artifacts {
   readonly dir: string;
   readonly #restoreStreams: (() => void)[];
@@ -18,9 +30,8 @@ export class Artifacts {
   #isClosed = false;
 
   constructor(suite: string) {
-    const parent = resolve(process.env["ETCD_TS_ARTIFACTS"] || tmpdir());
-    mkdirSync(parent, { recursive: true });
-    this.dir = mkdtempSync(join(parent, `etcd-ts-${fileName(suite)}-`));
+    this.dir = createArtifactsFolder(`etcd-ts-${suite}`);
+    process.env[variable] = this.dir;
 
     const append = this.#openLog(join(this.dir, "output.log"));
     this.#restoreStreams = [process.stdout, process.stderr].map((stream) => copyWrites(stream, append));
@@ -44,6 +55,7 @@ export class Artifacts {
   /** Stops recording, and removes the folder unless it is to be kept. */
   close({ keep }: { keep: boolean }): void {
     this.#isClosed = true;
+    process.env[variable] = dirname(this.dir);
     for (const restore of this.#restoreStreams) restore();
     if (!keep) rmSync(this.dir, { recursive: true, force: true });
   }

@@ -1,3 +1,4 @@
+export { createArtifactsFolder } from "./artifacts.ts";
 export { Bystander, type BystanderOptions, type BystanderReport, describeBystander } from "./bystander.ts";
 export { enableAuth } from "./enable-auth.ts";
 export { EtcdClient, type Message, type Stream } from "./etcd-client.ts";
@@ -36,11 +37,11 @@ export {
   type ProgramOptions,
   runProgram,
 } from "./program.ts";
-export { defineSuite, runSuite } from "./run-suite.ts";
+export { defineSuite, expectNoComplaints, runSuite } from "./run-suite.ts";
 export { SeededRandom } from "./seeded-random.ts";
 export { type ServerOptions, ServerProcess } from "./server-process.ts";
 export { makeSmallDisk, type SmallDisk } from "./small-disk.ts";
 export type { Check, CheckContext, OptionValues, Resources, Suite, SuiteContext } from "./suite.ts";
 export { readTlsFiles, type TlsFiles, tlsFilesIn } from "./tls-files.ts";
-export type { Tool } from "./tools.ts";
+export { kubeApiServer, type Tool } from "./tools.ts";
 export { usedBytesBelow } from "./used-bytes.ts";

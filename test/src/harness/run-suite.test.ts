@@ -9,6 +9,7 @@ const prelude = `
   import assert from "node:assert/strict";
   import { mkdtempSync } from "node:fs";
   import { tmpdir } from "node:os";
+  import { createArtifactsFolder } from "${new URL("./artifacts.js", import.meta.url)}";
   import { Program } from "${new URL("./program.js", import.meta.url)}";
   import { runSuite } from "${new URL("./run-suite.js", import.meta.url)}";
 
@@ -125,6 +126,24 @@ test("checks overlap up to the limit, except for exclusive ones", async (t) => {
 
   assert.match(output, /^ok {6}d .*: one of 1\nok {6}a .*: one of 2\n/);
   assert.match(output, /demo: 4 passed, 0 failed/);
+});
+
+test("checks of one lane never overlap", async (t) => {
+  const { output } = await run(
+    t,
+    `let active = 0;
+    const run = async () => { active++; await new Promise(setImmediate); assert.equal(active--, 1); };
+    return ["a", "b"].map((name) => ({ name, run, lane: "database" }));`,
+    { args: ["--jobs", "2"] },
+  );
+
+  assert.match(output, /demo: 2 passed, 0 failed/);
+});
+
+test("evidence that a check saves is kept with the logs", async (t) => {
+  const { kept } = await run(t, `return [{ name: "a", run() { createArtifactsFolder("history"); assert.fail(); } }];`);
+
+  assert.match(readdirSync(kept).join(), /history-/);
 });
 
 test("a wrong command line runs nothing and exits with code 2", async (t) => {

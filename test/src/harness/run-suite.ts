@@ -60,6 +60,11 @@ export async function runSuite<Defaults extends OptionDefaults>(
   return await run.run();
 }
 
+/** Throws an error that lists the complaints, if there are any. */
+export function expectNoComplaints(complaints: readonly string[]): void {
+  if (complaints.length > 0) throw new Error(complaints.join("\n"));
+}
+
 class SuiteRun {
   readonly #name: string;
   readonly #plan: SuitePlan;
@@ -84,10 +89,12 @@ class SuiteRun {
 
     for (const one of selected.filter(({ check }) => check.isExclusive)) await this.#runCheck(one);
 
-    // The workers share one iterator, so each check runs once.
-    const waiting = selected.filter(({ check }) => !check.isExclusive).values();
+    // The workers share one iterator, so each lane runs once.
+    const waiting = lanesOf(selected.filter(({ check }) => !check.isExclusive));
     const work = async () => {
-      for (const one of waiting) await this.#runCheck(one);
+      for (const lane of waiting) {
+        for (const one of lane) await this.#runCheck(one);
+      }
     };
     await Promise.all(Array.from({ length: Math.min(concurrency, selected.length) }, work));
 
@@ -156,6 +163,16 @@ class SuiteRun {
     console.log(`${this.#name}: ${this.#passedCount} passed, ${this.#failedCount} failed`);
     this.#artifacts.close({ keep });
   }
+}
+
+/** Groups the checks by lane, in the order of each lane's first check. A check without a lane has one of its own. */
+function lanesOf(selected: readonly Selected[]): IterableIterator<Selected[]> {
+  const lanes = new Map<string | Selected, Selected[]>();
+  for (const one of selected) {
+    const key = one.check.lane ?? one;
+    lanes.set(key, [...(lanes.get(key) ?? []), one]);
+  }
+  return lanes.values();
 }
 
 /** Makes a signal, an uncaught error and `process.exit` call `report` and exit with a failure. Returns a function that undoes this. */

@@ -54,6 +54,8 @@ export interface Check {
   readonly isOnDemand?: boolean;
   /** Whether no other check may run at the same time. Such checks run first. Default: false. */
   readonly isExclusive?: boolean;
+  /** Checks with the same lane run one after another, for example because they change one fixture. */
+  readonly lane?: string;
   /** Steps that `--only` can select within the check, such as the faults of a chaos round. */
   readonly parts?: readonly string[];
   /** Default: ten minutes. */

@@ -5,6 +5,9 @@ import { delimiter, join } from "node:path";
 /** A program's name on the PATH, its path, or anything else with a test of its own. */
 export type Tool = string | { readonly name: string; readonly isInstalled: () => boolean };
 
+/** The program that `KUBE_APISERVER` names, or `kube-apiserver` on the PATH. */
+export const kubeApiServer: string = process.env["KUBE_APISERVER"] ?? "kube-apiserver";
+
 /** Returns the names of the tools that are not installed. */
 export function missingTools(tools: readonly Tool[]): string[] {
   return tools.flatMap((tool) => {

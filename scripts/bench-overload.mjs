@@ -1,4 +1,0 @@
-// An alias of `npm run bench -- overload`.
-import { programs } from "./programs.mjs";
-
-await programs.bench.overload(process.argv.slice(2));
