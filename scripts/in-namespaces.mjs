@@ -1,30 +1,50 @@
 // Runs a suite inside network, mount and PID namespaces, as root or in a user namespace: whatever happens, the kernel removes its network,
 // mounts and processes. Where the kernel allows no namespaces, or with `--arena simulated`, the network is simulated inside the members.
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { fileURLToPath } from "node:url";
-import { build, install } from "./setup.mjs";
 
-const inside = "--inside";
+const thisFile = fileURLToPath(import.meta.url);
+const unshareFlags = [
+  ...(process.getuid?.() === 0 ? [] : ["--user", "--map-root-user"]),
+  "--net",
+  "--mount",
+  "--pid",
+  "--fork",
+  "--kill-child",
+  "--mount-proc",
+];
 
-/** Calls `main` of a compiled module, and exits with its result. `script` is the URL of the caller, which is run again inside. */
-export async function runInNamespaces(script, module) {
-  const args = process.argv.slice(2);
-  if (args[0] === inside) return await run(module, args.slice(1));
-  install();
-  build();
-  const isRoot = process.getuid?.() === 0;
-  const around = [
-    ...(isRoot ? [] : ["--user", "--map-root-user"]),
-    ...["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"],
-  ];
-  const hasNamespaces = spawnSync("unshare", [...around, "ip", "link", "add", "br0", "type", "bridge"]).status === 0;
-  if (!hasNamespaces || args.includes("simulated")) return await run(module, args);
-  const command = [process.execPath, fileURLToPath(script), inside, "--arena", "namespaces", ...args];
-  process.exit(spawnSync("unshare", [...around, ...command], { stdio: "inherit" }).status ?? 1);
+/** Calls `main` of the suite at this URL, and returns its exit code. */
+export async function runInNamespaces(url, args) {
+  const words = args.flatMap((arg) => arg.split("="));
+  const asked = words.includes("--arena") ? (words[words.indexOf("--arena") + 1] ?? "") : undefined;
+  const arena = asked ?? (hasNamespaces() ? "namespaces" : "simulated");
+  if (arena !== "namespaces") return await (await import(url)).main(args);
+
+  const command = [process.execPath, thisFile, url, ...(asked === undefined ? ["--arena", arena] : []), ...args];
+  const child = spawn("unshare", [...unshareFlags, ...command], { stdio: ["inherit", "inherit", "inherit", "ipc"] });
+
+  // `unshare` forwards no signal, so the suite is stopped by closing the channel to it.
+  for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"]) process.on(signal, () => child.connected && child.disconnect());
+  const [code] = await once(child, "exit");
+  return code ?? 1;
 }
 
-async function run(module, options) {
-  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));
-  const { main } = await import(module);
-  process.exit(await main(options, (line) => console.log(line)));
+function hasNamespaces() {
+  return spawnSync("unshare", [...unshareFlags, "ip", "link", "add", "br0", "type", "bridge"]).status === 0;
 }
+
+async function runInside([url, ...args]) {
+  process.on("disconnect", () => {
+    // The first process of a PID namespace ignores a signal for which it has no handler.
+    if (process.listenerCount("SIGTERM") === 0) process.exit(1);
+    process.kill(process.pid, "SIGTERM");
+  });
+  execFileSync("ip", ["link", "set", "lo", "up"]);
+
+  const { main } = await import(url);
+  process.exit(await main(args));
+}
+
+if (process.argv[1] === thisFile) await runInside(process.argv.slice(2));

@@ -1,7 +1,9 @@
 // The benchmarks of `npm run bench -- NAME` and the suites of `npm run suite -- NAME`.
 // Options that are not listed here are described in the program's own file.
+
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { runInNamespaces } from "./in-namespaces.mjs";
 import { build, install, root } from "./setup.mjs";
 
 const etcd = join(root, "bin/etcd");
@@ -12,6 +14,15 @@ function compiled(path, start = ({ main }, args) => main(args, etcd)) {
     install();
     build();
     process.exit(await start(await import(pathToFileURL(join(root, path))), args));
+  };
+}
+
+/** A compiled suite that cuts the network between its members, and so runs in namespaces of its own. */
+function isolated(path) {
+  return async (args) => {
+    install();
+    build();
+    process.exit(await runInNamespaces(pathToFileURL(join(root, path)).href, args));
   };
 }
 
@@ -55,9 +66,9 @@ export const programs = {
   suite: {
     // [--seconds 20] [--seed N] [--exec BINARY]
     abuse: compiled("test/dist/abuse/run.js"),
-    backup: compiled("test/dist/backup/run.js", withoutBinary),
-    chaos: script("chaos.mjs"),
-    clients: script("clients.mjs"),
+    backup: compiled("test/dist/backup/run.js"),
+    chaos: isolated("test/dist/chaos/main.js"),
+    clients: compiled("test/dist/clients/run.js"),
     conformance: script("conformance.mjs"),
     "conformance:http": script("conformance-http.mjs"),
     // [--only NAME] [--exec BINARY] [--install-only]
@@ -65,9 +76,9 @@ export const programs = {
     // [--cycles 200] [--seed N] [--exec BINARY] [--load-ms 400] [--runs 2]
     crash: compiled("test/dist/crash/run.js"),
     dashboard: compiled("test/dist/dashboard/run.js"),
-    deploy: compiled("test/dist/deploy/run.js", withoutBinary),
+    deploy: compiled("test/dist/deploy/run.js"),
     faults: compiled("test/dist/faults/run.js"),
-    installed: script("installed.mjs"),
+    installed: compiled("test/dist/installed/run.js"),
     journal: script("journal.mjs"),
     kubernetes: compiled("test/dist/kubernetes/run.js", withoutBinary),
     // [--mib 200] [--value-kib 64] [--exec BINARY] [--growth-mib 256] [--strict] [--stall-ms 20]
@@ -76,13 +87,13 @@ export const programs = {
     // [--only PART] [--keys N] [--watchers N] [--leases N] [--connections N] [--exec BINARY]
     limits: compiled("test/dist/large/limits.js"),
     properties: script("properties.mjs"),
-    seeds: script("seeds.mjs"),
+    seeds: compiled("test/dist/seeds/run.js"),
     // [--only lifecycle|tls|priority] [--sample]
     "self-management": compiled("test/dist/self-management/run.js"),
     sim: compiled("test/dist/sim/main.js", ({ main }, args) => main(args, (line) => console.log(line))),
     soak: compiled("test/dist/soak/run.js", withoutBinary),
     traces: script("traces.mjs"),
     upgrade: compiled("test/dist/upgrade/run.js", withoutBinary),
-    witness: script("witness.mjs"),
+    witness: isolated("test/dist/witness/run.js"),
   },
 };

@@ -1,22 +1,22 @@
 /**
- * `npm run abuse`: everything a server must survive. First every probe once, its refusal compared with the real etcd's
- * where that is installed; then a storm of attacks and wild calls for some seconds, during which an honest client
+ * Everything a server must survive. First every probe once, its refusal compared with the real etcd's;
+ * then a storm of attacks and wild calls for some seconds, during which an honest client
  * must be served, and after which memory and descriptors must be back where they were.
  *
  * Whether memory leaks is decided by what is in use behind a forced collection, since resident memory also holds garbage
  * and space that malloc keeps. A server that is no Node process has resident memory judged, with room for those.
  */
+import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
+  bin,
+  defineSuite,
   EtcdClient,
-  isInstalled,
-  numberOption,
+  expectNoComplaints,
   type ProcessFigures,
-  parseOptions,
   processFigures,
   SeededRandom,
   ServerProcess,
-  textOption,
 } from "../harness/index.ts";
 import { attacks } from "./attacks.ts";
 import { type Probe, probes } from "./probes.ts";
@@ -31,12 +31,10 @@ interface Storm {
 }
 
 interface Comparison {
-  /** A real etcd, where it is installed. */
-  readonly reference: ServerProcess | undefined;
+  /** A real etcd. */
+  readonly reference: ServerProcess;
   /** The server under test is the real etcd itself. */
   readonly isEtcd: boolean;
-  /** It was started to tell what memory it uses; any other process would end at the signal. */
-  readonly tellsMemory: boolean;
 }
 
 const attackersAtOnce = 8;
@@ -73,7 +71,7 @@ function viewOf({ codeOnly, refusalOnly }: Probe, { status, code, text }: RawOut
   return JSON.stringify(codeOnly ? [status, code] : [status, code, text]);
 }
 
-/** Compares every probe's outcome; without a reference only survival is checked. */
+/** Compares every probe's outcome with that on the reference. */
 async function runProbes(server: ServerProcess, options: Comparison): Promise<string[]> {
   const { reference } = options;
   const complaints: string[] = [];
@@ -81,7 +79,7 @@ async function runProbes(server: ServerProcess, options: Comparison): Promise<st
     if (options.isEtcd && probe.crashesEtcd) continue;
     const ours = await ask(server, probe);
     if (!server.alive) return [...complaints, `${probe.name}: the server died: ${lastWords(server)}`];
-    if (reference === undefined || probe.crashesEtcd) continue;
+    if (probe.crashesEtcd) continue;
     const wanted = await ask(reference, probe);
     const view = (outcome: RawOutcome): string => viewOf(probe, outcome);
     if (view(ours) !== view(wanted))
@@ -192,35 +190,52 @@ async function checkLeaks(server: ServerProcess, before: ProcessFigures): Promis
   }
 }
 
-async function abuse(server: ServerProcess, options: Comparison & { storm: Omit<Storm, "server"> }): Promise<string[]> {
-  const complaints = await runProbes(server, options);
+/** `hasCollector` says that the server was started with `collector`. Any other process would exit on its signal. */
+async function checkStorm(storm: Storm, { hasCollector }: { hasCollector: boolean }): Promise<void> {
+  const { server, seconds } = storm;
+
   // One short storm first, so that caches and pools have their size before anything is compared.
-  complaints.push(...(await runStorm({ ...options.storm, server, seconds: Math.min(3, options.storm.seconds) })));
+  expectNoComplaints(await runStorm({ ...storm, seconds: Math.min(3, seconds) }));
   const before = processFigures(server.pid);
-  const usedBefore = options.tellsMemory && server.alive ? await usedBytes(server) : undefined;
-  if (usedBefore === undefined && options.tellsMemory) complaints.push("the server does not tell what memory it uses");
-  complaints.push(...(await runStorm({ ...options.storm, server })));
+  const usedBefore = hasCollector ? await usedBytes(server) : undefined;
+  assert.ok(!hasCollector || usedBefore !== undefined, "the server does not report its memory use");
+
+  const complaints = await runStorm(storm);
   if (server.alive) complaints.push(...(await checkLeaks(server, before)));
   if (server.alive && usedBefore !== undefined) complaints.push(...(await checkUsed(server, usedBefore)));
-  return complaints;
+  expectNoComplaints(complaints);
+  assert.ok(server.alive, `the server exited after the storm: ${lastWords(server)}`);
 }
 
-/** Runs the harness with a command line's arguments; the exit code tells whether the server took it all. */
-export async function main(args: readonly string[], defaultBinary: string): Promise<number> {
-  const options = parseOptions(args, ["seconds", "seed", "exec"]);
-  const binary = textOption(options, "exec", defaultBinary);
-  const seed = numberOption(options, "seed", Date.now() % 1_000_000_000);
-  const hasReference = isInstalled("etcd");
-  console.log(
-    `abuse: ${binary}, seed ${seed}, ${hasReference ? "compared with etcd" : "no etcd here to compare with"}`,
-  );
-  const tellsMemory = binary === defaultBinary;
-  const server = await ServerProcess.start({ binary, flags: shortLog, env: tellsMemory ? collectorEnv : {} });
-  const reference = hasReference ? await ServerProcess.start({ binary: "etcd" }) : undefined;
-  const storm = { random: new SeededRandom(seed), seconds: numberOption(options, "seconds", 20) };
-  const complaints = await abuse(server, { reference, storm, isEtcd: binary === "etcd", tellsMemory });
-  await Promise.all([server.stop(), reference?.stop()]);
-  for (const complaint of complaints) console.error(`FAIL ${complaint}`);
-  console.log(`abuse: ${complaints.length === 0 ? "passed" : "FAILED"}, ${probes.length} probes, seed ${seed}`);
-  return complaints.length === 0 ? 0 : 1;
-}
+/** Runs the abuse suite, and returns the exit code. */
+export const main = defineSuite({
+  name: "abuse",
+  options: { seconds: 20, seed: Date.now() % 1_000_000_000, exec: bin("etcd") },
+  checks: ({ options: { seconds, seed, exec: binary }, fixture }) => {
+    assert.ok(seconds > 0, "--seconds must be at least 1");
+
+    const hasCollector = binary === bin("etcd");
+    const server = fixture(() =>
+      ServerProcess.start({ binary, flags: shortLog, env: hasCollector ? collectorEnv : {} }),
+    );
+    return [
+      {
+        name: "probes",
+        lane: "server",
+        needs: ["etcd"],
+        run: async () => {
+          const [ours, reference] = await Promise.all([server(), ServerProcess.start({ binary: "etcd" })]);
+          expectNoComplaints(await runProbes(ours, { reference, isEtcd: binary === "etcd" }));
+          return `${probes.length} probes`;
+        },
+      },
+      {
+        name: `storm with seed ${seed}`,
+        lane: "server",
+        timeoutMs: (seconds + 300) * 1_000,
+        run: async () =>
+          checkStorm({ server: await server(), random: new SeededRandom(seed), seconds }, { hasCollector }),
+      },
+    ];
+  },
+});

@@ -25,6 +25,7 @@ export interface Arena {
 /** Returns the arena that `--arena` names. */
 export function openArena(kind: string): Arena {
   if (kind === "namespaces") return new NamespaceArena();
+  if (kind !== "simulated") throw new Error(`--arena must be namespaces or simulated, not "${kind}"`);
   return new SimulatedArena(join(mkdtempSync(join(tmpdir(), "etcd-chaos-")), "network"));
 }
 
@@ -38,7 +39,6 @@ export class NamespaceArena implements Arena {
 
   constructor() {
     execFileSync("mount", ["-t", "tmpfs", "tmpfs", "/run"]);
-    ip("link set lo up");
     ip("link add br0 type bridge");
     ip("addr add 10.77.0.254/24 dev br0");
     ip("link set br0 up");

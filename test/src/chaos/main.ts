@@ -1,45 +1,77 @@
 /**
- * `npm run chaos [-- --minutes N] [--seed N] [--only NAME,…] [--times N] [--arena namespaces|simulated] [--exec|--beside "BINARY FLAG…"]`:
- * rounds of faults on clusters of real processes, each round with a fresh cluster, until the time is over; at least one. Ends with the
- * failover times, or with what was wrong. With `--exec` the members are another server's: then what is wrong is told, and the rounds go on,
- * because the yardstick is wanted. With `--beside` two of the three founders are that server, and what happens is another
- * (`mixed-episodes.ts`). `--maintenance` runs `maintenance-episodes.ts` instead of faults.
+ * Rounds of faults on clusters of real processes, each round with a fresh cluster, until `--minutes` are over; at least one.
+ * `--only` selects faults, `--times` repeats them, and `--maintenance` runs `maintenance-episodes.ts` instead.
+ *
+ * With `--beside "BINARY FLAG…"`, two of the three initial members are another server, and the faults are those of `mixed-episodes.ts`.
+ * With `--exec` all three are, and the rounds continue after a complaint, because their failover times are wanted for comparison.
  */
-import { numberOption, parseOptions, textOption } from "../harness/index.ts";
+import assert from "node:assert/strict";
+import { type CheckContext, defineSuite, type OptionValues } from "../harness/index.ts";
 import { openArena } from "./arena.ts";
-import { castOf } from "./cast.ts";
+import { type Cast, castOf } from "./cast.ts";
 import { type Measured, summaryOf } from "./outages.ts";
 import { printResult, runRound } from "./round.ts";
 import type { OtherServer } from "./stage.ts";
 
-/** Runs what the arguments ask for; answers the exit code. */
-export async function main(args: readonly string[], print: (line: string) => void): Promise<number> {
-  const options = parseOptions(args, ["minutes", "seed", "only", "times", "arena", "exec", "beside", "maintenance"]);
-  const seed = numberOption(options, "seed", Date.now() % 1_000_000);
-  const endMs = performance.now() + numberOption(options, "minutes", 0) * 60_000;
-  const only = textOption(options, "only", "")
-    .split(",")
-    .filter((name) => name !== "");
-  const times = numberOption(options, "times", 1);
-  const exec = otherServer(textOption(options, "exec", ""));
-  const besides = textOption(options, "beside", "");
-  const isMaintenance = options["maintenance"] !== undefined;
-  const cast = castOf({ exec, beside: otherServer(besides), isMaintenance, times });
+const defaults = {
+  minutes: 0,
+  seed: Date.now() % 1_000_000,
+  times: 1,
+  arena: "simulated",
+  exec: "",
+  beside: "",
+  maintenance: false,
+};
+const roundMinutesMax = 20;
+
+/** Runs the chaos suite, and returns the exit code. */
+export const main = defineSuite({
+  name: "chaos",
+  options: defaults,
+  checks: ({ options }) => {
+    const { minutes, times, maintenance } = options;
+    assert.ok(times > 0, "--times must be at least 1");
+
+    const exec = otherServer(options.exec);
+    const beside = otherServer(options.beside);
+    const cast = castOf({ exec, beside, isMaintenance: maintenance, times });
+    return [
+      {
+        name: "rounds",
+        parts: [...cast.episodes.keys()],
+        needs: [exec, beside].flatMap((server) => server?.binary ?? []),
+        timeoutMs: (minutes + times * roundMinutesMax) * 60_000,
+        run: (context) => runRounds(context, { ...options, cast }),
+      },
+    ];
+  },
+});
+
+async function runRounds(
+  { parts, print }: CheckContext,
+  options: OptionValues<typeof defaults> & { readonly cast: Cast },
+): Promise<void> {
+  const arena = openArena(options.arena);
+  const endMs = performance.now() + options.minutes * 60_000;
   const measured: Measured[] = [];
-  const arena = openArena(textOption(options, "arena", "simulated"));
-  for (let round = seed; round === seed || performance.now() < endMs; round++) {
-    print(`round with seed ${round}, network ${arena.kind}`);
-    const result = await runRound({ arena, seed: round, only, cast, print });
+  const failedSeeds: number[] = [];
+
+  for (let seed = options.seed; seed === options.seed || performance.now() < endMs; seed++) {
+    print(`round with seed ${seed}, network ${arena.kind}`);
+    const result = await runRound({ arena, seed, only: parts, cast: options.cast, print });
     measured.push(...result.measured);
     printResult(result, print);
-    const { complaints } = result;
-    if (complaints.length === 0 || exec !== undefined) continue;
-    const again = `${besides === "" ? "" : ` --beside "${besides}"`}${isMaintenance ? " --maintenance" : ""}`;
-    print(`${complaints.length} complaints; the same faults again with: npm run chaos -- --seed ${round}${again}`);
-    return 1;
+
+    if (result.complaints.length === 0) continue;
+    failedSeeds.push(seed);
+    if (options.exec === "") break;
   }
+
   for (const line of summaryOf(measured)) print(line);
-  return 0;
+  if (failedSeeds.length > 0)
+    throw new Error(
+      `the checkers complained; to repeat the faults, use the same options with --seed ${failedSeeds.join(" or ")}`,
+    );
 }
 
 function otherServer(command: string): OtherServer | undefined {

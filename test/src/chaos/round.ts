@@ -1,9 +1,8 @@
 /** One cluster's life: founded, put under load, every fault once in random order, then examined. */
-import { cpSync, existsSync, mkdtempSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { describeBystander, eventually, SeededRandom } from "../harness/index.ts";
+import { createArtifactsFolder, describeBystander, eventually, SeededRandom } from "../harness/index.ts";
 import { checkHistory, requestOf, shortTtlSeconds, show } from "../sim/index.ts";
 import type { Arena } from "./arena.ts";
 import type { Cast } from "./cast.ts";
@@ -83,7 +82,7 @@ function judge(stage: Stage, { cast, print }: Pick<RoundParts, "cast" | "print">
 
 /** Writes down what there is for whoever looks for the reason: every complaint in full, a call or a watch's word a line, the ends of the logs, and the data. */
 function saveEvidence({ recorder, cluster }: Stage, complaints: readonly string[]): string {
-  const dir = mkdtempSync(join(tmpdir(), "etcd-chaos-evidence-"));
+  const dir = createArtifactsFolder("evidence");
   const { calls, observer } = recorder.history;
   writeFileSync(join(dir, "complaints.txt"), complaints.map((text) => `${text}\n`).join(""));
   writeFileSync(join(dir, "history.jsonl"), [...calls, ...observer.told].map((each) => `${show(each)}\n`).join(""));

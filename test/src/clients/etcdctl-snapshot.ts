@@ -1,12 +1,7 @@
-/**
- * `etcdctl snapshot`: what it saves of a member of ours is a whole file to its own `status`, and the real etcd, started on what its
- * `restore` makes of it, holds the same: keys with all their versions (`hashkv`), leases, users and roles.
- */
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts, printedId, ServerProcess } from "../harness/index.ts";
+import { freePorts, printedId, runProgram, ServerProcess } from "../harness/index.ts";
 
 const writing = [
   ...Array.from({ length: 9 }, (_, i) => `put k${i} ${i}`),
@@ -27,17 +22,17 @@ export async function checkSnapshot(binary: string): Promise<string[]> {
   const server = await ServerProcess.start({ binary });
   let restored: ServerProcess | undefined;
   try {
-    for (const command of writing) etcdctl(command, server);
-    const lease = new RegExp(printedId).exec(etcdctl("lease grant 3600", server))?.[0];
-    etcdctl(`put leased 1 --lease ${lease}`, server);
-    etcdctl(`snapshot save ${file}`, server);
-    etcdctl(`snapshot status ${file}`);
+    for (const command of writing) await etcdctl(command, server);
+    const lease = new RegExp(printedId).exec(await etcdctl("lease grant 3600", server))?.[0];
+    await etcdctl(`put leased 1 --lease ${lease}`, server);
+    await etcdctl(`snapshot save ${file}`, server);
+    await etcdctl(`snapshot status ${file}`);
     const ports = (await freePorts(2)) as [number, number];
     const peerUrl = `http://127.0.0.1:${ports[1]}`;
     const bootstrap = `--name n1 --initial-cluster n1=${peerUrl} --initial-advertise-peer-urls ${peerUrl}`;
-    etcdctl(`snapshot restore ${file} --data-dir ${dataDir} ${bootstrap}`);
+    await etcdctl(`snapshot restore ${file} --data-dir ${dataDir} ${bootstrap}`);
     restored = await ServerProcess.start({ binary: "etcd", ports, dataDir });
-    const [wanted, found] = [server, restored].map((one) => listings.map((command) => etcdctl(command, one)));
+    const [wanted, found] = await Promise.all([server, restored].map(listAll));
     return listings.flatMap((command, i) => {
       const isSame = found![i]!.length > 0 && found![i] === wanted![i];
       return isSame ? [] : [`${command}\n--- before\n${wanted![i]}\n--- restored\n${found![i]}`];
@@ -50,14 +45,14 @@ export async function checkSnapshot(binary: string): Promise<string[]> {
   }
 }
 
+function listAll(server: ServerProcess): Promise<string[]> {
+  return Promise.all(listings.map((command) => etcdctl(command, server)));
+}
+
 /** Returns what a call prints, without the address; throws when it fails. */
-function etcdctl(command: string, server?: ServerProcess): string {
+async function etcdctl(command: string, server?: ServerProcess): Promise<string> {
   const endpoint = server === undefined ? [] : ["--endpoints", server.endpoint];
-  const env = { ...process.env, ETCDCTL_API: "3" };
-  const { status, stdout, stderr } = spawnSync("etcdctl", [...endpoint, ...command.split(" ")], {
-    env,
-    encoding: "utf8",
-  });
-  if (status !== 0) throw new Error(`etcdctl ${command} ended with ${status}\n${stdout}${stderr}`);
+  const { code, stdout, stderr } = await runProgram("etcdctl", [...endpoint, ...command.split(" ")]);
+  if (code !== 0) throw new Error(`etcdctl ${command} ended with ${code}\n${stdout}${stderr}`);
   return stdout.replaceAll(server?.endpoint ?? "", "");
 }

@@ -3,11 +3,11 @@
  * The real etcd and our own server must then found a cluster on the backup and hold every key; most of them are in the
  * snapshot file alone.
  */
-import { spawnSync } from "node:child_process";
+import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ServerProcess } from "../harness/index.ts";
+import { runProgram, ServerProcess } from "../harness/index.ts";
 
 const listing = ["get /many/0", "get /many/64", "ls --recursive --sort", "get /kept/1", "get /kept/dir/2", "get /gone"];
 
@@ -23,10 +23,10 @@ export async function checkBackup(binary: string, program = "etcdctl"): Promise<
   const server = await ServerProcess.start({ binary, dataDir: join(folder, "data"), flags: writing });
   for (let at = 0; at < keys; at++) await putKey(server, at);
   const commands = ["set /kept/1 one", "set /kept/dir/2 two", "mkdir /empty", "set /gone x", "rm /gone"];
-  for (const command of commands) etcdctl(server, command);
-  const wanted = listing.map((command) => etcdctl(server, command));
+  for (const command of commands) assert.match(await etcdctl(server, command), /exit 0$/);
+  const wanted = await Promise.all(listing.map((command) => etcdctl(server, command)));
   await server.stop();
-  const made = etcdctl(server, `backup --data-dir ${server.dataDir} --backup-dir ${backup}`, program);
+  const made = await etcdctl(server, `backup --data-dir ${server.dataDir} --backup-dir ${backup}`, program);
   try {
     const snapshots = readdirSync(join(backup, "member", "snap")).filter((name) => name.endsWith(".snap"));
     if (snapshots.length !== 1) return [`the backup has ${snapshots.length} snapshot files\n${made}`];
@@ -54,7 +54,7 @@ async function compare({ restoring, dataDir, wanted }: Restored): Promise<string
     const flags = ["--enable-v2", "--force-new-cluster"];
     const started = await ServerProcess.start({ binary: restoring, dataDir, flags });
     restored = started;
-    const found = listing.map((command) => etcdctl(started, command));
+    const found = await Promise.all(listing.map((command) => etcdctl(started, command)));
     return listing.flatMap((command, i) =>
       found[i] === wanted[i]
         ? []
@@ -73,11 +73,14 @@ async function putKey({ endpoint }: ServerProcess, at: number): Promise<void> {
   if (status !== 201) throw new Error(`a key was not written: ${status}`);
 }
 
-function etcdctl({ endpoint }: ServerProcess, command: string, program = "etcdctl"): string {
-  const { status, stdout, stderr } = spawnSync(program, ["--endpoints", `http://${endpoint}`, ...command.split(" ")], {
-    env: { ...process.env, ETCDCTL_API: "2" },
-    encoding: "utf8",
-  });
+async function etcdctl({ endpoint }: ServerProcess, command: string, program = "etcdctl"): Promise<string> {
+  const { code, stdout, stderr } = await runProgram(
+    program,
+    ["--endpoints", `http://${endpoint}`, ...command.split(" ")],
+    {
+      env: { ...process.env, ETCDCTL_API: "2" },
+    },
+  );
   // Failures tell the index, which moves with every change of the cluster's membership.
-  return `${stdout}${stderr.replace(/\[\d+\]/, "")}exit ${status}`;
+  return `${stdout}${stderr.replace(/\[\d+\]/, "")}exit ${code}`;
 }

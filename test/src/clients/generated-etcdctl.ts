@@ -1,8 +1,3 @@
-/**
- * Differential test of our `etcdctl` against a real one, on generated arguments, standard input and environments. Each has a server of
- * its own; after every line the exit codes, the output and the stores must be equal. Ours runs in this process.
- */
-import { spawnSync } from "node:child_process";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import { PutRequest, RequestOp } from "@etcd-ts/proto";
@@ -40,7 +35,7 @@ interface Ended {
 
 /** Runs the lines of a seed with both programs. Stops at the first line after which the stores differ. */
 export async function compareGenerated({ binary, real, seed, count }: GeneratedOptions): Promise<GeneratedResult> {
-  const version = spawnSync(real, ["version"], { encoding: "utf8", env: { ...process.env, ETCDCTL_API: "3" } }).stdout;
+  const { stdout: version } = await runProgram(real, ["version"]);
   const isOlder = !/version: 3\.[7-9]/.test(version);
   const excuses = intendedDifferences.filter(({ onlyOlder }) => isOlder || onlyOlder !== true);
   const generator = new LineGenerator(new SeededRandom(seed));

@@ -1,10 +1,4 @@
-/**
- * Compares our etcdctl with the real one, command by command: the same command lines against two fresh servers of the same kind. Times,
- * sizes, raft's counters and leases' ids are masked, as they differ between any two runs; all else that they print must be the same,
- * and so must the exit code. Of stderr the logs of Go's client are left out.
- */
-import { spawnSync } from "node:child_process";
-import { ServerProcess } from "../harness/index.ts";
+import { runProgram, ServerProcess } from "../harness/index.ts";
 import { type OwnStep, ownEtcdctlSteps } from "./own-etcdctl-steps.ts";
 import { runCommand } from "./run-command.ts";
 
@@ -56,7 +50,7 @@ export async function compareEtcdctl(
   programs: { readonly ours: readonly string[]; readonly real: readonly string[] },
 ): Promise<{ readonly count: number; readonly differences: string[] }> {
   const [program = "", ...before] = programs.real;
-  const version = spawnSync(program, [...before, "version"], { encoding: "utf8", env: api3 }).stdout;
+  const { stdout: version } = await runProgram(program, [...before, "version"]);
   const isOlder = !/version: 3\.[7-9]/.test(version);
   const steps = ownEtcdctlSteps.filter(({ since37 }) => !isOlder || since37 === undefined);
   const [ours, real] = await Promise.all(

@@ -3,15 +3,14 @@
  * the second its replica; then the first one dies without a word, and the second must lead when the leader key has expired,
  * with every row. PostgreSQL refuses to run as root: the nodes run as the user postgres then.
  */
-import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePorts, type ServerProcess } from "../harness/index.ts";
+import { freePorts, Program, postgresProgram, runProgram, type ServerProcess } from "../harness/index.ts";
 
-const postgresRoot = "/usr/lib/postgresql";
 const waitMs = 90_000;
 const pollMs = 200;
 const outputKept = 8_192;
@@ -20,12 +19,6 @@ const ttlSeconds = 20;
 
 /** Patroni's names for its two ways to use etcd: API 2, and the JSON gateway of API 3. */
 export type PatroniApi = "etcd" | "etcd3";
-
-/** Returns the name of a program that is not installed, or undefined when all are. */
-export function patroniMissing(): string | undefined {
-  if (spawnSync("patroni", ["--version"]).status !== 0) return "patroni";
-  return binFolder() === undefined ? "postgresql" : undefined;
-}
 
 /** Runs the whole story; the list of complaints is empty when it ended well. */
 export async function checkPatroni(api: PatroniApi, server: ServerProcess): Promise<string[]> {
@@ -50,15 +43,15 @@ async function tell([first, second]: readonly PatroniNode[], leaderKey: () => Pr
   if (first === undefined || second === undefined) throw new Error("two nodes were wanted");
   first.start();
   await until("p1 leads", async () => (await first.leads()) && (await leaderKey()) === "p1");
-  first.sql("CREATE TABLE story (line text); INSERT INTO story VALUES ('before')");
+  await first.sql("CREATE TABLE story (line text); INSERT INTO story VALUES ('before')");
   second.start();
   await until("p2 replicates", () => second.is("replica"));
-  first.sql("INSERT INTO story VALUES ('while both run')");
-  await until("p2 has both rows", async () => second.sql("SELECT count(*) FROM story") === "2");
+  await first.sql("INSERT INTO story VALUES ('while both run')");
+  await until("p2 has both rows", async () => (await second.sql("SELECT count(*) FROM story")) === "2");
   await first.kill();
   await until("p2 leads", async () => (await second.leads()) && (await leaderKey()) === "p2");
-  second.sql("INSERT INTO story VALUES ('after')");
-  const lines = second.sql("SELECT string_agg(line, ', ') FROM story");
+  await second.sql("INSERT INTO story VALUES ('after')");
+  const lines = await second.sql("SELECT string_agg(line, ', ') FROM story");
   if (lines !== "before, while both run, after") throw new Error(`the table has: ${lines}`);
 }
 
@@ -67,8 +60,7 @@ class PatroniNode {
   readonly name: string;
   readonly #folder: string;
   readonly #ports: { readonly rest: number; readonly sql: number };
-  #child: ChildProcess | undefined;
-  #output = "";
+  #program: Program | undefined;
 
   private constructor(name: string, folder: string, ports: { rest: number; sql: number }) {
     this.name = name;
@@ -87,16 +79,12 @@ class PatroniNode {
   }
 
   start(): void {
-    const child = spawn("patroni", [join(this.#folder, "patroni.yml")], { ...asPostgres(), detached: true });
-    for (const stream of [child.stdout, child.stderr]) {
-      stream?.on("data", (chunk: Buffer) => {
-        this.#output = (this.#output + chunk.toString()).slice(-outputKept);
-      });
-    }
-    this.#child = child;
+    // After SIGKILL, its PostgreSQL would outlive an interrupted suite.
+    const options = { ...asPostgres(), killSignal: "SIGTERM", outputLengthMax: outputKept } as const;
+    this.#program = new Program(["patroni", join(this.#folder, "patroni.yml")], options);
   }
 
-  readonly output = (): string => this.#output;
+  readonly output = (): string => this.#program?.output ?? "";
 
   /** Asks the node itself whether it has this role. */
   async is(role: "leader" | "replica"): Promise<boolean> {
@@ -105,26 +93,33 @@ class PatroniNode {
 
   /** Whether the node holds the lock and takes writes: PostgreSQL is read-only for a moment after its promotion has begun. */
   async leads(): Promise<boolean> {
-    return (await this.is("leader")) && this.sql("SELECT pg_is_in_recovery()") === "f";
+    return (await this.is("leader")) && (await this.sql("SELECT pg_is_in_recovery()")) === "f";
   }
 
   /** Runs statements; the answer without any frame. */
-  sql(statements: string): string {
+  async sql(statements: string): Promise<string> {
     const where = ["-h", "127.0.0.1", "-p", String(this.#ports.sql), "-U", "postgres", "-d", "postgres"];
-    return execFileSync("psql", [...where, "-qAtX", "-v", "ON_ERROR_STOP=1", "-c", statements], {
-      encoding: "utf8",
-    }).trim();
+    const { code, stdout, stderr } = await runProgram("psql", [
+      ...where,
+      "-qAtX",
+      "-v",
+      "ON_ERROR_STOP=1",
+      "-c",
+      statements,
+    ]);
+    if (code !== 0) throw new Error(`${statements} failed: ${stderr}`);
+    return stdout.trim();
   }
 
   /** Ends Patroni and its PostgreSQL, which has a process group of its own, without a word. */
   async kill(): Promise<void> {
-    const child = this.#child;
+    const child = this.#program?.child;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
     const ended = once(child, "exit");
     child.kill("SIGKILL");
     await ended;
-    spawnSync(
-      join(binFolder() ?? "", "pg_ctl"),
+    await runProgram(
+      postgresProgram("pg_ctl"),
       ["stop", "-D", join(this.#folder, "data"), "-m", "immediate"],
       asPostgres(),
     );
@@ -146,7 +141,7 @@ function configuration(of: { name: string; folder: string; etcd: object; rest: n
       listen: `127.0.0.1:${of.sql}`,
       connect_address: `127.0.0.1:${of.sql}`,
       data_dir: join(of.folder, "data"),
-      bin_dir: binFolder(),
+      bin_dir: dirname(postgresProgram("initdb")),
       pgpass: join(of.folder, "pgpass"),
       authentication: {
         replication: { username: "replicator", password: "story" },
@@ -155,16 +150,6 @@ function configuration(of: { name: string; folder: string; etcd: object; rest: n
       parameters: { unix_socket_directories: of.folder },
     },
   });
-}
-
-/** Returns the folder of the newest PostgreSQL's programs, or undefined. */
-function binFolder(): string | undefined {
-  try {
-    const versions = readdirSync(postgresRoot).sort((left, right) => Number(right) - Number(left));
-    return versions[0] === undefined ? undefined : join(postgresRoot, versions[0], "bin");
-  } catch {
-    return undefined;
-  }
 }
 
 /** Ids of the user postgres; nothing when this process is no root and may run PostgreSQL itself. */

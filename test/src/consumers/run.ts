@@ -1,8 +1,8 @@
-/** `npm run consumers`: real systems and client libraries, each against a member of its own with authentication. */
+/** Real systems and client libraries, each against a member of its own with authentication. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { parseOptions, textOption } from "../harness/index.ts";
+import { bin, defineSuite } from "../harness/index.ts";
 import { checkCoreDns, checkSeaweedFs, checkTraefik, checkVault } from "./servers.ts";
 import { login, Stage } from "./stage.ts";
 import { type ConsumerName, install, versions } from "./tools.ts";
@@ -28,27 +28,22 @@ const checks: Readonly<Record<ConsumerName, Check>> = {
     runProgram(stage, ["java", "-ea", "-cp", join(installed, "lib", "*"), sourceOf("UseJetcd.java")]),
 };
 
-/** Installs and runs the consumers that a command line selects, and returns the exit code. */
-export async function main(args: readonly string[], defaultBinary: string): Promise<number> {
-  const options = parseOptions(args, ["only", "exec", "install-only"]);
-  const names = (Object.keys(checks) as ConsumerName[]).filter((name) =>
-    name.includes(textOption(options, "only", "")),
-  );
-  if (names.length === 0) throw new Error(`--only matches none of ${Object.keys(checks).join(", ")}`);
-  let exitCode = 0;
-  for (const name of names) {
-    const installed = install(name);
-    if (options["install-only"] === true) continue;
-    const stage = await Stage.open(textOption(options, "exec", defaultBinary));
-    try {
-      await checks[name](stage, installed);
-      console.log(`consumers: ${name} ${versions[name]} passed`);
-    } catch (error) {
-      console.error(`consumers: ${name} ${versions[name]} FAILED: ${(error as Error).stack}\n${stage.output}`);
-      exitCode = 1;
-    } finally {
-      await stage.close();
-    }
-  }
-  return exitCode;
-}
+/** Installs and runs the consumers, and returns the exit code. */
+export const main = defineSuite({
+  name: "consumers",
+  options: { exec: bin("etcd"), "install-only": false },
+  checks: ({ options }) =>
+    (Object.keys(checks) as ConsumerName[]).map((name) => ({
+      name,
+      timeoutMs: 30 * 60_000,
+      run: async ({ defer }) => {
+        const installed = await install(name);
+        if (options["install-only"]) return `${versions[name]} is installed, and was not run`;
+
+        const stage = await Stage.open(options.exec);
+        defer(() => stage.close());
+        await checks[name](stage, installed);
+        return versions[name];
+      },
+    })),
+});

@@ -1,10 +1,10 @@
 /** The surroundings of one consumer: a member with authentication, a client of it, a working directory, and the consumer's processes. */
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
-import { ServerProcess } from "../harness/index.ts";
+import { Program, ServerProcess } from "../harness/index.ts";
 
 /** The login that every consumer uses. */
 export const login = { username: "root", password: "consumer-secret" } as const;
@@ -23,8 +23,6 @@ export interface Started {
 export class Stage {
   readonly folder: string;
   readonly client: EtcdClient;
-  /** The end of what the consumer's processes have printed. */
-  output = "";
   readonly #binary: string;
   readonly #started: Started[] = [];
   #server: ServerProcess;
@@ -77,14 +75,12 @@ export class Stage {
   /** Starts a program whose working and home directory is the stage's. */
   start(program: string, args: readonly string[]): Started {
     const env = { PATH: process.env["PATH"], HOME: this.folder };
-    const child = spawn(program, args, { cwd: this.folder, env, timeout: runTimeoutMs, killSignal: "SIGKILL" });
-    const keep = (chunk: unknown) => {
-      this.output = (this.output + String(chunk)).slice(-outputKept);
-    };
-    for (const stream of [child.stdout, child.stderr]) stream.on("data", keep);
-    const exited = new Promise<number | null>((resolve) => child.on("error", keep).once("close", resolve));
-    this.#started.push({ child, exited });
-    return { child, exited };
+    const options = { cwd: this.folder, env, timeout: runTimeoutMs, outputLengthMax: outputKept };
+    const { child, exited } = new Program([program, ...args], options);
+
+    const started = { child, exited: exited.then(({ code }) => code) };
+    this.#started.push(started);
+    return started;
   }
 
   async close(): Promise<void> {

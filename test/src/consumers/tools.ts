@@ -1,8 +1,10 @@
 /** Installs the consumers into the cache: servers from conda-forge, Python clients from PyPI, and jetcd from Maven Central. */
-import { execFileSync } from "node:child_process";
+
+import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
+import { Program } from "../harness/index.ts";
 
 /** The releases that the suite runs, and that docs/works-with.md lists. */
 export const versions = {
@@ -20,21 +22,24 @@ export type ConsumerName = keyof typeof versions;
 
 const cache = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "etcd-ts", "consumers");
 
-const run = (program: string, ...args: string[]) =>
-  execFileSync(program, args, { stdio: ["ignore", "ignore", "inherit"] });
+async function run(...command: string[]): Promise<void> {
+  const program = new Program(command);
+  const { code } = await program.exited;
+  assert.ok(code === 0, `${command.join(" ")} failed: ${program.output}`);
+}
 
 /** Installs a consumer unless its version is there already, and returns its folder. Needs micromamba, python3 or mvn. */
-export function install(name: ConsumerName): string {
+export async function install(name: ConsumerName): Promise<string> {
   const [folder, version] = [join(cache, name), versions[name]];
   const mark = join(folder, "installed-version");
   if (existsSync(mark) && readFileSync(mark, "utf8") === version) return folder;
   rmSync(folder, { recursive: true, force: true });
-  if (name === "jetcd") installJetcd(folder);
+  if (name === "jetcd") await installJetcd(folder);
   else if (name === "aetcd" || name === "etcd3gw") {
-    run("python3", "-m", "venv", folder);
-    run(join(folder, "bin", "pip"), "install", "--quiet", `${name}==${version}`);
+    await run("python3", "-m", "venv", folder);
+    await run(join(folder, "bin", "pip"), "install", "--quiet", `${name}==${version}`);
   } else
-    run(
+    await run(
       "micromamba",
       "create",
       "--yes",
@@ -49,7 +54,7 @@ export function install(name: ConsumerName): string {
   return folder;
 }
 
-function installJetcd(folder: string): void {
+async function installJetcd(folder: string): Promise<void> {
   const pom = join(folder, "pom.xml");
   mkdirSync(folder, { recursive: true });
   writeFileSync(
@@ -61,5 +66,5 @@ function installJetcd(folder: string): void {
   </dependencies>
 </project>`,
   );
-  run("mvn", "--quiet", "--batch-mode", "--file", pom, "dependency:copy-dependencies", "-DoutputDirectory=lib");
+  await run("mvn", "--quiet", "--batch-mode", "--file", pom, "dependency:copy-dependencies", "-DoutputDirectory=lib");
 }

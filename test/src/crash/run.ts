@@ -1,19 +1,25 @@
 /**
- * `npm run crash`: kills a server again and again and looks whether it kept its word. Each cycle loads it with writers,
+ * Kills a server again and again and looks whether it kept its word. Each cycle loads it with writers,
  * leases, watchers and compactions, ends it without warning at a random moment (under load, while starting, around a
  * compaction; now and then politely), starts it on the same directory and examines everything. Works on any
  * etcd-compatible binary (`--exec`), so the harness itself is known to be right from the real etcd.
  */
-import { rmSync } from "node:fs";
+
+import assert from "node:assert/strict";
+import { cpSync, existsSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
+  bin,
+  type Check,
+  createArtifactsFolder,
+  defineSuite,
   EtcdClient,
+  eventually,
+  expectNoComplaints,
   freePorts,
-  numberOption,
-  parseOptions,
   SeededRandom,
   ServerProcess,
-  textOption,
 } from "../harness/index.ts";
 import { examine, type Memory } from "./checks.ts";
 import { HistoryAnchor } from "./history-anchor.ts";
@@ -21,17 +27,12 @@ import { LeaseClient } from "./lease-client.ts";
 import { Watcher } from "./watcher.ts";
 import { Writer } from "./writer.ts";
 
-/** Counts and complaints of a whole run. */
-export interface CrashSummary {
-  readonly cycles: number;
-  readonly complaints: readonly string[];
-}
-
 interface Plan {
   readonly binary: string;
   readonly cycles: number;
   readonly seed: number;
   readonly loadMs: number;
+  readonly dataDir: string;
 }
 
 const writerCount = 8;
@@ -44,7 +45,6 @@ class CrashRun {
   readonly #memory: Memory;
   readonly #counts = { kills: 0, startKills: 0, polite: 0, writes: 0, startMs: 0 };
   #ports: readonly [number, number] = [0, 0];
-  #dataDir: string | undefined;
 
   constructor(plan: Plan) {
     this.#plan = plan;
@@ -58,32 +58,34 @@ class CrashRun {
     };
   }
 
-  async run(): Promise<CrashSummary> {
+  /** Returns a summary. Throws at the first cycle that fails, and keeps a copy of the data directory. */
+  async run(print: (line: string) => void): Promise<string> {
+    const { cycles, dataDir } = this.#plan;
     const [client = 0, peer = 0] = await freePorts(2);
     this.#ports = [client, peer];
-    for (let cycle = 1; cycle <= this.#plan.cycles; cycle++) {
-      const complaints = await this.#cycle(cycle === this.#plan.cycles);
-      if (complaints.length > 0)
-        return { cycles: cycle, complaints: complaints.map((text) => `cycle ${cycle}: ${text}`) };
-      if (cycle % 20 === 0) console.log(`seed ${this.#plan.seed}, ${cycle} cycles: ${this.#progress()}`);
+
+    for (let cycle = 1; cycle <= cycles; cycle++) {
+      try {
+        await this.#cycle(cycle === cycles);
+      } catch (cause) {
+        const copy = createArtifactsFolder("data");
+        if (existsSync(dataDir)) cpSync(dataDir, copy, { recursive: true });
+        throw new Error(`cycle ${cycle} failed; the data directory is kept in ${copy}`, { cause });
+      }
+      if (cycle % 20 === 0) print(`${cycle} cycles: ${this.#progress()}`);
     }
-    if (this.#dataDir !== undefined) rmSync(this.#dataDir, { recursive: true, force: true });
-    return { cycles: this.#plan.cycles, complaints: [] };
+    return this.#progress();
   }
 
-  async #cycle(isLast: boolean): Promise<string[]> {
+  async #cycle(isLast: boolean): Promise<void> {
     const server = await this.#startServer();
     const clients = Array.from({ length: connectionCount }, () => new EtcdClient(server.endpoint));
     const [first] = clients as [EtcdClient];
     for (const watcher of this.#memory.watchers) watcher.resume(first);
     try {
-      const complaints = await examine(first, this.#memory);
-      if (complaints.length > 0) return [...complaints, `data directory: ${server.dataDir}`];
-      if (isLast) return await this.#memory.leases.checkExpiry(first, 15_000);
-      await this.#load(server, clients);
-      return [];
-    } catch (error) {
-      return [`${String(error)}`, `the server said: ${server.output}`, `data directory: ${server.dataDir}`];
+      expectNoComplaints(await examine(first, this.#memory));
+      if (isLast) expectNoComplaints(await this.#memory.leases.checkExpiry(first, 15_000));
+      else await this.#load(server, clients);
     } finally {
       for (const watcher of this.#memory.watchers) watcher.drop();
       for (const client of clients) client.close();
@@ -94,11 +96,9 @@ class CrashRun {
   /** Starts the server; now and then kills it while it starts, and starts it again. */
   async #startServer(): Promise<ServerProcess> {
     for (;;) {
-      const { binary } = this.#plan;
-      const where = this.#dataDir === undefined ? {} : { dataDir: this.#dataDir };
+      const { binary, dataDir } = this.#plan;
       const begun = performance.now();
-      const server = await ServerProcess.spawn({ binary, ports: this.#ports, ...where });
-      this.#dataDir = server.dataDir;
+      const server = await ServerProcess.spawn({ binary, ports: this.#ports, dataDir });
       if (this.#random.below(8) === 0) {
         await sleep(this.#random.below(400));
         await server.kill();
@@ -122,6 +122,11 @@ class CrashRun {
     ]);
     // A failure while the server lives must not wait for its end unobserved.
     work.catch(() => {});
+
+    // On a slow machine, every kill could come before the first response, and there would be nothing to lose.
+    const hasWritten = async () => writers.some(({ acknowledged }) => acknowledged.length > 0) || undefined;
+    if (this.#counts.writes === 0) await Promise.race([eventually("a write is acknowledged", hasWritten), work]);
+
     await Promise.race([sleep(this.#random.below(this.#plan.loadMs)), work]);
     await this.#maybeCompact(clientOf(1));
     killed = true;
@@ -157,28 +162,26 @@ class CrashRun {
   }
 }
 
-/** Runs the harness with a command line's arguments; the exit code tells whether the server kept its word. */
-export async function main(args: readonly string[], defaultBinary: string): Promise<number> {
-  const options = parseOptions(args, ["cycles", "seed", "exec", "load-ms", "runs"]);
-  const seed = numberOption(options, "seed", Date.now() % 1_000_000_000);
-  const plan = {
-    binary: textOption(options, "exec", defaultBinary),
-    cycles: numberOption(options, "cycles", 200),
-    loadMs: numberOption(options, "load-ms", 400),
-  };
-  const runs = Math.max(1, numberOption(options, "runs", 2));
-  console.log(`crash: ${plan.binary}, ${plan.cycles} cycles on ${runs} servers side by side, seed ${seed}`);
-  const begun = performance.now();
-  const shares = Array.from({ length: runs }, (_, index) => Math.floor((plan.cycles + index) / runs));
-  const summaries = await Promise.all(
-    shares.map((cycles, index) => new CrashRun({ ...plan, cycles, seed: seed + index }).run()),
-  );
-  const cycles = summaries.reduce((sum, one) => sum + one.cycles, 0);
-  const complaints = summaries.flatMap((one) => one.complaints);
-  const seconds = Math.round((performance.now() - begun) / 1000);
-  for (const complaint of complaints) console.error(`FAIL ${complaint}`);
-  console.log(
-    `crash: ${complaints.length === 0 ? "passed" : "FAILED"}, ${cycles} cycles in ${seconds} s, seed ${seed}`,
-  );
-  return complaints.length === 0 ? 0 : 1;
-}
+/** Divides `--cycles` among `--runs` servers, which run at the same time. Returns the exit code. */
+export const main = defineSuite({
+  name: "crash",
+  options: { cycles: 200, seed: Date.now() % 1_000_000_000, exec: bin("etcd"), "load-ms": 400, runs: 2 },
+  concurrency: Number.POSITIVE_INFINITY,
+  checks: ({ options }) => {
+    const { exec: binary, "load-ms": loadMs, runs } = options;
+    assert.ok(
+      options.cycles >= 2 * runs,
+      "--cycles must be at least twice --runs, because a run's last cycle only reads",
+    );
+
+    return Array.from({ length: runs }, (_, index): Check => {
+      const seed = options.seed + index;
+      const cycles = Math.floor((options.cycles + index) / runs);
+      return {
+        name: `seed ${seed}`,
+        timeoutMs: cycles * (loadMs + 60_000),
+        run: ({ dir, print }) => new CrashRun({ binary, cycles, seed, loadMs, dataDir: join(dir, "data") }).run(print),
+      };
+    });
+  },
+});

@@ -4,11 +4,10 @@
  * last durable commit or the one in flight. Last, a real server gets the same faults, must exit with 1, and must lose no acknowledged put.
  */
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { EtcdClient, numberOption, parseOptions, runProgram, ServerProcess } from "../harness/index.ts";
+import { bin, type Check, defineSuite, EtcdClient, runProgram, ServerProcess } from "../harness/index.ts";
 
 const workload = fileURLToPath(
   new URL("../../../packages/server/dist/adapters/lmdb/testing/commit-workload.js", import.meta.url),
@@ -115,27 +114,60 @@ async function tryServer(binary: string, { dataDir, fault }: { dataDir: string; 
   assert.ok(Number(count) >= acknowledged, `${fault}: ${count} of ${acknowledged} puts are left`);
 }
 
-/** Runs the suite, with every `--every`th fault; rejects at the first violation. */
-export async function main(args: readonly string[], binary: string): Promise<void> {
-  const every = numberOption(parseOptions(args, ["every"]), "every", 1);
-  const root = realpathSync(mkdtempSync(join(tmpdir(), "etcd-faults-")));
-  try {
-    const template = join(root, "store");
-    assert.equal((await run([process.execPath, workload, template, "check"])).code, 0);
-    const faults = faultsOf(await tryFault(template)).filter(
-      (fault, at) => at % every === 0 || fault.startsWith("fdatasync"),
-    );
-    assert.ok(faults.length >= 10, "strace recorded too few calls: is it installed, and may it trace?");
-    const waiting = [...faults];
-    const lane = async () => {
-      for (let fault = waiting.pop(); fault !== undefined; fault = waiting.pop()) await tryFault(template, fault);
-    };
-    await Promise.all([lane(), lane()]);
-    const ofServer = ["fdatasync:error=EIO:when=4", "writev:error=ENOSPC:when=3"];
-    for (const [at, fault] of ofServer.entries())
-      await tryServer(binary, { dataDir: join(root, `member${at}`), fault });
-    console.log(`faults: ${faults.length + ofServer.length} passed, 0 failed`);
-  } finally {
-    rmSync(root, { recursive: true, force: true });
-  }
+/** Creates a store, and returns it with every `every`th fault of the workload, and all faults of `fdatasync`. */
+async function planFaults(dir: string, every: number): Promise<{ template: string; faults: string[] }> {
+  const template = join(realpathSync(dir), "store");
+  assert.equal((await run([process.execPath, workload, template, "check"])).code, 0);
+
+  const all = faultsOf(await tryFault(template));
+  const faults = all.filter((fault, at) => at % every === 0 || fault.startsWith("fdatasync"));
+  assert.ok(faults.length >= 10, "strace recorded too few calls: may it trace?");
+  return { template, faults };
 }
+
+async function tryFaults(template: string, faults: readonly string[]): Promise<string> {
+  let injectedCount = 0;
+  for (const fault of faults) {
+    const trace = await tryFault(template, fault);
+    if (trace.some((line) => line.includes("(INJECTED)"))) injectedCount++;
+  }
+
+  // A run that makes fewer calls than the recorded one does not reach its fault, and proves nothing.
+  const summary = `${injectedCount} of ${faults.length} faults were injected`;
+  assert.ok(injectedCount > faults.length / 2, `only ${summary}`);
+  return summary;
+}
+
+/** Runs the suite with every `--every`th fault, and returns the exit code. */
+export const main = defineSuite({
+  name: "faults",
+  options: { every: 1 },
+  concurrency: 2,
+  checks: ({ options: { every }, fixture }) => {
+    assert.ok(every > 0, "--every must be at least 1");
+    const plan = fixture(({ dir }) => planFaults(dir, every));
+
+    const storeChecks = errors.map(
+      (error): Check => ({
+        name: `store: ${error}`,
+        needs: ["strace"],
+        timeoutMs: 30 * 60_000,
+        run: async () => {
+          const { template, faults } = await plan();
+          return await tryFaults(
+            template,
+            faults.filter((fault) => fault.includes(error)),
+          );
+        },
+      }),
+    );
+    const serverChecks = ["fdatasync:error=EIO:when=4", "writev:error=ENOSPC:when=3"].map(
+      (fault): Check => ({
+        name: `server: ${fault}`,
+        needs: ["strace"],
+        run: ({ dir }) => tryServer(bin("etcd"), { dataDir: join(realpathSync(dir), "data"), fault }),
+      }),
+    );
+    return [...storeChecks, ...serverChecks];
+  },
+});

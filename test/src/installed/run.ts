@@ -1,15 +1,17 @@
 /**
  * The packages as users get them: installed into an empty folder by a package manager, from a tarball of `npm pack` or from git.
  * Each installation then runs the server, the command line, and programs that are type-checked and bundled.
+ *
+ * `--all` runs every package manager with every source, and Vitest and Jest. Arguments such as `22 24` name further releases of Node.
+ * Commit first, because it also installs from git.
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readdir, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { readdir } from "node:fs/promises";
+import { delimiter, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
-import { ServerProcess } from "../harness/index.ts";
+import { binFolder, type Check, defineSuite, ServerProcess } from "../harness/index.ts";
 import { add, createProject, type Manager, type Project, run } from "./managers.ts";
 import { checkBundled, checkCompiled, checkTestFrameworks } from "./programs.ts";
 
@@ -20,52 +22,50 @@ const sample = ["npm, tarball", "npm, client tarball", "pnpm, tarball", "yarn 4,
 const clientBytesMax = 1_000_000;
 const commandTimeoutMs = 60_000;
 
-/** Selects the cases and the releases of Node to run. */
-export interface InstalledOptions {
-  /** Releases of Node besides this one, such as `22`. */
-  readonly nodes: readonly string[];
-  /** Every manager with every source, and the test frameworks. */
-  readonly all: boolean;
-  /** Only the cases whose name contains this text. */
-  readonly only: string | undefined;
-}
+const root = dirname(binFolder);
 
-/** Runs the cases, each to its first failure. Returns the exit code. */
-export async function main(root: string, { nodes, all, only }: InstalledOptions): Promise<number> {
-  const cases = sources
-    .flatMap((source) => managers.map((manager) => ({ manager, source, title: `${manager}, ${source}` })))
-    .filter(({ title }) => (only === undefined ? all || sample.includes(title) : title.includes(only)));
-  assert.ok(cases.length > 0, `no case is named ${only}`);
-  const folder = await mkdtemp(join(tmpdir(), "etcd-installed-"));
-  let exitCode = 0;
-  try {
-    const tools = await createProject(join(folder, "tools"));
-    const places = { ...(await pack(root, tools)), git: `git+file://${root}` };
-    for (const { manager, source, title } of cases) {
-      const startedMs = performance.now();
-      const project = await createProject(join(folder, title.replace(/\W+/g, "-")));
-      const name = source === "client tarball" ? "@etcd-ts/client" : "etcd-ts";
-      try {
-        await add(project, { manager, name, source: places[source], tools });
-        await checkContent(project, name);
-        await checkAll(project, { root, name, usesFrameworks: all && manager === "npm" && source !== "git" });
-        for (const node of title === "npm, tarball" ? nodes : [])
-          await checkAll(await withNode(project, node), { root, name, usesFrameworks: false });
-        console.log(`ok     ${title} (${Math.round((performance.now() - startedMs) / 1000)} s)`);
-      } catch (error) {
-        console.log(`FAILED ${title}:`, error);
-        exitCode = 1;
-      }
-      await rm(project.folder, { recursive: true });
-    }
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
-  return exitCode;
-}
+/** Runs the installation suite, and returns the exit code. */
+export const main = defineSuite({
+  name: "installed",
+  options: { all: false },
+  allowPositionals: true,
+  checks: ({ options: { all }, positionals: nodes, fixture }) => {
+    for (const node of nodes) assert.ok(/^\d/.test(node), `"${node}" is not a release of Node, such as 22`);
+
+    const packed = fixture(async ({ dir }) => {
+      const tools = await createProject(join(dir, "tools"));
+      return { tools, places: { ...(await pack(tools)), git: `git+file://${root}` } };
+    });
+
+    const cases = sources.flatMap((source) =>
+      managers.map((manager) => ({ manager, source, title: `${manager}, ${source}` })),
+    );
+    return cases.map(
+      ({ manager, source, title }): Check => ({
+        name: title,
+        isInSample: sample.includes(title),
+        isOnDemand: !all && !sample.includes(title),
+        // Each case installs its package manager into the same folder.
+        lane: "tools",
+        timeoutMs: 30 * 60_000,
+        run: async ({ dir }) => {
+          const { tools, places } = await packed();
+          const project = await createProject(join(dir, "project"));
+          const name = source === "client tarball" ? "@etcd-ts/client" : "etcd-ts";
+          await add(project, { manager, name, source: places[source], tools });
+
+          await checkContent(project, name);
+          await checkAll(project, { name, usesFrameworks: all && manager === "npm" && source !== "git" });
+          for (const node of title === "npm, tarball" ? nodes : [])
+            await checkAll(await withNode(project, node), { name, usesFrameworks: false });
+        },
+      }),
+    );
+  },
+});
 
 /** Packs both packages into the tools' folder, and returns their paths. */
-async function pack(root: string, tools: Project): Promise<{ tarball: string; "client tarball": string }> {
+async function pack(tools: Project): Promise<{ tarball: string; "client tarball": string }> {
   const packIn = async (folder: string) => {
     const printed = await run({ ...tools, folder }, ["npm", "pack", "--json", "--pack-destination", tools.folder]);
     const [packed] = JSON.parse(printed.slice(printed.search(/^\[/m))) as [{ filename: string; unpackedSize: number }];
@@ -104,7 +104,7 @@ async function withNode(project: Project, release: string): Promise<Project> {
 /** Uses everything that the package is for. The client's own package talks to the checkout's server. */
 async function checkAll(
   project: Project,
-  { root, name, usesFrameworks }: { root: string; name: string; usesFrameworks: boolean },
+  { name, usesFrameworks }: { name: string; usesFrameworks: boolean },
 ): Promise<void> {
   const hasServer = name === "etcd-ts";
   const binary = hasServer ? join(project.folder, "node_modules/.bin/etcd") : join(root, "bin/etcd");

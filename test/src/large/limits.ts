@@ -1,18 +1,12 @@
 /**
- * `npm run limits`: how much one member takes, on this machine: its largest value, and what keys, watchers, leases and connections cost. Each
+ * How much one member takes, on this machine: its largest value, and what keys, watchers, leases and connections cost. Each
  * part has a server of its own, so that the memory of one is not counted with another.
  */
+import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { PutRequest, services, WatchCreateRequest, WatchRequest, WatchResponse } from "@etcd-ts/proto";
 import type { GrpcClient } from "@etcd-ts/wire";
-import {
-  numberOption,
-  type Options,
-  parseOptions,
-  processFigures,
-  ServerProcess,
-  textOption,
-} from "../harness/index.ts";
+import { bin, defineSuite, type OptionValues, processFigures, ServerProcess } from "../harness/index.ts";
 import { bytes, call, open } from "./stall-meter.ts";
 
 const mebibyte = 1024 * 1024;
@@ -28,11 +22,12 @@ interface Part {
   run(server: ServerProcess, client: GrpcClient): Promise<string>;
 }
 
-function partsOf(binary: string, options: Options): Record<string, Part> {
-  const keys = numberOption(options, "keys", 3_000_000);
-  const watchers = numberOption(options, "watchers", 200_000);
-  const leases = numberOption(options, "leases", 200_000);
-  const connections = numberOption(options, "connections", 5_000);
+const defaults = { exec: bin("etcd"), keys: 3_000_000, watchers: 200_000, leases: 200_000, connections: 5_000 };
+
+function partsOf(options: OptionValues<typeof defaults>): Record<string, Part> {
+  const { exec: binary, keys, watchers, leases, connections } = options;
+  assert.ok(Math.min(keys, watchers, leases, connections) > 0, "every count must be at least 1");
+
   return {
     value: { run: (_, client) => largestValue(client, 4 * mebibyte) },
     "value-raised": {
@@ -58,6 +53,9 @@ async function largestValue(client: GrpcClient, most: number): Promise<string> {
       [refused, reason] = [size, String(error)];
     }
   }
+
+  assert.match(reason, /request is too large/);
+  assert.ok(Math.abs(accepted - 1.5 * mebibyte) < 1024, `the limit is ${accepted} bytes instead of about 1.5 MiB`);
   return `${accepted} bytes; one more: ${reason}`;
 }
 
@@ -68,6 +66,8 @@ async function doubledValue(client: GrpcClient, most: number): Promise<string> {
     try {
       await put(client, "v", new Uint8Array(size));
     } catch (error) {
+      // The machine decides how far it goes, but the flag must have raised the limit.
+      if (taken.length === 0) throw error;
       return `${taken.join(", ")}; ${size / mebibyte} MiB: ${String(error)}`;
     }
     taken.push(`${size / mebibyte} MiB in ${since(begun)}`);
@@ -191,25 +191,21 @@ function memoryOf({ pid }: ServerProcess): number {
   return Math.round(processFigures(pid).rssBytes / 1e6);
 }
 
-/** Runs with a command line's arguments; the exit code tells whether the members took everything. */
-export async function main(args: readonly string[], defaultBinary: string): Promise<number> {
-  const options = parseOptions(args, ["exec", "only", "keys", "watchers", "leases", "connections"]);
-  const only = textOption(options, "only", "");
-  const binary = textOption(options, "exec", defaultBinary);
-  let failures = 0;
-  for (const [name, part] of Object.entries(partsOf(binary, options))) {
-    if (!name.startsWith(only)) continue;
-    const server = await ServerProcess.start({ binary, flags: [...quota, ...(part.flags ?? [])] });
-    const client = open(server.endpoint);
-    try {
-      console.log(`${name}: ${await part.run(server, client)}`);
-    } catch (error) {
-      failures++;
-      console.error(`${name}: FAILED: ${String(error)}`);
-    } finally {
-      client.close();
-      await server.stop();
-    }
-  }
-  return failures === 0 ? 0 : 1;
-}
+/** Runs the limits suite, and returns the exit code. */
+export const main = defineSuite({
+  name: "limits",
+  options: defaults,
+  checks: ({ options }) =>
+    Object.entries(partsOf(options)).map(([name, { flags = [], run }]) => ({
+      name,
+      timeoutMs: 60 * 60_000,
+      run: async ({ defer }) => {
+        const server = await ServerProcess.start({ binary: options.exec, flags: [...quota, ...flags] });
+        const client = open(server.endpoint);
+        defer(() => server.stop());
+        defer(() => client.close());
+
+        return await run(server, client);
+      },
+    })),
+});

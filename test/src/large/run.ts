@@ -1,13 +1,14 @@
 /**
- * `npm run large`: loads a server with large values, reads all of them in one answer while small calls go on, and reports
+ * Loads a server with large values, reads all of them in one answer while small calls go on, and reports
  * how long these had to wait and how the server's memory grew. Also with several readers, with one that reads slowly,
  * and by RangeStream. What must hold on any machine is checked: complete answers, and memory bounded.
  */
+import assert from "node:assert/strict";
 import { fork } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { PutRequest } from "@etcd-ts/proto";
-import { numberOption, parseOptions, processFigures, ServerProcess, textOption } from "../harness/index.ts";
+import { bin, defineSuite, expectNoComplaints, processFigures, ServerProcess } from "../harness/index.ts";
 import type { ReadFigures } from "./counting-reader.ts";
 import { bytes, call, open, type StallFigures, StallMeter } from "./stall-meter.ts";
 
@@ -18,7 +19,6 @@ const loaders = 16;
 const readerFile = fileURLToPath(new URL("./counting-reader.js", import.meta.url));
 
 interface Plan {
-  readonly binary: string;
   readonly count: number;
   readonly valueBytes: number;
   readonly growthMib: number;
@@ -66,7 +66,7 @@ function read(server: ServerProcess, { pauseMs, method }: Phase): Promise<ReadFi
   });
 }
 
-async function measure(server: ServerProcess, phase: Phase): Promise<string[]> {
+async function measure(server: ServerProcess, { phase, plan }: { phase: Phase; plan: Plan }): Promise<string[]> {
   const before = processFigures(server.pid);
   let ownMax = before.ownBytes;
   const sampler = setInterval(() => {
@@ -81,7 +81,7 @@ async function measure(server: ServerProcess, phase: Phase): Promise<string[]> {
   const cpuMs = (processFigures(server.pid).cpuUs - before.cpuUs) / 1000;
   const growthMib = (ownMax - before.ownBytes) / mebibyte;
   report(phase, { reads, stalls, cpuMs, ownMib: before.ownBytes / mebibyte, growthMib });
-  return complaintsOf({ phase, reads, stalls, growthMib });
+  return complaintsOf({ reads, stalls, growthMib }, plan);
 }
 
 interface Outcome {
@@ -90,21 +90,19 @@ interface Outcome {
   readonly growthMib: number;
 }
 
-let current: Plan;
-
-function complaintsOf({ phase, reads, stalls, growthMib }: Outcome & { phase: Phase }): string[] {
+function complaintsOf({ reads, stalls, growthMib }: Outcome, plan: Plan): string[] {
   const complaints: string[] = [];
   for (const { bytes: got, announcedBytes, kvs, isInOrder, status } of reads) {
     // Beside what was loaded there is at most the key that is put meanwhile.
     const isWhole =
-      got === announcedBytes && status === "0" && isInOrder && (kvs === current.count || kvs === current.count + 1);
+      got === announcedBytes && status === "0" && isInOrder && (kvs === plan.count || kvs === plan.count + 1);
     if (!isWhole)
       complaints.push(`${got} of ${announcedBytes} bytes, ${kvs} keys, in order: ${isInOrder}, status ${status}`);
   }
-  if (growthMib > current.growthMib) complaints.push(`memory grew by ${Math.round(growthMib)} MiB`);
+  if (growthMib > plan.growthMib) complaints.push(`memory grew by ${Math.round(growthMib)} MiB`);
   const maxMs = Math.max(stalls.puts.maxMs, stalls.heartbeats.maxMs);
-  if (current.stallMs !== undefined && maxMs > current.stallMs) complaints.push(`a call waited ${maxMs.toFixed(1)} ms`);
-  return complaints.map((complaint) => `${phase.name}: ${complaint}`);
+  if (plan.stallMs !== undefined && maxMs > plan.stallMs) complaints.push(`a call waited ${maxMs.toFixed(1)} ms`);
+  return complaints;
 }
 
 function report(
@@ -128,30 +126,34 @@ async function loopDelay(server: ServerProcess): Promise<string> {
   return lines.map((line) => line.replace("nodejs_eventloop_lag_", "")).join(", ");
 }
 
-/** Runs with a command line's arguments; the exit code tells whether everything held. */
-export async function main(args: readonly string[], defaultBinary: string): Promise<number> {
-  const options = parseOptions(args, ["mib", "value-kib", "exec", "growth-mib", "stall-ms", "strict", "only"]);
-  const valueBytes = numberOption(options, "value-kib", 64) * 1024;
-  current = {
-    binary: textOption(options, "exec", defaultBinary),
-    count: Math.floor((numberOption(options, "mib", 200) * mebibyte) / valueBytes),
-    valueBytes,
-    growthMib: numberOption(options, "growth-mib", 256),
-    stallMs: options["strict"] === undefined ? undefined : numberOption(options, "stall-ms", stallMsMax),
-  };
-  const only = textOption(options, "only", "");
-  const flags = ["--quota-backend-bytes", String(8 * 1024 * mebibyte)];
-  const server = await ServerProcess.start({ binary: current.binary, flags });
-  const complaints: string[] = [];
-  try {
-    console.log(`large: ${current.binary}, ${current.count} values of ${valueBytes} bytes`);
-    await load(server, current);
-    for (const phase of phases) if (phase.name.includes(only)) complaints.push(...(await measure(server, phase)));
-    console.log(`event loop of the server since it started: ${await loopDelay(server)}`);
-  } finally {
-    await server.stop();
-  }
-  for (const complaint of complaints) console.error(`FAIL ${complaint}`);
-  console.log(`large: ${complaints.length === 0 ? "passed" : "FAILED"}`);
-  return complaints.length === 0 ? 0 : 1;
-}
+/** Runs the suite, and returns the exit code. On a quiet machine, `--mib 1024 --strict` checks the figures of docs/performance.md. */
+export const main = defineSuite({
+  name: "large",
+  options: { mib: 200, "value-kib": 64, exec: bin("etcd"), "growth-mib": 256, "stall-ms": stallMsMax, strict: false },
+  checks: ({ options, fixture }) => {
+    const valueBytes = options["value-kib"] * 1024;
+    const plan: Plan = {
+      count: Math.floor((options.mib * mebibyte) / valueBytes),
+      valueBytes,
+      growthMib: options["growth-mib"],
+      stallMs: options.strict ? options["stall-ms"] : undefined,
+    };
+    assert.ok(valueBytes > 0 && plan.count > 0, "--value-kib must be at least 1, and fit into --mib");
+
+    const loadedServer = fixture(async ({ defer }) => {
+      const flags = ["--quota-backend-bytes", String(8 * 1024 * mebibyte)];
+      const server = await ServerProcess.start({ binary: options.exec, flags });
+      defer(async () => console.log(`event loop of the server since it started: ${await loopDelay(server)}`));
+
+      console.log(`large: ${options.exec}, ${plan.count} values of ${valueBytes} bytes`);
+      await load(server, plan);
+      return server;
+    });
+    return phases.map((phase) => ({
+      name: phase.name,
+      isExclusive: true,
+      timeoutMs: 30 * 60_000,
+      run: async () => expectNoComplaints(await measure(await loadedServer(), { phase, plan })),
+    }));
+  },
+});

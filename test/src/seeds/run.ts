@@ -1,39 +1,94 @@
 /**
- * `npm run seeds`: every command of the three documents of etcd's v2 family, with real curl and real flags. `--only 001`
- * takes one document, `--chapter WORD` the chapters whose title has it, `--exec "PROGRAM FLAGS"` another server.
+ * Every command of the three documents of etcd's v2 family, with real curl and real flags. `--only 001` selects a document,
+ * `--chapter WORD` the chapters whose title contains the word, and `--exec "PROGRAM FLAGS"` another server.
+ *
+ * The documents name fixed ports, so each runs in a network namespace of its own. With `--here`, or where the system allows no
+ * namespaces, they run one after another on this machine's loopback, where ports such as 2379, 2380, 4001 and 7001 must be free.
  */
-import { parseOptions, textOption } from "../harness/index.ts";
+import {
+  bin,
+  type Check,
+  type CheckContext,
+  defineSuite,
+  expectNoComplaints,
+  Program,
+  runProgram,
+} from "../harness/index.ts";
 import { runChapter } from "./run-chapter.ts";
 import { seed000 } from "./seed-000.ts";
 import { seed001 } from "./seed-001.ts";
 import { seed002 } from "./seed-002.ts";
-import type { Run, Seed, Step } from "./step.ts";
+import type { Chapter, Run, Seed, Step } from "./step.ts";
 
 /** The documents, oldest API last. */
 const seeds: readonly Seed[] = [seed000, seed001, seed002];
 
-/** Runs the documents; the exit code tells whether all of them are right. */
-export async function main(args: readonly string[], defaultBinary: string): Promise<number> {
-  const options = parseOptions(args, ["only", "chapter", "exec", "verbose"]);
-  const program = textOption(options, "exec", defaultBinary).split(" ");
-  let failures = 0;
-  for (const { name, chapters } of seeds.filter((seed) => seed.name.includes(textOption(options, "only", "")))) {
-    const chosen = chapters.filter(({ title }) => title.includes(textOption(options, "chapter", "")));
-    let complaints = 0;
-    for (const chapter of chosen) {
-      if (options["verbose"]) console.log(`seeds: ${name}, ${chapter.title}`);
-      for (const complaint of await runChapter(chapter, program)) {
-        complaints++;
-        console.error(`FAIL ${name}, ${complaint}`);
-      }
-    }
-    failures += complaints;
-    const commands = chosen.flatMap(({ steps }) => steps).filter(isCommand).length;
-    console.log(
-      `seeds: ${name}, ${commands} commands, ${complaints === 0 ? "all as written" : `${complaints} differ`}`,
-    );
+/** The arguments of `unshare` before a command that is to run in a new network namespace. */
+const unshareArgs = [
+  "--net",
+  ...(process.getuid?.() === 0 ? [] : ["--map-root-user"]),
+  "sh",
+  "-c",
+  'ip link set lo up && exec "$@"',
+  "sh",
+];
+
+/** Runs the documents, and returns the exit code. */
+export const main = defineSuite({
+  name: "seeds",
+  options: { chapter: "", exec: bin("etcd"), verbose: false, here: false },
+  concurrency: seeds.length,
+  checks: async ({ options: { chapter, exec, verbose, here } }) => {
+    const isIsolated = !here && (await runProgram("unshare", [...unshareArgs, "true"])).code === 0;
+    if (!here && !isIsolated) console.log("seeds: no network namespaces, so the documents use this machine's ports");
+
+    const args = ["--exec", exec];
+    if (chapter !== "") args.push(`--chapter=${chapter}`);
+    if (verbose) args.push("--verbose");
+
+    return seeds
+      .map(({ name, chapters }) => ({ name, chapters: chapters.filter(({ title }) => title.includes(chapter)) }))
+      .filter(({ chapters }) => chapters.length > 0)
+      .map(
+        ({ name, chapters }): Check => ({
+          name,
+          needs: ["curl", "openssl"],
+          isExclusive: !isIsolated,
+          timeoutMs: 20 * 60_000,
+          run: async (context) => {
+            if (isIsolated) await runIsolated(context, { args: [...args, "--only", name], verbose });
+            else await runChapters(context, { chapters, exec, verbose });
+            return `${chapters.flatMap(({ steps }) => steps).filter(isCommand).length} commands`;
+          },
+        }),
+      );
+  },
+});
+
+/** Runs this suite again in a network namespace. Its artifacts become part of this run's. */
+async function runIsolated(
+  { print }: CheckContext,
+  { args, verbose }: { args: readonly string[]; verbose: boolean },
+): Promise<void> {
+  const script = `import { main } from "${import.meta.url}"; process.exit(await main(process.argv.slice(1)));`;
+  const node = [process.execPath, "--input-type=module", "--eval", script, "--"];
+  const program = new Program(["unshare", ...unshareArgs, ...node, "--here", ...args]);
+
+  const { code } = await program.exited;
+  if (code !== 0) throw new Error(`in its network namespace:\n${program.output}`);
+  if (verbose) print(program.output);
+}
+
+async function runChapters(
+  { print }: CheckContext,
+  { chapters, exec, verbose }: { chapters: readonly Chapter[]; exec: string; verbose: boolean },
+): Promise<void> {
+  const complaints: string[] = [];
+  for (const chapter of chapters) {
+    if (verbose) print(chapter.title);
+    complaints.push(...(await runChapter(chapter, exec.split(" "))));
   }
-  return failures === 0 ? 0 : 1;
+  expectNoComplaints(complaints);
 }
 
 function isCommand(step: Step): step is Run {

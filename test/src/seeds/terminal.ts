@@ -3,11 +3,12 @@
  * response headers, so that the commands stay as they are written. Everything started here ends with `close`, and servers also with
  * this process, however that dies.
  */
+
 import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Program } from "../harness/index.ts";
 
 /** Exit code and output of a command that has ended. */
 export interface Ended {
@@ -35,7 +36,7 @@ const stopTimeoutMs = 10_000;
 /** See the top of this file. */
 export class Terminal {
   readonly folder = mkdtempSync(join(tmpdir(), "etcd-seed-"));
-  readonly #children = new Set<ChildProcess>();
+  readonly #shells = new Set<Program>();
   #commands = 0;
 
   /** `program` is what `./etcd` and `./bin/etcd` stand for. */
@@ -49,61 +50,47 @@ export class Terminal {
   }
 
   /** Runs a command to its end. */
-  run(command: string): Promise<Ended> {
+  async run(command: string): Promise<Ended> {
     const home = this.#curlHome();
-    const child = this.#spawn(command, home);
-    const [stdout, stderr] = [collect(child.stdout), collect(child.stderr)];
-    const timer = setTimeout(() => end(child), commandTimeoutMs);
-    return new Promise((resolve) => {
-      child.on("close", (exit) => {
-        clearTimeout(timer);
-        resolve({ exit, stdout: stdout(), stderr: stderr(), ...lastResponse(join(home, "headers")) });
-      });
-    });
+    const shell = this.#spawn(command, home);
+    const exit = await exitWithin(shell, commandTimeoutMs);
+    return { exit, stdout: shell.stdout, stderr: shell.stderr, ...lastResponse(join(home, "headers")) };
   }
 
   /** Starts a server, whether it will serve or not. */
   start(command: string, url: string): Server {
-    const child = this.#spawn(`exec ${command}`, this.folder);
-    endWithUs(child);
-    const [stdout, stderr] = [collect(child.stdout), collect(child.stderr)];
-    const isAlive = () => child.exitCode === null && child.signalCode === null;
+    const shell = this.#spawn(`exec ${command}`, this.folder);
+    endWithUs(shell.child);
+
     return {
       url,
       get alive() {
-        return isAlive();
+        return shell.alive;
       },
-      output: () => `${stdout()}${stderr()}`,
+      output: () => shell.output,
       kill: async (signal) => {
-        if (!isAlive()) return;
-        const force = setTimeout(() => end(child), stopTimeoutMs);
-        child.kill(signal);
-        await once(child, "close");
-        clearTimeout(force);
+        shell.child.kill(signal);
+        await exitWithin(shell, stopTimeoutMs);
       },
     };
   }
 
   /** Ends what still runs and removes the folder. */
   async close(): Promise<void> {
-    for (const child of this.#children) {
-      end(child);
-      await once(child, "close");
-    }
+    for (const shell of this.#shells) await exitWithin(shell, 0);
     rmSync(this.folder, { recursive: true, force: true });
   }
 
-  #spawn(command: string, home: string): ChildProcess {
+  #spawn(command: string, home: string): Program {
     const env = { ...process.env, CURL_HOME: home };
-    const child = spawn("sh", ["-c", command], {
+    const shell = new Program(["sh", "-c", command], {
       cwd: this.folder,
       env,
-      stdio: ["ignore", "pipe", "pipe"],
       detached: true,
+      outputLengthMax: outputKept,
     });
-    this.#children.add(child);
-    child.once("close", () => this.#children.delete(child));
-    return child;
+    this.#shells.add(shell);
+    return shell;
   }
 
   #curlHome(): string {
@@ -124,21 +111,12 @@ function endWithUs(child: ChildProcess): void {
   child.once("close", () => guard.kill("SIGKILL"));
 }
 
-/** Ends a shell and what it started: they are a process group. */
-function end({ pid }: ChildProcess): void {
-  try {
-    process.kill(-(pid ?? 0), "SIGKILL");
-  } catch {
-    // It has ended by itself in the meantime.
-  }
-}
-
-function collect(stream: NodeJS.ReadableStream | null): () => string {
-  let text = "";
-  stream?.on("data", (chunk: Buffer) => {
-    text = (text + chunk.toString()).slice(-outputKept);
-  });
-  return () => text;
+/** Returns a shell's exit code. After the timeout, kills it and everything that it started. */
+async function exitWithin(shell: Program, timeoutMs: number): Promise<number | null> {
+  const timer = setTimeout(() => shell[Symbol.dispose](), timeoutMs);
+  const { code } = await shell.exited;
+  clearTimeout(timer);
+  return code;
 }
 
 function lastResponse(path: string): Pick<Ended, "status" | "headers"> {
