@@ -143,7 +143,7 @@ function libraryChecks({ exec: binary, cuts }: Settings): Check[] {
 
 /** Returns the result of `use` on a new server that also serves API 2, and throws if the server did not survive it. */
 async function withServer<T>(binary: string, use: (server: ServerProcess) => Promise<T>): Promise<T> {
-  const server = await ServerProcess.start({ binary, flags: ["--enable-v2"] });
+  const server = await ServerProcess.start({ binary, flags: ["--enable-v2", "--log-level", "info"] });
   const result = await use(server);
   assert.ok(server.alive, `${binary} exited: ${server.output.slice(-2_000)}`);
 

@@ -98,7 +98,7 @@ class CrashRun {
     for (;;) {
       const { binary, dataDir } = this.#plan;
       const begun = performance.now();
-      const server = await ServerProcess.spawn({ binary, ports: this.#ports, dataDir });
+      const server = await ServerProcess.spawn({ binary, ports: this.#ports, dataDir, flags: ["--log-level", "info"] });
       if (this.#random.below(8) === 0) {
         await sleep(this.#random.below(400));
         await server.kill();

@@ -22,6 +22,12 @@ export interface SmallDisk {
   remove(): void;
 }
 
+const mountPoints = new Set<string>();
+// A mount outlives an interrupted run, and its temporary folder could not be removed.
+process.on("exit", () => {
+  for (const dir of mountPoints) unmount(dir);
+});
+
 /** Makes a disk at a path that is not there yet. */
 export function makeSmallDisk(dir: string, sizeBytes: number): SmallDisk {
   mkdirSync(dir);
@@ -36,10 +42,17 @@ function realDisk(dir: string): SmallDisk {
     writeFileSync(ballast, new Uint8Array(Math.max(0, bavail * bsize - freeBytes)));
   };
   const remove = (): void => {
-    spawnSync("umount", ["-l", dir]);
+    unmount(dir);
     rmSync(dir, { recursive: true, force: true });
   };
+
+  mountPoints.add(dir);
   return { dir, kind: "tmpfs", env: {}, fill, makeRoom: () => rmSync(ballast, { force: true }), remove };
+}
+
+function unmount(dir: string): void {
+  spawnSync("umount", ["-l", dir]);
+  mountPoints.delete(dir);
 }
 
 function simulatedDisk(dir: string): SmallDisk {
