@@ -69,8 +69,7 @@ export const programs = {
     backup: compiled("test/dist/backup/run.js"),
     chaos: isolated("test/dist/chaos/main.js"),
     clients: compiled("test/dist/clients/run.js"),
-    conformance: script("conformance.mjs"),
-    "conformance:http": script("conformance-http.mjs"),
+    conformance: compiled("test/dist/conformance/run.js"),
     // [--only NAME] [--exec BINARY] [--install-only]
     consumers: compiled("test/dist/consumers/run.js"),
     // [--cycles 200] [--seed N] [--exec BINARY] [--load-ms 400] [--runs 2]
@@ -79,7 +78,7 @@ export const programs = {
     deploy: compiled("test/dist/deploy/run.js"),
     faults: compiled("test/dist/faults/run.js"),
     installed: compiled("test/dist/installed/run.js"),
-    journal: script("journal.mjs"),
+    journal: compiled("test/dist/journal/run.js"),
     kubernetes: compiled("test/dist/kubernetes/run.js", withoutBinary),
     // [--mib 200] [--value-kib 64] [--exec BINARY] [--growth-mib 256] [--strict] [--stall-ms 20]
     // On a quiet machine, --mib 1024 --strict checks the figures of docs/performance.md.

@@ -1,4 +1,4 @@
-// `npm run traces -- DIR`: replays every trace file below a folder on the Raft core; lists what differs, exits 1 if any does.
+// `npm run suite -- traces DIR`: replays every trace file below a folder on the Raft core; lists what differs, exits 1 if any does.
 // Sets the project up first when needed. Without a folder it replays the project's own traces.
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join, relative, resolve } from "node:path";

@@ -1,7 +1,7 @@
 /**
  * The v2 tree: nodes, one index that every change moves by one, and the operations that change it. Deterministic: an
  * operation depends on the tree and its arguments alone, time included. It neither notifies nor stores; it returns what
- * changed, and `V2Store` does the rest. Source: etcd's v2 API document, and the recorded responses in `conformance/`.
+ * changed, and `V2Store` does the rest. Source: etcd's v2 API document, and the recorded responses in `test/src/conformance`.
  *
  * Invariants: a change that fails changes nothing; every change has exactly one event, whose index is the tree's after
  * it; a node is in `#expiring` exactly when it has an expiration; a new node's id follows the greatest in the tree, which a member

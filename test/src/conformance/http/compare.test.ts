@@ -1,0 +1,80 @@
+/** A recording that is merged from several runs matches at any base index, and rejects every other change. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { JsonObject } from "../json.ts";
+import { compareResponse } from "./compare.ts";
+import { mergeResponses } from "./merge.ts";
+import { documentsOf, type Observed } from "./observe.ts";
+
+function responseAt(base: number, fields: JsonObject = {}): Observed {
+  const key = `/<q>/${String(base + 1).padStart(4, "0")}`;
+  return {
+    status: 201,
+    headers: { allow: "GET" },
+    index: base + 1,
+    isComplete: true,
+    body: { json: { key, index: base + 1, ttl: { $ttl: 10 }, uptime: base * base, list: [1, 2], ...fields } },
+    endsInNewline: true,
+    isMissorted: false,
+  };
+}
+
+const bases = [3, 9, 20];
+const recording = {
+  step: 1,
+  ...mergeResponses(
+    bases.map((base) => responseAt(base)),
+    bases,
+  ),
+};
+const differencesOf = (got: Observed, isStrict = false) => compareResponse(recording, got, { base: 100, isStrict });
+
+test("a recording matches at another base index, with a TTL that is 2 s off", () => {
+  assert.deepEqual(differencesOf(responseAt(100, { ttl: { $ttl: 8 } }), true), []);
+});
+
+test("a change to any field of the body is reported", () => {
+  const changes: JsonObject[] = [
+    { key: "/<q>/101" },
+    { index: 102 },
+    { index: "101" },
+    { ttl: { $ttl: 7 } },
+    { ttl: "10" },
+    { uptime: undefined },
+    { list: [2, 1] },
+    { list: [1, 2, 3] },
+    { surplus: null },
+  ];
+
+  for (const change of changes) assert.notDeepEqual(differencesOf(responseAt(100, change)), [], JSON.stringify(change));
+});
+
+test("a change to the status, headers, completion, order or kind of body is reported", () => {
+  const changes: Partial<Observed>[] = [
+    { status: 200 },
+    { status: "error" },
+    { headers: {} },
+    { headers: { allow: "GET", location: "/" } },
+    { index: 100 },
+    { index: undefined },
+    { isComplete: false },
+    { isMissorted: true },
+    { body: {} },
+    { body: { text: "x" } },
+  ];
+
+  for (const change of changes)
+    assert.notDeepEqual(differencesOf({ ...responseAt(100), ...change }), [], JSON.stringify(change));
+});
+
+test("the trailing newline counts only in a strict comparison", () => {
+  const got = { ...responseAt(100), endsInNewline: false };
+
+  assert.equal(differencesOf(got).length, 0);
+  assert.equal(differencesOf(got, true).length, 1);
+});
+
+test("a stream is split into its complete documents", () => {
+  assert.deepEqual(documentsOf('{"a":"}\\""}[1]\n{"b":"}'), [{ a: '}"' }, [1]]);
+  assert.deepEqual(documentsOf("100: Key not found [7]"), []);
+});

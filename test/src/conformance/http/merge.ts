@@ -1,0 +1,100 @@
+/**
+ * Derives a recording from several runs at different base indexes, so that nobody has to guess which numbers are indexes. A value
+ * that stays the same is literal, one that moves with the base is relative, and any other becomes `$any`.
+ * Every list of values here has one item per run, in the order of `bases`.
+ */
+import { isObject, type Json, type JsonObject, sortedBy, valueAt } from "../json.ts";
+import { isListing } from "./compare.ts";
+import type { Observed } from "./observe.ts";
+import type { Expected } from "./recording.ts";
+
+type Bases = readonly number[];
+
+/** Returns the recording that matches the responses of all runs to one step. */
+export function mergeResponses(responses: readonly Observed[], bases: Bases): Omit<Expected, "step"> {
+  const all = <Key extends keyof Observed>(key: Key) => responses.map((response) => response[key]);
+  const status = shared(all("status")) ?? 0;
+  const bodyKind = shared(all("body").map((body) => body && Object.keys(body).join()));
+
+  return {
+    status,
+    headers: status === "error" ? undefined : mergeObjects(all("headers"), bases),
+    index: mergeIndexHeaders(all("index"), bases),
+    isComplete: shared(all("isComplete")),
+    body: bodyKind === undefined ? undefined : mergeObjects(all("body").filter(isObject), bases),
+    endsInNewline: all("endsInNewline").every(Boolean),
+  };
+}
+
+/** Returns the value if it is the same in all runs. */
+function shared<Value>(values: readonly Value[]): Value | undefined {
+  return values.every((value) => value === values[0]) ? values[0] : undefined;
+}
+
+/** Returns the distance from the base index if it is the same in all runs. */
+function sharedOffset(values: readonly Json[], bases: Bases): number | undefined {
+  return shared(bases.map((base, run) => Number(values[run]) - base));
+}
+
+function mergeIndexHeaders(indexes: Observed["index"][], bases: Bases): Expected["index"] {
+  if (indexes.every((index) => index === undefined)) return undefined;
+  if (indexes.includes(undefined)) return "?";
+
+  const literal = shared(indexes);
+  return typeof literal === "number" ? `=${literal}` : (sharedOffset(indexes, bases) ?? "~");
+}
+
+function mergeValues(values: Json[], bases: Bases): Json {
+  if (values.includes(undefined)) return { $any: "optional" };
+  if (values.every(isObject)) return mergeObjects(values, bases);
+  if (values.every((value) => Array.isArray(value))) return mergeLists(values, bases);
+
+  if (shared(values) !== undefined) return values[0];
+  if (values.every((value) => typeof value === "string")) return mergeTexts(values, bases);
+  if (values.some((value) => typeof value !== "number")) return { $any: "value" };
+
+  const offset = sharedOffset(values, bases);
+  return offset === undefined ? { $any: "number" } : { $i: offset };
+}
+
+function mergeObjects(objects: readonly JsonObject[], bases: Bases): JsonObject {
+  const all = (key: string) => objects.map((object) => object[key]);
+
+  for (const name of ["$ttl", "$exp"]) {
+    if (objects.every((object) => name in object)) return { [name]: Math.round(Math.max(...all(name).map(Number))) };
+  }
+
+  const keys = new Set(objects.flatMap((object) => Object.keys(object)));
+  return Object.fromEntries([...keys].map((key) => [key, mergeValues(all(key), bases)]));
+}
+
+function mergeLists(lists: Json[][], bases: Bases): Json {
+  const aligned = lists.map((items) => (isListing(items) ? inOrderOfCreation(items) : items));
+  return transpose(aligned)?.map((values) => mergeValues(values, bases)) ?? { $any: "array" };
+}
+
+function inOrderOfCreation(nodes: Json[]): Json[] {
+  return sortedBy(nodes, (node) => Number(valueAt(node, "createdIndex") ?? valueAt(node, "modifiedIndex") ?? 0));
+}
+
+function mergeTexts(texts: string[], bases: Bases): Json {
+  const parts = transpose(texts.map((text) => text.split(/(\d+)/)))?.map((tokens) => mergeTokens(tokens, bases));
+  return parts === undefined || parts.includes(undefined) ? { $any: "string" } : { $s: parts.join("") };
+}
+
+function mergeTokens(tokens: string[], bases: Bases): string | undefined {
+  const [first = ""] = tokens;
+  if (shared(tokens) !== undefined) return first.replaceAll("<", "<<");
+
+  const offset = /^\d+$/.test(first) ? sharedOffset(tokens, bases) : undefined;
+  if (offset === undefined) return undefined;
+
+  const width = /^0\d/.test(first) ? `:${first.length}` : "";
+  return `<${offset < 0 ? "" : "+"}${offset}${width}>`;
+}
+
+/** Returns the items of all runs by position, or `undefined` if the lengths differ. */
+function transpose<Item>(lists: Item[][]): Item[][] | undefined {
+  const length = shared(lists.map((items) => items.length));
+  return length === undefined ? undefined : Array.from({ length }, (_, index) => lists.map((items) => items[index]!));
+}

@@ -1,0 +1,2 @@
+export { grpcChecks, httpChecks, type ReplayOptions } from "./replay-checks.ts";
+export type { StepResult } from "./step-result.ts";

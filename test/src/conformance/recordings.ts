@@ -1,0 +1,42 @@
+/** Where the recordings are, and where this server deliberately differs from them. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { type GrpcScenario, readGrpcScenarios } from "./grpc/scenario.ts";
+import type { Json } from "./json.ts";
+
+/** The folder of the committed recordings. */
+export const testdata: string = fileURLToPath(new URL("../../src/conformance/testdata", import.meta.url));
+
+/** Tags that are skipped by default: bugs of etcd 3.4, and scenarios that need a specially configured server. */
+export const skippedTags: readonly string[] = ["quirk", "needs:progress-1s"];
+
+/** In this scenario, etcd 3.4 reports a learner as a voter after its URLs are updated. */
+const untaggedQuirk = "gw-cluster";
+
+/** Returns the folder of the v3 recordings. */
+export function grpcFolder(): string {
+  return process.env["ETCD_TS_CONFORMANCE"] || join(testdata, "grpc");
+}
+
+/** Returns the folder of the v1 and v2 recordings. */
+export function httpFolder(): string {
+  return process.env["ETCD_TS_CONFORMANCE_HTTP"] || join(testdata, "http");
+}
+
+/** Returns the v3 scenarios as this server must pass them: where etcd 3.4 lacks an authorization check, with the responses of 3.7.1. */
+export function readAmendedScenarios(folder: string): GrpcScenario[] {
+  const file = join(testdata, "responses-of-3.7.json");
+  const amendments: Record<string, Record<number, Json>> = JSON.parse(readFileSync(file, "utf8"));
+
+  return readGrpcScenarios(folder).map((scenario) => {
+    const { name, tags = [] } = scenario;
+    if (name === untaggedQuirk) return { ...scenario, tags: [...tags, "quirk"] };
+
+    const responses = amendments[name];
+    if (responses === undefined) return scenario;
+
+    const steps = scenario.steps.map((step, index) => ({ ...step, want: responses[index + 1] ?? step.want }));
+    return { ...scenario, steps, tags: tags.filter((tag) => tag !== "quirk") };
+  });
+}
