@@ -95,7 +95,7 @@ export class Stage {
   #seat(member: ClusterMember): void {
     const host = this.#hosts.get(member.name) ?? this.#hosts.size;
     this.#hosts.set(member.name, host);
-    const seat = new Seat({ name: member.name, host, life: ++this.#lives, endpoint: endpointOf(member) });
+    const seat = new Seat({ name: member.name, host, life: ++this.#lives, endpoint: member.endpoint });
     this.#seats.set(member.name, seat);
     void member.process!.exited.then(() => this.#leave(seat));
   }
@@ -107,7 +107,7 @@ export class Stage {
 
   /** Runs `act` while a bystander uses the cluster, and resolves to its report. */
   async withBystander(expectsFaults: boolean, act: () => Promise<void>): Promise<BystanderReport> {
-    const endpoints = this.cluster.members.map(endpointOf);
+    const endpoints = this.cluster.members.map(({ endpoint }) => endpoint);
     const bystander = await Bystander.start({ endpoints, prefix: bystanderPrefix, expectsFaults });
     this.#bystander = bystander;
     try {
@@ -121,7 +121,7 @@ export class Stage {
 
   /** Gives the bystander other endpoints, as an operator would before removing a member. */
   announce(members: readonly ClusterMember[]): void {
-    this.#bystander?.follow(members.map(endpointOf));
+    this.#bystander?.follow(members.map(({ endpoint }) => endpoint));
   }
 
   /** Any member that lives, for clients. */
@@ -184,8 +184,4 @@ export class Stage {
     this.disk.remove();
     rmSync(this.#dir, { recursive: true, force: true });
   }
-}
-
-function endpointOf({ place, ports }: ClusterMember): string {
-  return `${place.host}:${ports[0]}`;
 }

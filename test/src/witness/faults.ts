@@ -7,7 +7,7 @@ import { type ClusterMember, Link, type Place, type ProcessCluster } from "../ha
 import { ApiServer, ConfigMapLoad } from "../kubernetes/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
 import { openMinio } from "./minio.ts";
-import { endpointOf, expectStatus, withCluster } from "./with-cluster.ts";
+import { expectStatus, withCluster } from "./with-cluster.ts";
 
 const [outageMsMax, probeEveryMs] = [5_000, 100];
 
@@ -46,7 +46,7 @@ export async function runFaults(stage: Stage & { store: "s3" | "folder"; isSampl
     );
   };
   await withCluster({ place: store.place, flags: ["--witness-url", store.url] }, async (cluster) => {
-    await api.start(cluster.members.map((member) => `http://${endpointOf(member)}`));
+    await api.start(cluster.members.map(({ clientUrl }) => clientUrl));
     const load = new ConfigMapLoad(api);
     const cutLink = () => partition(arena, [cluster.members.slice(0, 1), cluster.members.slice(1)]);
     const faults: Record<string, (leader: ClusterMember) => Fault> = {

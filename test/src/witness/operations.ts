@@ -5,16 +5,9 @@ import { join } from "node:path";
 import { openWitnessStore } from "@etcd-ts/server/node";
 import { witnessStoreContract } from "@etcd-ts/server/testing";
 import { attempt, memberFlags, openS3, printed, snapshot } from "../backup/index.ts";
-import {
-  bin,
-  type ClusterMember,
-  eventually,
-  freePorts,
-  type ProcessCluster,
-  ServerProcess,
-} from "../harness/index.ts";
+import { bin, type ClusterMember, eventually, type ProcessCluster, ServerProcess } from "../harness/index.ts";
 import { openMinio } from "./minio.ts";
-import { endpointOf, expectStatus, withCluster } from "./with-cluster.ts";
+import { expectStatus, withCluster } from "./with-cluster.ts";
 
 /** MinIO meets the contract of the port and is accepted. rclone, which ignores conditions, is refused. */
 export async function runStores(dir: string): Promise<void> {
@@ -50,7 +43,7 @@ export async function runMistakes(dir: string): Promise<void> {
     await ctl(second, `witness set ${url}`, [0, /state: ready/]);
 
     await second.process?.kill();
-    await printed(endpointOf(first), "put only first", /OK/);
+    await printed(first.endpoint, "put only first", /OK/);
     await ctl(first, "witness remove", [1, /only 1 of 2 voters are connected/]);
     await first.process?.kill();
     await cluster.spawn(second, "existing");
@@ -77,8 +70,8 @@ export async function runBackup(dir: string): Promise<void> {
     await expectStatus(first, /state: ready/);
     const { header } = await second.client.call("Maintenance.Status", {});
     await second.process?.kill();
-    await printed(endpointOf(first), "put written degraded", /OK/);
-    await printed(endpointOf(first), "snapshot backup-status", /newest restorable: revision [2-9]/);
+    await printed(first.endpoint, "put written degraded", /OK/);
+    await printed(first.endpoint, "snapshot backup-status", /newest restorable: revision [2-9]/);
     const dataDir = join(dir, "restored");
     await snapshot("restore", archive, "--data-dir", dataDir, ...memberFlags("n1", { n1: "http://127.0.0.1:1" }));
     const restored = await ServerProcess.start({ binary: bin("etcd"), dataDir });
@@ -93,45 +86,37 @@ export async function runBackup(dir: string): Promise<void> {
     await cluster.run(third, "existing");
     await expectStatus(third, /state: ready/);
     await first.process?.kill();
-    await printed(endpointOf(third), "get written", /degraded/);
+    await printed(third.endpoint, "get written", /degraded/);
   });
 }
 
 /** Two members bootstrap with `--join`. The preferred leader loses its disk, rejoins by itself, and leads again. */
 export async function runJoin(dir: string): Promise<void> {
   mkdirSync(join(dir, "witness"));
-  const ports = await freePorts(4);
-  const peerUrls = [1, 3].map((at) => `http://127.0.0.1:${ports[at]}`).join();
-  const flags = ["--join", peerUrls, "--bootstrap-expect", "2", "--witness-url", `file://${dir}/witness`];
-  const start = (at: number) =>
-    ServerProcess.spawn({
-      binary: bin("etcd"),
-      bootstrapsAlone: false,
-      ports: [ports[2 * at]!, ports[2 * at + 1]!],
-      dataDir: join(dir, `m${at}`),
-      flags: [...flags, "--name", `m${at}`, "--leader-priority", String(at), "--log-level", "info"],
-    });
-  const servers = await Promise.all([start(0), start(1)]);
-  const [other] = servers;
-  const isLeader = async ({ endpoint }: ServerProcess) =>
-    /^etcd_server_is_leader 1$/m.test(await (await fetch(`http://${endpoint}/metrics`)).text()) || undefined;
-  try {
-    await printed(other.endpoint, "witness status", /state: ready/);
-    await servers[1].kill();
-    rmSync(servers[1].dataDir, { recursive: true });
+  const flags = ["--witness-url", `file://${dir}/witness`];
+  const flagsOf = (name: string) => ["--leader-priority", name === "m2" ? "1" : "0"];
+
+  await withCluster({ bootstrapExpect: 2, flags, flagsOf }, async (cluster) => {
+    const other = cluster.member("m1");
+    const preferred = cluster.member("m2");
+    await expectStatus(other, /state: ready/);
+
+    await preferred.process!.kill();
+    rmSync(preferred.dataDir, { recursive: true });
     await printed(other.endpoint, "put written degraded", /OK/);
     await printed(other.endpoint, "doctor", /critical \(witness\)/);
-    servers[1] = await start(1);
-    await eventually("the preferred member leads", () => isLeader(servers[1]), 90_000);
+
+    await cluster.spawn(preferred);
+    await eventually(
+      "the preferred member leads",
+      async () => (await cluster.leader()) === preferred || undefined,
+      90_000,
+    );
     await printed(other.endpoint, "doctor --skip fsync", /OK: The cluster tolerates 1 failure/);
-    await other.kill();
-    await printed(servers[1].endpoint, "get written", /degraded/);
-  } catch (error) {
-    for (const { output } of servers) console.error(output.slice(-6_000));
-    throw error;
-  } finally {
-    await Promise.all(servers.map((server) => server.kill()));
-  }
+
+    await other.process!.kill();
+    await printed(preferred.endpoint, "get written", /degraded/);
+  });
 }
 
 /** A Go member that is added later is ignored until the witness is removed, and then prevents a new one. */
@@ -172,7 +157,7 @@ async function refuseClone(cluster: ProcessCluster, dataDir: string): Promise<vo
 
 /** Runs `etcdctl` once, and checks its exit code and output. */
 async function ctl(member: ClusterMember, line: string, [code, pattern]: readonly [number, RegExp]): Promise<void> {
-  const ran = await attempt("etcdctl", ["--endpoints", endpointOf(member), ...line.split(" ")]);
+  const ran = await attempt("etcdctl", ["--endpoints", member.endpoint, ...line.split(" ")]);
   assert.match(ran.output, pattern);
   assert.equal(ran.code, code, ran.output);
 }

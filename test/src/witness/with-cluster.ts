@@ -11,19 +11,14 @@ export async function withCluster(
   try {
     await scenario(cluster);
   } catch (error) {
-    for (const { name, process } of cluster.members) console.error(`--- ${name}\n${process?.output.slice(-6_000)}`);
+    console.error(cluster.logs);
     throw error;
   } finally {
     await cluster.stop();
   }
 }
 
-/** Returns a member's host and client port. */
-export function endpointOf({ place, ports }: ClusterMember): string {
-  return `${place.host}:${ports[0]}`;
-}
-
 /** Waits until `etcdctl witness status` matches at a member. */
 export function expectStatus(member: ClusterMember, pattern: RegExp): Promise<void> {
-  return printed(endpointOf(member), "witness status", pattern);
+  return printed(member.endpoint, "witness status", pattern);
 }
