@@ -9,12 +9,18 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { eventually, numberOption, parseOptions, SeededRandom } from "../harness/index.ts";
-import { makeCa, makeCert } from "../process/index.ts";
+import {
+  type ClusterMember,
+  eventually,
+  numberOption,
+  ProcessCluster,
+  parseOptions,
+  SeededRandom,
+} from "../harness/index.ts";
 import { buildRelease, releasedCommits, workingTree } from "../upgrade/index.ts";
 import { ApiServer } from "./api-server.ts";
 import { ConfigMapLoad } from "./config-map-load.ts";
-import { SecureCluster, type SecureMember } from "./secure-cluster.ts";
+import { type Etcdctl, etcdctlAsRoot, prepareMutualTls } from "./mutual-tls.ts";
 
 const runFile = promisify(execFile);
 const pageBytes = 4096;
@@ -24,20 +30,20 @@ export async function main(args: readonly string[]): Promise<number> {
   const random = new SeededRandom(numberOption(parseOptions(args, ["seed"]), "seed", 1));
   const release = await buildRelease(releasedCommits.at(-1)!);
   const dir = mkdtempSync(join(tmpdir(), "etcd-kubernetes-"));
-  await makeCa(dir, "ca");
-  for (const name of ["member", "root", "kube-apiserver"]) await makeCert(dir, name, "ca");
-  const [cluster, apiServer] = [await SecureCluster.plan(dir), new ApiServer(dir)];
+  const cluster = await ProcessCluster.plan(3, await prepareMutualTls(dir, "kube-apiserver"));
+  const etcdctl = etcdctlAsRoot(dir);
+  const apiServer = new ApiServer(dir);
   let load: ConfigMapLoad | undefined;
   try {
-    await Promise.all(cluster.members.map((member) => cluster.start(member, release.root)));
-    await enableAuth(cluster);
+    await cluster.runAll({ binary: join(release.root, "bin/etcd") });
+    await enableAuth(cluster.member("m1"), etcdctl);
     await apiServer.start(cluster.members.map(({ clientUrl }) => clientUrl));
     load = new ConfigMapLoad(apiServer);
     await load.expectProgress();
     console.log(`kube-apiserver writes to three members of ${release.commit}`);
     for (const [index, member] of cluster.members.entries()) {
       assert.equal((await member.process!.stop()).code, 0, `${member.name} did not shut down gracefully`);
-      await cluster.start(member, workingTree);
+      await cluster.run(member);
       await load.expectProgress();
       console.log(`${member.name} is upgraded`);
       if (index !== 1) continue;
@@ -46,37 +52,36 @@ export async function main(args: readonly string[]): Promise<number> {
     }
     await load.stop();
     await apiServer.waitUntilReady();
-    const hash = await compareMembers(cluster, await load.expectNothingLost());
+    const hash = await compareMembers(cluster, { etcdctl, names: await load.expectNothingLost() });
     console.log(
       `ok: ${load.acknowledged} acknowledged writes, none lost; ${load.failed} failed; hash ${hash} on all members`,
     );
     return 0;
   } catch (error) {
-    for (const { name, process } of cluster.members) console.error(`${name}: ${process?.output.slice(-3_000)}`);
+    console.error(cluster.logs);
     console.error(error);
     return 1;
   } finally {
     await apiServer.stop();
     await load?.stop();
-    for (const { process } of cluster.members) await process?.kill();
+    await cluster.stop();
     rmSync(dir, { recursive: true, force: true });
   }
 }
 
 /** Both users log in by the common name of their certificate. kube-apiserver compacts, which takes the role root. */
-async function enableAuth(cluster: SecureCluster): Promise<void> {
-  const etcdctl = (...args: string[]) => cluster.etcdctl(cluster.members[0]!, args);
-  await etcdctl("role", "add", "root");
+async function enableAuth(member: ClusterMember, etcdctl: Etcdctl): Promise<void> {
+  await etcdctl(member, ["role", "add", "root"]);
   for (const user of ["root", "kube-apiserver"]) {
-    await etcdctl("user", "add", user, "--no-password");
-    await etcdctl("user", "grant-role", user, "root");
+    await etcdctl(member, ["user", "add", user, "--no-password"]);
+    await etcdctl(member, ["user", "grant-role", user, "root"]);
   }
-  await etcdctl("auth", "enable");
+  await etcdctl(member, ["auth", "enable"]);
 }
 
 async function corruptAndRebuild(
-  cluster: SecureCluster,
-  { member, random }: { readonly member: SecureMember; readonly random: SeededRandom },
+  cluster: ProcessCluster,
+  { member, random }: { readonly member: ClusterMember; readonly random: SeededRandom },
 ): Promise<void> {
   await member.process!.stop();
   const store = join(member.dataDir, "member/store");
@@ -88,7 +93,7 @@ async function corruptAndRebuild(
     content[page * pageBytes + random.below(pageBytes)]! ^= 0xff;
   writeFileSync(file, content);
 
-  const corrupt = await cluster.spawn(member, workingTree);
+  const corrupt = await cluster.spawn(member);
   await eventually(`${member.name} exits on its corrupt store`, async () => !corrupt.alive || undefined, 60_000);
   assert.deepEqual(await corrupt.exited, { code: 1, signal: null });
   for (const expected of [file, "etcdutl rebuild"])
@@ -96,25 +101,26 @@ async function corruptAndRebuild(
   console.log(`${member.name} exits with code 1 on its corrupt store, and names the file and the repair`);
 
   await runFile(join(workingTree, "bin/etcdutl"), ["rebuild", "--data-dir", member.dataDir]);
-  await cluster.start(member, workingTree);
+  await cluster.run(member);
   console.log(`${member.name} is rebuilt from its peers`);
 }
 
 /** Throws unless every member holds exactly these ConfigMaps, has no alarm, and has the same hash; returns the hash. */
-async function compareMembers(cluster: SecureCluster, names: readonly string[]): Promise<number> {
+async function compareMembers(
+  cluster: ProcessCluster,
+  { etcdctl, names }: { readonly etcdctl: Etcdctl; readonly names: readonly string[] },
+): Promise<number> {
   const prefix = "/registry/configmaps/default/";
   for (const member of cluster.members) {
-    const keys = (await cluster.etcdctl(member, ["get", "--prefix", "--keys-only", prefix]))
-      .split("\n")
-      .filter(Boolean);
+    const keys = (await etcdctl(member, ["get", "--prefix", "--keys-only", prefix])).split("\n").filter(Boolean);
     assert.deepEqual(keys, names.map((name) => prefix + name).sort(), `${member.name} holds other ConfigMaps`);
-    assert.equal(await cluster.etcdctl(member, ["alarm", "list"]), "");
+    assert.equal(await etcdctl(member, ["alarm", "list"]), "");
   }
   // kube-apiserver goes on writing and compacting, so the hashes are taken at one revision, and again if a compaction came between.
   return eventually("all members have the same hash", async () => {
-    const { header } = JSON.parse(await cluster.etcdctl(cluster.members[0]!, ["get", "none", "-w", "json"]));
+    const { header } = JSON.parse(await etcdctl(cluster.members[0]!, ["get", "none", "-w", "json"]));
     const args = ["endpoint", "hashkv", "--rev", String(header.revision), "-w", "json"];
-    const outputs = await Promise.all(cluster.members.map((member) => cluster.etcdctl(member, args)));
+    const outputs = await Promise.all(cluster.members.map((member) => etcdctl(member, args)));
     const hashes = outputs.map((output): number => JSON.parse(output)[0].HashKV.hash);
     assert.equal(new Set(hashes).size, 1, `the hashes are ${hashes.join(", ")}`);
     return hashes[0];

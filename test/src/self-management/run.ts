@@ -4,12 +4,29 @@
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ClusterMember, eventually, parseOptions, textOption } from "../harness/index.ts";
-import { ManagedCluster, type ManagedOptions } from "./managed-cluster.ts";
+import {
+  type CheckContext,
+  type ClusterMember,
+  defineSuite,
+  eventually,
+  type ProcessCluster,
+  tlsFilesIn,
+} from "../harness/index.ts";
+import {
+  auditedActions,
+  bootstrap,
+  expectVoters,
+  type Fixture,
+  forget,
+  grow,
+  leave,
+  type ManagedOptions,
+  restartEmpty,
+} from "./membership.ts";
 
-interface Scenario extends Omit<ManagedOptions, "binary"> {
+interface Scenario extends ManagedOptions {
   /** The steps in order, by description. */
-  readonly steps: Readonly<Record<string, (cluster: ManagedCluster) => Promise<void>>>;
+  readonly steps: Readonly<Record<string, (fixture: Fixture) => Promise<void>>>;
 }
 
 const leadsAgainMsMax = 30_000;
@@ -20,19 +37,19 @@ const lifecycle: Scenario = {
   initialCount: 1,
   flagsOf: () => ["--dead-member-timeout", "45s"],
   steps: {
-    "1 member grows to 3": (cluster) => cluster.grow("m2", "m3"),
-    "3 grow to 5": (cluster) => cluster.grow("m4", "m5"),
-    "5 shrink to 3, and the leader is among those that leave": async (cluster) => {
-      await cluster.processes.lead(cluster.member("m5"));
-      await shrink(cluster, ["m4", "m5"]);
+    "1 member grows to 3": (fixture) => grow(fixture, ["m2", "m3"]),
+    "3 grow to 5": (fixture) => grow(fixture, ["m4", "m5"]),
+    "5 shrink to 3, and the leader is among those that leave": async (fixture) => {
+      await fixture.cluster.lead(fixture.cluster.member("m5"));
+      await shrink(fixture, ["m4", "m5"]);
     },
-    "the leader's disk is wiped": async (cluster) => wipe(cluster, await cluster.processes.leader()),
-    "a dead member is replaced": async (cluster) => {
-      const dead = cluster.member("m2");
-      cluster.forget(dead);
+    "the leader's disk is wiped": async (fixture) => wipe(fixture, await fixture.cluster.leader()),
+    "a dead member is replaced": async (fixture) => {
+      const dead = fixture.cluster.member("m2");
+      forget(fixture, dead);
       await dead.process!.kill();
-      await cluster.grow("m6");
-      expectAudited(cluster, /^remove: it has been unreachable/);
+      await grow(fixture, ["m6"]);
+      expectAudited(fixture, /^remove: it has been unreachable/);
     },
   },
 };
@@ -41,8 +58,8 @@ const sample: Scenario = {
   initialCount: 1,
   flagsOf: () => [],
   steps: {
-    "1 member grows to 3": (cluster) => cluster.grow("m2", "m3"),
-    "the leader leaves": (cluster) => shrink(cluster, ["m1"]),
+    "1 member grows to 3": (fixture) => grow(fixture, ["m2", "m3"]),
+    "the leader leaves": (fixture) => shrink(fixture, ["m1"]),
   },
 };
 
@@ -57,64 +74,61 @@ const priority: Scenario = {
   initialCount: 3,
   flagsOf: (name) => (name === "m3" ? ["--leader-priority", "5"] : []),
   steps: {
-    "the preferred member leads": (cluster) => leads(cluster, cluster.member("m3")),
-    "it leads again after a graceful restart": (cluster) => restartPreferred(cluster, "SIGTERM"),
-    "it leads again after a crash": (cluster) => restartPreferred(cluster, "SIGKILL"),
+    "the preferred member leads": ({ cluster }) => leads(cluster, cluster.member("m3")),
+    "it leads again after a graceful restart": (fixture) => restartPreferred(fixture, "SIGTERM"),
+    "it leads again after a crash": (fixture) => restartPreferred(fixture, "SIGKILL"),
     "it never leads while it crashes every 10 s": crashRepeatedly,
   },
 };
 
 /** Runs the scenarios and prints their steps; returns the exit code. */
-export async function main(args: readonly string[], binary: string): Promise<number> {
-  const options = parseOptions(args, ["only", "sample"]);
-  const all = options["sample"] === true ? { sample } : { lifecycle, tls, priority };
-  const chosen = Object.entries(all).filter(([name]) => textOption(options, "only", name) === name);
-  if (chosen.length === 0) throw new Error(`--only takes one of: ${Object.keys(all).join(", ")}`);
-  let code = 0;
-  for (const [name, scenario] of chosen) {
-    const cluster = new ManagedCluster({ ...scenario, binary });
-    try {
-      await cluster.bootstrap();
-      for (const [description, step] of Object.entries(scenario.steps)) {
-        const startedMs = performance.now();
-        await step(cluster);
-        console.log(`${name}: ${description} (${((performance.now() - startedMs) / 1000).toFixed(1)} s)`);
-      }
-      console.log(`ok ${name}: ${await cluster.check()}`);
-    } catch (error) {
-      console.error(`${cluster.logs}\nFAILED ${name}:`, error);
-      code = 1;
-    } finally {
-      await cluster.stop();
-    }
+export const main = defineSuite({
+  name: "self-management",
+  checks: ({ isSample }) =>
+    Object.entries(isSample ? { sample } : { lifecycle, tls, priority }).map(([name, scenario]) => ({
+      name,
+      run: (context) => runScenario(scenario, context),
+    })),
+});
+
+async function runScenario(scenario: Scenario, context: CheckContext): Promise<string> {
+  const fixture = await bootstrap(scenario, context);
+
+  for (const [description, step] of Object.entries(scenario.steps)) {
+    const startedMs = performance.now();
+    await step(fixture);
+    context.print(`${description} (${((performance.now() - startedMs) / 1000).toFixed(1)} s)`);
   }
-  return code;
+
+  return await fixture.workload.check();
 }
 
-async function shrink(cluster: ManagedCluster, names: readonly string[]): Promise<void> {
-  await Promise.all(names.map((name) => cluster.leave(cluster.member(name))));
-  await cluster.expectVoters();
-  expectAudited(cluster, /^promote: it joined/);
-  expectAudited(cluster, /^remove: it was asked to leave/);
+async function shrink(fixture: Fixture, names: readonly string[]): Promise<void> {
+  const { cluster } = fixture;
+  await Promise.all(names.map((name) => leave(fixture, cluster.member(name))));
+  await expectVoters(cluster);
+  expectAudited(fixture, /^promote: it joined/);
+  expectAudited(fixture, /^remove: it was asked to leave/);
 }
 
-async function wipe(cluster: ManagedCluster, member: ClusterMember): Promise<void> {
-  const before = await cluster.expectVoters();
-  await cluster.wipe(member);
-  const after = await cluster.expectVoters();
+async function wipe(fixture: Fixture, member: ClusterMember): Promise<void> {
+  const { cluster } = fixture;
+  const before = await expectVoters(cluster);
+  await restartEmpty(fixture, member);
+  const after = await expectVoters(cluster);
   for (const [name, id] of after) assert.equal(id !== before.get(name), name === member.name, `the ID of ${name}`);
 }
 
-async function turnTlsOn(cluster: ManagedCluster): Promise<void> {
-  const before = await cluster.expectVoters();
-  const { members } = cluster.processes;
-  cluster.usesTls = true;
+async function turnTlsOn({ cluster, dir }: Fixture): Promise<void> {
+  const before = await expectVoters(cluster);
+  const { members } = cluster;
+  cluster.usePeerTls(tlsFilesIn(dir, "peer"));
   for (const member of members.toReversed()) {
     assert.equal((await member.process!.stop()).code, 0);
-    await cluster.start(member);
+    await cluster.spawn(member);
     await member.process!.waitUntilHealthy(startMsMax);
   }
-  assert.deepEqual(await cluster.expectVoters(), before, "every member keeps its ID and its data");
+  assert.deepEqual(await expectVoters(cluster), before, "every member keeps its ID and its data");
   await eventually("all peer URLs are https", async () => {
     const list = await members[0]!.client.call("Cluster.MemberList", {});
     return (
@@ -124,40 +138,41 @@ async function turnTlsOn(cluster: ManagedCluster): Promise<void> {
   });
 }
 
-async function leads(cluster: ManagedCluster, member: ClusterMember): Promise<void> {
-  const isLeading = async () => (await cluster.processes.leader()) === member || sleep(200, undefined);
+async function leads(cluster: ProcessCluster, member: ClusterMember): Promise<void> {
+  const isLeading = async () => (await cluster.leader()) === member || sleep(200, undefined);
   await eventually(`${member.name} leads`, isLeading, 2 * leadsAgainMsMax);
 }
 
 /** Stops the preferred member, and waits for another leader, so that it cannot simply win the election. */
-async function depose(cluster: ManagedCluster, signal: NodeJS.Signals): Promise<ClusterMember> {
+async function depose(cluster: ProcessCluster, signal: NodeJS.Signals): Promise<ClusterMember> {
   const preferred = cluster.member("m3");
   await preferred.process!.kill(signal);
-  await cluster.processes.leader();
+  await cluster.leader();
   return preferred;
 }
 
-async function restartPreferred(cluster: ManagedCluster, signal: NodeJS.Signals): Promise<void> {
+async function restartPreferred(fixture: Fixture, signal: NodeJS.Signals): Promise<void> {
+  const { cluster } = fixture;
   const preferred = await depose(cluster, signal);
   const startedMs = performance.now();
-  await cluster.start(preferred);
+  await cluster.spawn(preferred);
   await preferred.process!.waitUntilHealthy(startMsMax);
   const excusedMs = Math.round(Math.max(0, performance.now() - startedMs - usualStartMs));
   if (excusedMs > 0) console.log(`the machine is busy: ${excusedMs} ms of the process's start are not counted`);
   await leads(cluster, preferred);
   const tookMs = performance.now() - startedMs - excusedMs;
   assert.ok(tookMs <= leadsAgainMsMax, `it took ${Math.round(tookMs)} ms`);
-  expectAudited(cluster, /^transfer-leadership: its priority is 5/);
+  expectAudited(fixture, /^transfer-leadership: its priority is 5/);
 }
 
-async function crashRepeatedly(cluster: ManagedCluster): Promise<void> {
+async function crashRepeatedly({ cluster }: Fixture): Promise<void> {
   const preferred = await depose(cluster, "SIGKILL");
   const id = await eventually("m3 is listed", async () => {
     const { members } = await cluster.member("m1").client.call("Cluster.MemberList", {});
     return BigInt(members.find(({ name }: ClusterMember) => name === preferred.name).ID).toString(16);
   });
   for (let crash = 0; crash < crashCount; crash++) {
-    await cluster.start(preferred);
+    await cluster.spawn(preferred);
     await preferred.process!.waitUntilHealthy(startMsMax);
     await sleep(crashEveryMs);
     await preferred.process!.kill();
@@ -165,12 +180,12 @@ async function crashRepeatedly(cluster: ManagedCluster): Promise<void> {
     assert.doesNotMatch(output, new RegExp(`(elected leader|changed leader from \\w+ to) ${id} `));
     assert.match(output, /elected leader/);
   }
-  await cluster.start(preferred);
-  await cluster.expectVoters();
+  await cluster.spawn(preferred);
+  await expectVoters(cluster);
 }
 
-function expectAudited(cluster: ManagedCluster, pattern: RegExp): void {
-  const actions = cluster.auditedActions();
+function expectAudited(fixture: Fixture, pattern: RegExp): void {
+  const actions = auditedActions(fixture);
   assert.ok(
     actions.some((action) => pattern.test(action)),
     `${pattern} is not audited: ${actions.join("; ")}`,

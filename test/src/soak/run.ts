@@ -8,10 +8,15 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { numberOption, parseOptions, processFigures, usedBytesBelow } from "../harness/index.ts";
-import { SecureCluster, type SecureMember } from "../kubernetes/index.ts";
-import { makeCa, makeCert } from "../process/index.ts";
-import { workingTree } from "../upgrade/index.ts";
+import {
+  type ClusterMember,
+  numberOption,
+  ProcessCluster,
+  parseOptions,
+  processFigures,
+  usedBytesBelow,
+} from "../harness/index.ts";
+import { etcdctlAsRoot, prepareMutualTls } from "../kubernetes/index.ts";
 import { appPrefix, churns, type Identity } from "./churn.ts";
 import { trendOf } from "./leveling.ts";
 
@@ -36,7 +41,7 @@ export async function main(args: readonly string[]): Promise<number> {
   const [minutes, rate] = [numberOption(options, "minutes", 60), numberOption(options, "rate", usualRate)];
   assert.ok(minutes > 0 && rate > 0, "--minutes and --rate must be at least 1");
   const dir = mkdtempSync(join(tmpdir(), "etcd-soak-"));
-  const cluster = await SecureCluster.plan(dir);
+  const cluster = await ProcessCluster.plan(3, await prepareMutualTls(dir, "app"));
   try {
     const password = await startCluster(cluster, dir);
     const gauges = gaugesOf(cluster, dir);
@@ -50,21 +55,19 @@ export async function main(args: readonly string[]): Promise<number> {
     );
     return isOk ? 0 : 1;
   } catch (error) {
-    for (const { name, process } of cluster.members) console.error(`${name}: ${process?.output.slice(-3_000)}`);
+    console.error(cluster.logs);
     console.error(error);
     return 1;
   } finally {
-    await Promise.all(cluster.members.map(async ({ process }) => process?.stop()));
+    await cluster.stop();
     rmSync(dir, { recursive: true, force: true });
   }
 }
 
 /** Starts the members and enables authentication; returns the password of the user `app`. */
-async function startCluster(cluster: SecureCluster, dir: string): Promise<string> {
-  await makeCa(dir, "ca");
-  for (const name of ["member", "root", "app"]) await makeCert(dir, name, "ca");
+async function startCluster(cluster: ProcessCluster, dir: string): Promise<string> {
   for (const name of ["backup", "audit"]) mkdirSync(join(dir, name));
-  const flagsOf = ({ name }: SecureMember) => [
+  const flagsOf = ({ name }: ClusterMember) => [
     ...["--backup-url", `file://${dir}/backup`, "--backup-snapshot-interval", "1m", "--backup-retention", "2m"],
     ...["--audit-log", join(dir, "audit", `${name}.log`), "--audit-log-max-size", "1", "--audit-log-max-backups", "1"],
     ...[
@@ -80,9 +83,7 @@ async function startCluster(cluster: SecureCluster, dir: string): Promise<string
     // A busy machine must not cause an election, which fails the writes in flight.
     ...["--election-timeout", "5000"],
   ];
-  await Promise.all(
-    cluster.members.map((member) => cluster.start(member, workingTree, { moreFlags: flagsOf(member) })),
-  );
+  await Promise.all(cluster.members.map((member) => cluster.run(member, "new", { flags: flagsOf(member) })));
   const password = randomUUID();
   for (const line of [
     "user add root --no-password",
@@ -93,11 +94,11 @@ async function startCluster(cluster: SecureCluster, dir: string): Promise<string
     "user grant-role app app",
     "auth enable",
   ])
-    await cluster.etcdctl(cluster.members[0]!, line.split(" "));
+    await etcdctlAsRoot(dir)(cluster.members[0]!, line.split(" "));
   return password;
 }
 
-function gaugesOf(cluster: SecureCluster, dir: string): Gauge[] {
+function gaugesOf(cluster: ProcessCluster, dir: string): Gauge[] {
   const disk = (name: string, path: string) => ({
     name: `${name}, MiB`,
     noise: 2,
@@ -125,7 +126,7 @@ async function sample(gauges: readonly Gauge[], endMs: number): Promise<void> {
 
 /** Runs every kind of round until `endMs`, against each member in turn; returns how many rounds failed. */
 async function runLoad(
-  cluster: SecureCluster,
+  cluster: ProcessCluster,
   load: { dir: string; password: string; rate: number; endMs: number },
 ): Promise<number> {
   const { dir, password, rate, endMs } = load;
@@ -157,12 +158,12 @@ function reportTrend({ name, noise, samples }: Gauge): boolean {
 }
 
 /** Checks that backup and audit log were at work, and that the WAL, which grows in steps too large for a trend, is within its bound. */
-async function checkFinalState(cluster: SecureCluster, dir: string): Promise<void> {
+async function checkFinalState(cluster: ProcessCluster, dir: string): Promise<void> {
   for (const { name, dataDir, process } of cluster.members) {
     assert.ok(process?.alive, `${name} has exited`);
     const segments = readdirSync(join(dataDir, "member/wal")).filter((file) => file.endsWith(".wal"));
     assert.ok(segments.length <= maxWals + 1, `${name} has ${segments.length} WAL segments`);
   }
   for (const name of ["backup", "audit"]) assert.ok(usedBytesBelow(join(dir, name)) > 0, `${name} is empty`);
-  console.log(await cluster.etcdctl(cluster.members[0]!, ["snapshot", "backup-status", "--cluster"]));
+  console.log(await etcdctlAsRoot(dir)(cluster.members[0]!, ["snapshot", "backup-status", "--cluster"]));
 }
