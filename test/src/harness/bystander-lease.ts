@@ -1,16 +1,24 @@
 /**
  * The bystander's lease and the lock on it. A renewal goes to one member, and to the next whenever it is not acknowledged within an
- * eighth of the TTL. A loss is a problem only if all recent renewals were sent on time.
+ * eighth of the TTL. A loss is excused only if the TTL of the last acknowledged renewal has passed, and a renewal after it was late.
  */
+import { status } from "@grpc/grpc-js";
 import type { BystanderView, Contact } from "./bystander-view.ts";
 import type { Message, Stream } from "./etcd-client.ts";
-
-/** How long after a late renewal a loss is excused, beyond the TTL: the revocation must be committed, and then noticed. */
-const noticeMs = 5_000;
 
 interface Held {
   readonly id: string;
   readonly key: Buffer;
+  /** Whether the key has been written. */
+  isLocked: boolean;
+  /** When the last acknowledged renewal, or the grant, was sent. The lease cannot expire within a TTL of this time. */
+  confirmedMs: number;
+}
+
+/** A keep-alive stream, and the times at which its unacknowledged renewals were sent, oldest first. */
+interface Renewals {
+  readonly stream: Stream;
+  readonly sentMs: number[];
 }
 
 /** Holds a lock, and acquires it again after each loss. */
@@ -19,7 +27,7 @@ export class BystanderLease {
   renewalCount = 0;
   readonly #view: BystanderView;
   readonly #ttlMs: number;
-  readonly #streams = new Map<Contact, Stream>();
+  readonly #streams = new Map<Contact, Renewals>();
   #held: Held | undefined;
   #isAcquiring = false;
   #contact: Contact | undefined;
@@ -36,25 +44,30 @@ export class BystanderLease {
 
   /** Whether the lock was acquired, and no loss has been noticed since. */
   get isHeld(): boolean {
-    return this.#held !== undefined;
+    return this.#held?.isLocked === true;
   }
 
   /** Sends a renewal if one is due. */
   tick(): void {
-    if (this.#held === undefined) return void this.#acquire();
+    if (!this.isHeld) void this.#acquire();
+    if (this.#held === undefined || this.#overdueMs < 0) return;
+
     const isPending = this.#pendingSinceMs !== undefined;
-    if (this.#overdueMs < 0) return;
     if (isPending || this.#contact === undefined) this.#contact = this.#view.after(this.#contact);
     this.#noteLateness();
     this.#pendingSinceMs ??= this.#view.nowMs;
     this.#sentMs = performance.now();
-    this.#streamTo(this.#contact).write({ ID: this.#held.id });
+
+    const { stream, sentMs } = this.#renewalsAt(this.#contact);
+    sentMs.push(this.#sentMs);
+    stream.write({ ID: this.#held.id });
   }
 
   /** Reads the lock's key. Resolves to false if no member responded. */
   async checkLock(): Promise<boolean> {
     const held = this.#held;
-    if (held === undefined) return true;
+    if (held?.isLocked !== true) return true;
+
     const response = await this.#view.call("KV.Range", { key: held.key });
     if (response?.kvs.length === 0) this.#lose(held, "lost lock: its key is gone");
     return response !== undefined;
@@ -70,37 +83,55 @@ export class BystanderLease {
 
   async #acquire(): Promise<void> {
     if (this.#isAcquiring) return;
+
     this.#isAcquiring = true;
-    const askedMs = performance.now();
-    const lease = await this.#view.call("Lease.LeaseGrant", { TTL: this.#ttlMs / 1_000 });
-    if (lease !== undefined) {
-      // The key that etcd's lock recipe writes.
-      const key = this.#view.key(`lock/${BigInt(lease.ID).toString(16)}`);
-      // Renewals begin only after this put, so the lease may expire while it waits.
-      const mayHaveExpired = () => performance.now() - askedMs > this.#ttlMs;
-      const put = await this.#view.call("KV.Put", { key, lease: lease.ID }, mayHaveExpired);
-      if (put !== undefined) this.#held = { id: lease.ID, key };
-      this.#sentMs = askedMs;
-    }
+    this.#held ??= await this.#grant();
+    if (this.#held !== undefined) await this.#lock(this.#held);
     this.#isAcquiring = false;
   }
 
-  #streamTo(contact: Contact): Stream {
-    const known = this.#streams.get(contact);
-    if (known !== undefined) return known;
-    const stream = contact.client.stream("Lease.LeaseKeepAlive");
-    this.#streams.set(contact, stream);
-    stream.on("data", (response: Message) => this.#receive(contact, response));
-    stream.on("error", (error) => this.#view.failed(`renewal at ${contact.endpoint}`, error));
-    stream.on("status", () => this.#streams.delete(contact));
-    return stream;
+  async #grant(): Promise<Held | undefined> {
+    this.#sentMs = performance.now();
+    const lease = await this.#view.call("Lease.LeaseGrant", { TTL: this.#ttlMs / 1_000 });
+    if (lease === undefined) return undefined;
+
+    // The key that etcd's lock recipe writes.
+    const key = this.#view.key(`lock/${BigInt(lease.ID).toString(16)}`);
+    return { id: lease.ID, key, isLocked: false, confirmedMs: this.#sentMs };
   }
 
-  #receive(contact: Contact, { ID, TTL }: Message): void {
+  /** Writes the lock's key. The lease is renewed meanwhile, so a slow write cannot let it expire. */
+  async #lock(held: Held): Promise<void> {
+    const response = await this.#view.call("KV.Put", { key: held.key, lease: held.id }, ({ code }) => {
+      if (code !== status.NOT_FOUND) return false;
+      this.#lose(held, "lost lease: it was gone before the lock was acquired");
+      return true;
+    });
+    held.isLocked = response !== undefined;
+  }
+
+  #renewalsAt(contact: Contact): Renewals {
+    const known = this.#streams.get(contact);
+    if (known !== undefined) return known;
+
+    const stream = contact.client.stream("Lease.LeaseKeepAlive");
+    const renewals: Renewals = { stream, sentMs: [] };
+    this.#streams.set(contact, renewals);
+    // A member responds to the renewals of a stream in order.
+    stream.on("data", (response: Message) => this.#receive(contact, { ...response, sentMs: renewals.sentMs.shift() }));
+    stream.on("error", (error) => this.#view.failed(`renewal at ${contact.endpoint}`, error));
+    stream.on("status", () => this.#streams.delete(contact));
+    return renewals;
+  }
+
+  #receive(contact: Contact, { ID, TTL, sentMs }: Message): void {
     const held = this.#held;
     if (held === undefined || held.id !== ID) return;
     if (Number(TTL) <= 0) return this.#lose(held, `lost lease: ${contact.endpoint} does not know it`);
+
+    held.confirmedMs = Math.max(held.confirmedMs, sentMs);
     if (this.#pendingSinceMs === undefined) return;
+
     this.#measure(this.#pendingSinceMs);
     this.renewalCount++;
     this.#contact = contact;
@@ -126,7 +157,11 @@ export class BystanderLease {
     this.#held = undefined;
     this.#noteLateness();
     if (this.#pendingSinceMs !== undefined) this.#measure(this.#pendingSinceMs);
-    if (performance.now() - this.#lateMs > this.#ttlMs + noticeMs) this.#view.complain(text);
-    else this.#view.excuse(`${text}, after a renewal that was sent late`);
+
+    const ageMs = performance.now() - held.confirmedMs;
+    const loss = `${text}, ${ageMs.toFixed(0)} ms after the last acknowledged renewal`;
+    const wasLate = this.#lateMs > held.confirmedMs;
+    if (wasLate && ageMs >= this.#ttlMs) this.#view.excuse(`${loss}; a later one was not sent on time`);
+    else this.#view.complain(loss);
   }
 }

@@ -57,8 +57,8 @@ async function probe(contact: Contact): Promise<void> {
   }
   if (contact.health === "healthy") contact.health = "unhealthy";
   const isOutage = status === undefined || status === 503;
-  if (!isOutage || view.options.expectsFaults !== true)
-    view.complain(`refusal: /health at ${contact.endpoint}: ${status ?? "no response"}`);
+  if (isOutage && view.options.expectsFaults === true) view.outageCount++;
+  else view.complain(`refusal: /health at ${contact.endpoint}: ${status ?? "no response"}`);
 }
 
 function checkOutage(): void {
@@ -85,7 +85,8 @@ async function finish(): Promise<BystanderReport> {
   await lease.release();
   const { slowestRenewalMs, renewalCount } = lease;
   const eventCount = watches.reduce((sum, watch) => sum + watch.eventCount, 0);
-  return { problems: view.problems, excused: view.excused, slowestRenewalMs, renewalCount, eventCount };
+  const { problems, excused, outageCount, pausedMs } = view;
+  return { problems, excused, outageCount, pausedMs, slowestRenewalMs, renewalCount, eventCount };
 }
 
 // Loading `fetch` and connecting take long enough to make the first renewal late.

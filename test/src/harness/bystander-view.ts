@@ -1,15 +1,12 @@
 /** The bystander's view of a cluster: a connection to each member, a clock that omits its own pauses, and the record of problems. */
-import { status } from "@grpc/grpc-js";
 import type { BystanderOptions } from "./bystander.ts";
 import { EtcdClient, type Message } from "./etcd-client.ts";
+import { isOutage } from "./outage.ts";
 
 /** Interval at which the bystander does whatever is due. */
 export const tickMs = 50;
 const callTimeoutMs = 5_000;
 const linesMax = 100;
-const outageCodes: readonly number[] = [status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED];
-/** Outages that etcd reports with the status Unknown or Internal, and grpc-js's text for a connection that was reset. */
-const outageTexts = /deadline exceeded|context canceled|stopped|proposal dropped|not (a primary|leader)|RST_STREAM/;
 
 /** One member, and the result of its last health probe. */
 export interface Contact {
@@ -25,7 +22,10 @@ export class BystanderView {
   readonly excused: string[] = [];
   /** The current members; the list is never empty. */
   contacts: readonly Contact[] = [];
-  #tickedMs = performance.now();
+  /** Requests and probes that failed while faults were expected. */
+  outageCount = 0;
+  readonly #startedMs = performance.now();
+  #tickedMs = this.#startedMs;
   #ranMs = 0;
 
   constructor(options: BystanderOptions) {
@@ -36,6 +36,11 @@ export class BystanderView {
   /** Time for which the bystander has run. A pause of its thread counts as two ticks at most. */
   get nowMs(): number {
     return this.#ranMs + Math.min(performance.now() - this.#tickedMs, 2 * tickMs);
+  }
+
+  /** Time that `nowMs` has left out, and in which no deadline of the bystander ran. */
+  get pausedMs(): number {
+    return Math.max(0, performance.now() - this.#startedMs - this.nowMs);
   }
 
   /** Keeps `nowMs` running; to be called every `tickMs`. */
@@ -66,23 +71,23 @@ export class BystanderView {
     return this.contacts[(index + 1) % this.contacts.length]!;
   }
 
-  /** Calls a method at a healthy member if there is one. Resolves to undefined if that fails, and records a refusal unless `isExcused`. */
-  async call(method: string, request: Message, isExcused = () => false): Promise<Message> {
+  /** Calls a method at a healthy member if there is one. Resolves to undefined if that fails, and records a refusal unless `handle` returns true. */
+  async call(method: string, request: Message, handle?: (error: Message) => boolean): Promise<Message> {
     const healthy = this.contacts.filter(({ health }) => health === "healthy");
     const choice = healthy.length > 0 ? healthy : this.contacts;
     const contact = choice[Math.floor(this.nowMs / tickMs) % choice.length]!;
     try {
       return await contact.client.call(method, request, callTimeoutMs);
     } catch (error) {
-      if (!isExcused()) this.failed(`${method} at ${contact.endpoint}`, error);
+      if (handle?.(error) !== true) this.failed(`${method} at ${contact.endpoint}`, error);
       return undefined;
     }
   }
 
   /** Records a failed request as a refusal, unless it shows an outage and faults are expected. */
   failed(what: string, error: Message): void {
-    const isOutage = outageCodes.includes(error.code) || outageTexts.test(String(error));
-    if (!isOutage || this.options.expectsFaults !== true) this.complain(`refusal: ${what}: ${String(error)}`);
+    if (this.options.expectsFaults === true && isOutage(error)) this.outageCount++;
+    else this.complain(`refusal: ${what}: ${String(error)}`);
   }
 
   /** Records a problem, with the time of day. */
@@ -92,7 +97,8 @@ export class BystanderView {
 
   /** Records a loss that is not the cluster's fault. */
   excuse(text: string): void {
-    record(this.excused, text);
+    if (this.excused.length < linesMax) record(this.excused, text);
+    else this.complain(`more than ${linesMax} excuses: ${text}`);
   }
 }
 

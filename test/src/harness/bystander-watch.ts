@@ -87,9 +87,12 @@ export class BystanderWatch {
     const stream = this.#stream;
     this.#stream = undefined;
     stream?.cancel();
-    if (Number(compactRevision) === 0) return view.failed(`watch at ${endpoint}`, cancelReason);
+    if (Number(compactRevision) === 0) return view.complain(`refusal: watch at ${endpoint}: ${cancelReason}`);
+
     const text = `missed event: ${endpoint} has compacted at ${compactRevision}, and the watch was at ${this.revision}`;
-    if (view.options.expectsFaults === true && Number(compactRevision) > this.revision) view.excuse(text);
+    // A watch can start at the compacted revision itself.
+    const isNextGone = Number(compactRevision) > this.revision + 1;
+    if (view.options.expectsFaults === true && isNextGone) view.excuse(text);
     else view.complain(text);
     this.revision = Math.max(this.revision, Number(compactRevision) - 1);
     this.#version = undefined;

@@ -20,8 +20,8 @@ describe("Bystander", { concurrency: true }, () => {
   it("reports a lost lock, and a gap in its events", async () => {
     const bystander = await start("b/");
     await client.call("KV.DeleteRange", { key: Buffer.from("b/"), rangeEnd: Buffer.from("b0") });
-    const { problems, excused } = await bystander.stop();
-    assert.match([...problems, ...excused].join("\n"), /lost lock/);
+    const { problems } = await bystander.stop();
+    assert.match(problems.join("\n"), /lost lock/);
     assert.match(problems.join("\n"), /missed event/);
   });
 });

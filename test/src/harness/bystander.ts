@@ -2,8 +2,8 @@
  * A well-behaved client that takes no part in what a suite does to a cluster, and must not suffer from it. It renews a short lease on
  * time, holds a lock on that lease, writes a counter, watches the counter on every member, and probes their health.
  *
- * It runs in a thread of its own, so that the suite's load does not delay it. If the machine delays it anyway, a lost lease is not
- * held against the cluster.
+ * It runs in a thread of its own, so that the suite's load does not delay it. If the machine delays it anyway, a lease that may have
+ * expired for that reason is counted, but not held against the cluster.
  */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -31,6 +31,10 @@ export interface BystanderReport {
   readonly problems: readonly string[];
   /** Losses that are not held against the cluster, with the reason. */
   readonly excused: readonly string[];
+  /** Requests and probes that found a member unavailable, which `expectsFaults` allows. */
+  readonly outageCount: number;
+  /** Time in which the bystander's thread did not run. */
+  readonly pausedMs: number;
   /** Longest time from a renewal to its acknowledgement by any member, without the time in which the bystander did not run. */
   readonly slowestRenewalMs: number;
   readonly renewalCount: number;
@@ -83,5 +87,6 @@ export class Bystander {
 export function describeBystander(report: BystanderReport): string {
   const { problems, excused, slowestRenewalMs, renewalCount, eventCount } = report;
   const renewals = `${renewalCount} renewals, the slowest ${slowestRenewalMs.toFixed(0)} ms`;
-  return `bystander: ${problems.length} problems, ${excused.length} excused, ${renewals}, ${eventCount} events`;
+  const tolerated = `${excused.length} excused, ${report.outageCount} requests failed in outages, paused for ${report.pausedMs.toFixed(0)} ms`;
+  return `bystander: ${problems.length} problems, ${tolerated}, ${renewals}, ${eventCount} events`;
 }

@@ -9,6 +9,7 @@ export { encodeNodeLease, encodePod, nodeLeaseKey, podKey } from "./kubernetes-o
 export { Link } from "./link.ts";
 export { NameServer, type Service } from "./name-server.ts";
 export { numberOption, type Options, parseOptions, textOption } from "./options.ts";
+export { isOutage } from "./outage.ts";
 export {
   PostgresProcess,
   type PostgresSettings,
