@@ -3,18 +3,36 @@
  */
 export type {
   AlarmReport,
+  /** @deprecated Use `AlarmReport`. */
+  AlarmReport as AlarmAnswer,
   ChangeReport,
+  /** @deprecated Use `ChangeReport`. */
+  ChangeReport as ChangeAnswer,
   ChangesReport,
+  /** @deprecated Use `ChangesReport`. */
+  ChangesReport as ChangesAnswer,
   ChildReport,
+  /** @deprecated Use `ChildReport`. */
+  ChildReport as ChildAnswer,
   ClusterEvent,
   ClusterReport,
+  /** @deprecated Use `ClusterReport`. */
+  ClusterReport as ClusterAnswer,
   FigureName,
   HistoryReport,
+  /** @deprecated Use `HistoryReport`. */
+  HistoryReport as HistoryAnswer,
   LockKey,
   LockReport,
+  /** @deprecated Use `LockReport`. */
+  LockReport as LockAnswer,
   MemberSummary,
+  /** @deprecated Use `MemberSummary`. */
+  MemberSummary as MemberAnswer,
   SlowRequest,
   WatchedReport,
+  /** @deprecated Use `WatchedReport`. */
+  WatchedReport as WatchedAnswer,
 } from "./api/dashboard/index.ts";
 export { createOpsMember } from "./api/ops/index.ts";
 export {
@@ -65,6 +83,8 @@ export {
   type PeerReceiver,
   type PeerRequest,
   type PeerResponse,
+  /** @deprecated Use `PeerResponse`. */
+  type PeerResponse as PeerAnswer,
   type Random,
   silentLogger,
   type Timer,

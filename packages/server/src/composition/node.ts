@@ -6,6 +6,8 @@ export {
   handleDaemonSignals,
   NodeClock,
   notifyServiceManager,
+  /** @deprecated Use `notifyServiceManager`. */
+  notifyServiceManager as tellServiceManager,
   openArchive,
   openWitnessStore,
   PinoLogger,
