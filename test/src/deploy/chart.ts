@@ -12,7 +12,7 @@ import { until } from "./local-pods.ts";
 import { imagePath, output } from "./programs.ts";
 
 /** Release 1.0.0. The long hash gives it a build directory of its own, because the upgrade suite may run at the same time. */
-const firstChart = { commit: "0fb3d1fb67ec", hasAuth: true, isStoreMigrated: false };
+const firstChart = { commit: "0fb3d1fb", hasAuth: true, isStoreMigrated: false };
 
 /** The API server and the S3 server of a scenario. */
 interface Stage {

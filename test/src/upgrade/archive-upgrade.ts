@@ -29,17 +29,17 @@ export async function checkArchiveUpgrade(release: Release): Promise<string> {
     let early!: Hashed;
     return await checkRollingUpgrade(release, {
       flags: ["--backup-url", source.url, "--backup-interval", "200ms", "--backup-snapshot-interval", "5s", ...key],
-      async before({ members }) {
+      async before({ cluster: { members } }) {
         await replicas.run(replica, "new", { binary: join(release.root, "bin/etcd") });
         early = await hashOf(members[0]!);
         await expectOn(replica, early);
         await replica.process!.stop();
         await replicas.run(replica, "new", { binary: join(workingTree, "bin/etcd") });
       },
-      async after({ members }) {
+      async after({ cluster: { members }, supervisor }) {
         const final = await hashOf(members[0]!);
         await expectOn(replica, final);
-        await Promise.all(members.map(({ process }) => process!.stop()));
+        await Promise.all(members.map((member) => supervisor.stop(member)));
         await expectInArchive(source, [early, final]);
         expectEncrypted(join(folder, "archive"));
         await promote(replica);

@@ -22,16 +22,13 @@ interface Session {
 export async function checkDataDirectory(release: Release, signal: "SIGTERM" | "SIGKILL"): Promise<string> {
   const dataDir = mkdtempSync(join(tmpdir(), "etcd-upgrade-"));
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
-  const flags = ["--snapshot-count", "30", "--bcrypt-cost", "4"];
+  const flags = ["--snapshot-count", "30", "--bcrypt-cost", "4", "--log-level", "info"];
   const during = async <T>(root: string, work: (session: Session) => Promise<T>): Promise<T> => {
     const binary = join(root, "bin/etcd");
     const server = await ServerProcess.spawn({ binary, dataDir, ports: [clientPort, peerPort], flags });
     const client = new EtcdClient(server.endpoint);
     try {
       return await work({ server, client, hasAuth: release.hasAuth });
-    } catch (error) {
-      console.error(server.output.slice(-2_000));
-      throw error;
     } finally {
       client.close();
       await server.kill(signal);

@@ -1,4 +1,5 @@
 /** Upgrades three servers of a release on one PostgreSQL journal, one at a time, under v2 and v3 writes with simple tokens. */
+import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type ClusterMember, PostgresProcess, ProcessCluster, startJournalServer } from "../harness/index.ts";
 import { type Release, workingTree } from "./releases.ts";
@@ -10,6 +11,7 @@ const flags = [
   "--snapshot-count=40",
   "--snapshot-catchup-entries=10",
   "--journal-checkpoint-interval=0s",
+  "--log-level=info",
   "--bcrypt-cost=4",
 ];
 
@@ -34,7 +36,8 @@ export async function checkJournalUpgrade(release: Release): Promise<string> {
     load = new WriteLoad(cluster.members, lease);
     await load.expectProgress();
     for (const member of [...cluster.members]) {
-      await member.process!.stop();
+      const { code } = await member.process!.kill("SIGTERM");
+      assert.equal(code, 0, `${member.name} did not shut down gracefully`);
       await load.expectProgress();
       await run(member, workingTree);
       // A login on the new release must work on the old one too.
@@ -45,9 +48,6 @@ export async function checkJournalUpgrade(release: Release): Promise<string> {
     const added = await cluster.plan("s4");
     await run(added, workingTree);
     return await compareMembers({ cluster, load, lease });
-  } catch (error) {
-    for (const { name, process } of cluster.members) console.error(`${name}: ${process?.output.slice(-2_000)}`);
-    throw error;
   } finally {
     await load?.stop();
     await cluster.stop();

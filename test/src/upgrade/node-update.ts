@@ -50,7 +50,7 @@ export async function checkNodeUpdate(release: Release): Promise<string> {
 }
 
 /** Installs a release of Node 20 other than the running one from npm, once; returns the directory of its executable. */
-async function installOtherNode(): Promise<{ version: string; bin: string }> {
+export async function installOtherNode(): Promise<{ version: string; bin: string }> {
   const version = process.versions.node === "20.19.0" ? "20.19.1" : "20.19.0";
   const prefix = join(cacheDir, `node-${version}`);
   const platform = `${process.platform}-${process.arch}`;

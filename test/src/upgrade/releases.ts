@@ -4,7 +4,17 @@
  */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -19,22 +29,36 @@ export const workingTree: string = fileURLToPath(new URL("../../..", import.meta
 /** Where builds and downloads are cached between runs. */
 export const cacheDir: string = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "etcd-ts");
 
+/** The first two releases can exit with this message whenever they have installed a snapshot. */
+const knownCrash = "No transaction to renew";
+
 /** Every released commit, oldest first; add a row for each release. */
 export const releasedCommits = [
-  { commit: "0d187ec", hasAuth: false, isStoreMigrated: true },
-  { commit: "b838e57", hasAuth: true, isStoreMigrated: true },
+  { commit: "0d187ec", hasAuth: false, isStoreMigrated: true, knownCrash },
+  { commit: "b838e57", hasAuth: true, isStoreMigrated: true, knownCrash },
   { commit: "5e95a8c7", hasAuth: true, isStoreMigrated: false },
+  { commit: "0fb3d1fb", hasAuth: true, isStoreMigrated: false },
+  { commit: "0a243e62", hasAuth: true, isStoreMigrated: false },
 ] as const;
 
+/** A built tree, from which members can be started. */
+export interface Build {
+  /** The directory with its sources, `bin/` and build output. */
+  readonly root: string;
+  /** The message of a crash that a later release has fixed. */
+  readonly knownCrash?: string;
+}
+
+/** The build that every upgrade ends with. */
+export const upgraded: Build = { root: workingTree };
+
 /** A released commit that has been built. */
-export interface Release {
+export interface Release extends Build {
   readonly commit: string;
   /** Whether it serves the v3 Auth service. */
   readonly hasAuth: boolean;
   /** Whether the working tree converts its store to a format that it cannot read. */
   readonly isStoreMigrated: boolean;
-  /** The directory with its sources, `bin/` and build output. */
-  readonly root: string;
 }
 
 interface LockedPackage {
@@ -55,7 +79,8 @@ export async function buildRelease(released: Omit<Release, "root">): Promise<Rel
     mkdirSync(root, { recursive: true });
     await extract(released.commit, root);
     await installDependencies(root);
-    await compile(root);
+    await transpile(root);
+    await bundle(root);
     writeFileSync(stamp, "");
   }
   return { ...released, root };
@@ -70,33 +95,75 @@ async function extract(commit: string, root: string): Promise<void> {
   rmSync(archive);
 }
 
+/** Gives the release the run-time dependencies of its lock file, and the build tools of the working tree. */
 async function installDependencies(root: string): Promise<void> {
   const current = lockedPackages(workingTree);
   const isShared = Object.entries(lockedPackages(root)).every(
     ([path, { version, dev, link }]) =>
       !path.includes("node_modules/") || dev === true || link === true || current[path]?.version === version,
   );
+
   if (!isShared) {
-    await runFile("npm", ["ci", "--ignore-scripts", "--no-audit", "--no-fund"], { cwd: root, timeout: buildTimeoutMs });
-    return;
+    const args = ["ci", "--omit=dev", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
+    await runFile("npm", args, { cwd: root, timeout: buildTimeoutMs });
   }
-  const own = join(root, "node_modules/@etcd-ts");
-  mkdirSync(own, { recursive: true });
-  for (const name of readdirSync(join(workingTree, "node_modules"))) {
-    if (name !== "@etcd-ts") symlinkSync(join(workingTree, "node_modules", name), join(root, "node_modules", name));
+
+  linkMissing(join(root, "packages"), join(root, "node_modules/@etcd-ts"));
+  linkMissing(join(workingTree, "node_modules"), join(root, "node_modules"));
+}
+
+/** Adds a symbolic link to `folder` for each entry of `source` that it lacks. */
+function linkMissing(source: string, folder: string): void {
+  mkdirSync(folder, { recursive: true });
+  for (const name of readdirSync(source)) {
+    if (!existsSync(join(folder, name))) symlinkSync(join(source, name), join(folder, name));
   }
-  for (const name of readdirSync(join(root, "packages"))) symlinkSync(join(root, "packages", name), join(own, name));
 }
 
 function lockedPackages(root: string): Record<string, LockedPackage> {
   return JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")).packages;
 }
 
-/** Runs the release's own build steps, without its type check and its test suites. */
-async function compile(root: string): Promise<void> {
-  const node = (...args: string[]) => runFile(process.execPath, args, { cwd: root, timeout: buildTimeoutMs });
-  const projects = readdirSync(join(root, "packages")).map((name) => `packages/${name}`);
-  await node(join(workingTree, "node_modules/typescript-native/bin/tsc"), "-b", "--noCheck", ...projects);
+/** Emits the JavaScript of the release's own build. It leaves out tests, source maps and everything that needs the type checker. */
+async function transpile(root: string): Promise<void> {
+  const project = {
+    extends: "./tsconfig.base.json",
+    include: ["packages/*/src"],
+    exclude: ["**/*.test.ts", "**/testing", "packages/dashboard"],
+    compilerOptions: {
+      rootDir: "packages",
+      outDir: "emitted",
+      noCheck: true,
+      noResolve: true,
+      types: [],
+      composite: false,
+      declaration: false,
+      declarationMap: false,
+      sourceMap: false,
+    },
+  };
+  writeFileSync(join(root, "tsconfig.json"), JSON.stringify(project));
+  await runNode(root, [join(workingTree, "node_modules/typescript-native/bin/tsc")]);
+
+  for (const name of readdirSync(join(root, "emitted"))) {
+    const folder = join(root, "packages", name);
+    renameSync(join(root, "emitted", name, "src"), join(folder, "dist"));
+
+    // Only the exported names are read from declarations, so each source file stands in for its own.
+    for (const file of readdirSync(join(folder, "dist"), { recursive: true, encoding: "utf8" })) {
+      if (!file.endsWith(".js")) continue;
+      const stem = file.slice(0, -".js".length);
+      linkSync(join(folder, "src", `${stem}.ts`), join(folder, "dist", `${stem}.d.ts`));
+    }
+  }
+}
+
+/** Builds the dashboard and `dist/` with the release's own scripts. */
+async function bundle(root: string): Promise<void> {
   const page = existsSync(join(root, "scripts/page.mjs")) ? '(await import("./scripts/page.mjs")).buildPage();' : "";
-  await node("--input-type=module", "--eval", `${page} (await import("./scripts/bundle.mjs")).bundle();`);
+  await runNode(root, ["--input-type=module", "--eval", `${page} (await import("./scripts/bundle.mjs")).bundle();`]);
+}
+
+async function runNode(cwd: string, args: readonly string[]): Promise<void> {
+  await runFile(process.execPath, args, { cwd, timeout: buildTimeoutMs });
 }

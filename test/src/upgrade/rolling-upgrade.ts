@@ -3,101 +3,128 @@
  * and with a new leader, and has snapshots sent in both directions.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type ClusterMember, eventually, ProcessCluster, snapshotsSentBy } from "../harness/index.ts";
-import { type Release, workingTree } from "./releases.ts";
+import {
+  type ClusterMember,
+  type ClusterOptions,
+  eventually,
+  isOutage,
+  type Message,
+  ProcessCluster,
+  snapshotsSentBy,
+} from "../harness/index.ts";
+import { type Build, type Release, upgraded } from "./releases.ts";
+import { Supervisor } from "./supervisor.ts";
 import { requestV2, rootPassword } from "./v2-requests.ts";
 import { WriteLoad } from "./write-load.ts";
 
-const upgraded = join(workingTree, "bin/etcd");
 const snapshotCount = 40;
+const commonFlags = [`--snapshot-count=${snapshotCount}`, "--snapshot-catchup-entries=10", "--log-level=info"];
+const attemptsMax = 4;
 
 /** The cluster under test, and what runs against it. */
-interface Stage {
+export interface Stage {
   readonly release: Release;
   readonly cluster: ProcessCluster;
+  readonly supervisor: Supervisor;
   readonly load: WriteLoad;
   readonly lease: string;
 }
 
-/** A feature that is in use during the upgrade: its flags, and its checks on the old and on the upgraded cluster. */
+/** A feature that is in use during the upgrade: its settings, and its checks on the old and on the upgraded cluster. */
 export interface Feature {
-  readonly flags: readonly string[];
-  before(cluster: ProcessCluster): Promise<void>;
-  after(cluster: ProcessCluster): Promise<void>;
+  readonly flags?: readonly string[];
+  readonly cluster?: Pick<ClusterOptions, "bootstrapExpect" | "place">;
+  /** The number of members. Any other than three needs its own `upgrade`. */
+  readonly size?: number;
+  readonly before?: (stage: Stage) => Promise<void>;
+  readonly upgrade?: (stage: Stage) => Promise<void>;
+  readonly after?: (stage: Stage) => Promise<void>;
 }
 
-/** Runs the upgrade; throws when a write is rejected or lost, or the members differ. Returns a summary. */
-export async function checkRollingUpgrade(release: Release, feature?: Feature): Promise<string> {
-  const keys = mkdtempSync(join(tmpdir(), "etcd-upgrade-"));
-  writeFileSync(join(keys, "jwt"), "signing key of the upgrade suite");
-  const flags = [
-    "--snapshot-count",
-    String(snapshotCount),
-    "--snapshot-catchup-entries",
-    "10",
-    ...(feature?.flags ?? []),
-  ];
-  // Unlike simple tokens, these stay valid when a member restarts.
-  const jwt = `jwt,priv-key=${join(keys, "jwt")},sign-method=HS256,ttl=1h`;
-  if (release.hasAuth) flags.push("--auth-token", jwt, "--bcrypt-cost", "4");
-  const cluster = new ProcessCluster({ binary: join(release.root, "bin/etcd"), flags });
+/** Runs the upgrade; throws when a member crashes, a write is rejected or lost, or the members differ. Returns a summary. */
+export async function checkRollingUpgrade(release: Release, feature: Feature = {}): Promise<string> {
+  const cluster = await planCluster(release, feature);
+  const supervisor = new Supervisor(cluster);
   let load: WriteLoad | undefined;
+
   try {
-    for (const name of ["m1", "m2", "m3"]) await cluster.plan(name);
-    await Promise.all(cluster.members.map((member) => cluster.run(member)));
+    await Promise.all(cluster.members.map((member) => supervisor.start(member, release)));
     if (release.hasAuth) await enableAuth(cluster);
-    const { ID: lease } = await cluster.members[0]!.client.call("Lease.LeaseGrant", { TTL: 3600 });
+    const { ID: lease } = await callWithRetries(cluster.members[0]!, "Lease.LeaseGrant", { TTL: 3600 });
+
     load = new WriteLoad(cluster.members, lease);
-    const stage = { release, cluster, load, lease };
-    await feature?.before(cluster);
-    await upgradeAll(stage);
-    await load.stop();
-    if (!release.hasAuth) await enableAuth(cluster);
-    const summary = await compareMembers(stage);
-    await feature?.after(cluster);
-    return summary;
-  } catch (error) {
-    for (const { name, process } of cluster.members) console.error(`${name}: ${process?.output.slice(-2_000)}`);
-    throw error;
+    const stage = { release, cluster, supervisor, load, lease };
+    const summary = await Promise.race([upgradeAndCompare(stage, feature), supervisor.failed]);
+    return release.knownCrash === undefined
+      ? summary
+      : `${summary}, ${supervisor.crashes.length} known crashes of the release`;
   } finally {
+    supervisor.close();
     await load?.stop();
     await cluster.stop();
-    rmSync(keys, { recursive: true, force: true });
   }
 }
 
-async function upgradeAll(stage: Stage): Promise<void> {
-  const { cluster, release } = stage;
+async function planCluster({ hasAuth }: Release, feature: Feature): Promise<ProcessCluster> {
+  const flags = [...commonFlags, ...(feature.flags ?? [])];
+  const cluster = await ProcessCluster.plan(feature.size ?? 3, { ...feature.cluster, flagsOf: () => flags });
+
+  if (hasAuth) {
+    // Unlike simple tokens, JWTs stay valid when a member restarts.
+    const keyFile = join(cluster.dir, "jwt");
+    writeFileSync(keyFile, "signing key of the upgrade suite");
+    flags.push("--auth-token", `jwt,priv-key=${keyFile},sign-method=HS256,ttl=1h`, "--bcrypt-cost", "4");
+  }
+  return cluster;
+}
+
+async function upgradeAndCompare(stage: Stage, { before, upgrade = upgradeThree, after }: Feature): Promise<string> {
+  const { release, cluster, load } = stage;
+  const memberIds = () => Promise.all(cluster.members.map(async (member) => (await statusOf(member)).header.memberId));
+  const idsBefore = await memberIds();
+  await before?.(stage);
+
+  await upgrade(stage);
+  await load.stop();
+  assert.deepEqual(await memberIds(), idsBefore, "a member was replaced instead of upgraded");
+
+  if (!release.hasAuth) await enableAuth(cluster);
+  const summary = await compareMembers(stage);
+  await after?.(stage);
+  return summary;
+}
+
+async function upgradeThree(stage: Stage): Promise<void> {
+  const { cluster, supervisor, release } = stage;
   const [first, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   await serveUnder(stage, second);
 
-  await first.process!.stop();
-  await catchUpBySnapshot(stage, { member: first, binary: upgraded });
+  await supervisor.stop(first);
+  await catchUpBySnapshot(stage, first, upgraded);
   await serveUnder(stage, second);
   if (!release.hasAuth)
     await assert.rejects(first.client.call("Auth.RoleAdd", { name: "early" }), /etcdserver: not capable/);
   await serveUnder(stage, first);
 
-  await third.process!.kill("SIGKILL");
-  await catchUpBySnapshot(stage, { member: third, binary: join(release.root, "bin/etcd") });
+  await supervisor.stop(third, "SIGKILL");
+  await catchUpBySnapshot(stage, third, release);
   await serveUnder(stage, third);
 
-  await second.process!.stop();
-  await cluster.run(second, "existing", { binary: upgraded });
+  await supervisor.stop(second);
+  await supervisor.start(second, upgraded);
   await serveUnder(stage, second);
   await serveUnder(stage, third);
 
   // The last old member leads, and its store came from a snapshot of a new one.
-  await third.process!.stop();
-  await cluster.run(third, "existing", { binary: upgraded });
+  await supervisor.stop(third);
+  await supervisor.start(third, upgraded);
   await serveUnder(stage, third);
 }
 
 /** Moves the leadership, then checks writes and leases through every member. */
-async function serveUnder({ cluster, load, lease }: Stage, leader: ClusterMember): Promise<void> {
+export async function serveUnder({ cluster, load, lease }: Stage, leader: ClusterMember): Promise<void> {
   await cluster.lead(leader);
   await load.expectProgress();
   for (const { name, client } of cluster.members) {
@@ -109,38 +136,54 @@ async function serveUnder({ cluster, load, lease }: Stage, leader: ClusterMember
 }
 
 /** Starts a stopped member when the others have truncated their logs past its last entry. */
-async function catchUpBySnapshot(
-  { cluster, load }: Stage,
-  { member, binary }: { readonly member: ClusterMember; readonly binary: string },
-): Promise<void> {
+export async function catchUpBySnapshot(stage: Stage, member: ClusterMember, build: Build): Promise<void> {
+  const { cluster, supervisor, load } = stage;
   const others = cluster.members.filter((other) => other !== member);
-  const snapshotsSent = async () => (await Promise.all(others.map(snapshotsSentBy))).reduce((a, b) => a + b);
-  const raftIndex = async () => Number((await others[0]!.client.call("Maintenance.Status", {})).raftIndex);
-  const [sentBefore, stoppedAt] = [await snapshotsSent(), await raftIndex()];
+  const raftIndex = async () => Number((await statusOf(others[0]!)).raftIndex);
+
   // A member whose last snapshot of the v2 tree was slow postpones the next, by up to ten times the snapshot count.
-  while ((await raftIndex()) < stoppedAt + 12 * snapshotCount) await load.expectProgress();
-  // The released commits can crash with this message just after they install a snapshot; a supervisor would restart them.
-  const hitKnownCrash = () => binary !== upgraded && member.process!.output.includes("No transaction to renew");
-  let attempt = 0;
-  for (; attempt === 0 || (attempt < 3 && hitKnownCrash()); attempt++) {
-    await member.process!.exited;
-    await cluster.run(member, "existing", { binary }).catch((error) => {
-      if (!hitKnownCrash()) throw error;
-    });
-    await load.expectProgress();
+  const truncatedAt = (await raftIndex()) + 12 * snapshotCount;
+  while ((await raftIndex()) < truncatedAt) await load.expectProgress();
+
+  const snapshotsSent = () => Promise.all(others.map(snapshotsSentBy));
+  const sentBefore = await eventually("the members report their snapshots", snapshotsSent);
+  const crashesBefore = supervisor.crashes.length;
+  await supervisor.start(member, build);
+  await load.expectProgress();
+
+  await eventually(`${member.name} is sent a snapshot`, async () => {
+    // The known crash proves the snapshot, and may have kept the sender from counting it.
+    if (supervisor.crashes.includes(member, crashesBefore)) return true;
+    return (await snapshotsSent()).some((count, index) => count > sentBefore[index]!) || undefined;
+  });
+}
+
+function statusOf({ name, client }: ClusterMember): Promise<Message> {
+  return eventually(`${name} reports its status`, () => client.call("Maintenance.Status", {}));
+}
+
+/** Repeats a write that an election has interrupted. Resolves to undefined if an earlier attempt turns out to have taken effect. */
+async function callWithRetries({ name, client }: ClusterMember, method: string, request: Message): Promise<Message> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await client.call(method, request);
+    } catch (error) {
+      // The second text is the response to an anonymous client once authentication is enabled.
+      if (attempt > 1 && /name already exists|user name is empty/.test(String(error))) return undefined;
+      if (attempt === attemptsMax || !isOutage(error)) throw error;
+      console.log(`        repeating ${method} at ${name}: ${String(error)}`);
+    }
   }
-  // That crash proves the snapshot, and may have kept the sender from counting it.
-  if (attempt > 1) return;
-  await eventually(`${member.name} is sent a snapshot`, async () => (await snapshotsSent()) > sentBefore || undefined);
 }
 
 /** Enables authentication, and logs the client of every member in as root. */
 export async function enableAuth({ members }: ProcessCluster): Promise<void> {
-  const { client } = members[0]!;
-  await client.call("Auth.RoleAdd", { name: "root" });
-  await client.call("Auth.UserAdd", { name: "root", password: rootPassword });
-  await client.call("Auth.UserGrantRole", { user: "root", role: "root" });
-  await client.call("Auth.AuthEnable", {});
+  const [first] = members as [ClusterMember];
+  await callWithRetries(first, "Auth.RoleAdd", { name: "root" });
+  await callWithRetries(first, "Auth.UserAdd", { name: "root", password: rootPassword });
+  await callWithRetries(first, "Auth.UserGrantRole", { user: "root", role: "root" });
+  await callWithRetries(first, "Auth.AuthEnable", {});
+
   for (const member of members) await logIn(member);
 }
 
@@ -153,7 +196,9 @@ export async function logIn({ name, client }: ClusterMember): Promise<void> {
 }
 
 /** Throws unless all members have every acknowledged write and the same state, and refuse anonymous clients. Returns a summary. */
-export async function compareMembers({ cluster, load, lease }: Omit<Stage, "release">): Promise<string> {
+export async function compareMembers({ cluster, load, lease }: Omit<Stage, "release" | "supervisor">): Promise<string> {
+  load.expectNoRejection();
+
   const stateOf = async ({ client, process }: ClusterMember) => {
     const { index, body } = await requestV2(process!.endpoint, { path: "/?recursive=true&sorted=true" });
     const { keys } = await client.call("Lease.LeaseTimeToLive", { ID: lease, keys: true });
@@ -161,6 +206,7 @@ export async function compareMembers({ cluster, load, lease }: Omit<Stage, "rele
     const { members } = await client.call("Cluster.MemberList", {});
     return { index, tree: body.node, leased: keys.map(String).sort(), roles, members };
   };
+
   await cluster.agreeOnKeys();
   // Keys are still expiring, so the members are read until they are at the same index.
   await eventually("all members have the same v2 tree, lease, roles and members", async () => {
@@ -168,6 +214,7 @@ export async function compareMembers({ cluster, load, lease }: Omit<Stage, "rele
     for (const other of others) assert.deepEqual(other, one);
     return true;
   });
+
   const counts = await Promise.all(cluster.members.map((member) => load.expectAllOn(member)));
   for (const { name, client } of cluster.members) {
     const { token } = client;
@@ -176,5 +223,5 @@ export async function compareMembers({ cluster, load, lease }: Omit<Stage, "rele
     await assert.rejects(read, /user name is empty/, `${name} serves an anonymous client`);
     client.token = token;
   }
-  return `${counts[0]} acknowledged writes on all members, equal hashes and v2 trees`;
+  return `${counts[0]} acknowledged writes on all members, equal hashes and v2 trees, ${load.outageCount} writes failed in outages`;
 }

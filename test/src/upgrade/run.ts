@@ -1,59 +1,66 @@
 /**
- * The upgrade suite: checks the working tree against every released commit. `--only WORD` runs the checks whose name contains the word.
- * `--sample` leaves out the flags, whose check starts every command.
+ * The upgrade suite: checks the working tree against every released commit. `--build-only` only fills the cache of releases.
+ * Every check is part of `--sample`.
  */
-import { parseOptions, textOption } from "../harness/index.ts";
+import { type Check, defineSuite, type Resources } from "../harness/index.ts";
 import { checkArchiveUpgrade } from "./archive-upgrade.ts";
 import { checkDataDirectory } from "./data-directory.ts";
+import { checkExports } from "./exports.ts";
+import { checkJoinUpgrade, checkThreadsUpgrade, checkWitnessUpgrade } from "./feature-upgrades.ts";
+import { checkFlags } from "./flags.ts";
 import { checkJournalUpgrade } from "./journal-upgrade.ts";
-import { checkNodeUpdate } from "./node-update.ts";
-import { checkExports, checkFlags, checkMetrics, checkRoutes } from "./public-surface.ts";
+import { checkNodeUpdate, installOtherNode } from "./node-update.ts";
 import { buildRelease, type Release, releasedCommits } from "./releases.ts";
 import { checkRollingUpgrade } from "./rolling-upgrade.ts";
+import { checkMetrics, checkRoutes } from "./served-surface.ts";
 
-type Check = (release: Release) => Promise<string>;
+type Commit = (typeof releasedCommits)[number]["commit"];
 
-const checks: Readonly<Record<string, Check>> = {
-  "rolling upgrade": checkRollingUpgrade,
-  "data directory after a graceful shutdown": (release) => checkDataDirectory(release, "SIGTERM"),
-  "data directory after SIGKILL": (release) => checkDataDirectory(release, "SIGKILL"),
-  exports: checkExports,
-  flags: checkFlags,
-  routes: checkRoutes,
-  metrics: checkMetrics,
-};
-/** Checks of what only some releases have: a compile cache, continuous backup, replicas and the journal. */
-const particularChecks: Readonly<Record<string, Record<string, Check>>> = {
-  b838e57: { "compile cache of another Node release": checkNodeUpdate },
-  "5e95a8c7": { "encrypted backup and replica": checkArchiveUpgrade, journal: checkJournalUpgrade },
-};
+/** A check that runs once for each release from `since` to `until`. Default: all releases. */
+interface ReleaseCheck extends Omit<Check, "run"> {
+  readonly since?: Commit;
+  readonly until?: Commit;
+  run(release: Release, resources: Resources): Promise<string>;
+}
+
+/** The long checks start first, so that the short ones fill their waits. */
+const releaseChecks: readonly ReleaseCheck[] = [
+  // These two load whole releases into this process, which would stall the clients of other checks.
+  { name: "exports", isExclusive: true, run: checkExports },
+  { name: "flags", isExclusive: true, run: checkFlags },
+  { name: "rolling upgrade", run: (release) => checkRollingUpgrade(release) },
+  { name: "members with --join", since: "0a243e62", run: checkJoinUpgrade },
+  { name: "two members and a witness", since: "0a243e62", run: checkWitnessUpgrade },
+  { name: "I/O threads", since: "0a243e62", run: checkThreadsUpgrade },
+  { name: "encrypted backup and replica", since: "5e95a8c7", run: checkArchiveUpgrade },
+  { name: "journal", since: "5e95a8c7", run: checkJournalUpgrade },
+  { name: "data directory after a graceful shutdown", run: (release) => checkDataDirectory(release, "SIGTERM") },
+  { name: "data directory after SIGKILL", run: (release) => checkDataDirectory(release, "SIGKILL") },
+  { name: "compile cache of another Node release", since: "b838e57", until: "b838e57", run: checkNodeUpdate },
+  { name: "routes", run: checkRoutes },
+  { name: "metrics", run: checkMetrics },
+];
 
 /** Runs the suite and prints a line per check; returns the exit code. */
-export async function main(args: readonly string[]): Promise<number> {
-  const options = parseOptions(args, ["only", "sample"]);
-  const only = textOption(options, "only", "");
-  const outcomes: boolean[] = [];
-  for (const released of releasedCommits) {
-    for (const [name, check] of Object.entries({ ...checks, ...particularChecks[released.commit] })) {
-      const title = `${released.commit} ${name}`;
-      if (!title.includes(only)) continue;
-      if ("sample" in options && check === checkFlags) continue;
-      const release = await buildRelease(released);
-      outcomes.push(await report(title, () => check(release)));
-    }
-  }
-  if (outcomes.length === 0) console.error(`no check has "${only}" in its name`);
-  return outcomes.length > 0 && outcomes.every(Boolean) ? 0 : 1;
-}
+export const main = defineSuite({
+  name: "upgrade",
+  options: { "build-only": false },
+  concurrency: 2,
 
-async function report(title: string, check: () => Promise<string>): Promise<boolean> {
-  const startedMs = performance.now();
-  try {
-    const summary = await check();
-    console.log(`ok      ${title}: ${summary} (${((performance.now() - startedMs) / 1000).toFixed(1)} s)`);
-    return true;
-  } catch (error) {
-    console.log(`FAILED  ${title}: ${error instanceof Error ? error.stack : String(error)}`);
-    return false;
-  }
-}
+  checks({ options, fixture }) {
+    const releases = releasedCommits.map((one) => ({ commit: one.commit, build: fixture(() => buildRelease(one)) }));
+    if (options["build-only"]) {
+      const builds = releases.map(({ commit, build }) => ({ name: `${commit} build`, run: build }));
+      return [...builds, { name: "another Node release", run: installOtherNode }];
+    }
+
+    const indexOf = (wanted: Commit) => releases.findIndex(({ commit }) => commit === wanted);
+    return releaseChecks.flatMap(({ since, until, ...check }) =>
+      releases.slice(since && indexOf(since), until && indexOf(until) + 1).map(({ commit, build }) => ({
+        ...check,
+        name: `${commit} ${check.name}`,
+        run: async (resources: Resources) => check.run(await build(), resources),
+      })),
+    );
+  },
+});

@@ -1,15 +1,18 @@
 /** Concurrent v2 and v3 writers, one of each per member, and the record of what was acknowledged. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ClusterMember, eventually, type Message } from "../harness/index.ts";
+import { type ClusterMember, eventually, isOutage, type Message } from "../harness/index.ts";
 import { requestV2 } from "./v2-requests.ts";
 
 const pauseMs = 20;
 /** A write that is forwarded during a leader change is dropped, so the timeout is short. It doubles with each failure, for slow machines. */
-const [timeoutMsMin, timeoutMsMax] = [500, 8_000];
+const timeoutMsMin = 500;
+const timeoutMsMax = 8_000;
 const writesMax = 200_000;
-/** gRPC codes of a member that is stopping, or has no leader: CANCELLED, UNKNOWN, DEADLINE_EXCEEDED, UNAVAILABLE. */
-const transientCodes: ReadonlySet<unknown> = new Set([1, 2, 4, 14]);
+/** The causes with which `fetch` fails when a member is down, or exits during a request. */
+const connectionErrors: readonly unknown[] = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "UND_ERR_SOCKET"];
+/** The v2 API has one error code for all internal errors, so only the cause identifies an outage. */
+const v2Outages = /^(etcdserver: (no leader|leader changed|server stopped|request timed out.*)|raft proposal dropped)$/;
 
 /** The number of a write, which names its key, and its timeout. */
 interface Write {
@@ -17,8 +20,18 @@ interface Write {
   readonly timeoutMs: number;
 }
 
+/** A v2 request, and the HTTP statuses that acknowledge it. */
+interface V2Write {
+  readonly method: string;
+  readonly path: string;
+  readonly timeoutMs: number;
+  readonly statuses: readonly number[];
+}
+
 /** Writes through every member until it is stopped. A write may fail while a member restarts, but none may be rejected. */
 export class WriteLoad {
+  /** Writes that timed out, or found their member down or without a leader. */
+  outageCount = 0;
   readonly #members: readonly ClusterMember[];
   readonly #lease: string;
   readonly #acknowledged = { v2: new Set<string>(), v3: new Set<string>() };
@@ -48,7 +61,12 @@ export class WriteLoad {
         throw new Error(`stalled: ${stalled.join(", ")}`);
       });
     }
-    assert.deepEqual(this.#rejections.slice(0, 3), []);
+    this.expectNoRejection();
+  }
+
+  /** Throws if a write has failed for another reason than an outage. */
+  expectNoRejection(): void {
+    assert.ok(this.#rejections.length === 0, `writes were rejected:\n${this.#rejections.slice(0, 3).join("\n")}`);
   }
 
   /** Stops the writers and waits for their last requests. */
@@ -87,17 +105,35 @@ export class WriteLoad {
     }
   }
 
-  async #writeV2({ name, process }: ClusterMember, { number, timeoutMs }: Write): Promise<boolean> {
-    const send = (method: string, path: string) =>
-      requestV2(process!.endpoint, { method, path, timeoutMs }).catch(() => undefined);
+  async #writeV2(member: ClusterMember, { number, timeoutMs }: Write): Promise<boolean> {
+    const send = (method: string, path: string, statuses = [201]) =>
+      this.#sendV2(member, { method, path, timeoutMs, statuses });
+
     // In-order keys are named after the v2 index, and expiry is proposed by the leader: both expose a member that skipped an entry.
     if (number % 5 === 0) await send("POST", "/queue?value=item");
     if (number % 7 === 0) await send("PUT", `/expiring/${number}?value=x&ttl=1`);
-    if (number % 11 === 0) await send("DELETE", "/queue?recursive=true");
-    const response = await send("PUT", `/load/k${number}?value=k${number}`);
-    if (response !== undefined && response.status >= 400 && response.status < 500)
-      this.#rejections.push(`${name} v2: ${JSON.stringify(response.body)}`);
-    return response?.status === 201;
+    if (number % 11 === 0) await send("DELETE", "/queue?recursive=true", [200, 404]);
+    return send("PUT", `/load/k${number}?value=k${number}`);
+  }
+
+  async #sendV2({ name, process }: ClusterMember, write: V2Write): Promise<boolean> {
+    const what = `${name} v2 ${write.method} ${write.path}`;
+    try {
+      const { status, body } = await requestV2(process!.endpoint, write);
+      if (write.statuses.includes(status)) return true;
+
+      this.#failed(`${what}: ${status} ${JSON.stringify(body)}`, body.errorCode === 300 && v2Outages.test(body.cause));
+    } catch (error) {
+      const { name: kind, cause } = error as Message;
+      const isUnreachable = kind === "TimeoutError" || connectionErrors.includes(cause?.code);
+      this.#failed(`${what}: ${error} (${cause})`, isUnreachable);
+    }
+    return false;
+  }
+
+  #failed(text: string, isTolerated: boolean): void {
+    if (isTolerated) this.outageCount++;
+    else this.#rejections.push(text);
   }
 
   async #writeV3({ name, client }: ClusterMember, { number, timeoutMs }: Write): Promise<boolean> {
@@ -113,7 +149,7 @@ export class WriteLoad {
       await (number % 2 === 0 ? client.call("KV.Put", put, timeoutMs) : client.call("KV.Txn", txn, timeoutMs));
       return true;
     } catch (error) {
-      if (!transientCodes.has((error as { code?: number }).code)) this.#rejections.push(`${name} v3: ${String(error)}`);
+      this.#failed(`${name} v3: ${String(error)}`, isOutage(error));
       return false;
     }
   }

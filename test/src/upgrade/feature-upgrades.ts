@@ -1,0 +1,100 @@
+/** Rolling upgrades of clusters that use `--join`, a witness or I/O threads. */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { bin, type ClusterMember, eventually, loopbackPlace, type Resources, runProgram } from "../harness/index.ts";
+import { type Release, upgraded } from "./releases.ts";
+import { catchUpBySnapshot, checkRollingUpgrade, logIn, type Stage, serveUnder } from "./rolling-upgrade.ts";
+import { rootPassword } from "./v2-requests.ts";
+
+/** Throws unless members that bootstrapped with `--join` keep their IDs, and then admit and promote a member of the release. */
+export function checkJoinUpgrade(release: Release, { dir }: Resources): Promise<string> {
+  const tokenFile = join(dir, "join-token");
+  writeFileSync(tokenFile, "join-token-of-the-upgrade-suite\n");
+
+  return checkRollingUpgrade(release, {
+    flags: ["--join-token-file", tokenFile],
+    cluster: { bootstrapExpect: 3 },
+
+    async after({ cluster, supervisor, load }) {
+      const added = await cluster.plan("m4");
+      await supervisor.start(added, release);
+
+      // A learner refuses logins, so this waits for the promotion.
+      await logIn(added);
+      await load.expectAllOn(added);
+    },
+  });
+}
+
+/** Throws unless each release can continue alone from the witness record that the other one wrote. */
+export function checkWitnessUpgrade(release: Release, { dir }: Resources): Promise<string> {
+  return checkRollingUpgrade(release, { flags: ["--witness-url", `file://${dir}`], size: 2, upgrade: upgradePair });
+}
+
+async function upgradePair(stage: Stage): Promise<void> {
+  const { cluster, supervisor, load, release } = stage;
+  const [first, second] = cluster.members as [ClusterMember, ClusterMember];
+
+  await loseLeader(stage, first, "SIGTERM");
+  await catchUpBySnapshot(stage, first, upgraded);
+
+  await loseLeader(stage, second, "SIGKILL");
+  await catchUpBySnapshot(stage, second, release);
+
+  // The last old member is upgraded while it depends on the witness's vote.
+  await loseLeader(stage, first, "SIGKILL");
+  await supervisor.stop(second);
+  await supervisor.start(second, upgraded);
+  await load.expectProgress();
+
+  await supervisor.start(first, upgraded);
+  await serveUnder(stage, first);
+  await expectWitnessReady(first);
+}
+
+/** Makes a member the leader and ends it. The other one must continue alone. */
+async function loseLeader(stage: Stage, member: ClusterMember, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+  await serveUnder(stage, member);
+  await expectWitnessReady(member);
+
+  await stage.supervisor.stop(member, signal);
+  await stage.load.expectProgress();
+}
+
+async function expectWitnessReady({ endpoint }: ClusterMember): Promise<void> {
+  const args = ["--endpoints", endpoint, "--user", `root:${rootPassword}`, "witness", "status"];
+
+  await eventually("the witness is ready", async () => {
+    const { code, stdout, stderr } = await runProgram(bin("etcdctl"), args);
+    assert.equal(code, 0, stdout + stderr);
+    return true;
+  });
+}
+
+/** Runs the members on the Node binary in `ETCD_TS_NODE_LTS`, or on this one. Throws unless both builds run two I/O threads. */
+export async function checkThreadsUpgrade(release: Release): Promise<string> {
+  const node = process.env["ETCD_TS_NODE_LTS"] || process.execPath;
+  const { stdout } = await runProgram(node, ["--print", "process.versions.node"]);
+  assert.ok(
+    Number.parseInt(stdout, 10) >= 26,
+    `I/O threads need Node 26, which ${node} is not: set ETCD_TS_NODE_LTS to such a binary`,
+  );
+
+  return checkRollingUpgrade(release, {
+    flags: ["--io-threads", "2"],
+    cluster: { place: async () => ({ ...(await loopbackPlace()), via: [node] }) },
+    before: expectThreads,
+    after: expectThreads,
+  });
+}
+
+async function expectThreads({ cluster }: Stage): Promise<void> {
+  for (const { name, clientUrl } of cluster.members) {
+    await eventually(`${name} runs two I/O threads`, async () => {
+      const metrics = await (await fetch(`${clientUrl}/metrics`)).text();
+      assert.equal(/^etcd_ts_io_threads (\d+)$/m.exec(metrics)?.[1], "2");
+      return true;
+    });
+  }
+}

@@ -1,0 +1,89 @@
+/** Starts and stops the members of a cluster that is being upgraded, and accounts for every exit. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { type ClusterMember, eventually, type ProcessCluster, type ServerProcess } from "../harness/index.ts";
+import type { Build } from "./releases.ts";
+
+const crashesMax = 10;
+const startTimeoutMs = 60_000;
+
+/** Restarts a member after the known crash of its release, as a service manager would. Any other exit that it did not ask for is a failure. */
+export class Supervisor {
+  /** The member of each known crash. */
+  readonly crashes: ClusterMember[] = [];
+  /** Rejects at the first unexpected exit. */
+  readonly failed: Promise<never>;
+  readonly #cluster: Pick<ProcessCluster, "spawn">;
+  /** The members that should be running. */
+  readonly #wanted = new Set<ClusterMember>();
+  readonly #watches = new Map<ClusterMember, Promise<void>>();
+  #fail: (error: unknown) => void = () => {};
+
+  constructor(cluster: Pick<ProcessCluster, "spawn">) {
+    this.#cluster = cluster;
+    this.failed = new Promise((_, reject) => {
+      this.#fail = reject;
+    });
+    this.failed.catch(() => {});
+  }
+
+  /** Starts a member, with the same command line every time, and waits until it serves. */
+  async start(member: ClusterMember, build: Build): Promise<void> {
+    this.#wanted.add(member);
+    await this.#spawn(member, build);
+    this.#watches.set(member, this.#watch(member, build).catch(this.#fail));
+
+    const serves = () => member.process!.waitUntilHealthy(1_000).then(() => true);
+    await eventually(
+      `${member.name} serves`,
+      () => Promise.race([this.failed.catch(() => true), serves()]),
+      startTimeoutMs,
+    );
+    await this.#throwIfFailed();
+  }
+
+  /** Ends a member. Throws if SIGTERM does not lead to a graceful shutdown. */
+  async stop(member: ClusterMember, signal: "SIGTERM" | "SIGKILL" = "SIGTERM"): Promise<void> {
+    // After a known crash, the new process may not handle signals yet.
+    if (this.crashes.includes(member))
+      await eventually(`${member.name} serves`, () => member.process!.waitUntilHealthy(1_000).then(() => true));
+
+    this.#wanted.delete(member);
+    await member.process!.kill(signal);
+    await this.#watches.get(member);
+    await this.#throwIfFailed();
+  }
+
+  /** Stops restarting members, so that the cluster can kill them. */
+  close(): void {
+    this.#wanted.clear();
+  }
+
+  async #watch(member: ClusterMember, build: Build): Promise<void> {
+    do {
+      const process = member.process!;
+      const { code, signal } = await process.exited;
+      if (!this.#wanted.has(member) && (code === 0 || signal === "SIGKILL")) return;
+
+      const isKnown = build.knownCrash !== undefined && process.output.includes(build.knownCrash);
+      assert.ok(
+        isKnown,
+        `${member.name} of ${build.root} exited with ${signal ?? code}:\n${process.output.slice(-2_000)}`,
+      );
+      this.crashes.push(member);
+
+      if (!this.#wanted.has(member)) return;
+      await this.#spawn(member, build);
+    } while (this.crashes.length < crashesMax);
+
+    throw new Error(`members crashed ${crashesMax} times with "${build.knownCrash}"`);
+  }
+
+  #spawn(member: ClusterMember, { root }: Build): Promise<ServerProcess> {
+    return this.#cluster.spawn(member, "new", { binary: join(root, "bin/etcd") });
+  }
+
+  #throwIfFailed(): Promise<void> {
+    return Promise.race([this.failed, Promise.resolve()]);
+  }
+}

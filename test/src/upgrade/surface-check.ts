@@ -1,0 +1,31 @@
+/** Compares what a release offered with what the working tree offers. Both lists are read from the builds themselves. */
+import assert from "node:assert/strict";
+import { type Release, workingTree } from "./releases.ts";
+
+/** The names of everything of one kind that a build offers, such as its flags. */
+export type Surface = readonly string[];
+
+/** Throws unless `now` has every name of `before`; returns their number. */
+export function expectKept(before: Surface, now: Surface): number {
+  const offered = new Set(before);
+  const remaining = new Set(now);
+  const gone = [...offered].filter((name) => !remaining.has(name));
+
+  assert.ok(offered.size > 0, "the release was misread: it offers nothing");
+  assert.ok(gone.length === 0, `gone since the release:\n${gone.join("\n")}`);
+  return offered.size;
+}
+
+/** Returns a check that throws when a name is gone, and otherwise counts them in `unit`. It reads the working tree only once. */
+export function surfaceCheck(
+  unit: string,
+  read: (root: string) => Promise<Surface>,
+): (release: Release) => Promise<string> {
+  let current: Promise<Surface> | undefined;
+
+  return async ({ root }) => {
+    current ??= read(workingTree);
+    const [before, now] = await Promise.all([read(root), current]);
+    return `${expectKept(before, now)} ${unit}`;
+  };
+}
