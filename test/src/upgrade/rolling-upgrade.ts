@@ -139,11 +139,11 @@ export async function serveUnder({ cluster, load, lease }: Stage, leader: Cluste
 export async function catchUpBySnapshot(stage: Stage, member: ClusterMember, build: Build): Promise<void> {
   const { cluster, supervisor, load } = stage;
   const others = cluster.members.filter((other) => other !== member);
-  const raftIndex = async () => Number((await statusOf(others[0]!)).raftIndex);
 
+  await load.expectProgress();
   // A member whose last snapshot of the v2 tree was slow postpones the next, by up to ten times the snapshot count.
-  const truncatedAt = (await raftIndex()) + 12 * snapshotCount;
-  while ((await raftIndex()) < truncatedAt) await load.expectProgress();
+  await appendEntries(others[0]!, 12 * snapshotCount);
+  await load.expectProgress();
 
   const snapshotsSent = () => Promise.all(others.map(snapshotsSentBy));
   const sentBefore = await eventually("the members report their snapshots", snapshotsSent);
@@ -156,6 +156,14 @@ export async function catchUpBySnapshot(stage: Stage, member: ClusterMember, bui
     if (supervisor.crashes.includes(member, crashesBefore)) return true;
     return (await snapshotsSent()).some((count, index) => count > sentBefore[index]!) || undefined;
   });
+}
+
+/** Advances the log in batches that change no key, which takes a fraction of the time that the writers would need. */
+async function appendEntries(member: ClusterMember, count: number): Promise<void> {
+  const append = () => callWithRetries(member, "KV.DeleteRange", { key: Buffer.from("none") });
+
+  for (let appended = 0; appended < count; appended += snapshotCount)
+    await Promise.all(Array.from({ length: snapshotCount }, append));
 }
 
 function statusOf({ name, client }: ClusterMember): Promise<Message> {

@@ -33,7 +33,7 @@ export class Supervisor {
     await this.#spawn(member, build);
     this.#watches.set(member, this.#watch(member, build).catch(this.#fail));
 
-    const serves = () => member.process!.waitUntilHealthy(1_000).then(() => true);
+    const serves = () => member.process!.waitUntilHealthy(0).then(() => true);
     await eventually(
       `${member.name} serves`,
       () => Promise.race([this.failed.catch(() => true), serves()]),
@@ -46,7 +46,7 @@ export class Supervisor {
   async stop(member: ClusterMember, signal: "SIGTERM" | "SIGKILL" = "SIGTERM"): Promise<void> {
     // After a known crash, the new process may not handle signals yet.
     if (this.crashes.includes(member))
-      await eventually(`${member.name} serves`, () => member.process!.waitUntilHealthy(1_000).then(() => true));
+      await eventually(`${member.name} serves`, () => member.process!.waitUntilHealthy(0).then(() => true));
 
     this.#wanted.delete(member);
     await member.process!.kill(signal);

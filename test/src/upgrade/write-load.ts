@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterMember, eventually, isOutage, type Message } from "../harness/index.ts";
 import { requestV2 } from "./v2-requests.ts";
 
-const pauseMs = 20;
+const pauseMs = 50;
 /** A write that is forwarded during a leader change is dropped, so the timeout is short. It doubles with each failure, for slow machines. */
 const timeoutMsMin = 500;
 const timeoutMsMax = 8_000;
