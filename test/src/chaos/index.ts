@@ -1,2 +1,3 @@
 export { type Arena, openArena } from "./arena.ts";
+export { journalFaultNames } from "./journal/journal-cast.ts";
 export { checkersFail, detectsLoss, survivesFaults } from "./journal/main.ts";

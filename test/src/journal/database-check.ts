@@ -1,338 +1,310 @@
 /** The PostgreSQL adapter on a real server: the port's contract, PgBouncer, TLS, passwords, privileges and standbys. */
+
 import assert from "node:assert/strict";
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { chmodSync, chownSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
-import { after, type TestContext, test } from "node:test";
 import { TLSSocket } from "node:tls";
 import { silentLogger } from "@etcd-ts/server";
 import { journalDatabaseContract, openSha256, PostgresJournal } from "@etcd-ts/server/testing";
 import pg from "pg";
-import {
-  eventually,
-  freePorts,
-  PostgresProcess,
-  postgresDirectory,
-  postgresProgram,
-  postgresUser,
-} from "../harness/index.ts";
-import { makeCa, makeCert } from "../process/index.ts";
-import { refusal, serve } from "./journal-fixture.ts";
+import { eventually, postgresProgram, type Resources } from "../harness/index.ts";
+import { type ChecksOn, refusal, serve } from "./journal-fixture.ts";
+import { password, type TestDatabase } from "./test-database.ts";
 
-const files = postgresDirectory();
-const file = (name: string) => join(files, name);
-await Promise.all([makeCa(files, "ca"), makeCa(files, "other")]);
-await makeCert(files, "server", "ca", { names: "IP:127.0.0.1" });
-chmodSync(file("server-key.pem"), 0o600);
-if (postgresUser.uid !== undefined) chownSync(file("server-key.pem"), postgresUser.uid, postgresUser.uid);
-await makeCert(files, "client", "ca", { subject: "/CN=holder" });
-const tls = {
-  ssl: "on",
-  ssl_ca_file: file("ca.pem"),
-  ssl_cert_file: file("server.pem"),
-  ssl_key_file: file("server-key.pem"),
-};
-const statistics = { shared_preload_libraries: "pg_stat_statements", "pg_stat_statements.track_planning": "on" };
-const postgres = await PostgresProcess.start({ fsync: "off", ...tls, ...statistics });
-const [poolerPort] = await freePorts(1);
-writeFileSync(file("users.txt"), '"postgres" ""\n"second" "p"\n');
-writeFileSync(
-  file("pgbouncer.ini"),
-  `[databases]\n* = host=127.0.0.1 port=${postgres.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = ${poolerPort}\n` +
-    `unix_socket_dir =\nauth_type = trust\nauth_file = ${file("users.txt")}\npool_mode = transaction\nignore_startup_parameters = options\ndefault_pool_size = 2\n`,
-);
-const pooler = spawn(postgresProgram("pgbouncer"), [file("pgbouncer.ini")], { ...postgresUser, stdio: "ignore" });
-process.on("exit", () => pooler.kill("SIGKILL"));
-after(async () => {
-  pooler.kill("SIGKILL");
-  await Promise.all([once(pooler, "close"), postgres.stop()]);
-  rmSync(files, { recursive: true });
-});
-
-const address = `127.0.0.1:${postgres.port}`;
-const pooled = (database: string) => `postgres://postgres@127.0.0.1:${poolerPort}/${database}`;
 const initial = { clusterId: 1n, hash: new Uint8Array(32), stopReason: undefined };
-const password = "p@ss/w:rd\\%";
-await postgres.query(`CREATE USER app PASSWORD '${password}'`);
-
-function connect(t: TestContext, url: string, env: Record<string, string> = {}): PostgresJournal {
-  const journal = new PostgresJournal(url, { log: silentLogger, env: { HOME: files, ...env } });
-  t.after(() => journal.close());
-  return journal;
-}
-
-await postgres.query("CREATE DATABASE strict");
-await postgres.query("ALTER DATABASE strict SET default_transaction_isolation = serializable");
-await postgres.query("CREATE DATABASE plain");
-const ways = [
-  { way: "direct", database: "plain", url: postgres.url("plain") },
-  { way: "at SERIALIZABLE", database: "strict", url: postgres.url("strict") },
-  { way: "through PgBouncer", database: "plain", url: pooled("plain") },
-];
-for (const { way, database, url } of ways) {
-  for (const { name, run } of journalDatabaseContract) {
-    test(`${way}: ${name}`, async (t) => {
-      await postgres.query("DROP TABLE IF EXISTS etcd_head, etcd_batches, etcd_checkpoints, etcd_servers", database);
-      await run({ openDigest: openSha256, connect: () => connect(t, url) });
-    });
-  }
-}
-
-test("two servers work through PgBouncer in transaction mode, by polling", async (t) => {
-  const url = pooled(await postgres.createDatabase());
-  const [one, other] = await Promise.all([serve(t, { url }), serve(t, { url })]);
-  const watch = other.client.stream("Watch.Watch").on("error", () => {});
-  watch.write({ createRequest: { key: Buffer.from("a"), startRevision: 1 } });
-  await one.put("a", "1");
-  for await (const { events } of watch) if (events[0]?.kv.value.toString() === "1") break;
-  assert.equal(await other.get("a"), "1");
-});
-
-test("behind PgBouncer, a server whose schema option is dropped refuses to join the journal in public", async (t) => {
-  const database = await postgres.createDatabase();
-  const first = await serve(t, { url: pooled(database) });
-  await first.put("owner", "first");
-  await postgres.query("CREATE USER second SUPERUSER PASSWORD 'p'; CREATE SCHEMA cluster2", database);
-  assert.match(await refusal(t, { url: `${pooled(database)}?options=-csearch_path%3Dcluster2` }), /ALTER ROLE/);
-  await postgres.query("ALTER ROLE second SET search_path = cluster2");
-  const second = await serve(t, { url: pooled(database).replace("postgres@", "second@") });
-  assert.equal(await second.get("owner"), undefined);
-});
-
-test("a direct connection delivers hints", async (t) => {
-  const url = postgres.url(await postgres.createDatabase());
-  const journal = connect(t, url);
-  await journal.create(initial);
-  await journal.open();
-  await journal.read(0);
-  const hinted = new Promise((resolve) => journal.onHint(resolve));
-  await journal.append(request);
-  assert.deepEqual(await hinted, { writer: 7n, index: 1 });
-});
-
 const content = { entryCount: 1, data: Uint8Array.of(1), digest: new Uint8Array(32) };
 const request = { clusterId: 1n, writer: 7n, sequence: 1, ...content, afterIndex: 0, claim: undefined, notifies: true };
 
-test("batches and chunks are stored compressed, and a read is bounded by their original size", async (t) => {
-  const database = await postgres.createDatabase();
-  const journal = connect(t, postgres.url(database));
-  await journal.create(initial);
-  await journal.open();
-  const data = new Uint8Array(3 * 1024 * 1024).fill(7);
-  for (const sequence of [1, 2, 3]) await journal.append({ ...request, sequence, data });
-  const { head, batches } = await journal.read(0);
-  assert.equal(head.appendedBytes, 3 * data.length);
-  assert.equal(batches.length, 2);
-  const draft = (await journal.beginCheckpoint({ clusterId: 1n, term: 0 }))!;
-  await journal.writeChunk(draft, { number: 0, data });
-  for (const read of [batches[1]!.data, await journal.readChunk(draft.id, 0)])
-    assert.equal(Buffer.compare(read!, data), 0);
-  const rows = "SELECT data FROM etcd_batches UNION ALL SELECT data FROM etcd_checkpoints";
-  assert.deepEqual(await postgres.query(`SELECT 1 FROM (${rows}) stored WHERE length(data) > 100000`, database), []);
-});
-
-test("reads of a long journal are planned once", async (t) => {
-  const database = await postgres.createDatabase();
-  const journal = connect(t, postgres.url(database));
-  await journal.create(initial);
-  await journal.open();
-  await postgres.query(
-    `INSERT INTO etcd_batches SELECT n, '', 0, 0, 0, n, 0, '' FROM generate_series(1, 20000) n; ANALYZE;
-    CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()`,
-    database,
-  );
-  for (let i = 0; i < 20; i++) await journal.read(20_000);
-  const sql = "SELECT calls, plans FROM pg_stat_statements WHERE query LIKE 'SELECT head.%'";
-  assert.deepEqual(await postgres.query(sql, database), [{ calls: "20", plans: "1" }]);
-});
-
-test("the tables stop growing while checkpoints replace the batches", async (t) => {
-  const database = await postgres.createDatabase();
-  const journal = connect(t, postgres.url(database));
-  await journal.create(initial);
-  await journal.open();
-  // Incompressible data, for the table's own pages and for its TOAST table.
-  const [small, large] = [3_000, 40_000].map((outputLength) => createHash("shake256", { outputLength }).digest());
-  const sizes: number[] = [];
-  for (let index = 1; index <= 800; index++) {
-    await journal.append({ ...request, sequence: index, afterIndex: index - 1, data: index % 2 ? small! : large! });
-    if (index % 40 !== 0) continue;
-    const draft = (await journal.beginCheckpoint({ clusterId: 1n, term: 0 }))!;
-    await journal.writeChunk(draft, { number: 0, data: large! });
-    const checkpoint = { id: draft.id, index, chunkCount: 1, sizeBytes: large!.length };
-    await journal.publishCheckpoint(draft, { checkpoint, trimmedIndex: index });
-    await journal.trim();
-    const sql = "SELECT sum(pg_total_relation_size(relid)) AS bytes FROM pg_stat_user_tables";
-    sizes.push(Number((await postgres.query(sql, database))[0]!["bytes"]));
-  }
-  // Autovacuum can make one vacuum skip a table. Without any, the size would quadruple.
-  assert.ok(sizes.at(-1)! < 2 * sizes[4]!, `sizes: ${sizes}`);
-});
-
-test("an append commits while its server is busy applying the previous batch", async (t) => {
-  const url = postgres.url(await postgres.createDatabase());
-  const journal = connect(t, url);
-  await journal.create(initial);
-  await journal.open();
-  await journal.append(request);
-  const appended = journal.append({ ...request, sequence: 2 });
-  // No callback of this process runs until psql exits.
-  const wait = "DO 'BEGIN WHILE (SELECT last_index FROM etcd_head) < 2 LOOP PERFORM pg_sleep(0.01); END LOOP; END'";
-  execFileSync(postgresProgram("psql"), [url, "-c", "SET statement_timeout = '20s'", "-c", wait]);
-  await appended;
-});
-
-test("a server that freezes inside a statement loses the head's lock", async (t) => {
-  const database = await postgres.createDatabase();
-  const journal = connect(t, postgres.url(database));
-  await journal.create(initial);
-  await journal.open();
-  const frozen = new pg.Client({ connectionString: postgres.url(database), application_name: "etcd-journal" });
-  await frozen.on("error", () => {}).connect();
-  // Everything but the final Sync message, on which the statement would commit.
-  const wire = frozen.connection;
-  wire.parse({ name: "", text: "UPDATE etcd_head SET last_index = 99", types: [] }, false);
-  wire.bind({}, false);
-  wire.execute({}, false);
-  const holders = "SELECT 1 FROM pg_stat_activity WHERE backend_xid IS NOT NULL AND wait_event = 'ClientRead'";
-  await eventually("the lock is held", async () => (await postgres.query(holders))[0]);
-  await eventually("an append succeeds", () => journal.append(request));
-  assert.equal((await journal.read(0)).head.index, 1);
-});
-
-test("the password comes from the URL, PGPASSWORD, a password file or a service file", async (t) => {
-  const url = `postgres://app@${address}/postgres`;
-  await connect(t, `postgres://app:${encodeURIComponent(password)}@${address}/postgres?channel_binding=require`).open();
-  const variables = { PGHOST: "127.0.0.1", PGPORT: String(postgres.port), PGUSER: "app", PGDATABASE: "postgres" };
-  await connect(t, "postgres://", { ...variables, PGPASSWORD: password }).open();
-  await assert.rejects(connect(t, url).open(), /there is no password file/);
-  writeFileSync(
-    file(".pgpass"),
-    `# comment\r\nother:*:*:app:no\r\n*:*:*:app:${password.replace(/[\\:]/g, "\\$&")}\r\n`,
-    { mode: 0o644 },
-  );
-  await assert.rejects(connect(t, url).open(), /group or world access/);
-  chmodSync(file(".pgpass"), 0o600);
-  await connect(t, url).open();
-  writeFileSync(
-    file(".pg_service.conf"),
-    `[a]\nport=1\n[b]\nhost=127.0.0.1\nport=${postgres.port}\nuser=app\ndbname=postgres\n`,
-  );
-  await connect(t, "postgres://?service=b").open();
-  await assert.rejects(
-    connect(t, url, { PGPASSWORD: "wrong" }).open(),
-    /password authentication failed for user "app"/,
-  );
-  await assert.rejects(
-    connect(t, `${url}?sslmode=disable&channel_binding=require`).open(),
-    /channel_binding is required/,
-  );
-});
-
-test("sslmode has libpq's meanings", async (t) => {
-  let count = 0;
-  const isEncrypted = async (query: string, env: Record<string, string> = {}) => {
-    const name = `tls${++count}`;
-    await connect(t, `${postgres.url()}?application_name=${name}&${query}`, env).open();
-    const sql = `SELECT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE application_name = '${name}'`;
-    return (await postgres.query<{ ssl: boolean }>(sql))[0]!.ssl;
-  };
-  const ca = `sslrootcert=${file("ca.pem")}`;
-  for (const query of [
-    "",
-    "sslmode=require",
-    `sslmode=verify-full&${ca}`,
-    `sslmode=verify-ca&${ca}&host=a.test&hostaddr=127.0.0.1`,
-  ])
-    assert.equal(await isEncrypted(query), true, query);
-  assert.equal(await isEncrypted("sslmode=allow"), false);
-  assert.equal(await isEncrypted("", { PGSSLMODE: "disable" }), false);
-  await assert.rejects(isEncrypted(`sslmode=verify-full&${ca}&host=a.test&hostaddr=127.0.0.1`), /does not match/);
-  await assert.rejects(isEncrypted(`sslmode=require&sslrootcert=${file("other.pem")}`), /certificate/);
-  await assert.rejects(isEncrypted("sslmode=verify-ca"), /cannot read the sslrootcert/);
-});
-
-test("a client certificate logs in, and a missing one is named", async (t) => {
-  const rules = join(postgres.dataDir, "pg_hba.conf");
-  writeFileSync(rules, `hostssl all holder 127.0.0.1/32 cert\n${readFileSync(rules, "utf8")}`);
-  await postgres.query("CREATE USER holder; SELECT pg_reload_conf()");
-  const url = `postgres://holder@${address}/postgres?sslmode=verify-full&sslrootcert=${file("ca.pem")}`;
-  const variables = { PGSSLCERT: file("client.pem"), PGSSLKEY: file("client-key.pem") };
-  await eventually("the rule is loaded", () =>
-    connect(t, url, variables)
-      .open()
-      .then(() => true),
-  );
-  await connect(t, `${url}&sslcert=${file("client.pem")}&sslkey=${file("client-key.pem")}`).open();
-  await assert.rejects(connect(t, url).open(), /requires a valid client certificate/);
-  await assert.rejects(
-    connect(t, url, { ...variables, PGSSLKEY: file("server-key.pem") }).open(),
-    /sslcert and sslkey/,
-  );
-});
+function connect(t: Resources, url: string, env: Record<string, string> = {}): PostgresJournal {
+  const journal = new PostgresJournal(url, { log: silentLogger, env: { HOME: t.dir, ...env } });
+  t.defer(() => journal.close());
+  return journal;
+}
 
 /** Starts a TCP server that is no database, and returns its port. */
-async function listen(t: TestContext, onConnection: Parameters<typeof createServer>[1]): Promise<number> {
+async function listen(t: Resources, onConnection: Parameters<typeof createServer>[1]): Promise<number> {
   const listener = createServer(onConnection).listen(0, "127.0.0.1");
-  t.after(() => listener.close());
+  t.defer(() => listener.close());
   await once(listener, "listening");
   return (listener.address() as AddressInfo).port;
 }
 
-test("a proxy that has no database behind it yet is worth a retry", async (t) => {
-  const port = await listen(t, (socket) => socket.resume().end());
-  await assert.rejects(connect(t, `postgres://127.0.0.1:${port}/etcd`).open(), { name: "JournalUnavailableError" });
-});
+const ways = [
+  { way: "direct", database: "plain", isPooled: false },
+  { way: "at SERIALIZABLE", database: "strict", isPooled: false },
+  { way: "through PgBouncer", database: "plain", isPooled: true },
+];
 
-test("the host is sent as the TLS server name when hostaddr gives the address", async (t) => {
-  const names: string[] = [];
-  const SNICallback = (name: string, done: (error: Error) => void) => done(new Error(`${names.push(name)}`));
-  const port = await listen(t, (socket) => {
-    socket.once("data", () =>
-      socket.write("S", () =>
-        new TLSSocket(socket, { isServer: true, SNICallback }).on("error", () => socket.destroy()),
-      ),
-    );
-  });
-  await assert.rejects(connect(t, `postgres://a.test:${port}/etcd?hostaddr=127.0.0.1&sslmode=require`).open());
-  assert.deepEqual(names, ["a.test"]);
-});
+const contractChecks = ways.flatMap(({ way, database, isPooled }) =>
+  journalDatabaseContract.map(({ name, run }) => {
+    const check = async (t: Resources, { postgres, pooled }: TestDatabase) => {
+      const url = isPooled ? pooled(database) : postgres.url(database);
+      await postgres.query("DROP TABLE IF EXISTS etcd_head, etcd_batches, etcd_checkpoints, etcd_servers", database);
+      await run({ openDigest: openSha256, connect: () => connect(t, url) });
+    };
+    return [`${way}: ${name}`, check] as const;
+  }),
+);
 
-test("the database is told to drop a session whose server has stopped responding", async (t) => {
-  const database = await postgres.createDatabase();
-  await connect(t, postgres.url(database)).create(initial);
-  const settings = "current_setting('tcp_user_timeout') || ' ' || current_setting('tcp_keepalives_idle')";
-  await postgres.query(`ALTER TABLE etcd_servers ADD settings text DEFAULT ${settings}`, database);
-  const urls = [postgres.url(database), `${postgres.url(database)}?options=-ctcp_keepalives_idle%3D7`];
-  for (const [at, url] of urls.entries())
-    await connect(t, url).heartbeat({ id: BigInt(at), session: 1n, info: "", ttlMs: 1, takesOver: true });
-  const rows = await postgres.query("SELECT settings FROM etcd_servers ORDER BY id", database);
-  assert.deepEqual(rows, [{ settings: "30000 10" }, { settings: "30000 7" }]);
-});
+/** The checks of the PostgreSQL adapter. */
+export const databaseChecks: ChecksOn<TestDatabase> = {
+  ...Object.fromEntries(contractChecks),
 
-test("a missing database or privilege is named", async (t) => {
-  await assert.rejects(connect(t, postgres.url("none")).open(), /database "none" does not exist/);
-  const database = await postgres.createDatabase();
-  await postgres.query("REVOKE CREATE ON SCHEMA public FROM PUBLIC", database);
-  const app = connect(t, `postgres://app@${address}/${database}`, { PGPASSWORD: password });
-  await assert.rejects(app.create(initial), /permission denied for schema public.*GRANT CREATE/);
-  await connect(t, postgres.url(database)).create(initial);
-  await assert.rejects(app.open(), /permission denied for table etcd_head.*GRANT SELECT/);
-  await postgres.query("GRANT SELECT ON ALL TABLES IN SCHEMA public TO app", database);
-  await assert.rejects(app.open(), /no INSERT privilege on etcd_head/);
-});
+  "two servers work through PgBouncer in transaction mode, by polling": async (t, { postgres, pooled }) => {
+    const url = pooled(await postgres.createDatabase());
+    const [one, other] = await Promise.all([serve(t, { url }), serve(t, { url })]);
+    const watch = other.client.stream("Watch.Watch").on("error", () => {});
+    watch.write({ createRequest: { key: Buffer.from("a"), startRevision: 1 } });
+    await one.put("a", "1");
+    for await (const { events } of watch) if (events[0]?.kv.value.toString() === "1") break;
+    assert.equal(await other.get("a"), "1");
+  },
 
-test("a standby is skipped, and named if there is no primary", async (t) => {
-  const standby = await postgres.copy({ isStandby: true });
-  t.after(() => standby.stop());
-  await assert.rejects(connect(t, standby.url()).open(), /read-only \(a standby\)/);
-  const journal = connect(
+  "behind PgBouncer, a server whose schema option is dropped refuses to join the journal in public": async (
     t,
-    `postgres://postgres@127.0.0.1:${standby.port},${address}/${await postgres.createDatabase()}`,
-  );
-  await journal.create(initial);
-  assert.equal((await journal.open())?.clusterId, 1n);
-});
+    { postgres, pooled },
+  ) => {
+    const database = await postgres.createDatabase();
+    const first = await serve(t, { url: pooled(database) });
+    await first.put("owner", "first");
+    await postgres.query("CREATE USER second SUPERUSER PASSWORD 'p'; CREATE SCHEMA cluster2", database);
+    assert.match(await refusal(t, { url: `${pooled(database)}?options=-csearch_path%3Dcluster2` }), /ALTER ROLE/);
+    await postgres.query("ALTER ROLE second SET search_path = cluster2");
+    const second = await serve(t, { url: pooled(database).replace("postgres@", "second@") });
+    assert.equal(await second.get("owner"), undefined);
+  },
+
+  "a direct connection delivers hints": async (t, { postgres }) => {
+    const url = postgres.url(await postgres.createDatabase());
+    const journal = connect(t, url);
+    await journal.create(initial);
+    await journal.open();
+    await journal.read(0);
+    const hinted = new Promise((resolve) => journal.onHint(resolve));
+    await journal.append(request);
+    assert.deepEqual(await hinted, { writer: 7n, index: 1 });
+  },
+
+  "batches and chunks are stored compressed, and a read is bounded by their original size": async (t, { postgres }) => {
+    const database = await postgres.createDatabase();
+    const journal = connect(t, postgres.url(database));
+    await journal.create(initial);
+    await journal.open();
+    const data = new Uint8Array(3 * 1024 * 1024).fill(7);
+    for (const sequence of [1, 2, 3]) await journal.append({ ...request, sequence, data });
+    const { head, batches } = await journal.read(0);
+    assert.equal(head.appendedBytes, 3 * data.length);
+    assert.equal(batches.length, 2);
+    const draft = (await journal.beginCheckpoint({ clusterId: 1n, term: 0 }))!;
+    await journal.writeChunk(draft, { number: 0, data });
+    for (const read of [batches[1]!.data, await journal.readChunk(draft.id, 0)])
+      assert.equal(Buffer.compare(read!, data), 0);
+    const rows = "SELECT data FROM etcd_batches UNION ALL SELECT data FROM etcd_checkpoints";
+    assert.deepEqual(await postgres.query(`SELECT 1 FROM (${rows}) stored WHERE length(data) > 100000`, database), []);
+  },
+
+  "reads of a long journal are planned once": async (t, { postgres }) => {
+    const database = await postgres.createDatabase();
+    const journal = connect(t, postgres.url(database));
+    await journal.create(initial);
+    await journal.open();
+    await postgres.query(
+      `INSERT INTO etcd_batches SELECT n, '', 0, 0, 0, n, 0, '' FROM generate_series(1, 20000) n; ANALYZE;
+    CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()`,
+      database,
+    );
+    for (let i = 0; i < 20; i++) await journal.read(20_000);
+    const sql = "SELECT calls, plans FROM pg_stat_statements WHERE query LIKE 'SELECT head.%'";
+    assert.deepEqual(await postgres.query(sql, database), [{ calls: "20", plans: "1" }]);
+  },
+
+  "the tables stop growing while checkpoints replace the batches": async (t, { postgres }) => {
+    const database = await postgres.createDatabase();
+    const journal = connect(t, postgres.url(database));
+    await journal.create(initial);
+    await journal.open();
+    // Incompressible data, for the table's own pages and for its TOAST table.
+    const [small, large] = [3_000, 40_000].map((outputLength) => createHash("shake256", { outputLength }).digest());
+    const sizes: number[] = [];
+    for (let index = 1; index <= 800; index++) {
+      await journal.append({ ...request, sequence: index, afterIndex: index - 1, data: index % 2 ? small! : large! });
+      if (index % 40 !== 0) continue;
+      const draft = (await journal.beginCheckpoint({ clusterId: 1n, term: 0 }))!;
+      await journal.writeChunk(draft, { number: 0, data: large! });
+      const checkpoint = { id: draft.id, index, chunkCount: 1, sizeBytes: large!.length };
+      await journal.publishCheckpoint(draft, { checkpoint, trimmedIndex: index });
+      await journal.trim();
+      const sql = "SELECT sum(pg_total_relation_size(relid)) AS bytes FROM pg_stat_user_tables";
+      sizes.push(Number((await postgres.query(sql, database))[0]!["bytes"]));
+    }
+    // Autovacuum can make one vacuum skip a table. Without any, the size would quadruple.
+    assert.ok(sizes.at(-1)! < 2 * sizes[4]!, `sizes: ${sizes}`);
+  },
+
+  "an append commits while its server is busy applying the previous batch": async (t, { postgres }) => {
+    const url = postgres.url(await postgres.createDatabase());
+    const journal = connect(t, url);
+    await journal.create(initial);
+    await journal.open();
+    await journal.append(request);
+    const appended = journal.append({ ...request, sequence: 2 });
+    // No callback of this process runs until psql exits.
+    const wait = "DO 'BEGIN WHILE (SELECT last_index FROM etcd_head) < 2 LOOP PERFORM pg_sleep(0.01); END LOOP; END'";
+    execFileSync(postgresProgram("psql"), [url, "-c", "SET statement_timeout = '20s'", "-c", wait]);
+    await appended;
+  },
+
+  "a server that freezes inside a statement loses the head's lock": async (t, { postgres }) => {
+    const database = await postgres.createDatabase();
+    const journal = connect(t, postgres.url(database));
+    await journal.create(initial);
+    await journal.open();
+    const frozen = new pg.Client({ connectionString: postgres.url(database), application_name: "etcd-journal" });
+    await frozen.on("error", () => {}).connect();
+    // Everything but the final Sync message, on which the statement would commit.
+    const wire = frozen.connection;
+    wire.parse({ name: "", text: "UPDATE etcd_head SET last_index = 99", types: [] }, false);
+    wire.bind({}, false);
+    wire.execute({}, false);
+    const holders = "SELECT 1 FROM pg_stat_activity WHERE backend_xid IS NOT NULL AND wait_event = 'ClientRead'";
+    await eventually("the lock is held", async () => (await postgres.query(holders))[0]);
+    await eventually("an append succeeds", () => journal.append(request));
+    assert.equal((await journal.read(0)).head.index, 1);
+  },
+
+  "the password comes from the URL, PGPASSWORD, a password file or a service file": async (
+    t,
+    { postgres, address },
+  ) => {
+    const url = `postgres://app@${address}/postgres`;
+    await connect(
+      t,
+      `postgres://app:${encodeURIComponent(password)}@${address}/postgres?channel_binding=require`,
+    ).open();
+    const variables = { PGHOST: "127.0.0.1", PGPORT: String(postgres.port), PGUSER: "app", PGDATABASE: "postgres" };
+    await connect(t, "postgres://", { ...variables, PGPASSWORD: password }).open();
+    await assert.rejects(connect(t, url).open(), /there is no password file/);
+    writeFileSync(
+      join(t.dir, ".pgpass"),
+      `# comment\r\nother:*:*:app:no\r\n*:*:*:app:${password.replace(/[\\:]/g, "\\$&")}\r\n`,
+      { mode: 0o644 },
+    );
+    await assert.rejects(connect(t, url).open(), /group or world access/);
+    chmodSync(join(t.dir, ".pgpass"), 0o600);
+    await connect(t, url).open();
+    writeFileSync(
+      join(t.dir, ".pg_service.conf"),
+      `[a]\nport=1\n[b]\nhost=127.0.0.1\nport=${postgres.port}\nuser=app\ndbname=postgres\n`,
+    );
+    await connect(t, "postgres://?service=b").open();
+    await assert.rejects(
+      connect(t, url, { PGPASSWORD: "wrong" }).open(),
+      /password authentication failed for user "app"/,
+    );
+    await assert.rejects(
+      connect(t, `${url}?sslmode=disable&channel_binding=require`).open(),
+      /channel_binding is required/,
+    );
+  },
+
+  "sslmode has libpq's meanings": async (t, { postgres, file }) => {
+    let count = 0;
+    const isEncrypted = async (query: string, env: Record<string, string> = {}) => {
+      const name = `tls${++count}`;
+      await connect(t, `${postgres.url()}?application_name=${name}&${query}`, env).open();
+      const sql = `SELECT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE application_name = '${name}'`;
+      return (await postgres.query<{ ssl: boolean }>(sql))[0]!.ssl;
+    };
+    const ca = `sslrootcert=${file("ca.pem")}`;
+    for (const query of [
+      "",
+      "sslmode=require",
+      `sslmode=verify-full&${ca}`,
+      `sslmode=verify-ca&${ca}&host=a.test&hostaddr=127.0.0.1`,
+    ])
+      assert.equal(await isEncrypted(query), true, query);
+    assert.equal(await isEncrypted("sslmode=allow"), false);
+    assert.equal(await isEncrypted("", { PGSSLMODE: "disable" }), false);
+    await assert.rejects(isEncrypted(`sslmode=verify-full&${ca}&host=a.test&hostaddr=127.0.0.1`), /does not match/);
+    await assert.rejects(isEncrypted(`sslmode=require&sslrootcert=${file("other.pem")}`), /certificate/);
+    await assert.rejects(isEncrypted("sslmode=verify-ca"), /cannot read the sslrootcert/);
+  },
+
+  "a client certificate logs in, and a missing one is named": async (t, { postgres, address, file }) => {
+    const rules = join(postgres.dataDir, "pg_hba.conf");
+    writeFileSync(rules, `hostssl all holder 127.0.0.1/32 cert\n${readFileSync(rules, "utf8")}`);
+    await postgres.query("CREATE USER holder; SELECT pg_reload_conf()");
+    const url = `postgres://holder@${address}/postgres?sslmode=verify-full&sslrootcert=${file("ca.pem")}`;
+    const variables = { PGSSLCERT: file("client.pem"), PGSSLKEY: file("client-key.pem") };
+    await eventually("the rule is loaded", () =>
+      connect(t, url, variables)
+        .open()
+        .then(() => true),
+    );
+    await connect(t, `${url}&sslcert=${file("client.pem")}&sslkey=${file("client-key.pem")}`).open();
+    await assert.rejects(connect(t, url).open(), /requires a valid client certificate/);
+    await assert.rejects(
+      connect(t, url, { ...variables, PGSSLKEY: file("server-key.pem") }).open(),
+      /sslcert and sslkey/,
+    );
+  },
+
+  "a proxy that has no database behind it yet is worth a retry": async (t) => {
+    const port = await listen(t, (socket) => socket.resume().end());
+    await assert.rejects(connect(t, `postgres://127.0.0.1:${port}/etcd`).open(), { name: "JournalUnavailableError" });
+  },
+
+  "the host is sent as the TLS server name when hostaddr gives the address": async (t) => {
+    const names: string[] = [];
+    const SNICallback = (name: string, done: (error: Error) => void) => done(new Error(`${names.push(name)}`));
+    const port = await listen(t, (socket) => {
+      socket.once("data", () =>
+        socket.write("S", () =>
+          new TLSSocket(socket, { isServer: true, SNICallback }).on("error", () => socket.destroy()),
+        ),
+      );
+    });
+    await assert.rejects(connect(t, `postgres://a.test:${port}/etcd?hostaddr=127.0.0.1&sslmode=require`).open());
+    assert.deepEqual(names, ["a.test"]);
+  },
+
+  "the database is told to drop a session whose server has stopped responding": async (t, { postgres }) => {
+    const database = await postgres.createDatabase();
+    await connect(t, postgres.url(database)).create(initial);
+    const settings = "current_setting('tcp_user_timeout') || ' ' || current_setting('tcp_keepalives_idle')";
+    await postgres.query(`ALTER TABLE etcd_servers ADD settings text DEFAULT ${settings}`, database);
+    const urls = [postgres.url(database), `${postgres.url(database)}?options=-ctcp_keepalives_idle%3D7`];
+    for (const [at, url] of urls.entries())
+      await connect(t, url).heartbeat({ id: BigInt(at), session: 1n, info: "", ttlMs: 1, takesOver: true });
+    const rows = await postgres.query("SELECT settings FROM etcd_servers ORDER BY id", database);
+    assert.deepEqual(rows, [{ settings: "30000 10" }, { settings: "30000 7" }]);
+  },
+
+  "a missing database or privilege is named": async (t, { postgres, address }) => {
+    await assert.rejects(connect(t, postgres.url("none")).open(), /database "none" does not exist/);
+    const database = await postgres.createDatabase();
+    await postgres.query("REVOKE CREATE ON SCHEMA public FROM PUBLIC", database);
+    const app = connect(t, `postgres://app@${address}/${database}`, { PGPASSWORD: password });
+    await assert.rejects(app.create(initial), /permission denied for schema public.*GRANT CREATE/);
+    await connect(t, postgres.url(database)).create(initial);
+    await assert.rejects(app.open(), /permission denied for table etcd_head.*GRANT SELECT/);
+    await postgres.query("GRANT SELECT ON ALL TABLES IN SCHEMA public TO app", database);
+    await assert.rejects(app.open(), /no INSERT privilege on etcd_head/);
+  },
+
+  "a standby is skipped, and named if there is no primary": async (t, { postgres, address }) => {
+    const standby = await postgres.copy({ isStandby: true });
+    t.defer(() => standby.stop());
+    await assert.rejects(connect(t, standby.url()).open(), /read-only \(a standby\)/);
+    const journal = connect(
+      t,
+      `postgres://postgres@127.0.0.1:${standby.port},${address}/${await postgres.createDatabase()}`,
+    );
+    await journal.create(initial);
+    assert.equal((await journal.open())?.clusterId, 1n);
+  },
+};

@@ -1,13 +1,12 @@
 /** Servers, clients and directories for one check on a real PostgreSQL. All of them end with the check. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import type { TestContext } from "node:test";
 import {
   EtcdClient,
   type JournalServerOptions,
   journalServerOptions,
   type Message,
+  type Resources,
   ServerProcess,
   startJournalServer,
 } from "../harness/index.ts";
@@ -19,6 +18,9 @@ export const eagerCheckpoints = [
   "--journal-checkpoint-interval=0s",
 ];
 
+/** Checks by name. They share one fixture, and so run one after another. */
+export type ChecksOn<Fixture> = Readonly<Record<string, (t: Resources, fixture: Fixture) => Promise<void>>>;
+
 /** A running server and a client of it. */
 export interface Served {
   readonly server: ServerProcess;
@@ -29,17 +31,15 @@ export interface Served {
 }
 
 /** Returns a directory that is removed after the check. */
-export function scratch(t: TestContext): string {
-  const path = mkdtempSync(join(tmpdir(), "etcd-journal-"));
-  t.after(() => rmSync(path, { recursive: true, force: true, maxRetries: 5 }));
-  return path;
+export function scratch(t: Resources): string {
+  return mkdtempSync(join(t.dir, "scratch-"));
 }
 
 /** Starts a journal server and connects to it. */
-export async function serve(t: TestContext, options: JournalServerOptions): Promise<Served> {
+export async function serve(t: Resources, options: JournalServerOptions): Promise<Served> {
   const server = await startJournalServer(options);
   const client = new EtcdClient(server.endpoint);
-  t.after(async () => {
+  t.defer(async () => {
     client.close();
     await server.kill();
     await server.stop();
@@ -53,9 +53,9 @@ export async function serve(t: TestContext, options: JournalServerOptions): Prom
 }
 
 /** Starts a server that must refuse to run, and returns its output. */
-export async function refusal(t: TestContext, options: JournalServerOptions): Promise<string> {
+export async function refusal(t: Resources, options: JournalServerOptions): Promise<string> {
   const server = await ServerProcess.spawn(journalServerOptions(options));
-  t.after(() => server.stop());
+  t.defer(() => server.stop());
   const isHealthy = await server.waitUntilHealthy(60_000).then(
     () => true,
     () => false,

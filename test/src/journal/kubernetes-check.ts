@@ -1,23 +1,23 @@
 /** A real kube-apiserver on two journal servers, through the loss of a server and a crash of the database. */
-import { test } from "node:test";
-import { PostgresProcess } from "../harness/index.ts";
+import { PostgresProcess, type Resources } from "../harness/index.ts";
 import { ApiServer, ConfigMapLoad } from "../kubernetes/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
 import { scratch, serve } from "./journal-fixture.ts";
 
-test("kube-apiserver loses no acknowledged write", async (t) => {
+/** Throws if kube-apiserver loses an acknowledged write. Returns a summary. */
+export async function checkKubernetes(t: Resources): Promise<string> {
   const dir = scratch(t);
   await makeCa(dir, "ca");
   await makeCert(dir, "kube-apiserver", "ca");
   const postgres = await PostgresProcess.start();
-  t.after(() => postgres.stop());
+  t.defer(() => postgres.stop());
   const options = {
     url: postgres.url(),
     flags: ["--snapshot-count=200", "--snapshot-catchup-entries=10", "--journal-checkpoint-interval=0s"],
   };
   const [first, second] = [await serve(t, options), await serve(t, options)];
   const apiServer = new ApiServer(dir);
-  t.after(() => apiServer.stop());
+  t.defer(() => apiServer.stop());
   await apiServer.start([first, second].map(({ server }) => `http://${server.endpoint}`));
   const load = new ConfigMapLoad(apiServer);
   try {
@@ -32,5 +32,5 @@ test("kube-apiserver loses no acknowledged write", async (t) => {
   }
   await apiServer.waitUntilReady();
   await load.expectNothingLost();
-  t.diagnostic(`${load.acknowledged} acknowledged writes, ${load.failed} failed`);
-});
+  return `${load.acknowledged} acknowledged writes, ${load.failed} failed`;
+}

@@ -4,8 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { test } from "node:test";
-import { type Message, PostgresProcess } from "../harness/index.ts";
+import { type Message, PostgresProcess, type Resources } from "../harness/index.ts";
 import { serve } from "./journal-fixture.ts";
 
 const dump = readFileSync(new URL("../../src/journal/testdata/journal-0.3.0.sql", import.meta.url), "utf8");
@@ -13,9 +12,10 @@ const dump = readFileSync(new URL("../../src/journal/testdata/journal-0.3.0.sql"
 const recorded = { clusterId: "12950435915553597340", revision: "11", hash: 3_586_960_203, compactRevision: "3" };
 const recordedToken = "OcjmXsGVuxfzMGaL.44";
 
-test("a journal of 0.3.0 opens with its history, leases, users and v2 keys, and takes writes", async (t) => {
+/** Throws unless the journal opens with its history, leases, users and v2 keys, and accepts writes. */
+export async function checkReleasedJournal(t: Resources): Promise<void> {
   const postgres = await PostgresProcess.start({ fsync: "off" });
-  t.after(() => postgres.stop());
+  t.defer(() => postgres.stop());
   await postgres.query(dump);
   const flags = ["--initial-cluster-state=existing"];
   const { server, client, get, put } = await serve(t, { url: postgres.url(), flags });
@@ -40,4 +40,4 @@ test("a journal of 0.3.0 opens with its history, leases, users and v2 keys, and 
   const { header, hash, compactRevision } = await client.call("Maintenance.HashKV", {});
   assert.deepEqual({ clusterId: header.clusterId, revision: header.revision, hash, compactRevision }, recorded);
   assert.equal((await put("next", "1")).header.revision, "12");
-});
+}

@@ -1,9 +1,14 @@
 /** `npm run suite -- journal [chaos|http|checks|grpc…]`: tests the journal on a real PostgreSQL. `README.md` lists the options. */
-import { readdirSync } from "node:fs";
-import { join } from "node:path";
-import { checkersFail, detectsLoss, survivesFaults } from "../chaos/index.ts";
-import { type Check, defineSuite, Program } from "../harness/index.ts";
+
+import { checkersFail, detectsLoss, journalFaultNames, survivesFaults } from "../chaos/index.ts";
+import { type Check, defineSuite, kubeApiServer, PostgresProcess, type SuiteContext } from "../harness/index.ts";
+import { databaseChecks } from "./database-check.ts";
+import type { ChecksOn } from "./journal-fixture.ts";
+import { checkKubernetes } from "./kubernetes-check.ts";
 import { recordingChecks } from "./recording-checks.ts";
+import { checkReleasedJournal } from "./released-journal-check.ts";
+import { serverChecks } from "./servers-check.ts";
+import { openTestDatabase } from "./test-database.ts";
 
 const sampledFaults = ["wipe the leader", "promote the standby"];
 const roundTimeoutMs = 20 * 60_000;
@@ -11,15 +16,15 @@ const roundTimeoutMs = 20 * 60_000;
 /** Runs the command line and returns the exit code. */
 export const main = defineSuite({
   name: "journal",
-  options: { all: false, seed: Date.now() % 1_000_000, faults: "", times: 1 },
+  options: { all: false, seed: Date.now() % 1_000_000, times: 1 },
   allowPositionals: true,
   concurrency: 3,
   checks({ options, positionals, isSample, fixture }) {
     const recordings = recordingChecks({ isAll: options.all, isSample, fixture });
     const parts = new Map([
-      ["chaos", () => chaosChecks({ ...options, isSample })],
+      ["chaos", () => chaosChecks(options, isSample)],
       ["http", recordings.http],
-      ["checks", testFileChecks],
+      ["checks", () => postgresChecks(fixture)],
       ["grpc", recordings.grpc],
     ]);
 
@@ -32,44 +37,40 @@ export const main = defineSuite({
   },
 });
 
-function chaosChecks({
-  all,
-  seed,
-  faults,
-  times,
-  isSample,
-}: {
-  all: boolean;
-  seed: number;
-  faults: string;
-  times: number;
-  isSample: boolean;
-}): Check[] {
+function chaosChecks({ all, seed, times }: { all: boolean; seed: number; times: number }, isSample: boolean): Check[] {
+  if (times === 0) throw new Error("--times must be at least 1");
+
   const defaultFaults = isSample ? sampledFaults : [];
-  const only = faults === "" ? defaultFaults : faults.split(",");
   const round = (title: string, run: typeof survivesFaults): Check => ({
     name: `chaos with seed ${seed}, ${title}`,
-    timeoutMs: roundTimeoutMs * Math.max(1, times),
-    run: ({ print }) => run({ seed, times, only, print }),
+    timeoutMs: roundTimeoutMs * times,
+    run: ({ parts, print }) => run({ seed, times, only: parts.length > 0 ? parts : defaultFaults, print }),
   });
 
   return [
-    round("synchronous standby", survivesFaults),
-    { ...round("asynchronous standby", detectsLoss), isOnDemand: faults !== "" },
+    { ...round("synchronous standby", survivesFaults), parts: journalFaultNames },
+    round("asynchronous standby", detectsLoss),
     { ...round("a loss that no server saw", checkersFail), isOnDemand: !all },
   ];
 }
 
-/** Each `*-check.ts` in this folder is a `node:test` file. */
-function testFileChecks(): Check[] {
-  const files = readdirSync(import.meta.dirname).filter((name) => name.endsWith("-check.js"));
-  return files.map((file) => ({ name: file.replace("-check.js", ""), run: () => runTestFile(file) }));
+function postgresChecks(fixture: SuiteContext["fixture"]): Check[] {
+  const postgres = fixture(() => PostgresProcess.start({ fsync: "off" }));
+  return [
+    ...inLane("servers", { checks: serverChecks, open: postgres }),
+    ...inLane("database", { checks: databaseChecks, open: fixture(openTestDatabase) }),
+    { name: "kube-apiserver loses no acknowledged write", needs: [kubeApiServer], run: checkKubernetes },
+    { name: "a journal of 0.3.0 opens and accepts writes", run: checkReleasedJournal },
+  ];
 }
 
-async function runTestFile(file: string): Promise<string> {
-  const program = new Program([process.execPath, "--test-reporter=spec", join(import.meta.dirname, file)]);
-  const { code, signal } = await program.exited;
-  if (code !== 0) throw new Error(`${file} exited with ${signal ?? code}:\n${program.output}`);
-
-  return program.stdout.match(/(?<=ℹ )(pass|skipped) \d+/g)?.join(", ") ?? "";
+function inLane<Fixture>(
+  lane: string,
+  { checks, open }: { checks: ChecksOn<Fixture>; open: () => Promise<Fixture> },
+): Check[] {
+  return Object.entries(checks).map(([title, run]) => ({
+    name: `${lane}: ${title}`,
+    lane,
+    run: async (context) => run(context, await open()),
+  }));
 }

@@ -107,16 +107,21 @@ export function castWith(faults: ReadonlyMap<string, Episode>, times = 1): Cast 
   };
 }
 
+const journalFaults = new Map<string, (stage: Stage, arena: DatabaseArena) => Promise<void>>([
+  ...sharedWithRaft.map((name) => [name, (stage: Stage) => episodes.get(name)!(stage)] as const),
+  ["freeze the leader", freezeLeader],
+  ["cut off the leader", cutOffLeader],
+  ["wipe the leader's disk", wipeLeader],
+  ["wipe all disks", wipeAll],
+  ["lose responses", loseResponses],
+  ["crash the primary", crashPrimary],
+  ["promote the standby", promoteStandby],
+]);
+
+/** The names of the faults that `journalEpisodes` returns. */
+export const journalFaultNames: readonly string[] = [...journalFaults.keys()];
+
 /** Returns the faults that a journal on a synchronous standby survives, by name. */
 export function journalEpisodes(arena: DatabaseArena): ReadonlyMap<string, Episode> {
-  return new Map<string, Episode>([
-    ...sharedWithRaft.map((name) => [name, episodes.get(name)!] as const),
-    ["freeze the leader", freezeLeader],
-    ["cut off the leader", cutOffLeader],
-    ["wipe the leader's disk", wipeLeader],
-    ["wipe all disks", wipeAll],
-    ["lose responses", (stage) => loseResponses(stage, arena)],
-    ["crash the primary", (stage) => crashPrimary(stage, arena)],
-    ["promote the standby", (stage) => promoteStandby(stage, arena)],
-  ]);
+  return new Map(Array.from(journalFaults, ([name, fault]) => [name, (stage) => fault(stage, arena)]));
 }

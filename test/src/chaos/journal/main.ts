@@ -1,4 +1,4 @@
-/** The parts of `npm run journal -- chaos`. Each starts its own PostgreSQL servers. */
+/** The parts of `npm run suite -- journal chaos`. Each starts its own PostgreSQL servers. */
 import { summaryOf } from "../outages.ts";
 import { printResult, type RoundParts, runRound } from "../round.ts";
 import { DatabaseArena, type Replication } from "./database-arena.ts";
