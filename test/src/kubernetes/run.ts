@@ -5,16 +5,16 @@
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import {
+  type CheckContext,
   type ClusterMember,
+  defineSuite,
   eventually,
-  numberOption,
+  kubeApiServer,
   ProcessCluster,
-  parseOptions,
   SeededRandom,
 } from "../harness/index.ts";
 import { buildRelease, releasedCommits, workingTree } from "../upgrade/index.ts";
@@ -25,48 +25,52 @@ import { type Etcdctl, etcdctlAsRoot, prepareMutualTls } from "./mutual-tls.ts";
 const runFile = promisify(execFile);
 const pageBytes = 4096;
 
-/** Runs the scenario and prints its steps; returns the exit code. `--seed N` chooses the corrupted bytes. */
-export async function main(args: readonly string[]): Promise<number> {
-  const random = new SeededRandom(numberOption(parseOptions(args, ["seed"]), "seed", 1));
+/** Runs the scenario, and returns the exit code. `--seed N` chooses the corrupted bytes. */
+export const main = defineSuite({
+  name: "kubernetes",
+  options: { seed: 1 },
+  checks: ({ options }) => [
+    {
+      name: "rolling upgrade and rebuild",
+      needs: [kubeApiServer],
+      timeoutMs: 20 * 60_000,
+      run: (context) => upgradeUnderLoad(context, new SeededRandom(options.seed)),
+    },
+  ],
+});
+
+async function upgradeUnderLoad({ dir, defer, print }: CheckContext, random: SeededRandom): Promise<string> {
   const release = await buildRelease(releasedCommits.at(-1)!);
-  const dir = mkdtempSync(join(tmpdir(), "etcd-kubernetes-"));
   const cluster = await ProcessCluster.plan(3, await prepareMutualTls(dir, "kube-apiserver"));
   const etcdctl = etcdctlAsRoot(dir);
+  defer(() => cluster.stop());
+  await cluster.runAll({ binary: join(release.root, "bin/etcd") });
+  await enableAuth(cluster.member("m1"), etcdctl);
+
   const apiServer = new ApiServer(dir);
-  let load: ConfigMapLoad | undefined;
-  try {
-    await cluster.runAll({ binary: join(release.root, "bin/etcd") });
-    await enableAuth(cluster.member("m1"), etcdctl);
-    await apiServer.start(cluster.members.map(({ clientUrl }) => clientUrl));
-    load = new ConfigMapLoad(apiServer);
+  await apiServer.start(cluster.members.map(({ clientUrl }) => clientUrl));
+  const load = new ConfigMapLoad(apiServer);
+  defer(() => load.stop());
+  defer(() => apiServer.stop());
+  await load.expectProgress();
+  print(`kube-apiserver writes to three members of ${release.commit}`);
+
+  for (const [index, member] of cluster.members.entries()) {
+    assert.equal((await member.process!.stop()).code, 0, `${member.name} did not shut down gracefully`);
+    await cluster.run(member);
     await load.expectProgress();
-    console.log(`kube-apiserver writes to three members of ${release.commit}`);
-    for (const [index, member] of cluster.members.entries()) {
-      assert.equal((await member.process!.stop()).code, 0, `${member.name} did not shut down gracefully`);
-      await cluster.run(member);
-      await load.expectProgress();
-      console.log(`${member.name} is upgraded`);
-      if (index !== 1) continue;
-      await corruptAndRebuild(cluster, { member, random });
-      await load.expectProgress();
-    }
-    await load.stop();
-    await apiServer.waitUntilReady();
-    const hash = await compareMembers(cluster, { etcdctl, names: await load.expectNothingLost() });
-    console.log(
-      `ok: ${load.acknowledged} acknowledged writes, none lost; ${load.failed} failed; hash ${hash} on all members`,
-    );
-    return 0;
-  } catch (error) {
-    console.error(cluster.logs);
-    console.error(error);
-    return 1;
-  } finally {
-    await apiServer.stop();
-    await load?.stop();
-    await cluster.stop();
-    rmSync(dir, { recursive: true, force: true });
+    print(`${member.name} is upgraded`);
+
+    if (index !== 1) continue;
+    await corruptAndRebuild(cluster, { member, random });
+    await load.expectProgress();
+    print(`${member.name} refused its corrupt store, and is rebuilt from its peers`);
   }
+
+  await load.stop();
+  await apiServer.waitUntilReady();
+  const hash = await compareMembers(cluster, { etcdctl, names: await load.expectNothingLost() });
+  return `${load.acknowledged} acknowledged writes, none lost; ${load.failed} failed; hash ${hash} on all members`;
 }
 
 /** Both users log in by the common name of their certificate. kube-apiserver compacts, which takes the role root. */
@@ -98,11 +102,9 @@ async function corruptAndRebuild(
   assert.deepEqual(await corrupt.exited, { code: 1, signal: null });
   for (const expected of [file, "etcdutl rebuild"])
     assert.ok(corrupt.output.includes(expected), `the error does not name ${expected}`);
-  console.log(`${member.name} exits with code 1 on its corrupt store, and names the file and the repair`);
 
   await runFile(join(workingTree, "bin/etcdutl"), ["rebuild", "--data-dir", member.dataDir]);
   await cluster.run(member);
-  console.log(`${member.name} is rebuilt from its peers`);
 }
 
 /** Throws unless every member holds exactly these ConfigMaps, has no alarm, and has the same hash; returns the hash. */

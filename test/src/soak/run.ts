@@ -4,16 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   type ClusterMember,
-  numberOption,
+  defineSuite,
   ProcessCluster,
-  parseOptions,
   processFigures,
+  type Resources,
   usedBytesBelow,
 } from "../harness/index.ts";
 import { etcdctlAsRoot, prepareMutualTls } from "../kubernetes/index.ts";
@@ -35,33 +34,28 @@ interface Gauge {
   readonly samples: number[];
 }
 
-/** Runs the soak for `--minutes` (60), with `--rate` (3) rounds of each kind per second; returns the exit code. */
-export async function main(args: readonly string[]): Promise<number> {
-  const options = parseOptions(args, ["minutes", "rate"]);
-  const [minutes, rate] = [numberOption(options, "minutes", 60), numberOption(options, "rate", usualRate)];
-  assert.ok(minutes > 0 && rate > 0, "--minutes and --rate must be at least 1");
-  const dir = mkdtempSync(join(tmpdir(), "etcd-soak-"));
+/** Runs the soak for `--minutes`, with `--rate` rounds of each kind per second. Returns the exit code. */
+export const main = defineSuite({
+  name: "soak",
+  options: { minutes: 60, rate: usualRate },
+  checks: ({ options }) => {
+    assert.ok(options.minutes > 0 && options.rate > 0, "--minutes and --rate must be at least 1");
+    return [{ name: "churn", timeoutMs: (options.minutes + 10) * 60_000, run: (context) => soak(context, options) }];
+  },
+});
+
+async function soak({ dir, defer }: Resources, { minutes, rate }: { minutes: number; rate: number }): Promise<void> {
   const cluster = await ProcessCluster.plan(3, await prepareMutualTls(dir, "app"));
-  try {
-    const password = await startCluster(cluster, dir);
-    const gauges = gaugesOf(cluster, dir);
-    const endMs = performance.now() + minutes * 60_000;
-    const [failed] = await Promise.all([runLoad(cluster, { dir, password, rate, endMs }), sample(gauges, endMs)]);
-    const growing = gauges.filter((gauge) => !reportTrend(gauge)).length;
-    await checkFinalState(cluster, dir);
-    const isOk = failed === 0 && growing === 0;
-    console.log(
-      `${isOk ? "ok" : "FAILED"}: ${failed} rounds failed, ${growing} resources still grow after ${minutes} minutes`,
-    );
-    return isOk ? 0 : 1;
-  } catch (error) {
-    console.error(cluster.logs);
-    console.error(error);
-    return 1;
-  } finally {
-    await cluster.stop();
-    rmSync(dir, { recursive: true, force: true });
-  }
+  defer(() => cluster.stop());
+  const password = await startCluster(cluster, dir);
+
+  const gauges = gaugesOf(cluster, dir);
+  const endMs = performance.now() + minutes * 60_000;
+  const [failed] = await Promise.all([runLoad(cluster, { dir, password, rate, endMs }), sample(gauges, endMs)]);
+
+  const growing = gauges.filter((gauge) => !reportTrend(gauge)).length;
+  await checkFinalState(cluster, dir);
+  assert.ok(failed === 0 && growing === 0, `${failed} rounds failed, and ${growing} resources still grow`);
 }
 
 /** Starts the members and enables authentication; returns the password of the user `app`. */
