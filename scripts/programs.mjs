@@ -26,7 +26,7 @@ function isolated(path) {
   };
 }
 
-/** A script in this folder that reads `process.argv` and builds by itself, because it starts further processes or namespaces. */
+/** A script in this folder that reads `process.argv` and builds by itself. */
 function script(name) {
   return async (args) => {
     const path = join(root, "scripts", name);
@@ -34,8 +34,6 @@ function script(name) {
     await import(pathToFileURL(path));
   };
 }
-
-const withoutBinary = ({ main }, args) => main(args);
 
 /** The programs by kind and name. */
 export const programs = {
@@ -64,35 +62,28 @@ export const programs = {
     threads: compiled("bench/dist/shapes/threads.js"),
   },
   suite: {
-    // [--seconds 20] [--seed N] [--exec BINARY]
     abuse: compiled("test/dist/abuse/run.js"),
     backup: compiled("test/dist/backup/run.js"),
     chaos: isolated("test/dist/chaos/main.js"),
     clients: compiled("test/dist/clients/run.js"),
     conformance: compiled("test/dist/conformance/run.js"),
-    // [--only NAME] [--exec BINARY] [--install-only]
     consumers: compiled("test/dist/consumers/run.js"),
-    // [--cycles 200] [--seed N] [--exec BINARY] [--load-ms 400] [--runs 2]
     crash: compiled("test/dist/crash/run.js"),
     dashboard: compiled("test/dist/dashboard/run.js"),
     deploy: compiled("test/dist/deploy/run.js"),
     faults: compiled("test/dist/faults/run.js"),
     installed: compiled("test/dist/installed/run.js"),
     journal: compiled("test/dist/journal/run.js"),
-    kubernetes: compiled("test/dist/kubernetes/run.js", withoutBinary),
-    // [--mib 200] [--value-kib 64] [--exec BINARY] [--growth-mib 256] [--strict] [--stall-ms 20]
-    // On a quiet machine, --mib 1024 --strict checks the figures of docs/performance.md.
+    kubernetes: compiled("test/dist/kubernetes/run.js"),
     large: compiled("test/dist/large/run.js"),
-    // [--only PART] [--keys N] [--watchers N] [--leases N] [--connections N] [--exec BINARY]
     limits: compiled("test/dist/large/limits.js"),
     properties: script("properties.mjs"),
     seeds: compiled("test/dist/seeds/run.js"),
-    // [--only lifecycle|tls|priority] [--sample]
     "self-management": compiled("test/dist/self-management/run.js"),
     sim: compiled("test/dist/sim/main.js", ({ main }, args) => main(args, (line) => console.log(line))),
-    soak: compiled("test/dist/soak/run.js", withoutBinary),
+    soak: compiled("test/dist/soak/run.js"),
     traces: script("traces.mjs"),
-    upgrade: compiled("test/dist/upgrade/run.js", withoutBinary),
+    upgrade: compiled("test/dist/upgrade/run.js"),
     witness: isolated("test/dist/witness/run.js"),
   },
 };

@@ -15,6 +15,7 @@ import {
   expectNoComplaints,
   type ProcessFigures,
   processFigures,
+  procFileSystem,
   SeededRandom,
   ServerProcess,
 } from "../harness/index.ts";
@@ -232,6 +233,7 @@ export const main = defineSuite({
       {
         name: `storm with seed ${seed}`,
         lane: "server",
+        needs: [procFileSystem],
         timeoutMs: (seconds + 300) * 1_000,
         run: async () =>
           checkStorm({ server: await server(), random: new SeededRandom(seed), seconds }, { hasCollector }),

@@ -1,12 +1,16 @@
 /** External programs and libraries that a check needs. */
 import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
+import { figuresAvailable } from "./process-figures.ts";
 
 /** A program's name on the PATH, its path, or anything else with a test of its own. */
 export type Tool = string | { readonly name: string; readonly isInstalled: () => boolean };
 
 /** The program that `KUBE_APISERVER` names, or `kube-apiserver` on the PATH. */
 export const kubeApiServer: string = process.env["KUBE_APISERVER"] ?? "kube-apiserver";
+
+/** Without it, `processFigures` returns zeros, and no limit on memory or descriptors could be exceeded. */
+export const procFileSystem: Tool = { name: "the /proc file system", isInstalled: () => figuresAvailable };
 
 /** Returns the names of the tools that are not installed. */
 export function missingTools(tools: readonly Tool[]): string[] {

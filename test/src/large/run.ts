@@ -8,7 +8,14 @@ import { fork } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { PutRequest } from "@etcd-ts/proto";
-import { bin, defineSuite, expectNoComplaints, processFigures, ServerProcess } from "../harness/index.ts";
+import {
+  bin,
+  defineSuite,
+  expectNoComplaints,
+  processFigures,
+  procFileSystem,
+  ServerProcess,
+} from "../harness/index.ts";
 import type { ReadFigures } from "./counting-reader.ts";
 import { bytes, call, open, type StallFigures, StallMeter } from "./stall-meter.ts";
 
@@ -151,6 +158,7 @@ export const main = defineSuite({
     });
     return phases.map((phase) => ({
       name: phase.name,
+      needs: [procFileSystem],
       isExclusive: true,
       timeoutMs: 30 * 60_000,
       run: async () => expectNoComplaints(await measure(await loadedServer(), { phase, plan })),

@@ -12,6 +12,7 @@ import {
   defineSuite,
   ProcessCluster,
   processFigures,
+  procFileSystem,
   type Resources,
   usedBytesBelow,
 } from "../harness/index.ts";
@@ -40,7 +41,14 @@ export const main = defineSuite({
   options: { minutes: 60, rate: usualRate },
   checks: ({ options }) => {
     assert.ok(options.minutes > 0 && options.rate > 0, "--minutes and --rate must be at least 1");
-    return [{ name: "churn", timeoutMs: (options.minutes + 10) * 60_000, run: (context) => soak(context, options) }];
+    return [
+      {
+        name: "churn",
+        needs: [procFileSystem],
+        timeoutMs: (options.minutes + 10) * 60_000,
+        run: (context) => soak(context, options),
+      },
+    ];
   },
 });
 
