@@ -32,7 +32,7 @@ interface Storm {
 }
 
 interface Comparison {
-  /** A real etcd. */
+  /** The real etcd, whose responses are the expected ones. */
   readonly reference: ServerProcess;
   /** The server under test is the real etcd itself. */
   readonly isEtcd: boolean;

@@ -1,3 +1,7 @@
+/**
+ * `etcdctl snapshot`: what it saves of a member of ours is a whole file to its own `status`, and the real etcd, started on what its
+ * `restore` makes of it, holds the same: keys with all their versions (`hashkv`), leases, users and roles.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

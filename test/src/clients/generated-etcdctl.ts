@@ -1,3 +1,7 @@
+/**
+ * Differential test of our `etcdctl` against a real one, on generated arguments, standard input and environments. Each has a server of
+ * its own; after every line the exit codes, the output and the stores must be equal. Ours runs in this process.
+ */
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import { PutRequest, RequestOp } from "@etcd-ts/proto";

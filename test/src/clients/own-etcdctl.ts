@@ -1,3 +1,8 @@
+/**
+ * Compares our etcdctl with the real one, command by command: the same command lines against two fresh servers of the same kind. Times,
+ * sizes, raft's counters and leases' ids are masked, as they differ between any two runs; all else that they print must be the same,
+ * and so must the exit code. Of stderr the logs of Go's client are left out.
+ */
 import { runProgram, ServerProcess } from "../harness/index.ts";
 import { type OwnStep, ownEtcdctlSteps } from "./own-etcdctl-steps.ts";
 import { runCommand } from "./run-command.ts";

@@ -1,3 +1,7 @@
+/**
+ * Checks the files in `deploy/`, without a container engine. `--clone` builds the image from a clone instead of the release archive.
+ * `--sample` runs only the first scenario of the chart, and builds only one release.
+ */
 import { type Check, defineSuite, kubeApiServer } from "../harness/index.ts";
 import { chartChecks } from "./chart.ts";
 import { checkImage } from "./image.ts";

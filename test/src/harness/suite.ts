@@ -44,7 +44,7 @@ export interface SuiteContext<Defaults extends OptionDefaults = OptionDefaults> 
 
 /** One named check, which passes unless `run` throws or exceeds its time limit. */
 export interface Check {
-  /** Unique within the suite. */
+  /** Must be unique within the suite. */
   readonly name: string;
   /** The check fails without running if one of these is missing. */
   readonly needs?: readonly Tool[];
@@ -58,7 +58,7 @@ export interface Check {
   readonly lane?: string;
   /** Steps that `--only` can select within the check, such as the faults of a chaos round. */
   readonly parts?: readonly string[];
-  /** Default: ten minutes. */
+  /** The time limit of `run`. Default: ten minutes. */
   readonly timeoutMs?: number;
   /** If it returns or resolves with a string, that is printed after the name. */
   run(context: CheckContext): unknown;
