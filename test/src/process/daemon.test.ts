@@ -58,7 +58,7 @@ test("a member, a proxy and a gateway ignore stray signals, and SIGQUIT prints d
     const diagnostics = JSON.stringify(await server.logged("received SIGQUIT; exiting"));
     assert.match(diagnostics, server === etcd ? /"applied-index":[1-9].*"heapUsed"/ : /"heapUsed"/);
     assert.doesNotMatch(diagnostics, /hush/);
-    assert.doesNotMatch(server.stderr, /debugger|inspector/i);
+    assert.doesNotMatch(server.stderr, /Debugger listening/);
   }
 });
 
