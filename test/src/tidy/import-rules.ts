@@ -25,7 +25,7 @@ const packageArrows: Readonly<Record<string, readonly string[]>> = {
   client: ["wire", "proto"],
   proxy: ["client", "wire", "proto", "server"],
   embedded: ["server", "client"],
-  ctl: ["client", "proto", "bbolt", "server"],
+  ctl: ["client", "wire", "proto", "bbolt", "server"],
   // Their types only: the page runs in browsers.
   dashboard: ["server", "client"],
 };

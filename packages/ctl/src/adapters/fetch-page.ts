@@ -2,9 +2,9 @@
  * Pages of a member that are no gRPC: its metrics, and the API of etcd 2. The platform's own client is loaded only when one is asked
  * for: most commands need none.
  */
-import { readFileSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
-import type { PageRequest, PageResponse, PageTls } from "../ports/index.ts";
+import type { PageRequest, PageResponse } from "../ports/index.ts";
+import { openDialer } from "./open-dialer.ts";
 
 /** Node runs a timer with a longer delay at once. */
 export const timerMaxMs = 2 ** 31 - 1;
@@ -14,12 +14,11 @@ export async function fetchPage(question: PageRequest): Promise<PageResponse> {
   const { url, method = "GET", headers = {}, body, timeoutMs = 0, tls } = question;
   const isSecure = url.startsWith("https:");
   const { request } = isSecure ? await import("node:https") : await import("node:http");
-  const options = { method, headers, ...(isSecure && tls ? certificatesOf(tls) : {}) };
+  const options = { method, headers, ...(isSecure && tls ? openDialer(tls).requestOptions() : {}) };
   return new Promise((resolve, reject) => {
+    let certificateExpiresMs: number | undefined;
     const asked = request(url, options, (response) => {
       clearTimeout(timer);
-      const validTo = isSecure ? (response.socket as TLSSocket).getPeerCertificate().valid_to : undefined;
-      const certificateExpiresMs = validTo === undefined ? undefined : Date.parse(validTo);
       let text = "";
       response.setEncoding("utf8");
       response.on("data", (chunk: string) => {
@@ -31,6 +30,12 @@ export async function fetchPage(question: PageRequest): Promise<PageResponse> {
       });
       response.on("error", reject);
     });
+    // Before Node 24, the certificate may be unavailable after its verification.
+    asked.once("socket", (socket) =>
+      socket.prependOnceListener("secureConnect", () => {
+        certificateExpiresMs = Date.parse((socket as TLSSocket).getPeerCertificate().valid_to);
+      }),
+    );
     const late = (): void => void asked.destroy(new Error("net/http: timeout awaiting response headers"));
     const timer = timeoutMs > 0 ? setTimeout(late, Math.min(timeoutMs, timerMaxMs)) : undefined;
     asked.on("error", (error) => {
@@ -39,15 +44,6 @@ export async function fetchPage(question: PageRequest): Promise<PageResponse> {
     });
     asked.end(body);
   });
-}
-
-function certificatesOf({ cert, key, cacert, insecureSkipVerify }: PageTls): object {
-  return {
-    ...(cert !== "" && { cert: readFileSync(cert) }),
-    ...(key !== "" && { key: readFileSync(key) }),
-    ...(cacert !== "" && { ca: readFileSync(cacert) }),
-    rejectUnauthorized: !insecureSkipVerify,
-  };
 }
 
 const reasons: Readonly<Record<string, string>> = {

@@ -5,6 +5,8 @@
 import { readFileSync } from "node:fs";
 import { open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import type { Transport } from "@etcd-ts/client";
+import { SocketTransport } from "@etcd-ts/wire/node";
 import type {
   ArchiveReading,
   Ending,
@@ -12,6 +14,7 @@ import type {
   Line,
   PageRequest,
   PageResponse,
+  PageTls,
   Piece,
   ReadPage,
   Shell,
@@ -20,6 +23,7 @@ import { textOf } from "../text/index.ts";
 import { fetchPage, timerMaxMs } from "./fetch-page.ts";
 import { Input } from "./input.ts";
 import { createFileWriter } from "./node-file-writer.ts";
+import { openDialer } from "./open-dialer.ts";
 import { Output } from "./output.ts";
 
 /** Gives commands the world of this process. */
@@ -151,6 +155,10 @@ export class NodeShell implements Shell {
   async discover(domain: string, serviceName: string): Promise<string[]> {
     const { discoverEndpoints } = await import("./discover-endpoints.ts");
     return discoverEndpoints(domain, serviceName);
+  }
+
+  openTransport(tls: PageTls): Transport {
+    return new SocketTransport(openDialer(tls));
   }
 
   fetchPage(request: PageRequest): Promise<PageResponse> {

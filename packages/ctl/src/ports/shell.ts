@@ -2,6 +2,7 @@
  * The world as a command sees it: what it was called with, what it reads and prints, programs it starts, files it writes. Commands
  * touch nothing else, so that tests run them in memory.
  */
+import type { Transport } from "@etcd-ts/client";
 import type { ArchiveReading, ReadPage } from "./archive-reading.ts";
 
 /** Text, in which `textOf` may have put bytes, or bytes. */
@@ -79,6 +80,8 @@ export interface Shell {
   readArchive<Result>(reading: ArchiveReading, use: (read: ReadPage) => Promise<Result>): Promise<Result>;
   /** Fetches a page over HTTP; rejects when there is no response, with Go's words for why. */
   fetchPage(question: PageRequest): Promise<PageResponse>;
+  /** Returns the transport of a client, which reloads changed certificate files. Throws if one of them is unusable. */
+  openTransport(tls: PageTls): Transport;
 }
 
 /** A request for a page. */
@@ -98,6 +101,8 @@ export interface PageTls {
   readonly cert: string;
   readonly key: string;
   readonly cacert: string;
+  /** The name to verify instead of the host, unless it is empty. */
+  readonly serverName?: string;
   readonly insecureSkipVerify: boolean;
 }
 

@@ -1,7 +1,7 @@
 /**
  * Creates a client from the endpoint, TLS and authentication flags.
  */
-import { EtcdClient, type TlsOptions } from "@etcd-ts/client";
+import { EtcdClient, type Transport } from "@etcd-ts/client";
 import type { FlagValues } from "../cli/index.ts";
 import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
@@ -85,32 +85,16 @@ export async function connectTo(
   if (cluster.endpoints.length === 0) {
     throw new ExitError(exitCodes.badConnection, "etcdclient: no available endpoints");
   }
-  const { cert, key, cacert, serverName, isInsecure, insecureSkipVerify, auth } = cluster;
-  if ((cert === "") !== (key === "")) {
-    const reason = `KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`;
-    throw new ExitError(exitCodes.badArgs, reason);
-  }
-  const read = async (path: string): Promise<Uint8Array | undefined> => {
-    if (path === "") return undefined;
-    return shell.readFile(path).catch((error: Error) => {
-      throw new ExitError(exitCodes.badArgs, fileErrorText(error));
-    });
-  };
-  const [certBytes, keyBytes, caBytes] = await Promise.all([cert, key, cacert].map(read));
-  const tls: TlsOptions = {
-    ...(certBytes && { cert: certBytes }),
-    ...(keyBytes && { key: keyBytes }),
-    ...(caBytes && { ca: caBytes }),
-    ...(serverName !== "" && { serverName }),
-    ...(insecureSkipVerify && { insecureSkipVerify }),
-  };
-  const isSecure = Object.keys(tls).length > 0 || !isInsecure;
+  const { cert, cacert, serverName, isInsecure, insecureSkipVerify, auth } = cluster;
+  const isSecure = cert !== "" || cacert !== "" || serverName !== "" || insecureSkipVerify || !isInsecure;
   const options = {
     endpoints: cluster.endpoints,
     connectTimeoutMs: patience.dialTimeoutMs,
     keepaliveIntervalMs: patience.keepaliveIntervalMs,
     keepaliveTimeoutMs: patience.keepaliveTimeoutMs,
-    ...(isSecure && { tls }),
+    ports: { transport: openTransport(cluster, shell) },
+    // This selects TLS for endpoints without a scheme. The transport has the certificates.
+    ...(isSecure && { tls: {} }),
     ...(auth && { auth }),
   };
   try {
@@ -119,5 +103,13 @@ export async function connectTo(
     // Endpoints that are none; all else is a bug.
     if (!(error instanceof RangeError)) throw error;
     throw new ExitError(exitCodes.badConnection, error.message);
+  }
+}
+
+function openTransport(cluster: Cluster, shell: Shell): Transport {
+  try {
+    return shell.openTransport(cluster);
+  } catch (error) {
+    throw new ExitError(exitCodes.badArgs, fileErrorText(error as Error));
   }
 }

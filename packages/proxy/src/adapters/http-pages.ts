@@ -1,35 +1,37 @@
 /**
  * The pages of the proxy for operators: `/health` and `/proxy/health`, a member's `/metrics`, and `/proxy/metrics` of its own.
  */
-import { type IncomingMessage, type RequestListener, request as requestHttp, type ServerResponse } from "node:http";
-import { request as requestHttps } from "node:https";
-import type { SecureContextOptions } from "node:tls";
+import { get as getHttp, type IncomingMessage } from "node:http";
+import { get as getHttps } from "node:https";
 import { type EtcdClient, EtcdError } from "@etcd-ts/client";
+import type { HttpHandler, HttpResponse } from "@etcd-ts/server/node";
+import type { TlsDialer } from "@etcd-ts/wire/node";
 import type { GrpcProxy } from "../create-proxy.ts";
 
 const healthTimeoutMs = 1_000;
+const metricsTimeoutMs = 30_000;
+const plainText = { "Content-Type": "text/plain; charset=utf-8" };
 
-/** Returns the listener for requests over HTTP/1.1. */
-export function proxyPages({
-  client,
-  proxy,
-  tls,
-}: {
-  client: EtcdClient;
-  proxy: GrpcProxy;
-  tls: SecureContextOptions;
-}): RequestListener {
-  return (request: IncomingMessage, response: ServerResponse) => {
-    const path = (request.url ?? "/").split("?")[0];
-    if (path === "/health" || path === "/proxy/health") void serveHealth(client, response);
-    else if (path === "/metrics") copyMetrics(client.endpoints[0] ?? "", { response, tls });
-    else if (path === "/proxy/metrics")
-      response.setHeader("Content-Type", "text/plain; version=0.0.4").end(ownMetrics(proxy));
-    else response.writeHead(404, { "Content-Type": "text/plain; charset=utf-8" }).end("404 page not found\n");
+interface PageParts {
+  readonly client: EtcdClient;
+  readonly proxy: GrpcProxy;
+  readonly dialer: TlsDialer;
+  /** Whether endpoints without a scheme use TLS. */
+  readonly isSecure: boolean;
+}
+
+/** Returns the handler for requests over HTTP/1.1 and HTTP/2. */
+export function proxyPages(parts: PageParts): HttpHandler {
+  return ({ path }) => {
+    if (path === "/health" || path === "/proxy/health") return serveHealth(parts.client);
+    if (path === "/metrics") return copyMetrics(parts);
+    if (path === "/proxy/metrics")
+      return { status: 200, headers: { "Content-Type": "text/plain; version=0.0.4" }, body: ownMetrics(parts.proxy) };
+    return { status: 404, headers: plainText, body: "404 page not found\n" };
   };
 }
 
-async function serveHealth(client: EtcdClient, response: ServerResponse): Promise<void> {
+async function serveHealth(client: EtcdClient): Promise<HttpResponse> {
   let reason = "";
   try {
     await client.get("a", { timeoutMs: healthTimeoutMs });
@@ -39,27 +41,33 @@ async function serveHealth(client: EtcdClient, response: ServerResponse): Promis
       error instanceof EtcdError && ["permissionDenied", "userEmpty", "invalidAuthToken"].includes(error.code);
     if (!isRefused) reason = `GET ERROR:${error instanceof Error ? error.message : String(error)}`;
   }
-  response.writeHead(reason === "" ? 200 : 503, { "Content-Type": "application/json" });
-  response.end(JSON.stringify({ health: String(reason === ""), reason }));
+
+  const body = JSON.stringify({ health: String(reason === ""), reason });
+  return { status: reason === "" ? 200 : 503, headers: { "Content-Type": "application/json" }, body };
 }
 
-function copyMetrics(
-  endpoint: string,
-  { response, tls }: { response: ServerResponse; tls: SecureContextOptions },
-): void {
-  const url = `${endpoint.includes("://") ? endpoint : `http://${endpoint}`}/metrics`;
-  const asked = url.startsWith("https:")
-    ? requestHttps(url, { ...tls, agent: false })
-    : requestHttp(url, { agent: false });
-  asked.on("response", (reply) => {
-    response.writeHead(reply.statusCode ?? 502, { "Content-Type": reply.headers["content-type"] ?? "text/plain" });
-    reply.pipe(response);
-  });
-  asked.on("error", (error) => {
-    if (response.headersSent) response.destroy();
-    else response.writeHead(500).end(`${error.message}\n`);
-  });
-  asked.end();
+async function copyMetrics(parts: PageParts): Promise<HttpResponse> {
+  try {
+    const response = await requestMetrics(parts);
+    const headers = { "Content-Type": response.headers["content-type"] ?? "text/plain" };
+    return { status: response.statusCode ?? 502, headers, body: response };
+  } catch (error) {
+    return { status: 500, headers: plainText, body: `${(error as Error).message}\n` };
+  }
+}
+
+/** Requests the metrics of the preferred member. */
+function requestMetrics({ client, dialer, isSecure }: PageParts): Promise<IncomingMessage> {
+  const [endpoint = ""] = client.endpoints;
+  const scheme = isSecure ? "https" : "http";
+  const url = new URL("/metrics", endpoint.includes("://") ? endpoint : `${scheme}://${endpoint}`);
+  const signal = AbortSignal.timeout(metricsTimeoutMs);
+
+  const request =
+    url.protocol === "https:"
+      ? getHttps(url, { ...dialer.requestOptions(), signal })
+      : getHttp(url, { agent: false, signal });
+  return new Promise((resolve, reject) => request.on("response", resolve).on("error", reject));
 }
 
 function ownMetrics({ cache, counts }: GrpcProxy): string {

@@ -1,14 +1,10 @@
 /**
  * The process `etcd grpc-proxy start`: reads its flags, serves, and ends in order at a signal. Exit code 1 when it cannot start.
  */
-import { X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import type { EventEmitter } from "node:events";
-import { readFileSync } from "node:fs";
-import { createServer } from "node:http";
-import type { Socket } from "node:net";
 import { hostname } from "node:os";
-import type { SecureContextOptions } from "node:tls";
-import { EtcdClient, type TlsOptions } from "@etcd-ts/client";
+import { EtcdClient } from "@etcd-ts/client";
 import {
   discoverClients,
   handleDaemonSignals,
@@ -16,11 +12,13 @@ import {
   NodeClock,
   notifyServiceManager,
   openProxyListener,
+  PageServer,
   PinoLogger,
   type ProxyTls,
   type ServiceState,
 } from "@etcd-ts/server/node";
-import { type ByteStream, GrpcServer } from "@etcd-ts/wire";
+import { GrpcServer } from "@etcd-ts/wire";
+import { SocketTransport, TlsDialer } from "@etcd-ts/wire/node";
 import { register } from "../cluster-proxy.ts";
 import { createProxy } from "../create-proxy.ts";
 import { effectlessFlags, type ProxyFlags, parseProxyFlags, proxyUsage } from "../proxy-config.ts";
@@ -43,8 +41,8 @@ async function main(words: readonly string[]): Promise<void> {
 
 async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
   const clock = new NodeClock();
-  const tls = clientTls(flags);
-  const client = openClient(flags, { tls, endpoints: await endpointsOf(flags, log) });
+  const dialer = openDialer(flags, log);
+  const client = openClient(flags, { dialer, endpoints: await endpointsOf(flags, log) });
   const server = new GrpcServer({ clock, limits: limitsOf(flags) });
   const registration = {
     advertisedUrl: flags["advertise-client-url"],
@@ -53,15 +51,14 @@ async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
     hostName: hostname(),
   };
   const proxy = createProxy({ server, client, clock, namespace: flags.namespace, registration });
-  const http = createServer(proxyPages({ client, proxy, tls: (tls ?? {}) as SecureContextOptions }));
-  const onHttp1 = (socket: Socket) => void http.emit("connection", socket);
-  const open = (where: Place, onHttp2: (stream: ByteStream) => void) =>
-    openProxyListener({ ...where, targets: { onHttp1, onHttp2 }, clock, log });
-  const listener = await open({ ...placeOf(flags["listen-addr"]), tls: serverTls(flags) }, (stream) =>
-    server.accept(stream),
-  );
+
+  const site = { handler: proxyPages({ client, proxy, dialer, isSecure: dialsTls(flags) }), clock, log };
+  const open = (where: Place, targets: PageServer) => openProxyListener({ ...where, targets, clock, log });
+  const place = { ...placeOf(flags["listen-addr"]), tls: serverTls(flags) };
+  const listener = await open(place, new PageServer({ ...site, grpc: server }));
   const metrics = flags["metrics-addr"];
-  const pages = metrics === "" ? undefined : await open(placeOfPages(metrics, flags), (stream) => stream.destroy());
+  const pages = metrics === "" ? undefined : await open(placeOfPages(metrics, flags), new PageServer(site));
+
   const stopSync = syncEndpoints(client, {
     clock,
     log,
@@ -131,7 +128,7 @@ function limitsOf(flags: ProxyFlags): ConstructorParameters<typeof GrpcServer>[0
 
 function openClient(
   flags: ProxyFlags,
-  { tls, endpoints }: { readonly tls: TlsOptions | undefined; readonly endpoints: readonly string[] },
+  { dialer, endpoints }: { readonly dialer: TlsDialer; readonly endpoints: readonly string[] },
 ): EtcdClient {
   const { "dial-keepalive-time": intervalMs, "dial-keepalive-timeout": timeoutMs } = flags;
   // The lower bound and the default are those of grpc-go.
@@ -139,24 +136,35 @@ function openClient(
     keepaliveIntervalMs: Math.max(10_000, intervalMs),
     keepaliveTimeoutMs: timeoutMs > 0 ? timeoutMs : 20_000,
   };
-  return new EtcdClient({ endpoints, ...(tls === undefined ? {} : { tls }), ...(intervalMs > 0 && keepalive) });
+  const ports = { transport: new SocketTransport(dialer) };
+  return new EtcdClient({ endpoints, ports, ...(dialsTls(flags) && { tls: {} }), ...(intervalMs > 0 && keepalive) });
 }
 
-function clientTls(flags: ProxyFlags): TlsOptions | undefined {
-  const { cert, key, cacert, "insecure-skip-tls-verify": insecureSkipVerify } = flags;
-  if (cert === "" && key === "" && cacert === "" && !insecureSkipVerify) return undefined;
-  if (cert !== "") refuseCommonName(cert);
-  return {
-    ...(cert === "" ? {} : { cert: readFileSync(cert) }),
-    ...(key === "" ? {} : { key: readFileSync(key) }),
-    ...(cacert === "" ? {} : { ca: readFileSync(cacert) }),
-    insecureSkipVerify,
-  };
+/** Returns whether endpoints without a scheme use TLS. */
+function dialsTls(flags: ProxyFlags): boolean {
+  return flags.cert !== "" || flags.cacert !== "" || flags["insecure-skip-tls-verify"];
+}
+
+function openDialer(flags: ProxyFlags, log: Logger): TlsDialer {
+  let lastFailure = "";
+
+  return new TlsDialer({
+    certFile: flags.cert,
+    keyFile: flags.key,
+    caFile: flags.cacert,
+    insecureSkipVerify: flags["insecure-skip-tls-verify"],
+    checkOwnCertificate: (certificate) => refuseCommonName(certificate, flags.cert),
+    onReloadFailure: (error) => {
+      if (error.message !== lastFailure)
+        log.warn("failed to reload certificates; keeping the previous ones", { error });
+      lastFailure = error.message;
+    },
+  });
 }
 
 /** Members take the common name of a certificate for a user: with one, clients without a token would be that user. */
-function refuseCommonName(path: string): void {
-  const [, name] = /(?:^| \+ )CN=(.+)$/m.exec(new X509Certificate(readFileSync(path)).subject ?? "") ?? [];
+function refuseCommonName(certificate: X509Certificate, path: string): void {
+  const [, name] = /(?:^| \+ )CN=(.+)$/m.exec(certificate.subject ?? "") ?? [];
   if (name !== undefined) throw new Error(`cert has non empty Common Name (${name}): ${path}`);
 }
 

@@ -10,12 +10,13 @@ export {
   notifyServiceManager as tellServiceManager,
   openArchive,
   openWitnessStore,
+  PageServer,
   PinoLogger,
   type ServiceState,
 } from "../adapters/index.ts";
 export { isArchiveUrl } from "../backup/archive/index.ts";
 export { parseWithDays } from "../lib/go-duration.ts";
-export type { Logger } from "../ports/index.ts";
+export type { HttpHandler, HttpResponse, Logger } from "../ports/index.ts";
 export { openProxyListener, type ProxyListenerOptions, type ProxyTls } from "./client/open-proxy-listener.ts";
 export {
   type ArchiveSource,

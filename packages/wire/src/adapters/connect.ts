@@ -1,9 +1,10 @@
 /** Connects to an HTTP/2 server: in cleartext with prior knowledge, or over TLS with ALPN. */
 import { connect as connectTcp, type Socket } from "node:net";
-import { type ConnectionOptions, connect as connectTls } from "node:tls";
+import { type ConnectionOptions, connect as connectTls, TLSSocket } from "node:tls";
 import type { ByteStream } from "../http2/index.ts";
 import { NodeByteStream } from "./node-byte-stream.ts";
 import { NodeClock } from "./node-clock.ts";
+import type { TlsDialer } from "./tls/index.ts";
 
 /** Options of `connect`. The server address is a host and port, or a Unix socket path. */
 export interface ConnectOptions {
@@ -13,6 +14,8 @@ export interface ConnectOptions {
   readonly path?: string;
   /** TLS options (CAs, client certificate and so on). Setting this enables TLS. */
   readonly tls?: ConnectionOptions;
+  /** Enables TLS with this dialer's certificates and verification, in place of Node's. */
+  readonly dialer?: TlsDialer | undefined;
   /** Refuses a TLS server that selects no protocol by ALPN, such as a proxy that only terminates TLS. */
   readonly requiresAlpn?: boolean;
   /** Connect timeout, including the TLS handshake. Default: 10 s. */
@@ -26,12 +29,7 @@ const highWaterMark = 256 * 1024;
  * server does not select `h2` by ALPN (RFC 9113 section 3.2).
  */
 export function connect(options: ConnectOptions): Promise<ByteStream> {
-  const { host, port, path, tls } = options;
-  const target = path === undefined ? { host: host ?? "127.0.0.1", port: port ?? 0 } : { path };
-  const socket: Socket =
-    tls === undefined
-      ? connectTcp({ ...target, highWaterMark } as Parameters<typeof connectTcp>[0] & object)
-      : connectTls({ ALPNProtocols: ["h2"], ...target, ...tls });
+  const socket = openSocket(options);
   return new Promise((resolve, reject) => {
     const stream = new NodeByteStream(socket);
     const timer = new NodeClock().setTimer(options.timeoutMs ?? 10_000, () =>
@@ -44,7 +42,10 @@ export function connect(options: ConnectOptions): Promise<ByteStream> {
     };
     socket.once("error", onError);
     socket.once("close", onClose);
-    socket.once(tls === undefined ? "connect" : "secureConnect", () => {
+    socket.once(socket instanceof TLSSocket ? "secureConnect" : "connect", () => {
+      // The dialer has rejected the server, and the error follows.
+      if (socket.destroyed) return;
+
       const { alpnProtocol = "h2" } = stream;
       if (alpnProtocol !== "h2" && (alpnProtocol !== false || options.requiresAlpn === true)) {
         const selected = alpnProtocol || "no protocol";
@@ -57,4 +58,34 @@ export function connect(options: ConnectOptions): Promise<ByteStream> {
       resolve(stream);
     });
   });
+}
+
+function openSocket({ host, port, path, tls, dialer }: ConnectOptions): Socket {
+  const target = path === undefined ? { host: host ?? "127.0.0.1", port: port ?? 0 } : { path };
+  if (tls === undefined && dialer === undefined)
+    return connectTcp({ ...target, highWaterMark } as Parameters<typeof connectTcp>[0] & object);
+
+  const secured = { ALPNProtocols: ["h2"], ...target, ...tls };
+  return dialer === undefined ? connectTls(secured) : dialer.connect({ host, ...secured });
+}
+
+interface Endpoint {
+  readonly host: string;
+  readonly port: number;
+  readonly path?: string | undefined;
+  readonly isSecure: boolean;
+}
+
+/** Connects to the endpoints of a client, with one dialer for those that use TLS. */
+export class SocketTransport {
+  readonly #dialer: TlsDialer;
+
+  constructor(dialer: TlsDialer) {
+    this.#dialer = dialer;
+  }
+
+  connect({ host, port, path, isSecure }: Endpoint, timeoutMs: number): Promise<ByteStream> {
+    const place = path === undefined ? { port } : { path };
+    return connect({ host, ...place, timeoutMs, dialer: isSecure ? this.#dialer : undefined });
+  }
 }

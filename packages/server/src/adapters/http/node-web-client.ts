@@ -4,7 +4,7 @@
  */
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest, type RequestOptions } from "node:https";
-import { connect as connectTls } from "node:tls";
+import { TlsDialer } from "@etcd-ts/wire/node";
 import type { WebClient, WebRequest, WebResponse } from "../../ports/index.ts";
 import { SystemHosts } from "../net/system-hosts.ts";
 import { openTunnel, parseProxy } from "./proxy-tunnel.ts";
@@ -16,6 +16,7 @@ const responseBytesMax = 16 * 1024 * 1024;
 export class NodeWebClient implements WebClient {
   readonly #proxy: URL | undefined;
   readonly #hosts = new SystemHosts();
+  readonly #dialer = new TlsDialer({ caFile: "" });
 
   /**
    * `proxy` is `http://host:port`, `host:port`, or empty for no proxy. Throws on anything else, including `https://`.
@@ -58,12 +59,12 @@ export class NodeWebClient implements WebClient {
 
   async #sender(url: URL, options: RequestOptions): Promise<() => ReturnType<typeof httpRequest>> {
     const proxy = this.#proxy;
-    if (proxy === undefined) return () => (isSecure(url) ? httpsRequest(url, options) : httpRequest(url, options));
+    const secured = { ...options, ...this.#dialer.requestOptions() };
+    if (proxy === undefined) return () => (isSecure(url) ? httpsRequest(url, secured) : httpRequest(url, options));
     if (!isSecure(url)) return () => httpRequest(proxy, { ...options, path: url.href });
     const tunnel = await openTunnel(proxy, url);
-    const createConnection = () => connectTls({ socket: tunnel, servername: url.hostname });
-    // With any agent, even `false`, Node would ignore `createConnection` and connect directly.
-    return () => httpsRequest(url, { ...options, agent: undefined, createConnection });
+    const createConnection = () => this.#dialer.connect({ socket: tunnel, host: url.hostname });
+    return () => httpsRequest(url, { ...secured, createConnection });
   }
 }
 

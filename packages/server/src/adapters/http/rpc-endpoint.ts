@@ -2,10 +2,8 @@
  * Parses endpoints of another cluster in etcd client syntax. `http://` and `unix://` are plaintext, `https://` and
  * `unixs://` use TLS, and `host:port` uses TLS if any TLS flag is set.
  */
-import { readFileSync } from "node:fs";
-import type { ConnectionOptions } from "node:tls";
 import type { ByteStream } from "@etcd-ts/wire";
-import { connect } from "@etcd-ts/wire/node";
+import { connect, TlsDialer } from "@etcd-ts/wire/node";
 
 /** Dial timeout and TLS settings for an endpoint. */
 export interface RpcEndpointOptions {
@@ -28,7 +26,7 @@ export interface RpcEndpoint {
 /** Parses an endpoint and reads its TLS files. Throws an error with a one-line message on failure. */
 export function rpcEndpoint(text: string, options: RpcEndpointOptions): RpcEndpoint {
   const [, scheme = "", rest = ""] = /^(?:(https?|unixs?):\/\/)?(.*)$/.exec(text.trim())!;
-  const { insecureTransport, insecureSkipTlsVerify, certFile, caFile } = options;
+  const { insecureTransport, insecureSkipTlsVerify, certFile, keyFile, caFile } = options;
   const wantsTls = !insecureTransport || insecureSkipTlsVerify || certFile !== "" || caFile !== "";
   const isSecure = scheme === "" ? wantsTls : scheme.endsWith("s");
   const path = scheme.startsWith("unix") ? rest : undefined;
@@ -38,22 +36,12 @@ export function rpcEndpoint(text: string, options: RpcEndpointOptions): RpcEndpo
   const port = Number(/:(\d+)\/?$/.exec(url)?.[1] ?? Number.NaN);
   if (Number.isNaN(port)) throw new Error(`endpoint ${JSON.stringify(text)} has no port`);
   const where = path === undefined ? { host, port } : { path };
-  const tls = isSecure ? tlsOptions(options, host) : undefined;
+  const dialer = isSecure
+    ? new TlsDialer({ certFile, keyFile, caFile, insecureSkipVerify: insecureSkipTlsVerify })
+    : undefined;
   return {
     authority: path === undefined ? new URL(url).host : "localhost",
     scheme: isSecure ? "https" : "http",
-    connect: () => connect({ ...where, timeoutMs: options.dialTimeoutMs, ...(tls === undefined ? {} : { tls }) }),
-  };
-}
-
-function tlsOptions({ certFile, keyFile, caFile, ...options }: RpcEndpointOptions, host: string): ConnectionOptions {
-  return {
-    ...(certFile === "" ? {} : { cert: readFileSync(certFile), key: readFileSync(keyFile) }),
-    ...(caFile === "" ? {} : { ca: readFileSync(caFile) }),
-    // Every certificate in the CA file is a trust anchor, as in Go.
-    allowPartialTrustChain: true,
-    // Node rejects an IP address as the SNI name, and verifies it against the certificate without one.
-    servername: /^[\d.]+$|:/.test(host) ? "" : host,
-    rejectUnauthorized: !options.insecureSkipTlsVerify,
+    connect: () => connect({ ...where, timeoutMs: options.dialTimeoutMs, dialer }),
   };
 }

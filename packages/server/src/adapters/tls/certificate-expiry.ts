@@ -1,8 +1,8 @@
 /** Reads when the certificates in a TLS configuration expire. The files are read anew, because listeners reload them too. */
 import type { X509Certificate } from "node:crypto";
 import type { doctorpb } from "@etcd-ts/proto";
+import { readCertificates, readKeyPair } from "@etcd-ts/wire/node";
 import type { TlsConfig } from "../../ports/index.ts";
-import { readCertificates, readKeyPair } from "./tls-files.ts";
 
 /** Returns one entry for each configured file. `prefix` is that of the flags. Self-signed certificates renew themselves, and are left out. */
 export function certificateExpiries(config: TlsConfig, prefix: "" | "peer-"): doctorpb.Certificate[] {

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { duplexPair } from "node:stream";
 import { connect, createSecureContext, TLSSocket } from "node:tls";
-import type { KeyPair } from "./tls-files.ts";
+import type { KeyPair } from "@etcd-ts/wire/node";
 
 const handshakeTimeoutMs = 30_000;
 

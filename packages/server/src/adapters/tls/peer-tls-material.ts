@@ -3,9 +3,9 @@
  * (`--peer-auto-tls`) encrypts without verifying, because it has no way to trust the other members' certificates.
  */
 import { Agent, type AgentOptions } from "node:https";
-import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
+import type { ConnectionOptions, TLSSocket } from "node:tls";
+import { connectVerified } from "@etcd-ts/wire/node";
 import type { TlsConfig } from "../../ports/index.ts";
-import { tlsFailure } from "./tls-failure.ts";
 import { openTlsMaterial, TlsMaterial, type TlsMaterialOptions } from "./tls-material.ts";
 
 export class PeerTlsMaterial {
@@ -26,28 +26,13 @@ export class PeerTlsMaterial {
    * data is sent and the socket is destroyed with etcd's error text.
    */
   connect(options: ConnectionOptions): TLSSocket {
-    // Node's rejection is disabled because the secureConnect handler verifies, with the Go-compatible fallback.
-    const ours = {
-      secureContext: this.#client.current().secureContext,
-      rejectUnauthorized: false,
-      checkServerIdentity: () => undefined,
-    };
-    const socket = connect({ ...options, ...ours });
-    socket.on("error", (error) => {
-      error.message = tlsFailure(error);
-    });
-    socket.once("secureConnect", () => {
-      // Despite its declared type, this is the error code as a string.
-      const code = socket.authorizationError as unknown as string | null;
-      const error = code === null ? undefined : { code, message: code };
-      const host = options.servername || options.host || "localhost";
+    const { secureContext } = this.#client.current();
+
+    return connectVerified({ ...options, secureContext }, (socket, verdict) => {
       // As in etcd, both ends of a peer connection check the names in the certificate.
-      const refusal = this.#verifies
-        ? this.#client.current().refuse(socket, { error, purpose: "server", host })
-        : undefined;
-      if (refusal !== undefined) socket.destroy(new Error(refusal));
+      const refusal = this.#verifies ? this.#client.current().refuse(socket, verdict) : undefined;
+      return refusal === undefined ? undefined : new Error(refusal);
     });
-    return socket;
   }
 }
 

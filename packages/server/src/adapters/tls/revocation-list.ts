@@ -4,8 +4,7 @@
  *
  *   CertificateList { tbsCertList { version?, signature, issuer, thisUpdate, nextUpdate?, revoked { { serial, … }* }?, … }, … }
  */
-import { type DerElement, derElements, derTags } from "./der.ts";
-import { explained, pemBlocks } from "./tls-files.ts";
+import { type DerElement, derElements, derTags, explained, pemBlocks } from "@etcd-ts/wire/node";
 
 /**
  * Returns the revoked serial numbers in a file, normalized by `serialOf`. Accepts one CRL in DER or any number in PEM,

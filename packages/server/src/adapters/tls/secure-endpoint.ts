@@ -1,6 +1,5 @@
 /** Verifies with a TLS handshake that a server's certificate is valid for a domain. */
-import { readFileSync } from "node:fs";
-import { connect } from "node:tls";
+import { TlsDialer } from "@etcd-ts/wire/node";
 
 /** Timeout for the TLS handshake. */
 const handshakeTimeoutMs = 10_000;
@@ -10,9 +9,14 @@ export function provesDomain(
   { host, port }: { readonly host: string; readonly port: number },
   { domain, trustedCaFile }: { readonly domain: string; readonly trustedCaFile: string },
 ): Promise<Error | undefined> {
-  const ca = trustedCaFile === "" ? {} : { ca: readFileSync(trustedCaFile), allowPartialTrustChain: true };
+  const dialer = new TlsDialer({ caFile: trustedCaFile, serverName: domain });
+
   return new Promise((resolve) => {
-    const socket = connect({ host, port, servername: domain, timeout: handshakeTimeoutMs, ...ca }, () => {
+    const socket = dialer.connect({ host, port, timeout: handshakeTimeoutMs });
+    socket.once("secureConnect", () => {
+      // The dialer has rejected the server, and the error follows.
+      if (socket.destroyed) return;
+
       resolve(undefined);
       socket.destroy();
     });

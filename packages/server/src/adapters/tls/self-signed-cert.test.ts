@@ -4,10 +4,10 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { readKeyPair } from "@etcd-ts/wire/node";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock } from "../../testing/index.ts";
 import { selfSignedCertificate } from "./self-signed-cert.ts";
-import { readKeyPair } from "./tls-files.ts";
 
 const parent = mkdtempSync(join(tmpdir(), "self-signed-"));
 after(() => rmSync(parent, { recursive: true }));

@@ -6,8 +6,8 @@
 import { KeyObject, randomBytes, webcrypto, type X509Certificate } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { readKeyPair } from "@etcd-ts/wire/node";
 import type { Clock, Logger } from "../../ports/index.ts";
-import { readKeyPair } from "./tls-files.ts";
 
 /** Directory, host names and validity of a self-signed certificate. */
 export interface SelfSignedOptions {

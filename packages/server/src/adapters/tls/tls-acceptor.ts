@@ -6,12 +6,12 @@
  */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
+import { tlsFailure } from "@etcd-ts/wire/node";
 import type { CertificateNames } from "../../peer/index.ts";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
 import { verificationErrorOf } from "./client-verification.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import type { TlsContext } from "./tls-context.ts";
-import { tlsFailure } from "./tls-failure.ts";
 import { alternativeNamesOf, commonNameIn, verifiedCertificate } from "./tls-identity.ts";
 
 /** TLS material, certificate checks and connection handler of a `TlsAcceptor`. */

@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { readCertificates, readKeyPair } from "@etcd-ts/wire/node";
 import { Authority, type Issued } from "../testing/authority.ts";
-import { readCertificates, readKeyPair } from "./tls-files.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "tls-files-"));
 after(() => rmSync(dir, { recursive: true }));

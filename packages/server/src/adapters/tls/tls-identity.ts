@@ -1,5 +1,6 @@
 /** Extracts and checks the identity of a TLS client from its verified certificate. */
-import { checkServerIdentity, type PeerCertificate, type TLSSocket } from "node:tls";
+import type { PeerCertificate, TLSSocket } from "node:tls";
+import { hasAlternativeName } from "@etcd-ts/wire/node";
 import type { CertificateNames } from "../../peer/index.ts";
 
 /** Returns the common name (CN) of the client certificate; empty if there is no verified certificate. */
@@ -26,9 +27,7 @@ export function bearsAllowedName(
   certificate: PeerCertificate,
   { allowedHostnames, allowedCommonNames }: AllowedNames,
 ): boolean {
-  // Without SANs, Node would fall back to the common name; Go does not.
-  const carries = (name: string) =>
-    certificate.subjectaltname !== undefined && checkServerIdentity(name, certificate) === undefined;
+  const carries = (name: string) => hasAlternativeName(certificate, name);
   return (
     (allowedHostnames.length === 0 || allowedHostnames.some(carries)) &&
     (allowedCommonNames.length === 0 || allowedCommonNames.includes(commonNameIn(certificate)))

@@ -4,15 +4,13 @@
  */
 import { constants, randomBytes, type X509Certificate } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
+import { type KeyPair, readCertificates, readKeyPair, systemAuthoritiesFile, WatchedFiles } from "@etcd-ts/wire/node";
 import type { Clock, Logger, TlsConfig } from "../../ports/index.ts";
 import { checkClientVerification } from "./client-verification.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import { readRevokedSerials } from "./revocation-list.ts";
 import { isRunningOut, selfSignedCertificate } from "./self-signed-cert.ts";
-import { systemAuthoritiesFile } from "./system-cas.ts";
 import { TlsContext } from "./tls-context.ts";
-import { type KeyPair, readCertificates, readKeyPair } from "./tls-files.ts";
-import { WatchedFiles } from "./watched-files.ts";
 
 /** TLS configuration for clients or for peers. `certFile` and `keyFile` must be set. */
 export interface TlsMaterialOptions {

@@ -16,13 +16,33 @@ export interface PemBlock {
 
 /** Returns all PEM blocks in order. Throws if a block has no END line, as in a partially written file. */
 export function pemBlocks(bytes: Uint8Array): PemBlock[] {
-  // Windows editors may save UTF-16, where every other byte of ASCII text is zero.
-  const text = Buffer.from(bytes).toString("latin1").replaceAll("\0", "");
-  const blocks = [...text.matchAll(/-----BEGIN ([^-\n]+)-----((?:(?!-----)[\s\S])*)-----END \1-----/g)];
+  const text = textOf(bytes);
+  const blocks = completeBlocks(text);
   if (blocks.length !== text.split("-----BEGIN ").length - 1) throw new Error("a PEM block has no END line");
+  return blocks;
+}
+
+/** Windows editors may save UTF-16, where every other byte of ASCII text is zero. */
+function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("latin1").replaceAll("\0", "");
+}
+
+function completeBlocks(text: string): PemBlock[] {
+  const blocks = [...text.matchAll(/-----BEGIN ([^-\n]+)-----((?:(?!-----)[\s\S])*)-----END \1-----/g)];
   return blocks.map(([, label = "", body = ""]) => {
     const isEncrypted = label.startsWith("ENCRYPTED") || body.includes("Proc-Type: 4,ENCRYPTED");
     return { label, der: Buffer.from(body, "base64"), isEncrypted };
+  });
+}
+
+/** Returns the well-formed certificates in PEM text, and skips everything else. */
+export function usableCertificates(bytes: Uint8Array): X509Certificate[] {
+  return completeBlocks(textOf(bytes)).flatMap(({ der }) => {
+    try {
+      return [new X509Certificate(der)];
+    } catch {
+      return [];
+    }
   });
 }
 

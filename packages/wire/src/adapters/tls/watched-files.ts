@@ -2,7 +2,7 @@
  * Caches the parsed content of files and reloads it when one changes. If the files cannot be read or parsed, for
  * example while they are being replaced, the previous content stays in effect.
  */
-import { statSync } from "node:fs";
+import { type Stats, statSync } from "node:fs";
 
 /** Holds a value of type `T` that is parsed from a set of files. */
 export class WatchedFiles<T> {
@@ -36,10 +36,11 @@ export class WatchedFiles<T> {
     return true;
   }
 
-  /** Returns a string that changes when a file is modified, replaced or its symlink is retargeted. */
+  /** Returns a string that changes when a file is modified, replaced or its symlink is retargeted. A pipe never changes, because it can be read only once. */
   #readFingerprint(): string {
     return this.#files
-      .map((file) => statSync(file))
+      .map((file) => statSync(file, { throwIfNoEntry: false }))
+      .filter((status): status is Stats => status?.isFile() === true)
       .map(({ ino, size, mtimeMs, ctimeMs }) => `${ino} ${size} ${mtimeMs} ${ctimeMs}`)
       .join(",");
   }

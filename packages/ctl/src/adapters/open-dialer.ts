@@ -1,0 +1,8 @@
+/** Connects the TLS flags of a command to the TLS implementation that members use. */
+import { TlsDialer } from "@etcd-ts/wire/node";
+import type { PageTls } from "../ports/index.ts";
+
+/** Returns a dialer for the flags. Throws if one of their files is unusable. */
+export function openDialer({ cert, key, cacert, serverName = "", insecureSkipVerify }: PageTls): TlsDialer {
+  return new TlsDialer({ certFile: cert, keyFile: key, caFile: cacert, serverName, insecureSkipVerify });
+}

@@ -1,0 +1,154 @@
+/** Outgoing TLS connections that trust what a member trusts. Certificates from files are reloaded when those change. */
+import { constants, type X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
+import type { RequestOptions } from "node:https";
+import { isIP } from "node:net";
+import {
+  type ConnectionOptions,
+  createSecureContext,
+  DEFAULT_CIPHERS,
+  type SecureContext,
+  type SecureContextOptions,
+  type TLSSocket,
+} from "node:tls";
+import { systemAndNodeAuthorities } from "./system-cas.ts";
+import { type KeyPair, readCertificates, readKeyPair, usableCertificates } from "./tls-files.ts";
+import { connectVerified, verifyRemote } from "./verify-remote.ts";
+import { WatchedFiles } from "./watched-files.ts";
+
+type Pem = string | Uint8Array;
+
+/** The certificates of a `TlsDialer`, as PEM values or as files, and how it verifies servers. */
+export interface TlsDialerOptions {
+  /** Trusted CAs. Default: Node's CA store. */
+  readonly ca?: Pem | readonly Pem[];
+  readonly cert?: Pem;
+  readonly key?: Pem;
+  readonly passphrase?: string;
+  /** A file to use instead of `ca`. An empty path, as of a flag that is not set, selects the CAs of the system and of Node. */
+  readonly caFile?: string;
+  /** Files to use instead of `cert` and `key`; empty for none. */
+  readonly certFile?: string;
+  readonly keyFile?: string;
+  /** Name to verify in the server's certificate, also sent as SNI. Default: the host that is dialed. */
+  readonly serverName?: string;
+  readonly insecureSkipVerify?: boolean;
+  /** Called whenever `certFile` is read. Throws to refuse the certificate. */
+  readonly checkOwnCertificate?: (certificate: X509Certificate) => void;
+  /** Called when a changed file is unusable. Its previous content stays in effect. */
+  readonly onReloadFailure?: (error: Error) => void;
+}
+
+interface Context {
+  readonly secureContext: SecureContext;
+  readonly authorities: () => readonly X509Certificate[];
+}
+
+/** Opens verified TLS connections with one set of certificates. */
+export class TlsDialer {
+  readonly #options: TlsDialerOptions;
+  readonly #own: WatchedFiles<KeyPair> | undefined;
+  readonly #trusted: WatchedFiles<readonly X509Certificate[]> | undefined;
+  /** Created for the first connection after a change. */
+  #context: Context | undefined;
+
+  /** Reads the files. Throws if one cannot be read, or if the certificate and key are unusable. */
+  constructor(options: TlsDialerOptions) {
+    const { caFile = "", certFile = "", keyFile = "", checkOwnCertificate } = options;
+    this.#options = options;
+    if ((certFile === "") !== (keyFile === ""))
+      throw new Error(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`);
+
+    const readOwn = () => {
+      const pair = readKeyPair({ certFile, keyFile });
+      checkOwnCertificate?.(pair.chain[0]!);
+      return pair;
+    };
+    if (certFile !== "") this.#own = new WatchedFiles([certFile, keyFile], readOwn);
+
+    // As in Go, a CA file may be empty at first, which trusts no server. Later, that means that it is being rewritten.
+    const readTrusted = () =>
+      this.#trusted === undefined ? usableCertificates(readFileSync(caFile)) : readCertificates(caFile);
+    if (caFile !== "") this.#trusted = new WatchedFiles([caFile], readTrusted);
+  }
+
+  /** Connects as `connectVerified` does. Throws if OpenSSL refuses the client's own certificate or key. */
+  connect(options: ConnectionOptions): TLSSocket {
+    const { serverName, insecureSkipVerify } = this.#options;
+    const { secureContext, authorities } = this.#currentContext();
+    const host = serverName || options.host || "localhost";
+    // SNI does not allow IP addresses (RFC 6066 section 3). The certificate is still verified against the address.
+    const servername = isIP(host) === 0 ? host : "";
+
+    return connectVerified({ ...options, secureContext, servername }, (socket, verdict) => {
+      if (insecureSkipVerify === true || process.env["NODE_TLS_REJECT_UNAUTHORIZED"] === "0") return undefined;
+
+      const remote = verifyRemote(socket, { ...verdict, host, authorities, wallMs: Date.now() });
+      return "names" in remote ? undefined : remote;
+    });
+  }
+
+  /** Returns the options with which `https.request` connects through this dialer. */
+  requestOptions(): RequestOptions {
+    // With any agent, even `false`, Node would ignore `createConnection`.
+    return {
+      agent: undefined,
+      defaultPort: 443,
+      createConnection: (where) => this.connect(where as ConnectionOptions),
+    };
+  }
+
+  #currentContext(): Context {
+    for (const files of [this.#own, this.#trusted]) {
+      try {
+        if (files?.refresh()) this.#context = undefined;
+      } catch (error) {
+        this.#options.onReloadFailure?.(error as Error);
+      }
+    }
+
+    this.#context ??= this.#createContext();
+    return this.#context;
+  }
+
+  #createContext(): Context {
+    const ca = this.#authorities()?.map((pem) => Buffer.from(pem));
+    const secureContext = createSecureContext({
+      ...this.#identity(),
+      ca,
+      // As in Go, every trusted certificate is an anchor, and 1,024-bit RSA keys are allowed.
+      allowPartialTrustChain: true,
+      ciphers: hasOwnCipherList() ? undefined : `${DEFAULT_CIPHERS}:@SECLEVEL=1`,
+    });
+
+    let parsed: readonly X509Certificate[] | undefined;
+    const authorities = () => {
+      parsed ??= ca?.flatMap(usableCertificates) ?? [];
+      return parsed;
+    };
+    return { secureContext, authorities };
+  }
+
+  /** Returns undefined for Node's CA store. */
+  #authorities(): readonly Pem[] | undefined {
+    const { ca, caFile, insecureSkipVerify } = this.#options;
+    if (this.#trusted !== undefined) return this.#trusted.value.map(String);
+    if (caFile === "") return insecureSkipVerify === true ? [] : systemAndNodeAuthorities();
+    return ca === undefined ? undefined : [ca].flat();
+  }
+
+  #identity(): SecureContextOptions {
+    if (this.#own !== undefined) {
+      const { chain, key } = this.#own.value;
+      return { cert: chain.join(""), key: key.export({ type: "pkcs8", format: "pem" }) };
+    }
+
+    const { cert, key, passphrase } = this.#options;
+    return { cert: cert && Buffer.from(cert), key: key && Buffer.from(key), passphrase };
+  }
+}
+
+/** Returns true if the process has a cipher policy of its own, as from Node's `--tls-cipher-list`. */
+function hasOwnCipherList(): boolean {
+  return DEFAULT_CIPHERS !== constants.defaultCoreCipherList;
+}
