@@ -17,6 +17,7 @@ import { discovers, joins, readDiscovery } from "./discovery-config.ts";
 import { noteGates, readFeatures } from "./feature-gates.ts";
 import { readJoin, readPeerAuth } from "./join-config.ts";
 import { readJournal } from "./journal-config.ts";
+import { listenUrls } from "./listen-urls.ts";
 import { readLogRotation } from "./log-rotation.ts";
 import { readReplica } from "./replica-config.ts";
 import type { AutoCompaction, ClientListenUrl, LogConfig, ServerConfig } from "./server-config.ts";
@@ -118,8 +119,8 @@ function readMember(settings: Settings, { warn }: BuildOptions) {
     maxWals: settings.number("max-wals"),
     preVote: settings.switch("pre-vote"),
     initialElectionTickAdvance: settings.switch("initial-election-tick-advance"),
-    listenPeerUrls: settings.urls("listen-peer-urls"),
-    listenMetricsUrls: settings.urls("listen-metrics-urls"),
+    listenPeerUrls: listenUrls(settings, "listen-peer-urls"),
+    listenMetricsUrls: listenUrls(settings, "listen-metrics-urls"),
     enableGrpcGateway: settings.switch("enable-grpc-gateway"),
     enableV2: settings.switch("enable-v2"),
     modules: settings.switch("modules"),
@@ -259,7 +260,7 @@ function readAutoCompaction(settings: Settings): Parsed<AutoCompaction> {
 
 function readDialects(settings: Settings, flag: string): Parsed<ClientListenUrl[]> {
   const urls: ClientListenUrl[] = [];
-  for (const url of settings.urls(flag)) {
+  for (const url of listenUrls(settings, flag)) {
     const unknown = [...url.query.keys()].find((key) => key !== "dialect");
     if (unknown !== undefined) return refuse(`unknown parameter ${quote(unknown)} in --${flag} ${url.text}`);
     const wanted = url.query.get("dialect") ?? settings.compat;
@@ -309,7 +310,7 @@ function tlsVersion(text: string, otherwise: TlsVersion): TlsVersion {
 }
 
 function readLog(settings: Settings): Parsed<LogConfig> {
-  const given = settings.list("log-outputs").map((output) => (output === "default" ? "stderr" : output));
+  const given = settings.list("log-outputs").map(logOutputOf);
   const outputs = given.length > 0 ? given : ["stderr"];
   const rotation = readLogRotation(settings, outputs);
   if (!rotation.ok) return rotation;
@@ -317,12 +318,32 @@ function readLog(settings: Settings): Parsed<LogConfig> {
   return {
     ok: true,
     value: {
-      level: settings.switch("debug") ? "debug" : ((settings.text("log-level").toLowerCase() || "info") as LogLevel),
+      level: settings.switch("debug") ? "debug" : logLevelOf(settings.text("log-level")),
       format: isCapnslog || settings.text("log-format") === "console" ? "console" : "json",
       outputs,
       ...(rotation.value === undefined ? {} : { rotation: rotation.value }),
     },
   };
+}
+
+/** Resolves `default` and `file://` URLs, which etcd's logger accepts besides paths. */
+function logOutputOf(text: string): string {
+  if (text === "default") return "stderr";
+
+  const [, path] = /^file:(?:\/\/(?:localhost)?)?(\/(?!\/).*)$/i.exec(text) ?? [];
+  try {
+    return path === undefined ? text : decodeURIComponent(path);
+  } catch {
+    // A malformed escape. Opening the output reports it.
+    return text;
+  }
+}
+
+const levelAliases: Readonly<Record<string, LogLevel>> = { "": "info", warning: "warn", dpanic: "panic" };
+
+function logLevelOf(text: string): LogLevel {
+  const name = text.toLowerCase();
+  return levelAliases[name] ?? (name as LogLevel);
 }
 
 function noteDoubts(settings: Settings, warn: (line: string) => void): void {

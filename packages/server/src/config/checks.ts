@@ -11,14 +11,19 @@ import { checkDiscovery } from "./discovery-config.ts";
 import { checkGates } from "./feature-gates.ts";
 import type { Settings } from "./settings.ts";
 
-type Check = (settings: Settings) => string | undefined;
+interface Origin {
+  /** Whether the settings come from a config file. */
+  readonly isFile: boolean;
+}
+
+type Check = (settings: Settings, origin: Origin) => string | undefined;
 
 const electionMsMax = 50_000;
 
 /** The first reason not to start with these settings. */
-export function checkSettings(settings: Settings): string | undefined {
+export function checkSettings(settings: Settings, origin: Origin): string | undefined {
   for (const check of checks) {
-    const refusal = check(settings);
+    const refusal = check(settings, origin);
     if (refusal !== undefined) return refusal;
   }
   return undefined;
@@ -34,8 +39,8 @@ const checks: readonly Check[] = [
   checkDiscovery,
   checkNameServers,
   checkTimes,
-  (settings) =>
-    settings.isSet("listen-client-urls") && !settings.isSet("advertise-client-urls")
+  (settings, { isFile }) =>
+    !isFile && settings.isSet("listen-client-urls") && !settings.isSet("advertise-client-urls")
       ? "--advertise-client-urls is required when --listen-client-urls is set explicitly"
       : undefined,
   (settings) => {
@@ -82,7 +87,8 @@ function checkLogging(settings: Settings): string | undefined {
   const outputs = settings.list("log-outputs");
   if (outputs.length > 1 && outputs.includes("default")) return 'multi logoutput for "default" is not supported yet';
   const level = settings.text("log-level");
-  if (!/^(|debug|info|warn|error|panic|fatal)$/.test(level.toLowerCase())) return `unrecognized level: ${quote(level)}`;
+  if (!/^(|debug|info|warn|warning|error|dpanic|panic|fatal)$/.test(level.toLowerCase()))
+    return `unrecognized level: ${quote(level)}`;
   const format = settings.text("log-format");
   if (!["", "json", "console"].includes(format)) return `unknown log format: ${format}, supported values json, console`;
   return undefined;

@@ -128,8 +128,47 @@ test("settings of somebody else's program are mentioned, and change nothing", ()
     assert.ok(warnings.includes(`unknown setting "${key}" in the config file has no effect`), warnings.join("\n"));
 });
 
+for (const text of [
+  "nmae: x",
+  "a: &x 1\nb: *x",
+  "client-cert-auth: false",
+  "client-transport-security: {log-level: debug}",
+  "peer-transport-security: {peer-client-cert-auth: true, trusted-ca-file: ca}",
+  "peer-transport-security: {ca-file: ca, trusted-ca-file: ca}",
+  "cert-file: c\nclient-transport-security: {cert-file: c, key-file: k}",
+])
+  test(`an unknown key that adds no protection is a warning: ${JSON.stringify(text)}`, () =>
+    assert.match(accepted(text).warnings.join("\n"), /^unknown setting .* has no effect$/m));
+
+test("repeated keys, separators, merge keys and capitals mean what they mean to etcd", () => {
+  for (const text of ["name: a\nname: b", "---\nname: b\n---\n# end\n", "base: &x {name: b}\n<<: *x", "Name: b"])
+    assert.equal(accepted(text).config.name, "b", text);
+});
+
+test("log levels, log outputs and the tracing address have etcd's other spellings", () => {
+  const { log } = accepted("log-level: warning\nlog-outputs: ['file:///var/a%20b.log']").config;
+  assert.deepEqual([log.level, log.outputs], ["warn", ["/var/a b.log"]]);
+
+  const { tracing } = accepted("enable-distributed-tracing: true\ndistributed-tracing-address: dns:///a:1").config;
+  assert.equal(tracing?.address, "a:1");
+});
+
+test("a file needs no advertised client URL, and with reuse-port a wildcard serves the other addresses of its port", () => {
+  const text = "listen-client-urls: http://0.0.0.0:1,http://127.0.0.1:1,http://127.0.0.1:2,http://[::]:1\n";
+  const bound = (more: string) => accepted(text + more).config.listenClientUrls.map(({ address }) => address);
+
+  assert.equal(bound("").length, 4);
+  assert.deepEqual(bound("socket-options: {reuse-port: true}"), ["0.0.0.0:1", "127.0.0.1:2"]);
+});
+
 const refusals: readonly (readonly [string, RegExp])[] = [
-  ["nmae: x", /^unknown setting "nmae" in the config file \(f\)$/],
+  [
+    "peer-transport-security: {peer-client-cert-auth: true}",
+    /belongs at peer-transport-security.client-cert-auth.*less protected/,
+  ],
+  ["client-transport-security: {trusted-ca-file: a}\npeer-transport-security: {ca-file: a}", /less protected/],
+  ["enable_v2: false", /less protected/],
+  ["audit_log: a", /less protected/],
   ["client-transport-securty: {client-cert-auth: true}", /^unknown setting "client-transport-securty"/],
   ["auth_token: jwt", /^unknown setting "auth_token"/],
   [
@@ -152,8 +191,8 @@ const refusals: readonly (readonly [string, RegExp])[] = [
   ["discovery-config: {token: t}", /^both --discovery-token and --discovery-endpoints must be set$/],
   ["- a", /^the config file must be a map of settings/],
   ["a: b: c", /^error parsing the config file: /],
-  ["a: &x 1\nb: *x", /^(error parsing the config file|unknown setting)/],
-  ["name: a\nname: b", /^error parsing the config file: /],
+  ["client-transport-security: {trusted-ca-file: a}\nclient-transport-security: {auto-tls: true}", /appears twice/],
+  ["name: a\n---\nauth-token: jwt", /settings follow a "---" separator/],
 ];
 for (const [text, error] of refusals)
   test(`refused: ${JSON.stringify(text)}`, () => {

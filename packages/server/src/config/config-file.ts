@@ -2,14 +2,14 @@
  * The `--config-file`: YAML (or JSON) with the flags' names as keys, the TLS flags in the sections
  * `client-transport-security` and `peer-transport-security`, discovery in `discovery-config`, as in etcd.
  * Durations are whole nanoseconds, as etcd wants them, or text in Go's syntax. Names that began with `experimental-` count still.
- * etcd drops keys that it does not know in silence. Here one that looks mistyped or misplaced is refused, because security may hang on
- * it; others belong to another program, which reads the same file, and get a warning.
+ * Keys are case-insensitive, as in etcd. `unknown-settings.ts` decides about those that are no settings.
  */
 
 import { formatGoDuration } from "../lib/go-duration.ts";
 import type { Parsed } from "../membership/index.ts";
 import type { TypedFlag } from "./command-line.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";
+import { asksForProtection, describeUnknown, type UnknownSetting } from "./unknown-settings.ts";
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
 /** Where each setting stands in the file, as a path with dots. */
@@ -21,9 +21,6 @@ const sections = new Set(
     return parts.slice(1).map((_, i) => parts.slice(0, i + 1).join("."));
   }),
 );
-
-/** Every key that means something somewhere in the file. */
-const knownKeys = new Set([...rowsByPath.keys(), ...sections].flatMap((path) => path.split(".")));
 
 /** Reads YAML, every value as the text that was written; throws when it is none. */
 export type ParseYaml = (text: string) => unknown;
@@ -43,20 +40,34 @@ export function parseConfigFile(text: string, { parseYaml, warn }: Reading): Par
   }
   if (isUnset(document)) return { ok: true, value: [] };
   if (!isMap(document)) return refuse("the config file must be a map of settings");
-  return collect(document, { prefix: "", warn });
+
+  const unknown: UnknownSetting[] = [];
+  const flags = collect(document, { prefix: "", warn, unknown });
+  if (!flags.ok) return flags;
+
+  for (const setting of unknown) {
+    const problem = describeUnknown(setting);
+    if (asksForProtection(setting, flags.value))
+      return refuse(`${problem}: ignoring it could leave the member less protected, so correct or remove it`);
+    warn(`${problem} has no effect`);
+  }
+  return flags;
 }
 
 interface Place {
   /** Where the section stands, with a dot behind it. */
   readonly prefix: string;
+  /** Collects the keys that are no settings. */
+  readonly unknown: UnknownSetting[];
   readonly warn: (line: string) => void;
 }
 
 /** Walks one section; the table's paths bound how deep that goes. */
-function collect(section: Record<string, unknown>, { prefix, warn }: Place): Parsed<TypedFlag[]> {
+function collect(section: Record<string, unknown>, { prefix, warn, unknown }: Place): Parsed<TypedFlag[]> {
   const flags: TypedFlag[] = [];
-  for (const [key, value] of Object.entries(section)) {
+  for (const [written, value] of Object.entries(section)) {
     if (isUnset(value)) continue;
+    const key = written.toLowerCase();
     const path = prefix + key;
     const row = rowsByPath.get(path) ?? rowsByPath.get(path.replace(/^experimental-/, ""));
     if (row !== undefined) {
@@ -65,35 +76,14 @@ function collect(section: Record<string, unknown>, { prefix, warn }: Place): Par
       flags.push({ name: row.name, row, text });
     } else if (sections.has(path)) {
       if (!isMap(value)) return refuse(`invalid ${path}`);
-      const inner = collect(value, { prefix: `${path}.`, warn });
+      const inner = collect(value, { prefix: `${path}.`, warn, unknown });
       if (!inner.ok) return inner;
       flags.push(...inner.value);
     } else if (path.startsWith("experimental-"))
       warn(`${path} in the config file is no longer supported and is ignored`);
-    else {
-      const unknown = `unknown setting ${JSON.stringify(path)} in the config file`;
-      const home = flagRows.get(path)?.file;
-      if (home !== undefined) return refuse(`${unknown} (it belongs at ${home})`);
-      if (prefix !== "" || isMistyped(key)) return refuse(unknown);
-      warn(`${unknown} has no effect`);
-    }
+    else unknown.push({ prefix, key, value });
   }
   return { ok: true, value: flags };
-}
-
-/** Whether at most two letters would have to go or come to make it a known key, in whatever order they stand. */
-function isMistyped(key: string): boolean {
-  return [...knownKeys].some((known) => strayLetters(key, known) + strayLetters(known, key) <= 2);
-}
-
-/** How many letters of `word` are left when those of `other` are taken out. */
-function strayLetters(word: string, other: string): number {
-  const left = [...word];
-  for (const letter of other) {
-    const at = left.indexOf(letter);
-    if (at >= 0) left.splice(at, 1);
-  }
-  return left.length;
 }
 
 /** Nothing behind the colon, or YAML's words for it. */

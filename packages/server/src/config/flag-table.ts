@@ -192,10 +192,15 @@ const member: FlagGroup = {
       "20s",
       "Timeout for the response to a keepalive ping, after which the connection is closed (0: 20s).",
     ),
-    row("socket-reuse-port", "switch", "false", "Set SO_REUSEPORT on listeners.", {
-      ...inert,
-      file: "socket-options.reuse-port",
-    }),
+    row(
+      "socket-reuse-port",
+      "switch",
+      "false",
+      "Allow a wildcard and a specific listen URL with the same scheme and port. Does not set SO_REUSEPORT.",
+      {
+        file: "socket-options.reuse-port",
+      },
+    ),
     row("socket-reuse-address", "switch", "false", "Set SO_REUSEADDR on listeners; this server always sets it.", {
       ...inert,
       file: "socket-options.reuse-address",

@@ -122,7 +122,7 @@ function finish(
     return refused(`--compat ${named} is not a supported release (available: ${compats.join(", ")})`);
   const settings = resolveSettings(given, { compat, warn });
   if (!settings.ok) return refused(settings.error);
-  const refusal = checkSettings(settings.value);
+  const refusal = checkSettings(settings.value, { isFile: given.some(({ source }) => source === file) });
   if (refusal !== undefined) return refused(refusal);
   const config = buildConfig(settings.value, { warn, defaultHost: input.defaultHost });
   return config.ok ? { ok: true, config: config.value, warnings } : refused(config.error);

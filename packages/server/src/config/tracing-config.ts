@@ -19,7 +19,8 @@ export interface TracingConfig {
 export function readTracing(settings: Settings): Parsed<TracingConfig | undefined> {
   if (!settings.switch("enable-distributed-tracing")) return { ok: true, value: undefined };
   const samplesPerMillion = settings.number("distributed-tracing-sampling-rate");
-  const address = settings.text("distributed-tracing-address");
+  // etcd passes the address to gRPC, which allows the name of a resolver before it.
+  const address = settings.text("distributed-tracing-address").replace(/^(dns|passthrough):\/\/\//, "");
   const doubt =
     samplesPerMillion < 0
       ? "tracing sampling rate must be positive"

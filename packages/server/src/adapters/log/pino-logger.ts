@@ -9,7 +9,7 @@ import { createRequire } from "node:module";
 import type { pino } from "pino";
 import type { LogFields, Logger, LogLevel, LogRotation } from "../../ports/index.ts";
 import { JournalOutput, type LogTarget } from "./journal-output.ts";
-import { RotatingFile, type RotatingFileOptions } from "./rotating-file.ts";
+import { createLogFile, RotatingFile, type RotatingFileOptions } from "./rotating-file.ts";
 
 /** Maximum buffered bytes of lines that could not be written. Later lines are dropped. */
 const heldBytesMax = 1024 * 1024;
@@ -103,6 +103,8 @@ function openOutput(output: string, rotating?: Omit<RotatingFileOptions, "path">
   if (output === "systemd/journal") return new JournalOutput(openOutput("stderr"));
   const dest = output === "stderr" ? 2 : output === "stdout" ? 1 : output;
   const isFile = typeof dest === "string";
+  if (isFile && rotating !== undefined) createLogFile(dest);
+
   const target = loadPino().destination({ dest, append: true, sync: true, maxLength: heldBytesMax });
   // Without a listener, a failed write would throw from the logging call.
   target.on("error", () => {});

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import {
+  chmodSync,
   closeSync,
   mkdtempSync,
   openSync,
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
   writeSync,
@@ -136,4 +138,25 @@ test("a log on a full disk is rotated without hanging", () => {
   logger.info("written");
   assert.match(readFileSync(path, "utf8"), /held back.*\n.*written/);
   logger.close();
+});
+
+test("the next file and the compressed backup have the mode of the rotated file", async () => {
+  const file = open({ compresses: true });
+  file.write("12345\n");
+  chmodSync(join(dir, "etcd.log"), 0o660);
+
+  file.write("6789\n");
+  await file.tidied();
+
+  assert.deepEqual(
+    readdirSync(dir).map((name) => statSync(join(dir, name)).mode & 0o777),
+    [0o660, 0o660],
+  );
+});
+
+test("a new log with rotation is private, and its directory is created", () => {
+  const path = join(dir, "new/etcd.log");
+  new PinoLogger({ level: "info", format: "json", outputs: [path], rotation: plain }).close();
+
+  assert.equal(statSync(path).mode & 0o777, 0o600);
 });

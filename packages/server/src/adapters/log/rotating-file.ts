@@ -3,7 +3,18 @@
  * the same directory, plus `.gz` if compressed. A file that cannot be rotated or removed stays in place; the failure is
  * reported and logging continues.
  */
-import { createReadStream, createWriteStream, existsSync, renameSync, statSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  closeSync,
+  createReadStream,
+  createWriteStream,
+  existsSync,
+  mkdirSync,
+  openSync,
+  renameSync,
+  statSync,
+} from "node:fs";
 import { readdir, rm } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
@@ -79,12 +90,14 @@ export class RotatingFile implements LogTarget {
   #switchFile(): void {
     // The file may have been deleted to free space.
     if (!existsSync(this.#path)) {
+      createLogFile(this.#path);
       this.#file.reopen();
       return;
     }
     const backup = this.#freePath();
     renameSync(this.#path, backup);
     try {
+      createLike(this.#path, backup);
       this.#file.reopen();
     } catch (error) {
       // Writes still go to the old file, so restore its name.
@@ -130,9 +143,32 @@ export class RotatingFile implements LogTarget {
   }
 }
 
+/** Creates a log file and its directory, unless it exists. Only its owner may read it, because a log names keys. */
+export function createLogFile(path: string): void {
+  if (existsSync(path)) return;
+
+  mkdirSync(dirname(path), { recursive: true, mode: 0o755 });
+  closeSync(openSync(path, "a", 0o600));
+}
+
+/** Creates a file with the mode and owner of `model`, as far as this process may set them. Leaves an existing file alone. */
+function createLike(path: string, model: string): void {
+  if (existsSync(path)) return;
+
+  const { mode, uid, gid } = statSync(model);
+  createLogFile(path);
+  try {
+    chmodSync(path, mode);
+    chownSync(path, uid, gid);
+  } catch {
+    // Only root may give a file away, and some file systems have no modes.
+  }
+}
+
 /** Replaces a file with its gzipped copy. On failure, keeps the file and removes the partial copy. */
 async function compress(path: string): Promise<void> {
   try {
+    createLike(path + compressedSuffix, path);
     await pipeline(createReadStream(path), createGzip(), createWriteStream(path + compressedSuffix));
   } catch (error) {
     await rm(path + compressedSuffix, { force: true });

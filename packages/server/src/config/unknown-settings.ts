@@ -1,0 +1,73 @@
+/**
+ * Decides about keys of a config file that are no settings. etcd ignores all of them silently. Here they are ignored with a warning,
+ * unless the member would then be less protected than the file asks for.
+ */
+import type { TypedFlag } from "./command-line.ts";
+import { flagRows } from "./flag-table.ts";
+
+/** A key that is no setting at its place in the file. */
+export interface UnknownSetting {
+  /** The path of its section, followed by a dot; empty at the top level. */
+  readonly prefix: string;
+  readonly key: string;
+  readonly value: unknown;
+}
+
+/** Every key that means something somewhere in the file. */
+const knownKeys = new Set([...flagRows.values()].flatMap((row) => (row.file ?? row.name).split(".")));
+/** Names of settings that protect access or data when they are set. */
+const protecting =
+  /secur|cert|key|\bca\b|crl|auth|tls|cipher|allowed|whitelist|cors|bcrypt|read-only|audit|backup|journal|witness|replica/;
+/** Names of settings that protect when they are off. */
+const exposing = /insecure|enable-v2|enable-grpc-gateway|dashboard$/;
+const off = /^(false|n|no|off)$/i;
+
+/** Returns the start of a warning or an error about the key, with its proper place if that is known. */
+export function describeUnknown(setting: UnknownSetting): string {
+  const unknown = `unknown setting ${JSON.stringify(setting.prefix + setting.key)} in the config file`;
+  const home = flagRows.get(intendedFlag(setting))?.file;
+  return home === undefined ? unknown : `${unknown} (it belongs at ${home})`;
+}
+
+/** Returns true if the key looks like a misspelled or misplaced protection that the file's `flags` do not provide. */
+export function asksForProtection(setting: UnknownSetting, flags: readonly TypedFlag[]): boolean {
+  const { prefix, key, value } = setting;
+  const meanings = [...knownKeys].filter((known) => isSimilar(key, known));
+  // Other keys at the top level belong to another program that reads the same file.
+  if (prefix !== "" || flagRows.has(key)) meanings.push(key);
+
+  if (typeof value === "string" && off.test(value)) return meanings.some((name) => exposing.test(name));
+  return meanings.some((name) => protecting.test(name)) && !isRedundant(setting, flags);
+}
+
+/** Returns the flag that a misplaced key stands for, which may not exist. */
+function intendedFlag({ prefix, key }: UnknownSetting): string {
+  const name = prefix.startsWith("peer-") && !key.startsWith("peer-") ? `peer-${key}` : key;
+  return name.replace(/^(peer-)?ca-file$/, "$1trusted-ca-file");
+}
+
+function isRedundant(setting: UnknownSetting, flags: readonly TypedFlag[]): boolean {
+  const given = new Map(flags.map(({ name, text }) => [name, text]));
+  const name = intendedFlag(setting);
+  const side = name.startsWith("peer-") ? "peer-" : "";
+
+  // A trusted CA makes client certificates mandatory, and a certificate takes precedence over auto TLS.
+  if (/(client-cert-auth|trusted-ca-file)$/.test(name) && given.has(`${side}trusted-ca-file`)) return true;
+  if (name.endsWith("auto-tls") && given.has(`${side}cert-file`)) return true;
+  return given.get(name) === setting.value;
+}
+
+/** Returns true if two keys differ by at most two letters, regardless of order. */
+function isSimilar(key: string, known: string): boolean {
+  return strayLetters(key, known) + strayLetters(known, key) <= 2;
+}
+
+/** Returns how many letters of `word` are left when those of `other` are taken out. */
+function strayLetters(word: string, other: string): number {
+  const left = [...word];
+  for (const letter of other) {
+    const at = left.indexOf(letter);
+    if (at >= 0) left.splice(at, 1);
+  }
+  return left.length;
+}
