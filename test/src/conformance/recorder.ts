@@ -98,9 +98,11 @@ async function recordHttpScenario(
   const scenario = { ...shown, steps: shown.steps.map((step) => ({ ...step, want: undefined })) };
   if (!appliesTo(scenario, dialect)) throw new Error(`"in" or "not" of ${scenario.name} excludes ${dialect}`);
 
-  const responses = await recordHttp(scenario, () =>
-    startHttpServer(dialect, { binary, flags: scenarioFlags(scenario, dialect) }),
-  );
+  const responses = await recordHttp(scenario, {
+    start: () => startHttpServer(dialect, { binary, flags: scenarioFlags(scenario, dialect) }),
+    predecessor:
+      scenario.follows === undefined ? undefined : findScenario(scenario.follows, readHttpScenarios(httpFolder())),
+  });
   saveHttpRecording(httpFolder(), { dialect, scenario, responses });
 
   const lenient = responses.filter(

@@ -57,6 +57,17 @@ test("a changed HTTP response fails the replay at its step", async () => {
   );
 });
 
+test("selecting an HTTP scenario also replays the one that it follows", async () => {
+  copy("http/scenarios", { name: "head" });
+  copy("http/scenarios", { name: "post-root", edit: (text) => text.replace("{", '{"follows":"head",') });
+  for (const name of ["head", "post-root"]) copy("http/golden/3.4", { name });
+
+  const [check] = httpChecks(["3.4"], {});
+  const summary = await check?.run({ dir, parts: ["post-root"], defer: after, print: assert.fail });
+
+  assert.match(String(summary), /in 2 scenarios$/);
+});
+
 test("the recorder reproduces a committed recording, and rejects a misspelled field", async () => {
   const scenario = readGrpcScenarios(join(testdata, "grpc")).find(({ name }) => name === "kv-put-prev-kv");
   assert.ok(scenario);

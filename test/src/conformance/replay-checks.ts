@@ -53,10 +53,15 @@ export function httpChecks(dialects: readonly Dialect[], options: ReplayOptions)
     checksOf(recordings, {
       prefix: `http ${dialect}`,
       nameOf: ({ scenario }) => scenario.name,
-      replay: (selected) => replayHttpGroup(selected, { ...options, dialect }),
+      replay: (selected) => replayHttpGroup(withPredecessors(selected, recordings), { ...options, dialect }),
       options,
     }),
   );
+}
+
+function withPredecessors(selected: readonly HttpRecording[], all: readonly HttpRecording[]): HttpRecording[] {
+  const names = new Set(selected.flatMap(({ scenario }) => [scenario.name, scenario.follows]));
+  return all.filter(({ scenario }) => names.has(scenario.name));
 }
 
 /** Returns one check for the scripted scenarios and one for the generated ones, unless it would be empty. */

@@ -52,7 +52,7 @@ export const revisionFields: ReadonlySet<string> = new Set([
   "rev",
 ]);
 
-/** Recordings omit these values. */
+/** Recordings omit fields with these values. */
 const defaults = new Set<Json>(["", "0", 0, false]);
 const literalBytesMax = 2048;
 

@@ -10,7 +10,7 @@ export type CallMetadata = { token?: string; meta?: Record<string, string> };
 export type Call = CallMetadata & { rpc: string; req?: JsonObject; authority?: string; deadline?: number };
 
 type Actions = {
-  /** Makes a unary call. */
+  /** Makes a unary call and waits for the response. */
   call: Call;
   /** Repeats a call until the response has the value at the path. */
   poll: Call & { until: [path: string, value: Json] };
@@ -25,12 +25,12 @@ type Actions = {
   pending: { id: string };
   /** Waits for the response of a background call. */
   await: { id: string };
-  /** Cancels a background call. */
+  /** Cancels a call that `bg` started. */
   abort: { id: string };
 
-  /** Opens a bidirectional stream. */
+  /** Opens a bidirectional stream, named `id`. */
   open: Call & { id: string };
-  /** Opens a server stream. */
+  /** Opens a server stream with the request `req`. */
   sopen: Call & { id: string };
   send: { id: string; msg: JsonObject };
   /** Takes the next `n` messages, optionally those of one watch, or sorted by watch ID. */
@@ -41,7 +41,7 @@ type Actions = {
   sync: { ids: string[]; idle?: number };
   /** Takes whatever arrives within the time, usually nothing. */
   quiet: { id: string };
-  /** Half-closes a stream. */
+  /** Closes the sending side of a stream. */
   close: { id: string };
   cancel: { id: string };
   /** Waits for the final status of a stream. */

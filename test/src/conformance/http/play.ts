@@ -47,11 +47,12 @@ export async function replayHttp(
 /** Plays a scenario three times, each on a new server from `start`, and returns the merged responses. */
 export async function recordHttp(
   scenario: HttpScenario,
-  start: () => Promise<Target & AsyncDisposable>,
+  { start, predecessor }: { start: () => Promise<Target & AsyncDisposable>; predecessor: HttpScenario | undefined },
 ): Promise<Expected[]> {
   const runs: Run[] = [];
   for (const writes of paddingWrites) {
     await using target = await start();
+    if (predecessor !== undefined) await play(predecessor, target);
     if (!scenario.absolute) await advanceIndex(target, writes);
     runs.push(await play(scenario, target));
   }

@@ -21,7 +21,7 @@ export interface Expected {
   readonly index: number | string | undefined;
   /** Whether an awaited response had ended; `undefined` accepts both. */
   readonly isComplete: boolean | undefined;
-  /** `undefined` accepts any body. */
+  /** If `undefined`, any body is accepted. */
   readonly body: Body | undefined;
   readonly endsInNewline: boolean;
 }

@@ -28,7 +28,7 @@ export interface HttpStep extends Restriction {
   readonly raw?: string;
   /** `null` removes a default header. */
   readonly headers?: Readonly<Record<string, string | null>>;
-  /** `user:password` for basic authentication. */
+  /** Credentials for basic authentication, as `user:password`. */
   readonly auth?: string;
   readonly on?: "peer";
   readonly timeout?: number;
@@ -46,7 +46,7 @@ export interface HttpStep extends Restriction {
   readonly events?: number;
   readonly keepOpen?: boolean;
 
-  /** Compares nothing. */
+  /** Sends the request without comparing its response. */
   readonly quiet?: boolean;
   /** Compares only the status and headers. */
   readonly skipBody?: boolean;
@@ -65,6 +65,8 @@ export interface HttpScenario extends Restriction {
   readonly desc?: string;
   /** Lower numbers run first. Default: 50. */
   readonly order?: number;
+  /** A scenario of lower `order` whose leftover state this one depends on. It is always played first. */
+  readonly follows?: string;
   /** Needs a server of its own, with the flags in `args`. */
   readonly isolated?: boolean;
   readonly args?: Readonly<Partial<Record<Dialect, string>>>;
@@ -81,9 +83,9 @@ export interface HttpScenario extends Restriction {
 export interface Target {
   readonly dialect: Dialect;
   readonly name: string;
-  /** The client URL. */
+  /** The URL that clients connect to. */
   readonly url: string;
-  /** The peer URL. */
+  /** The URL that peers connect to. */
   readonly peer: string;
 }
 
