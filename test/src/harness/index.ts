@@ -1,3 +1,4 @@
+export { SeededRandom } from "@etcd-ts/raft/testing";
 export { createArtifactsFolder } from "./artifacts.ts";
 export { Bystander, type BystanderOptions, type BystanderReport, describeBystander } from "./bystander.ts";
 export { enableAuth } from "./enable-auth.ts";
@@ -39,7 +40,6 @@ export {
   runProgram,
 } from "./program.ts";
 export { defineSuite, expectNoComplaints, runSuite } from "./run-suite.ts";
-export { SeededRandom } from "./seeded-random.ts";
 export { type ServerOptions, ServerProcess } from "./server-process.ts";
 export { makeSmallDisk, type SmallDisk } from "./small-disk.ts";
 export type { Check, CheckContext, OptionValues, Resources, Suite, SuiteContext } from "./suite.ts";

@@ -3,7 +3,7 @@
  * sizes (3 to 20 KiB for a pod) and the redundancy of real ones: pods of one deployment share their spec, and differ in names, IDs
  * and addresses. An object depends only on its arguments. Field numbers: `generated.proto` of k8s.io/api and k8s.io/apimachinery.
  */
-import { SeededRandom } from "./seeded-random.ts";
+import { SeededRandom } from "@etcd-ts/raft/testing";
 
 const podsPerDeployment = 20;
 const namespaceCount = 50;

@@ -4,8 +4,7 @@
  */
 import { KeyValue, RangeRequest } from "@etcd-ts/proto";
 import type { Clock, Member } from "@etcd-ts/server";
-import { MemoryArchive, type MemoryDisk, type MemoryObjectStore } from "@etcd-ts/server/testing";
-import { SeededRandom } from "../harness/index.ts";
+import { MemoryArchive, type MemoryDisk, type MemoryObjectStore, SeededRandom } from "@etcd-ts/server/testing";
 import { createPlan } from "./create-plan.ts";
 import type { History } from "./history.ts";
 import { runPlan } from "./run-plan.ts";

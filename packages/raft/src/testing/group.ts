@@ -6,7 +6,7 @@ import type { Message } from "../message.ts";
 import { RawNode } from "../raw-node.ts";
 import { type Entry, emptyConfState, noBytes, type ReadState } from "../types.ts";
 import { stepWitness, type WitnessRequest } from "../witness-record.ts";
-import { SeededRandom } from "./simulation/index.ts";
+import { SeededRandom } from "./seeded-random.ts";
 
 /** A group; the log of each node holds entries of the given terms after the first snapshot, which is index 1, term 1. */
 export interface GroupOptions {

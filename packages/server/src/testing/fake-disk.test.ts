@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { SeededRandom } from "@etcd-ts/raft/testing";
 import { DiskError, diskContract } from "../ports/index.ts";
 import { FakeClock } from "./fake-clock.ts";
 import { FakeDisk } from "./fake-disk.ts";
-import { SeededRandom } from "./seeded-random.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (c) => c.charCodeAt(0));
 const text = (value: Uint8Array): string => String.fromCharCode(...value);

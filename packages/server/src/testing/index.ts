@@ -1,3 +1,4 @@
+export { SeededRandom } from "@etcd-ts/raft/testing";
 export { openSha256, PostgresJournal } from "../adapters/index.ts";
 export { MemoryNetwork, type NetworkFaults } from "../adapters/memory/index.ts";
 export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";
@@ -48,5 +49,4 @@ export { keyIdOfObject, MemoryObjectStore, type ObjectOperation } from "./memory
 export { MemoryWitnessStore, type WitnessOperation } from "./memory-witness-store.ts";
 export { fromHex, recordedEntries, toHex } from "./recorded-entries.ts";
 export { RecordedMetrics } from "./recorded-metrics.ts";
-export { SeededRandom } from "./seeded-random.ts";
 export { WireLinks } from "./wire-links.ts";

@@ -1,5 +1,6 @@
 /** A backup archive in memory, with the offline operations of `etcdutl`, for tests and the simulation. */
 
+import { SeededRandom } from "@etcd-ts/raft/testing";
 import {
   type ArchiveTarget,
   chooseTimeline,
@@ -14,7 +15,6 @@ import { type Backend, type Clock, silentLogger } from "../ports/index.ts";
 import { MemoryBackend } from "./memory-backend.ts";
 import { MemoryObjectStore } from "./memory-object-store.ts";
 import { RecordedMetrics } from "./recorded-metrics.ts";
-import { SeededRandom } from "./seeded-random.ts";
 
 /** Runs what is due at once, such as the next batch of a compaction, and never runs later timers. */
 const instantClock: Clock = {

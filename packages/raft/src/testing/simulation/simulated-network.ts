@@ -1,7 +1,7 @@
 // A network that loses, duplicates, delays and reorders messages, and can be cut in two.
 
 import type { Message } from "../../message.ts";
-import type { SeededRandom } from "./seeded-random.ts";
+import type { SeededRandom } from "../seeded-random.ts";
 
 /** More than this many messages are not kept: the oldest are lost. */
 const maxQueued = 150;
@@ -50,6 +50,7 @@ export class SimulatedNetwork {
 
   /** Loses one message in flight. */
   lose(): void {
+    if (this.#queue.length === 0) return;
     for (const message of this.#queue.splice(this.#random.below(this.#queue.length), 1)) this.#onLost(message);
   }
 

@@ -7,8 +7,8 @@ import { isStorageThread, type Message, MessageType } from "../../message.ts";
 import { RawNode } from "../../raw-node.ts";
 import type { Ready } from "../../ready.ts";
 import { type ConfState, type Entry, EntryType, Role } from "../../types.ts";
+import type { SeededRandom } from "../seeded-random.ts";
 import type { SafetyChecker } from "./safety-checker.ts";
-import type { SeededRandom } from "./seeded-random.ts";
 import type { SimulatedDisk } from "./simulated-disk.ts";
 import type { SimulatedWitness } from "./simulated-witness.ts";
 

@@ -5,7 +5,7 @@ import { type ConfChange, ConfChangeType } from "../../conf-change/index.ts";
 import type { RawNode } from "../../raw-node.ts";
 import { type ConfState, noBytes } from "../../types.ts";
 import { stepWitness, type WitnessRequest } from "../../witness-record.ts";
-import type { SeededRandom } from "./seeded-random.ts";
+import type { SeededRandom } from "../seeded-random.ts";
 
 /** The context of a witness change: its one byte. */
 const operations = { resume: 0, replace: 1, remove: 2 } as const;

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { checkPinnedSeed } from "../check-pinned-seed.ts";
 import { type Mutation, Simulation } from "./index.ts";
 
 const actions = 300;
@@ -38,29 +39,38 @@ for (let first = start; first < start + 10_000; first += schedulesPerTest) {
   });
 }
 
-/** Runs schedules with a broken promise until something notices; returns what it said. */
-function firstAlarm(mutation: Mutation): string {
-  for (let seed = 1; seed <= 3000; seed++) {
+const mutants: readonly { title: string; mutation: Mutation; seed: number; alarm: RegExp }[] = [
+  {
+    title: "a vote that is not persisted elects two leaders, and that is noticed",
+    mutation: "forget-vote",
+    seed: 11,
+    alarm: /election safety/,
+  },
+  {
+    title: "a term that is not persisted elects two leaders, and that is noticed",
+    mutation: "forget-term",
+    seed: 1,
+    alarm: /election safety|log matching/,
+  },
+  {
+    title: "entries that are acknowledged and not persisted are missed",
+    mutation: "forget-entries",
+    seed: 4,
+    alarm: /entries were lost|leader completeness|state machine safety/,
+  },
+];
+
+for (const { title, mutation, seed: pinned, alarm } of mutants) {
+  const shows = (seed: number) => {
     try {
       new Simulation({ seed, mutation, restless: true }).run(actions);
+      return false;
     } catch (error) {
-      return String(error);
+      return alarm.test(String(error));
     }
-  }
-  return "nothing";
+  };
+  test(title, (t) => checkPinnedSeed(t, { seed: pinned, seedsMax: 3000, shows }));
 }
-
-test("a vote that is not persisted elects two leaders, and that is noticed", () => {
-  assert.match(firstAlarm("forget-vote"), /election safety/);
-});
-
-test("a term that is not persisted elects two leaders, and that is noticed", () => {
-  assert.match(firstAlarm("forget-term"), /election safety|log matching/);
-});
-
-test("entries that are acknowledged and not persisted are missed", () => {
-  assert.match(firstAlarm("forget-entries"), /entries were lost|leader completeness|state machine safety/);
-});
 
 test("the same seed gives the same schedule", () => {
   const run = () => new Simulation({ seed: 42 }).run(actions);

@@ -8,8 +8,8 @@ import {
 } from "../../conf-change/index.ts";
 import { type Message, MessageType } from "../../message.ts";
 import { emptyConfState, noBytes, type Snapshot } from "../../types.ts";
+import { SeededRandom } from "../seeded-random.ts";
 import { SafetyChecker } from "./safety-checker.ts";
-import { SeededRandom } from "./seeded-random.ts";
 import { type Mutation, SimulatedDisk } from "./simulated-disk.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
 import { SimulatedNode, type Surroundings } from "./simulated-node.ts";
@@ -193,11 +193,12 @@ export class Simulation {
 
   #workOne(): void {
     const busy = this.#nodes.filter((node) => node.running && node.hasWork);
-    const node = this.#random.pick(busy);
-    if (node === undefined) {
+    if (busy.length === 0) {
       this.#tick();
       return;
     }
+
+    const node = this.#random.pick(busy);
     const crash = this.#random.percent(2) ? this.#random.below(3) : noCrash;
     node.work(crash);
     if (!node.running) this.#crashes++;

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { checkPinnedSeed } from "../check-pinned-seed.ts";
 import { Simulation } from "./index.ts";
 
 const actions = 800;
@@ -23,9 +24,15 @@ test("schedules with a witness keep every promise, and use the witness", () => {
   assert.ok(holds > schedules, `${holds} holds`);
 });
 
-test("a record that is rolled back breaks the promises, and that is noticed", () => {
-  assert.throws(() => {
-    for (let seed = 1; seed <= schedules; seed++)
+test("a record that is rolled back breaks the promises, and that is noticed", async (t) => {
+  const alarm = /election safety|leader completeness|state machine safety|log matching|linearizable reads/;
+  const shows = (seed: number) => {
+    try {
       new Simulation({ seed, witness: true, mutation: "roll-back-witness" }).run(actions);
-  }, /election safety|leader completeness|state machine safety|log matching|linearizable reads/);
+      return false;
+    } catch (error) {
+      return alarm.test(String(error));
+    }
+  };
+  await checkPinnedSeed(t, { seed: 2, seedsMax: schedules, shows });
 });
