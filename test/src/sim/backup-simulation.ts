@@ -2,17 +2,30 @@
  * Runs an ordinary schedule with continuous backup on. The destination is slow, has outages, and sometimes stores an object although
  * it reports a failure. Afterwards the archive must hold the final state, verify, and restore random revisions to the model's state.
  */
+
 import { KeyValue, RangeRequest } from "@etcd-ts/proto";
 import type { Clock, Member } from "@etcd-ts/server";
-import { MemoryArchive, type MemoryDisk, type MemoryObjectStore, SeededRandom } from "@etcd-ts/server/testing";
+import {
+  ArchiveError,
+  ArchiveGapError,
+  MemoryArchive,
+  type MemoryDisk,
+  type MemoryObjectStore,
+  SeededRandom,
+} from "@etcd-ts/server/testing";
+import { describeError } from "./bugs.ts";
 import { createPlan } from "./create-plan.ts";
+import { type Excuse, type ExcuseCounts, Excuses } from "./excuses.ts";
 import type { History } from "./history.ts";
+import type { ProcessMutation } from "./process-mutation.ts";
 import { runPlan } from "./run-plan.ts";
 import type { Mutation } from "./simulated-host.ts";
+import type { Plan } from "./step.ts";
 
 /** The complaints about one schedule, and what its archive went through. */
 export interface BackupVerdict {
   readonly complaints: readonly string[];
+  readonly excused: ExcuseCounts;
   readonly objectNames: readonly string[];
   /** Revisions that were restored and compared, and those that were in a gap or pruned. */
   readonly restored: number;
@@ -26,21 +39,88 @@ const droppedHistoryMax = 4;
 const revisionsChecked = 8;
 const everything = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
 
+const tooEarly: Excuse = {
+  name: "restore to before the oldest snapshot",
+  errorClass: ArchiveError,
+  message: /before the oldest/,
+};
+const inGap: Excuse = { name: "restore into a gap", errorClass: ArchiveGapError };
+
 /** Runs and checks the schedule of one seed. */
-export async function simulateBackup(seed: number, seconds: number): Promise<BackupVerdict> {
-  const plan = createPlan({ seed, seconds });
-  const random = new SeededRandom(seed);
+export function simulateBackup(seed: number, seconds: number): Promise<BackupVerdict> {
+  return runPlanWithBackup(createPlan({ seed, seconds }));
+}
+
+/** Runs and checks a schedule, which must last longer than an outage. */
+export async function runPlanWithBackup(plan: Plan, defect?: ProcessMutation): Promise<BackupVerdict> {
+  const random = new SeededRandom(plan.seed);
   const archive = new MemoryArchive();
+  const members: Member[] = [];
+  const mutation = withBackup(plan, { archive, random, members, defect });
+  const { outcome, complaints } = await runPlan(plan, { mutation });
+
+  const excuses = new Excuses();
+  excuses.add(outcome.excused);
+  const verdict = {
+    complaints: [...complaints],
+    excused: excuses.counts,
+    objectNames: archive.names(""),
+    restored: 0,
+    unrestorable: 0,
+  };
+  if (complaints.length > 0) return verdict;
+
+  const last = members.findLast((member) => member.backupStatus()?.timeline)!;
+  const { timeline } = last.backupStatus()!;
+  try {
+    await archive.verify(timeline);
+    const { state } = await archive.restore({ timeline });
+    if (describe(state) !== describe(last))
+      verdict.complaints.push(`the archive ends with ${describe(state)}, the cluster with ${describe(last)}`);
+    const hasNoGap =
+      !prunes(plan) &&
+      plan.forcedStart === undefined &&
+      archive.warnings.length === 0 &&
+      (await archive.timelines()).length === 1;
+    for (let count = 0; count < revisionsChecked; count++) {
+      const toRevision = 1 + random.below(state.store.currentRevision);
+      const historyMax = count % 2 === 0 ? undefined : droppedHistoryMax;
+      const point = await archive.restore({ timeline, toRevision }, historyMax).catch((error: Error) => {
+        if (!excuses.accept(error, hasNoGap ? [tooEarly] : [tooEarly, inGap])) throw error;
+      });
+      verdict[point === undefined ? "unrestorable" : "restored"]++;
+      if (point !== undefined && keysOf(point.state) !== modelAt(outcome.history, toRevision))
+        verdict.complaints.push(`revision ${toRevision} differs from the model`);
+    }
+  } catch (error) {
+    verdict.complaints.push(`the archive cannot be restored: ${describeError(error)}`);
+  }
+  return verdict;
+}
+
+const prunes = ({ seed }: Plan) => seed % 3 === 0;
+
+interface BackupParts {
+  readonly archive: MemoryArchive;
+  readonly random: SeededRandom;
+  /** Receives each member that starts. */
+  readonly members: Member[];
+  readonly defect: ProcessMutation | undefined;
+}
+
+/** Returns the mutation that turns continuous backup on. */
+function withBackup(plan: Plan, { archive, random, members, defect }: BackupParts): Mutation {
+  const { seed } = plan;
   const outages = [0, 1]
     .map(() => random.below(plan.durationMs - 3_000))
     .map((fromMs) => [fromMs, fromMs + random.below(3_000)] as const);
-  const prunes = seed % 3 === 0;
   // One member of a larger cluster runs without backup, as Go's etcd would.
   const hasPlainMember = seed % 2 === 0 && plan.bootstrapMembers >= 3 && plan.forcedStart === undefined;
   let plainStore: MemoryDisk | undefined;
-  const members: Member[] = [];
-  const mutation: Mutation = {
-    ports: (ports, disk) => {
+
+  return {
+    ports: (original, disk) => {
+      const ports = defect?.ports?.(original) ?? original;
       plainStore ??= disk;
       if (hasPlainMember && disk === plainStore) return ports;
       const store = unreliable(archive.connect(), { clock: ports.clock, random, outages });
@@ -51,41 +131,16 @@ export async function simulateBackup(seed: number, seconds: number): Promise<Bac
           store,
           intervalMs: 100,
           snapshotIntervalMs: 4_000,
-          retentionMs: prunes ? 10_000 : 1e12,
+          retentionMs: prunes(plan) ? 10_000 : 1e12,
           recentLimits,
         },
       };
     },
-    member: (member) => void members.push(member),
+    member: (member) => {
+      members.push(member);
+      defect?.member?.(member);
+    },
   };
-  const { outcome, complaints } = await runPlan(plan, { mutation });
-  const verdict = { complaints: [...complaints], objectNames: archive.names(""), restored: 0, unrestorable: 0 };
-  const last = members.findLast((member) => member.backupStatus()?.timeline)!;
-  const { timeline } = last.backupStatus()!;
-  try {
-    await archive.verify(timeline);
-    const { state } = await archive.restore({ timeline });
-    if (describe(state) !== describe(last))
-      verdict.complaints.push(`the archive ends with ${describe(state)}, the cluster with ${describe(last)}`);
-    const hasNoGap =
-      !prunes &&
-      plan.forcedStart === undefined &&
-      archive.warnings.length === 0 &&
-      (await archive.timelines()).length === 1;
-    for (let count = 0; count < revisionsChecked; count++) {
-      const toRevision = 1 + random.below(state.store.currentRevision);
-      const historyMax = count % 2 === 0 ? undefined : droppedHistoryMax;
-      const point = await archive.restore({ timeline, toRevision }, historyMax).catch((error: Error) => {
-        if (hasNoGap && !/before the oldest/.test(error.message)) throw error;
-      });
-      verdict[point === undefined ? "unrestorable" : "restored"]++;
-      if (point !== undefined && keysOf(point.state) !== modelAt(outcome.history, toRevision))
-        verdict.complaints.push(`revision ${toRevision} differs from the model`);
-    }
-  } catch (error) {
-    verdict.complaints.push(`the archive cannot be restored: ${(error as Error).stack}`);
-  }
-  return verdict;
 }
 
 interface Destination {

@@ -3,14 +3,18 @@
  * error, or is only logged.
  */
 import { RaftInvariantError } from "@etcd-ts/raft";
-import type { Logger } from "@etcd-ts/server";
+import type { Logger, PeerNetwork } from "@etcd-ts/server";
 import { AssertionError, type LogFields } from "@etcd-ts/server/testing";
+import { forwarding } from "./forwarding.ts";
 
 /** Records a violation, which fails the run. */
 export type Complain = (text: string) => void;
 
 /** Matches names, because logs hold errors as text, and several packages have an `AssertionError`. */
 const bugName = /\b(Assertion|RaftInvariant|Type|Range|Reference|Syntax)Error\b/;
+/** V8's usual messages for such errors, because many log lines hold only the message. */
+const bugMessage =
+  /Cannot (read|set|destructure|mix|convert|access) |is not (a function|iterable|defined)|Maximum call stack|outside the bounds/;
 const causesMax = 32;
 
 /** Returns the error, followed by all errors that it wraps. */
@@ -26,7 +30,9 @@ export function withCauses(error: unknown): unknown[] {
 
 /** Returns whether an error, its text or one of its causes shows a bug. */
 export function isBug(error: unknown): boolean {
-  return withCauses(error).some((each) => bugName.test(String(each)));
+  return withCauses(error)
+    .map(String)
+    .some((text) => bugName.test(text) || bugMessage.test(text));
 }
 
 /** Returns the stack traces of an error and its causes. */
@@ -42,6 +48,24 @@ export function bugReportingLogger(complain: Complain): Logger {
     if (error !== undefined && isBug(error)) complain(`a bug was logged: ${message}: ${describeError(error)}`);
   };
   return { debug: write, info: write, warn: write, error: write };
+}
+
+/** Makes a network log the errors of its member's handlers, which would otherwise look like lost connections. Returns the network. */
+export function logHandlerErrors(network: PeerNetwork, log: Logger): PeerNetwork {
+  const logAndThrow = (error: unknown): never => {
+    log.debug("a peer handler failed", { error });
+    throw error;
+  };
+
+  const start = network.start.bind(network);
+  network.start = (receiver) =>
+    start(
+      forwarding(receiver, {
+        onRequest: (request) => receiver.onRequest(request).catch(logAndThrow),
+        onSnapshot: (...args) => receiver.onSnapshot(...args).catch(logAndThrow),
+      }),
+    );
+  return network;
 }
 
 /**

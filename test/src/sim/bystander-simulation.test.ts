@@ -4,7 +4,7 @@ import { type BystanderPlan, simulateBystanders } from "./bystander-simulation.t
 
 test("a bystander keeps its lease, lock and events, and probes pass", async () => {
   for (let seed = 1; seed <= 8; seed++)
-    assert.equal(await simulateBystanders({ seed }), undefined, `npm run sim -- --bystander --seed ${seed}`);
+    assert.equal(await simulateBystanders({ seed }), undefined, `npm run suite -- sim --bystander --seed ${seed}`);
 });
 
 /** Faults that released versions had. */

@@ -6,11 +6,22 @@
  * every fourth has a single member, and every fifth runs on a journal. With a witness there are two or four members, and half of them or
  * the witness may also fail. Each of those schedules has a partition, so that 3,072 consecutive seeds cut every set of links.
  */
-import { authpb, type MethodInfo, PutRequest, RangeRequest, RequestOp, services } from "@etcd-ts/proto";
+
+import {
+  authpb,
+  errorCodeOfText,
+  type MethodInfo,
+  PutRequest,
+  RangeRequest,
+  RequestOp,
+  services,
+} from "@etcd-ts/proto";
 import { buckets, createOpsMember, type MemberPorts } from "@etcd-ts/server";
 import { SeededRandom } from "@etcd-ts/server/testing";
+import { describeError, reportAssertions } from "./bugs.ts";
 import { bytesOf } from "./build-request.ts";
 import { Bystander, bystanderTtl, bystanderUser, watchedRange } from "./bystander.ts";
+import { Excuses } from "./excuses.ts";
 import { forwarding, withFiles } from "./forwarding.ts";
 import { JournalSimulation } from "./journal-simulation.ts";
 import { Network } from "./network.ts";
@@ -60,23 +71,25 @@ export interface BystanderPlan {
   readonly witness?: boolean;
 }
 
-/** Runs a plan up to its first violation, and returns that. */
-export function simulateBystanders(plan: BystanderPlan): Promise<string | undefined> {
-  return new BystanderSimulation(plan).run();
+/** Runs a plan up to its first violation, and returns that. Adds the failures that were tolerated to `excuses`. */
+export function simulateBystanders(plan: BystanderPlan, excuses?: Excuses): Promise<string | undefined> {
+  return new BystanderSimulation(plan).run(excuses);
 }
 
-/** Runs the schedules of `npm run sim -- --bystander`, and returns the exit code. */
+/** Runs the schedules of `npm run suite -- sim --bystander`, and returns the exit code. */
 export async function runBystanderSeeds(
   { seed: first, seeds, witness }: { seed: number; seeds: number; witness: boolean },
   print: (line: string) => void,
 ): Promise<number> {
+  const excuses = new Excuses();
   let passed = 0;
   for (let seed = first; seed < first + seeds; seed++) {
-    const complaint = await simulateBystanders({ seed, witness });
+    const complaint = await simulateBystanders({ seed, witness }, excuses);
     if (complaint === undefined) passed++;
-    else print(`npm run sim -- --bystander${witness ? " --witness" : ""} --seed ${seed} failed ${complaint}`);
+    else print(`npm run suite -- sim --bystander${witness ? " --witness" : ""} --seed ${seed} failed ${complaint}`);
   }
   print(`${passed} of ${seeds} schedules passed`);
+  print(excuses.summary());
   return passed === seeds ? 0 : 1;
 }
 
@@ -107,7 +120,10 @@ class BystanderSimulation {
     const journal = seed % 5 === 0 && plan.witness !== true ? new JournalSimulation({ ...around, seed }) : undefined;
     journal?.heal();
     this.#hosts = Array.from({ length: cluster.bootstrapMembers }, (_, index) => {
-      const own: Mutation = { ...mutation, ports: (ports) => this.#withHangs(withCostlyDeletes(ports), index) };
+      const own: Mutation = {
+        ...mutation,
+        ports: (ports, store) => this.#withHangs(withCostlyDeletes(mutation?.ports?.(ports, store) ?? ports), index),
+      };
       return new SimulatedHost({
         world: this.#world,
         network: this.#network,
@@ -125,7 +141,15 @@ class BystanderSimulation {
     });
   }
 
-  async run(): Promise<string | undefined> {
+  async run(excuses: Excuses | undefined): Promise<string | undefined> {
+    reportAssertions((text) => this.#complain(text));
+    await this.#runSchedule().catch((error) => this.#complain(describeError(error)));
+
+    excuses?.add(this.#world.excuses.counts);
+    return this.#complaint;
+  }
+
+  async #runSchedule(): Promise<void> {
     for (const host of this.#hosts) host.start();
     await this.#recover();
     if (this.#plan.seed % 2 === 1) await this.#enableAuth();
@@ -138,7 +162,6 @@ class BystanderSimulation {
       await this.#recover();
     }
     await this.#pass(2 * calmMs);
-    return this.#complaint;
   }
 
   #draw(): Disturbance[] {
@@ -241,8 +264,8 @@ class BystanderSimulation {
     }
     const range = { key: bytesOf(`${prefix}/`), rangeEnd: bytesOf(`${prefix}0`) };
     const response = await (how === "revoke"
-      ? this.#call(Lease.LeaseRevoke, { id: lease }, { mayFail: true })
-      : this.#call(KV.DeleteRange, range, { mayFail: true }));
+      ? this.#call(Lease.LeaseRevoke, { id: lease }, { mayTimeOut: true })
+      : this.#call(KV.DeleteRange, range, { mayTimeOut: true }));
     if (response !== undefined && prefix === "w/big") this.#expect(response.header!.revision, txnCount * putsPerTxn);
   }
 
@@ -336,7 +359,7 @@ class BystanderSimulation {
   async #call<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Partial<Request>,
-    { host = this.#pick(this.#hosts), mayFail = false } = {},
+    { host = this.#pick(this.#hosts), mayTimeOut = false } = {},
   ): Promise<Response | undefined> {
     const outcome: { response?: Response; error?: string } = {};
     const { life } = host;
@@ -347,7 +370,10 @@ class BystanderSimulation {
       }),
     );
     await this.#holds(() => (outcome.response ?? outcome.error) !== undefined);
-    if (outcome.response === undefined && !mayFail) this.#complain(`${method.path} failed: ${outcome.error}`);
+
+    const hasTimedOut = outcome.error !== undefined && errorCodeOfText(outcome.error) === "timeout";
+    if (mayTimeOut && hasTimedOut) this.#world.excuses.count("timeout of a large delete");
+    else if (outcome.response === undefined) this.#complain(`${method.path} failed: ${outcome.error}`);
     return outcome.response;
   }
 

@@ -2,9 +2,11 @@
  * A well-behaved client in the simulation. It renews a short lease on time, holds a lock and watches a prefix. Like a gRPC client with
  * keep-alive pings, it leaves its member only when that stops responding or ends a stream. During a partition it renews at every member.
  */
+
 import { type mvccpb, services, WatchCreateRequest, WatchRequest, type WatchResponse } from "@etcd-ts/proto";
 import { bytesOf, textOf } from "./build-request.ts";
 import type { LocalStream } from "./local-calls.ts";
+import { isUnavailable } from "./model/outcome.ts";
 import type { Life, SimulatedHost } from "./simulated-host.ts";
 import type { World } from "./world.ts";
 
@@ -45,6 +47,9 @@ export class Bystander {
   #watching: Connection<WatchRequest> | undefined;
   #sentMs = Number.NEGATIVE_INFINITY;
   #renewedMs: number;
+  /** The end of the latest time without a quorum. */
+  #excusedUntilMs = Number.NEGATIVE_INFINITY;
+  #isOverdue = false;
   /** The end of the latest partition. */
   #healedMs = Number.NEGATIVE_INFINITY;
   #nextRevision = 1;
@@ -69,7 +74,7 @@ export class Bystander {
 
   /** Excuses late renewals for a time without a quorum. The lease must survive it nevertheless. */
   excuse(forMs: number): void {
-    this.#renewedMs = this.#nowMs + forMs;
+    this.#excusedUntilMs = this.#nowMs + forMs;
   }
 
   /** Announces a partition, in which a member without a quorum may refuse renewals and delay events. */
@@ -88,13 +93,30 @@ export class Bystander {
       if (this.#mayBeCutOff)
         for (const { life } of this.#parts.hosts) if (life?.serving === true) this.#renewOnce(life);
     }
-    // Go's client then closes the session.
-    if (this.#nowMs - this.#renewedMs > bystanderTtl * 1000) complain("no renewal was answered for a whole TTL");
+    this.#checkRenewals();
     while (this.#expected[0] !== undefined && this.#expected[0].dueMs <= this.#nowMs && !this.#mayBeCutOff) {
       const { revision, count } = this.#expected.shift()!;
       const received = this.#received.get(revision) ?? 0;
       if (received !== count) complain(`the watch has ${received} of ${count} events of revision ${revision}`);
     }
+  }
+
+  /** Go's client closes its session after a whole TTL without a renewal. */
+  #checkRenewals(): void {
+    const { world, complain } = this.#parts;
+    const sinceMs = this.#nowMs - bystanderTtl * 1000;
+    const wasOverdue = this.#isOverdue;
+    this.#isOverdue = this.#renewedMs < sinceMs;
+    if (!this.#isOverdue) return;
+
+    if (this.#excusedUntilMs < sinceMs) complain("no renewal was answered for a whole TTL");
+    else if (!wasOverdue) world.excuses.count("late renewal without a quorum");
+  }
+
+  #onRenewalRefused(text: string): void {
+    const { world, complain } = this.#parts;
+    if (this.#mayBeCutOff && isUnavailable(text)) world.excuses.count("refused renewal in a partition");
+    else complain(`a renewal was refused: ${text}`);
   }
 
   get #nowMs(): number {
@@ -119,7 +141,7 @@ export class Bystander {
 
   #onRenewed(ttl: number): void {
     if (ttl <= 0) this.#parts.complain("the lease is lost");
-    this.#renewedMs = Math.max(this.#renewedMs, this.#nowMs);
+    this.#renewedMs = this.#nowMs;
   }
 
   /** Pings the member, and returns whether the connection is worth keeping. */
@@ -153,8 +175,7 @@ export class Bystander {
     };
     connection?.life.clock.enter(() => {
       const end = (text: string) => {
-        if (!connection.isEnded && connection.life.serving && !this.#mayBeCutOff)
-          this.#parts.complain(`a renewal was refused: ${text}`);
+        if (!connection.isEnded && connection.life.serving) this.#onRenewalRefused(text);
         connection.isEnded = true;
       };
       connection.stream = connection.life.calls.open(services.Lease.LeaseKeepAlive, { message, end }, bystanderUser);

@@ -20,6 +20,7 @@ export type ExcuseCounts = Readonly<Record<string, number>>;
 export class Excuses {
   readonly #counts: Record<string, number> = {};
 
+  /** A live view of the counts. */
   get counts(): ExcuseCounts {
     return this.#counts;
   }

@@ -72,13 +72,6 @@ export class OperatorChecks {
     const { complain } = this.#around;
     const reason = this.#production.journal.tables.head?.stopReason;
     if (reason !== undefined) complain(`production is stopped, although it has lost nothing: ${reason}`);
-    for (const { name, isStray, exit, exitedAfterMs } of this.#servers) {
-      if (isStray || exit === undefined) continue;
-      // Of two processes that start with one ID at about the same time, neither can be told to be the original.
-      const isTie = exit.message.startsWith("another server has started") && exitedAfterMs < writableAfterMs;
-      if (!isTie && !exit.message.startsWith("cannot open the journal"))
-        complain(`production's server ${name} has exited: ${exit.message}`);
-    }
     for (const { name, member } of this.#serving) {
       if (this.#renewed !== undefined && member!.isLeader && !member!.lessor.exists(this.#renewed))
         complain(`a lease that was renewed on time has expired on ${name}`);

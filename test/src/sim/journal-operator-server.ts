@@ -1,9 +1,11 @@
 /** The databases and servers of the journal's operator model: real members on fakes, which can be copied, killed and misdirected. */
+
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
-import { type Member, type MemberOptions, silentLogger } from "@etcd-ts/server";
+import type { Member, MemberOptions } from "@etcd-ts/server";
 import {
   FakeDisk,
   type JournalDatabase,
+  JournalError,
   JournalUnavailableError,
   MemoryBackend,
   MemoryDisk,
@@ -13,7 +15,10 @@ import {
   type SeededRandom,
   startJournalMember,
 } from "@etcd-ts/server/testing";
+import { bugReportingLogger, describeError } from "./bugs.ts";
+import type { Excuse } from "./excuses.ts";
 import { ProcessClock } from "./process-clock.ts";
+import type { ProcessMutation } from "./process-mutation.ts";
 import { memberOptions } from "./simulate.ts";
 import type { World } from "./world.ts";
 
@@ -26,15 +31,28 @@ const allKeys = RangeRequest.create({
 });
 const textOf = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
+/** A server is established two election timeouts after it has registered, which takes a few statements. */
+const establishedAfterMs = 2 * baseOptions.electionMs + 100;
+
+const strayExit: Excuse = { name: "exit of a copied or misdirected server", errorClass: JournalError };
+const rewindExit: Excuse = { name: "exit after a rewind", errorClass: JournalError, message: /lost entries/ };
+const outageExit: Excuse = {
+  name: "no start without the database",
+  errorClass: JournalError,
+  message: /^cannot open the journal.*the database is down/,
+};
+/** Of two processes that start with one ID at about the same time, neither can tell that it is the original. */
+const tieExit: Excuse = {
+  name: "exit of an original that started together with its copy",
+  errorClass: JournalError,
+  message: /^another server has started/,
+};
+
 /** A deliberate defect of every server, which the model must report. */
-export interface JournalMutation {
-  readonly name: string;
-  /** Matches the violation that reports it. */
-  readonly violation: RegExp;
+export interface JournalMutation extends ProcessMutation {
   readonly options?: Partial<MemberOptions>;
   /** Returns the methods to replace in one process's database port. */
   database?(database: JournalDatabase): Partial<JournalDatabase>;
-  member?(member: Member): void;
 }
 
 /** The time, randomness and databases that all servers of one schedule share. */
@@ -52,6 +70,8 @@ export class Site {
   readonly journal: MemoryJournal;
   /** Every key that was committed to this database, or to its source before it was copied. */
   keys = new Set<string>();
+  /** Whether the database has lost acknowledged entries. */
+  isRewound = false;
   downUntilMs = 0;
   /** Until then reads and heartbeats work, but nothing commits, as without a synchronous standby. */
   stalledUntilMs = 0;
@@ -73,11 +93,13 @@ export class OperatedServer {
   isStray = false;
   clock: ProcessClock | undefined;
   member: Member | undefined;
-  /** Why the last process exited by itself. */
-  exit: Error | undefined;
-  /** How long that process had run. */
-  exitedAfterMs = 0;
   readonly #around: Surroundings;
+  /** The server whose data directory this one has a copy of. */
+  #original: OperatedServer | undefined;
+  /** Whether a copy of this server has used the same database during the current process. */
+  #hasMetCopy = false;
+  /** When the current process first reached a database. */
+  #connectedMs: number | undefined;
   #disk: FakeDisk;
   #store = new MemoryDisk();
 
@@ -103,25 +125,31 @@ export class OperatedServer {
   /** Starts a process, in place of the running one. */
   start(initialClusterState: "new" | "existing" = "existing"): void {
     this.kill();
-    const { world, random, mutation } = this.#around;
+    const { world, random, mutation, complain } = this.#around;
     const clock = new ProcessClock(world.clock, () => {});
     this.clock = clock;
-    this.exit = undefined;
-    const startedMs = clock.nowMs();
+    this.#hasMetCopy = false;
+    this.#connectedMs = undefined;
+
+    const log = bugReportingLogger((text) => {
+      if (!clock.dead) complain(text);
+    });
     const onFatal = (error: Error) => {
       if (clock.dead) return;
-      this.exit = error;
-      this.exitedAfterMs = clock.nowMs() - startedMs;
+      if (!world.excuses.accept(error, this.#excuses()))
+        complain(`server ${this.name} has exited: ${describeError(error)}`);
       this.kill();
     };
+
     const store = this.#store;
     const openBackend = () => new MemoryBackend({ disk: store });
-    const ports = { clock, random, log: silentLogger, disk: this.#disk, metrics: new RecordedMetrics(), openBackend };
+    const ports = { clock, random, log, disk: this.#disk, metrics: new RecordedMetrics(), openBackend };
     const own = { name: this.name, initialClusterState };
     const connected = this.#connect(clock);
     const database = { ...connected, ...mutation?.database?.(connected) };
     const journal = { database, openDigest: openSha256, checkpointIntervalMs: 0, onFatal };
-    startJournalMember(ports, { ...baseOptions, ...own, ...mutation?.options }, journal)
+
+    startJournalMember(mutation?.ports?.(ports) ?? ports, { ...baseOptions, ...own, ...mutation?.options }, journal)
       .then((member) => {
         if (clock.dead) return;
         this.member = member;
@@ -145,7 +173,7 @@ export class OperatedServer {
     this.kill();
     this.#disk = new FakeDisk({ random: this.#around.random });
     this.#store = source === undefined ? new MemoryDisk() : source.#store.copy();
-    this.exit = undefined;
+    this.#original = source;
     this.isStray = source !== undefined || this.site !== this.#around.sites[0];
     if (source === undefined || (await source.#disk.stat(identityPath)) === undefined) return;
     await this.#disk.mkdir(`${dataDir}/member`);
@@ -156,6 +184,17 @@ export class OperatedServer {
   put(key: string, done: () => void): void {
     const request = PutRequest.encode(PutRequest.create({ key: new TextEncoder().encode(key) }));
     this.member?.propose("put", request, (error) => error === undefined && done());
+  }
+
+  /** Returns the errors with which the process may exit now. */
+  #excuses(): Excuse[] {
+    if (this.isStray) return [strayExit];
+
+    const connectedForMs = this.#around.world.clock.nowMs() - (this.#connectedMs ?? 0);
+    const excuses = this.member === undefined ? [outageExit] : [];
+    if (this.site.isRewound) excuses.push(rewindExit);
+    if (this.#hasMetCopy && connectedForMs < establishedAfterMs) excuses.push(tieExit);
+    return excuses;
   }
 
   /** Returns a port that sends each operation to the current site. */
@@ -191,6 +230,9 @@ export class OperatedServer {
     return new Promise((resolve, reject) => {
       clock.setTimer(1, () => {
         if (clock.nowMs() < site.downUntilMs) return reject(new JournalUnavailableError("the database is down"));
+        this.#connectedMs ??= clock.nowMs();
+        if (this.#original?.site === site) this.#original.#hasMetCopy = true;
+
         const last = site.journal.tables.batches.at(-1);
         try {
           resolve(operation());

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { checkPinnedSeed } from "@etcd-ts/raft/testing";
 import type { JournalOrigin } from "@etcd-ts/server/testing";
 import { runJournalOperator } from "./journal-operator.ts";
 import type { JournalMutation } from "./journal-operator-server.ts";
@@ -14,14 +15,16 @@ function withOrigin(alike: Partial<JournalOrigin>): NonNullable<JournalMutation[
 }
 
 /** All but the last restore a behaviour of release 0.3.0. */
-const mutations: readonly JournalMutation[] = [
+const mutations: readonly (JournalMutation & { name: string; seed: number; violation: RegExp })[] = [
   {
     name: "health needs no commit",
+    seed: 2,
     violation: /is ready, but a write does not commit/,
     database: () => ({ probeWrite: async () => {} }),
   },
   {
     name: "a leader that cannot append keeps leading",
+    seed: 38,
     violation: /an overdue lease has not expired/,
     database: (database) => ({
       probeWrite: async () => {},
@@ -30,6 +33,7 @@ const mutations: readonly JournalMutation[] = [
   },
   {
     name: "time without commits counts against leases",
+    seed: 2,
     violation: /renewed on time has expired/,
     member: ({ lessor }) => {
       lessor.clock.during = (operation) => operation;
@@ -37,22 +41,26 @@ const mutations: readonly JournalMutation[] = [
   },
   {
     name: "--initial-cluster-state is ignored",
+    seed: 26,
     violation: /has bootstrapped an empty one/,
     options: { initialClusterState: "new" },
   },
   {
     name: "any server that is ahead stops the journal",
+    seed: 2,
     violation: /production is stopped/,
     database: withOrigin({ tables: "", timeline: 0, startedMs: 0 }),
   },
   {
     name: "an append reaches any database",
+    seed: 6,
     violation: /clusters merge/,
     database: (database) => ({ append: (request) => database.append({ ...request, origin: undefined }) }),
   },
   {
     name: "a copy of a server displaces the original",
-    violation: /has exited: another server has started/,
+    seed: 2,
+    violation: /has exited: JournalError: another server has started/,
     database: (database) => {
       let isRegistered = false;
       return {
@@ -66,11 +74,13 @@ const mutations: readonly JournalMutation[] = [
   },
   {
     name: "a physical clone counts as the original",
+    seed: 2,
     violation: /production is stopped/,
     database: withOrigin({ timeline: 0, startedMs: 0 }),
   },
   {
     name: "no server can prove a loss",
+    seed: 1,
     violation: /its journal is not stopped/,
     database: () => ({ stopJournal: async () => {} }),
   },
@@ -79,7 +89,7 @@ const mutations: readonly JournalMutation[] = [
 test("a journal cluster keeps its promises under operators' mistakes", async () => {
   for (let seed = 1; seed <= 25; seed++) {
     const { violations } = await runJournalOperator(seed);
-    assert.deepEqual(violations, [], `npm run sim -- --journal-operator --seed ${seed}`);
+    assert.deepEqual(violations, [], `npm run suite -- sim --journal-operator --seed ${seed}`);
   }
 });
 
@@ -87,12 +97,19 @@ test("one seed gives one schedule", async () => {
   assert.deepEqual(await runJournalOperator(7), await runJournalOperator(7));
 });
 
+test("an original may exit if it starts together with its copy, and that is counted", async (t) => {
+  const shows = async (seed: number) => {
+    const { violations, excused } = await runJournalOperator(seed);
+    assert.deepEqual(violations, [], `seed ${seed}`);
+    return "exit of an original that started together with its copy" in excused;
+  };
+  await checkPinnedSeed(t, { seed: 1653, seedsMax: 2_000, shows });
+});
+
 for (const mutation of mutations) {
-  test(`the model fails if ${mutation.name}`, async () => {
-    for (let seed = 1; seed <= seedsMax; seed++) {
-      const { violations } = await runJournalOperator(seed, mutation);
-      if (violations.some((text) => mutation.violation.test(text))) return;
-    }
-    assert.fail(`none of ${seedsMax} seeds reports it`);
-  });
+  const shows = async (seed: number) => {
+    const { violations } = await runJournalOperator(seed, mutation);
+    return violations.some((text) => mutation.violation.test(text));
+  };
+  test(`the model fails if ${mutation.name}`, (t) => checkPinnedSeed(t, { seed: mutation.seed, seedsMax, shows }));
 }

@@ -2,7 +2,10 @@
  * The operator model of the journal. A seeded schedule does to a production cluster what people do: it clones databases and servers,
  * swaps and rewinds the database, wipes and misconfigures servers, and adds kills and outages. `OperatorChecks` judges every step.
  */
+
 import { SeededRandom } from "@etcd-ts/server/testing";
+import { describeError, reportAssertions } from "./bugs.ts";
+import { type ExcuseCounts, Excuses } from "./excuses.ts";
 import { expiredAfterMs, OperatorChecks, writableAfterMs } from "./journal-operator-checks.ts";
 import { type JournalMutation, OperatedServer, Site, type Surroundings } from "./journal-operator-server.ts";
 import { World } from "./world.ts";
@@ -14,6 +17,7 @@ const pausesMs = [100, 700, writableAfterMs, writableAfterMs, expiredAfterMs];
 export interface OperatorReport {
   readonly steps: readonly string[];
   readonly violations: readonly string[];
+  readonly excused: ExcuseCounts;
 }
 
 /** One schedule: production, a staging site for clones, and a site that is empty until someone bootstraps a cluster there. */
@@ -49,6 +53,12 @@ class Schedule {
   }
 
   async run(): Promise<OperatorReport> {
+    reportAssertions((text) => this.#violations.push(text));
+    await this.#runSteps().catch((error) => this.#violations.push(describeError(error)));
+    return { steps: this.#steps, violations: this.#violations, excused: this.#world.excuses.counts };
+  }
+
+  async #runSteps(): Promise<void> {
     const checks = this.#checks;
     for (const server of this.#servers) server.start("new");
     await checks.pass(writableAfterMs);
@@ -61,7 +71,6 @@ class Schedule {
     }
     if (this.#violations.length === 0) await this.#repair();
     if (this.#violations.length === 0) await this.#rewind();
-    return { steps: this.#steps, violations: this.#violations };
   }
 
   get #nowMs(): number {
@@ -218,6 +227,7 @@ class Schedule {
       ["a dump", { tables: "restored" }],
     ] as const);
     this.#record(`rewind production to ${how}`);
+    this.#production.isRewound = true;
     Object.assign(journal, { tables, origin: { ...journal.origin, ...origin } });
     await this.#checks.pass(500);
     if (this.#servers.some(({ isServing }) => isServing)) this.#violations.push("a server serves lost entries");
@@ -236,14 +246,17 @@ export async function runJournalOperatorSeeds(
   { seed: first, seeds }: { readonly seed: number; readonly seeds: number },
   print: (line: string) => void,
 ): Promise<number> {
+  const excuses = new Excuses();
   let failedCount = 0;
   for (let seed = first; seed < first + seeds; seed++) {
-    const { steps, violations } = await runJournalOperator(seed);
+    const { steps, violations, excused } = await runJournalOperator(seed);
+    excuses.add(excused);
     if (seeds === 1) for (const step of steps) print(step);
     if (violations.length === 0) continue;
     failedCount++;
-    print(`npm run sim -- --journal-operator --seed ${seed} fails: ${violations[0]}`);
+    print(`npm run suite -- sim --journal-operator --seed ${seed} fails: ${violations[0]}`);
   }
   print(`${seeds - failedCount} of ${seeds} schedules passed`);
+  print(excuses.summary());
   return failedCount === 0 ? 0 : 1;
 }

@@ -6,7 +6,7 @@ import { hashOf, runPlan } from "./run-plan.ts";
 test("servers on a journal keep their guarantees through unknown outcomes, pauses, wiped disks and a lost tail", async () => {
   for (let seed = 1; seed <= 4; seed++) {
     const { complaints } = await runPlan(createPlan({ seed, seconds: 8, hosts: 3, journal: true }));
-    assert.deepEqual(complaints, [], `npm run sim -- --journal --seed ${seed} --seconds 8 --hosts 3`);
+    assert.deepEqual(complaints, [], `npm run suite -- sim --journal --seed ${seed} --seconds 8 --hosts 3`);
   }
 });
 

@@ -1,5 +1,5 @@
 /**
- * `npm run sim -- --seed N [--seeds COUNT] [--seconds S] [--hosts M] [--all]`: runs schedules from one seed on, and
+ * `npm run suite -- sim --seed N [--seeds COUNT] [--seconds S] [--hosts M] [--all]`: runs schedules from one seed on, and
  * stops at the first that fails, with the command that repeats it and its steps, as few as were found to be enough. With
  * `--all` it goes on, and names each that fails with its first complaint. With `--quotas` it runs the schedules of
  * `quota-simulation.ts` instead, and with `--journal` the members run on a journal in place of Raft.
@@ -113,7 +113,7 @@ async function fail(options: PlanOptions, { report, thread, print }: Failure): P
   print(`seed ${seed} failed: ${report.isStuck ? "it has no end" : `history ${report.hash}`}`);
   printComplaints(report.complaints, print);
   print(
-    `repeat with: npm run sim -- --seed ${seed} --seconds ${seconds} --hosts ${hosts}${journal === true ? " --journal" : ""}${witness === true ? " --witness" : ""}`,
+    `repeat with: npm run suite -- sim --seed ${seed} --seconds ${seconds} --hosts ${hosts}${journal === true ? " --journal" : ""}${witness === true ? " --witness" : ""}`,
   );
   // What has no end takes as long each time.
   if (report.isStuck) return 1;

@@ -200,8 +200,7 @@ export class Network {
       target.receiver!.onSnapshot(announced, chunks).then(
         () => end(true),
         (error) => {
-          // The content is read from the sender, whose store is closed once it is dead.
-          if (!from.life.clock.dead) target.life.log.warn("failed to receive a snapshot", { error });
+          target.life.log.warn("failed to receive a snapshot", { error });
           end(false);
         },
       );

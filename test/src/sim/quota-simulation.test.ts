@@ -6,7 +6,7 @@ test("quotas are never exceeded, and are equal on all members after crashes and 
   let [rejected, snapshots] = [0, 0];
   for (let seed = 1; seed <= 4; seed++) {
     const outcome = await simulateQuotas(seed, 12);
-    assert.deepEqual(outcome.complaints, [], `npm run sim -- --quotas --seed ${seed} --seconds 12`);
+    assert.deepEqual(outcome.complaints, [], `npm run suite -- sim --quotas --seed ${seed} --seconds 12`);
     rejected += outcome.rejected;
     snapshots += outcome.snapshots;
   }

@@ -7,10 +7,13 @@
  * - The use that a member tracks is the use that its records add up to.
  * - Any two members, in any of their lives, have the same rules, use and revision at the same log index.
  */
+
 import { Compare, KeyValue, type MethodInfo, RangeRequest, RequestOp, services, type TxnRequest } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
 import { SeededRandom } from "@etcd-ts/server/testing";
+import { describeError, reportAssertions } from "./bugs.ts";
 import { bytesOf } from "./build-request.ts";
+import { type ExcuseCounts, Excuses } from "./excuses.ts";
 import type { Answer } from "./local-calls.ts";
 import { Network } from "./network.ts";
 import { memberOptions } from "./simulate.ts";
@@ -30,6 +33,7 @@ const recoveryMs = 30_000;
 /** The violations that a schedule found, and counts of what it exercised. */
 export interface QuotaOutcome {
   readonly complaints: string[];
+  readonly excused: ExcuseCounts;
   accepted: number;
   rejected: number;
   /** The number of snapshots that members installed. */
@@ -42,24 +46,27 @@ export function simulateQuotas(seed: number, seconds: number, mutation?: Mutatio
   return new QuotaSimulation(seed, mutation).run(seconds * 1000);
 }
 
-/** Runs the schedules of `npm run sim -- --quotas`, and returns the exit code. */
+/** Runs the schedules of `npm run suite -- sim --quotas`, and returns the exit code. */
 export async function runQuotaSeeds(
   { seed: first, seeds, seconds }: { seed: number; seeds: number; seconds: number },
   print: (line: string) => void,
 ): Promise<number> {
   const totals = { accepted: 0, rejected: 0, snapshots: 0, lives: 0 };
+  const excuses = new Excuses();
   for (let seed = first; seed < first + seeds; seed++) {
     const outcome = await simulateQuotas(seed, seconds);
     if (outcome.complaints.length > 0) {
       print(`seed ${seed} failed: ${outcome.complaints[0]}`);
-      print(`repeat with: npm run sim -- --quotas --seed ${seed} --seconds ${seconds}`);
+      print(`repeat with: npm run suite -- sim --quotas --seed ${seed} --seconds ${seconds}`);
       return 1;
     }
+    excuses.add(outcome.excused);
     for (const name of ["accepted", "rejected", "snapshots", "lives"] as const) totals[name] += outcome[name];
   }
   const { accepted, rejected, snapshots, lives } = totals;
   print(`${seeds} schedules of ${seconds} s passed: ${accepted} writes accepted, ${rejected} rejected by a quota,`);
   print(`${lives} member starts, ${snapshots} snapshots installed`);
+  print(excuses.summary());
   return 0;
 }
 
@@ -68,7 +75,14 @@ class QuotaSimulation {
   readonly #random: SeededRandom;
   readonly #network: Network;
   readonly #hosts: SimulatedHost[];
-  readonly #outcome: QuotaOutcome = { complaints: [], accepted: 0, rejected: 0, snapshots: 0, lives: 0 };
+  readonly #outcome: QuotaOutcome = {
+    complaints: [],
+    excused: this.#world.excuses.counts,
+    accepted: 0,
+    rejected: 0,
+    snapshots: 0,
+    lives: 0,
+  };
   /** The state that was first seen at each log index. */
   readonly #states = new Map<number, string>();
   readonly #checkedIndexes = new WeakMap<Member, number>();
@@ -89,7 +103,7 @@ class QuotaSimulation {
         seed: seed * 16 + index,
         options: memberOptions(plan, index),
         v2Dialect: "3.4",
-        mutation: { member },
+        mutation: { ...mutation, member },
         onServing() {},
         onEnd() {},
         onRemoved: () => this.#complain(`member ${index} was removed`),
@@ -99,6 +113,12 @@ class QuotaSimulation {
   }
 
   async run(durationMs: number): Promise<QuotaOutcome> {
+    reportAssertions((text) => this.#complain(text));
+    await this.#runSchedule(durationMs).catch((error) => this.#complain(describeError(error)));
+    return this.#outcome;
+  }
+
+  async #runSchedule(durationMs: number): Promise<void> {
     for (const host of this.#hosts) host.start();
     await this.#converge();
     for (const { prefix, ...limits } of fixedQuotas) {
@@ -121,7 +141,6 @@ class QuotaSimulation {
     for (const host of this.#hosts) host.crash("power", 0);
     await this.#converge();
     this.#outcome.lives = this.#hosts.reduce((sum, host) => sum + host.lives, 0);
-    return this.#outcome;
   }
 
   /** Waits until all members serve at the same index, at which `#check` has compared them. */

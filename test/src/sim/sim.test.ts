@@ -15,7 +15,7 @@ test("one seed gives one history, to the byte", async () => {
 test("clusters of one to seven keep their promises through crashes, power cuts, partitions, full and slow disks", async () => {
   for (let seed = 1; seed <= 15; seed++) {
     const { complaints } = await runPlan(createPlan({ seed, seconds: 20 }));
-    assert.deepEqual(complaints, [], `npm run sim -- --seed ${seed} --seconds 20`);
+    assert.deepEqual(complaints, [], `npm run suite -- sim --seed ${seed} --seconds 20`);
   }
 });
 

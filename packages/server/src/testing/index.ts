@@ -4,6 +4,8 @@ export { MemoryNetwork, type NetworkFaults } from "../adapters/memory/index.ts";
 export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";
 export { nobody } from "../auth/index.ts";
 export {
+  ArchiveError,
+  ArchiveGapError,
   chooseTimeline,
   deleteTimeline,
   isArchiveDamage,

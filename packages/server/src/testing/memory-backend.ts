@@ -76,6 +76,7 @@ export class MemoryBackend implements Backend {
   readonly #lastStagers: (() => boolean | Promise<void>)[] = [];
   readonly #commits = new CommitQueue(() => this.#flush());
   #closed = false;
+  #hasCrashed = false;
   /** The layer of the running commit. */
   #flushing: Layer | undefined;
   #peeked = new Uint8Array(0);
@@ -167,6 +168,7 @@ export class MemoryBackend implements Backend {
   /** Loses the process: a running commit has reached the disk, whole, or does not reach it any more. */
   crash({ keepsRunningCommit = false }: { keepsRunningCommit?: boolean } = {}): void {
     this.#closed = true;
+    this.#hasCrashed = true;
     if (keepsRunningCommit && this.#flushing !== undefined) this.#disk.apply(this.#flushing);
   }
 
@@ -183,6 +185,8 @@ export class MemoryBackend implements Backend {
   }
 
   #assertOpen(): void {
+    // The pending promises of a simulated process outlive its crash. That is no bug of the member.
+    if (this.#hasCrashed) throw new Error("the process was lost");
     assert(!this.#closed, "the backend is closed");
   }
 }

@@ -1,5 +1,6 @@
 /** The actions of operators on clusters with continuous backup, right or mistaken, and the faults that happen meanwhile. */
 
+import { EtcdError } from "@etcd-ts/proto";
 import { buckets } from "@etcd-ts/server";
 import {
   chooseTimeline,
@@ -11,6 +12,8 @@ import {
   obsoleteTimelines,
   setDefaultTimeline,
 } from "@etcd-ts/server/testing";
+import { isBug } from "../bugs.ts";
+import type { Excuse } from "../excuses.ts";
 import type { OperatorWorld } from "./operator-world.ts";
 import { type Host, readingOf, type Site } from "./site.ts";
 
@@ -19,6 +22,8 @@ type Action = (world: OperatorWorld) => Promise<void> | void;
 const yearMs = 365 * 86_400_000;
 /** In intervals: the stated time within which the uploader notices a deleted object. */
 const deletionNoticeIntervals = 100;
+
+const replicaBehind: Excuse = { name: "promotion that needs --force", errorClass: EtcdError, message: /use --force/ };
 
 const someHost = (world: OperatorWorld): Host => world.pick(world.production.hosts)!;
 
@@ -42,7 +47,8 @@ async function restoreArchive(world: OperatorWorld, role: string): Promise<Site 
     });
     await world.finish(restoring);
   } catch (error) {
-    if (!isArchiveDamage(error)) throw error;
+    if (!isArchiveDamage(error) || isBug(error)) throw error;
+    world.excuses.count("refused restore of a damaged archive");
     world.sites.pop();
     return undefined;
   }
@@ -86,7 +92,10 @@ async function promote(world: OperatorWorld): Promise<void> {
   const { replica } = site.members[0]!;
   if (world.random.below(4) > 0) killSite(world.production);
   const promoteWith = (force: boolean) => world.finish(replica.promote(nobody, { force, bumpRevision: 1_000 }));
-  await promoteWith(false).catch(() => promoteWith(true));
+  await promoteWith(false).catch((error) => {
+    if (!world.excuses.accept(error, [replicaBehind])) throw error;
+    return promoteWith(true);
+  });
   site.values.add(readingOf(site.members[0]!).value);
   world.production = site;
 }

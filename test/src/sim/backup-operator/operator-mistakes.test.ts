@@ -1,6 +1,6 @@
 /** The right answers to single mistakes of operators. The operator model checks that green is true; these check that it is green. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { afterEach, test } from "node:test";
 import { nobody, obsoleteTimelines, standingOf } from "@etcd-ts/server/testing";
 import { operatorActions } from "./operator-actions.ts";
 import { isGreen, OperatorWorld } from "./operator-world.ts";
@@ -9,9 +9,15 @@ import { intervalMs, readingOf, type Site } from "./site.ts";
 const yearMs = 365 * 86_400_000;
 const statusOf = (site: Site, at = 0) => site.hosts[at]!.process!.member!.backupStatus()!;
 
+const worlds: OperatorWorld[] = [];
+afterEach(() => {
+  for (const { complaints } of worlds.splice(0)) assert.deepEqual(complaints, []);
+});
+
 /** Starts production with a key, and writes to it. */
 async function fixture(size = 1) {
   const world = new OperatorWorld(1);
+  worlds.push(world);
   world.keys = ["key0"];
   world.archive.keys = world.keys;
   const production = world.addSite("production", size);

@@ -1,6 +1,10 @@
 /** The sites of one run of the operator model, the passing of time, and the invariants behind every green status. */
+
 import type { Member } from "@etcd-ts/server";
 import { FakeClock, isHeartbeatName, keyIdOfObject, MemoryArchive, SeededRandom } from "@etcd-ts/server/testing";
+import { reportAssertions } from "../bugs.ts";
+import { Excuses } from "../excuses.ts";
+import type { ProcessMutation } from "../process-mutation.ts";
 import { type Host, intervalMs, type Reading, readingOf, Site, type Surroundings } from "./site.ts";
 
 const stepMs = 50;
@@ -15,6 +19,8 @@ export class OperatorWorld implements Surroundings {
   readonly random: SeededRandom;
   readonly archive: MemoryArchive;
   readonly complaints: string[] = [];
+  readonly excuses = new Excuses();
+  mutation: ProcessMutation | undefined;
   readonly sites: Site[] = [];
   /** How many green statuses were checked. */
   readonly checked = { backups: 0, replicas: 0 };
@@ -23,6 +29,7 @@ export class OperatorWorld implements Surroundings {
   production: Site;
 
   constructor(seed: number, archive = new MemoryArchive()) {
+    reportAssertions((text) => this.complaints.push(text));
     this.random = new SeededRandom(seed);
     this.archive = archive;
     this.keys = this.random.below(3) === 0 ? [] : ["key0"];

@@ -2,7 +2,11 @@
  * The operator model: a seeded sequence of `operatorActions` on real members with fake clocks, disks, networks and archive. After
  * every action, each green status must be true. At the end the operator tidies up, and production's status must turn green.
  */
+
 import type { MemoryArchive } from "@etcd-ts/server/testing";
+import { describeError } from "../bugs.ts";
+import type { ExcuseCounts } from "../excuses.ts";
+import type { ProcessMutation } from "../process-mutation.ts";
 import { chooseProduction, operatorActions } from "./operator-actions.ts";
 import { isGreen, OperatorWorld } from "./operator-world.ts";
 
@@ -10,28 +14,40 @@ import { isGreen, OperatorWorld } from "./operator-world.ts";
 export interface OperatorVerdict {
   readonly complaints: readonly string[];
   readonly actions: readonly string[];
+  readonly excused: ExcuseCounts;
   readonly checked: OperatorWorld["checked"];
+}
+
+/** Changes that a test makes to a seed's run. */
+export interface OperatorOptions {
+  /** Replaces the seeded actions. */
+  readonly script?: readonly string[];
+  /** Replaces the empty archive. */
+  readonly archive?: MemoryArchive;
+  readonly mutation?: ProcessMutation;
 }
 
 const actionCount = 6;
 /** In intervals: the stated time within which every status reflects an operator's act, including the election of a new cluster. */
 const noticeIntervals = 20;
 
-/** Runs and checks one seed. `script` replaces the seeded actions, and `archive` the empty archive. */
+/** Runs and checks one seed. */
 export async function simulateOperator(
   seed: number,
-  { script, archive }: { readonly script?: readonly string[]; readonly archive?: MemoryArchive } = {},
+  { script, archive, mutation }: OperatorOptions = {},
 ): Promise<OperatorVerdict> {
   const world = new OperatorWorld(seed, archive);
+  world.mutation = mutation;
   const names = Object.keys(operatorActions);
   const planned = script ?? [
     ...(seed % 2 === 0 ? ["add a replica"] : []),
     ...Array.from({ length: actionCount }, () => world.pick(names)!),
   ];
   const actions: string[] = [];
-  world.production.start();
-  await world.until(() => world.production.hosts.every(isGreen), 100);
+
   try {
+    world.production.start();
+    await world.until(() => world.production.hosts.every(isGreen), 100);
     for (const name of planned) {
       actions.push(name);
       await operatorActions[name]!(world);
@@ -41,9 +57,9 @@ export async function simulateOperator(
     }
     if (world.complaints.length === 0) await tidyUp(world);
   } catch (error) {
-    world.complaints.push((error as Error).stack!);
+    world.complaints.push(describeError(error));
   }
-  return { complaints: world.complaints, actions, checked: world.checked };
+  return { complaints: world.complaints, actions, excused: world.excuses.counts, checked: world.checked };
 }
 
 async function tidyUp(world: OperatorWorld): Promise<void> {

@@ -1,6 +1,7 @@
 /** One cluster of the operator model: production, a drill, a clone or a replica. Sites share only the clock and the archive. */
+
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
-import { type Backend, type Member, silentLogger, startMember } from "@etcd-ts/server";
+import { type Backend, type Member, type PeerIdentity, silentLogger, startMember } from "@etcd-ts/server";
 import {
   baseOptions,
   type FakeClock,
@@ -16,6 +17,8 @@ import {
   restoreMember,
   type SeededRandom,
 } from "@etcd-ts/server/testing";
+import { bugReportingLogger, describeError, logHandlerErrors } from "../bugs.ts";
+import type { ProcessMutation } from "../process-mutation.ts";
 
 /** The surroundings that all sites share. `complaints` collects the violations. */
 export interface Surroundings {
@@ -23,6 +26,7 @@ export interface Surroundings {
   readonly random: SeededRandom;
   readonly archive: MemoryArchive;
   readonly complaints: string[];
+  readonly mutation: ProcessMutation | undefined;
 }
 
 /** A machine, with the settings that an operator can get wrong. */
@@ -112,22 +116,31 @@ export class Site {
       const process: Host["process"] = { clock };
       clock.wallMs = () => this.#world.clock.wallMs() + host.wallOffsetMs;
       host.process = process;
-      const complain = (error: Error) => {
-        if (!clock.isOver) this.#world.complaints.push(`${this.name}/${host.name} failed: ${error.stack}`);
+
+      const complain = (text: string) => {
+        if (!clock.isOver) this.#world.complaints.push(`${this.name}/${host.name} failed: ${text}`);
       };
+      const onFatal = (error: Error) => complain(describeError(error));
+      const onRemoved = () => complain("it was removed, although nobody asked for that");
+      const log = bugReportingLogger(complain);
+
       const connect = () => this.#connect(host, clock);
       const ports = {
         ...this.#storagePorts(host),
         clock,
-        openNetwork: this.#network.join.bind(this.#network),
+        log,
+        openNetwork: (self: PeerIdentity) => logHandlerErrors(this.#network.join(self), log),
         peerClient: this.#network.client,
         backup: { store: connect(), intervalMs, ...this.schedule },
         replicaSource: this.isReplica ? { open: async () => connect(), timeline: undefined } : undefined,
       };
-      startMember(ports, this.#options(host), { onFatal: complain, onRemoved() {} }).then((member) => {
+
+      const { mutation } = this.#world;
+      startMember(mutation?.ports?.(ports) ?? ports, this.#options(host), { onFatal, onRemoved }).then((member) => {
         process.member = member;
-        member.published().catch(() => {});
-      }, complain);
+        mutation?.member?.(member);
+        member.published().catch((error) => log.warn("failed to publish the member", { error }));
+      }, onFatal);
     }
   }
 

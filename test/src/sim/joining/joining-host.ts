@@ -1,7 +1,9 @@
 /** One machine of the joining model: a disk, flags, and a server that is started as the `etcd` process starts it. */
+
 import { type Logger, type Member, type PeerIdentity, startMember } from "@etcd-ts/server";
 import {
   baseOptions,
+  DiskError,
   type FakeClock,
   FakeDisk,
   Joining,
@@ -14,6 +16,9 @@ import {
   RecordedMetrics,
   type SeededRandom,
 } from "@etcd-ts/server/testing";
+import { bugReportingLogger, describeError, isBug, logHandlerErrors } from "../bugs.ts";
+import type { Excuse, Excuses } from "../excuses.ts";
+import type { ProcessMutation } from "../process-mutation.ts";
 import { type AddressNetwork, ProcessEnd } from "./address-network.ts";
 
 /** The surroundings that all hosts share, and the events that they report. */
@@ -22,6 +27,8 @@ export interface HostSurroundings {
   readonly random: SeededRandom;
   readonly network: AddressNetwork;
   readonly complaints: string[];
+  readonly excuses: Excuses;
+  readonly mutation: ProcessMutation | undefined;
   optionsOf(host: JoiningHost): Partial<JoiningOptions>;
   log(host: JoiningHost, line: { readonly message: string; readonly fields: LogFields | undefined }): void;
   /** The host is about to contact peers under this identity. */
@@ -30,7 +37,10 @@ export interface HostSurroundings {
 }
 
 /** The errors with which a start is meant to fail. */
-const refusals = /refused the join request|this data directory is a copy/;
+const refusals: readonly Excuse[] = [
+  { name: "refused join", errorClass: Error, message: /refused the join request/ },
+  { name: "no start on a copied data directory", errorClass: Error, message: /this data directory is a copy/ },
+];
 
 /** A machine that can be started, killed, wiped and moved to another URL. */
 export class JoiningHost {
@@ -61,8 +71,9 @@ export class JoiningHost {
   get intent(): string {
     try {
       return new TextDecoder().decode(this.disk.contents(`${memberPaths(baseOptions).member}/join.json`));
-    } catch {
-      return "";
+    } catch (error) {
+      if (error instanceof DiskError && error.code === "ENOENT") return "";
+      throw error;
     }
   }
 
@@ -88,19 +99,27 @@ export class JoiningHost {
       if (this.process === process) this.kill();
     };
     const fail = (error: Error) => {
-      if (clock.isOver || this.disk.isOff) return;
-      if (refusals.test(error.message)) this.refusal = error.message;
-      else world.complaints.push(`${this.name} failed: ${error.stack}`);
+      if (clock.isOver || (this.disk.isOff && !isBug(error))) return;
+      if (process.member === undefined && world.excuses.accept(error, refusals)) this.refusal = error.message;
+      else world.complaints.push(`${this.name} failed: ${describeError(error)}`);
       exit();
     };
-    const joining = new Joining(startMember, { ports: this.#ports(process), options });
-    end.routes = (request) => joining.respond(request);
+
+    const ports = this.#ports(process);
+    const joining = new Joining(startMember, { ports: world.mutation?.ports?.(ports) ?? ports, options });
+    end.routes = (request) => {
+      const response = joining.respond(request);
+      response?.catch((error) => ports.log.debug("a join request failed", { error }));
+      return response;
+    };
+
     joining.start({ onFatal: fail, onRemoved: exit }).then((member) => {
       if (clock.isOver) return;
       process.member = member;
       world.started(this, member);
+      world.mutation?.member?.(member);
       joining.run(member, exit);
-      member.published().catch(() => {});
+      member.published().catch((error) => ports.log.debug("failed to publish the member", { error }));
     }, fail);
   }
 
@@ -126,10 +145,16 @@ export class JoiningHost {
   #ports({ clock, end }: NonNullable<JoiningHost["process"]>) {
     const world = this.#world;
     const { disk } = this;
+    const bugs = bugReportingLogger((text) => {
+      if (!clock.isOver) world.complaints.push(`${this.name}: ${text}`);
+    });
     const write = (message: string, fields?: LogFields) => {
+      bugs.info(message, fields);
       if (!clock.isOver) world.log(this, { message, fields });
     };
-    const log: Logger = { debug() {}, info: write, warn: write, error: write };
+    const log: Logger = { ...bugs, info: write, warn: write, error: write };
+    logHandlerErrors(end, log);
+
     const openNetwork = (self: PeerIdentity) => {
       if (!clock.isOver) world.identified(this, self);
       return end.open(self);

@@ -1,4 +1,5 @@
 /** The hosts of one run of the joining model, the passing of time, a writing client, and the invariants that hold at every moment. */
+
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
 import type { Member, PeerIdentity } from "@etcd-ts/server";
 import {
@@ -9,6 +10,9 @@ import {
   type LogFields,
   SeededRandom,
 } from "@etcd-ts/server/testing";
+import { reportAssertions } from "../bugs.ts";
+import { Excuses } from "../excuses.ts";
+import type { ProcessMutation } from "../process-mutation.ts";
 import { AddressNetwork } from "./address-network.ts";
 import { type HostSurroundings, JoiningHost } from "./joining-host.ts";
 
@@ -25,6 +29,8 @@ export class JoiningWorld implements HostSurroundings {
   readonly random: SeededRandom;
   readonly network: AddressNetwork;
   readonly complaints: string[] = [];
+  readonly excuses = new Excuses();
+  mutation: ProcessMutation | undefined;
   /** The hosts that all others list in `--join`. */
   readonly hosts: JoiningHost[] = [];
   /** Hosts that no other host lists. */
@@ -52,6 +58,7 @@ export class JoiningWorld implements HostSurroundings {
   #writeCount = 0;
 
   constructor(seed: number) {
+    reportAssertions((text) => this.complaints.push(text));
     this.random = new SeededRandom(seed);
     this.network = new AddressNetwork(this.random);
   }

@@ -1,4 +1,5 @@
 /** Runs seeds of the operator model for joining. */
+import { Excuses } from "../excuses.ts";
 import { simulateJoining } from "./simulate-joining.ts";
 
 /** Runs and checks a range of seeds, prints those that fail, and returns the exit code. A single seed also prints its log. */
@@ -9,11 +10,13 @@ export async function runJoiningSeeds(
   // Many requests end in an error, and their stack traces are costly.
   if (seeds > 1) Error.stackTraceLimit = 0;
   const totals: Record<string, number> = { "acknowledged writes": 0 };
+  const excuses = new Excuses();
   let failed = 0;
   for (let seed = first; seed < first + seeds; seed++) {
-    const { complaints, actions, writes } = await simulateJoining(seed, (world) => {
+    const { complaints, actions, excused, writes } = await simulateJoining(seed, (world) => {
       if (seeds === 1) world.print = print;
     });
+    excuses.add(excused);
     for (const [name, count] of Object.entries({ ...actions, "acknowledged writes": writes }))
       totals[name] = (totals[name] ?? 0) + count;
     if (complaints.length === 0) continue;
@@ -22,5 +25,6 @@ export async function runJoiningSeeds(
   }
   const counts = Object.entries(totals).map(([name, count]) => `${count} ${name}`);
   print(`${seeds - failed} of ${seeds} schedules passed: ${counts.join(", ")}`);
+  print(excuses.summary());
   return failed === 0 ? 0 : 1;
 }

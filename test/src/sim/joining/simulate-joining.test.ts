@@ -1,30 +1,36 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
+import { checkPinnedSeed } from "@etcd-ts/raft/testing";
 import type { JoiningWorld } from "./joining-world.ts";
 import { simulateJoining } from "./simulate-joining.ts";
 
-async function isNoticed(complaint: RegExp, seedError?: (world: JoiningWorld) => void): Promise<void> {
-  for (let seed = 1; seed <= 40; seed++) {
-    const { complaints } = await simulateJoining(seed, seedError);
-    if (complaints.some((one) => complaint.test(one))) return;
-  }
-  assert.fail(`no seed complains of ${complaint}`);
+/** Requires a pinned seed to end in the complaint once `mutate` has changed its world. */
+function isNoticed(
+  t: TestContext,
+  pin: { seed: number; complaint: RegExp },
+  mutate: (world: JoiningWorld) => void,
+): Promise<void> {
+  const shows = async (seed: number) => {
+    const { complaints } = await simulateJoining(seed, mutate);
+    return complaints.some((text) => pin.complaint.test(text));
+  };
+  return checkPinnedSeed(t, { seed: pin.seed, seedsMax: 40, shows });
 }
 
 test("the model passes on correct members", async () => {
   for (let seed = 1; seed <= 4; seed++) assert.deepEqual((await simulateJoining(seed)).complaints, [], `seed ${seed}`);
 });
 
-test("it notices members that bootstrap without the peers that are down", () =>
-  isNoticed(/two clusters/, (world) => {
+test("it notices members that bootstrap without the peers that are down", (t) =>
+  isNoticed(t, { seed: 1, complaint: /two clusters/ }, (world) => {
     world.optionsOf = () => {
       const urls = world.hosts.filter(({ url }) => world.network.ends.has(url)).map(({ url }) => url);
       return { ...world.options, join: { urls, bootstrapExpect: 1 } };
     };
   }));
 
-test("it notices a leader that replaces a live member", () =>
-  isNoticed(/hits a live member|loses the quorum/, (world) => {
+test("it notices a leader that replaces a live member", (t) =>
+  isNoticed(t, { seed: 1, complaint: /hits a live member|loses the quorum/ }, (world) => {
     const started = world.started.bind(world);
     world.started = (host, member) => {
       started(host, member);
@@ -35,8 +41,8 @@ test("it notices a leader that replaces a live member", () =>
     };
   }));
 
-test("it notices a write that is acknowledged without being proposed", () =>
-  isNoticed(/has lost the acknowledged write/, (world) => {
+test("it notices a write that is acknowledged without being proposed", (t) =>
+  isNoticed(t, { seed: 1, complaint: /has lost the acknowledged write/ }, (world) => {
     const started = world.started.bind(world);
     world.started = (host, member) => {
       started(host, member);

@@ -3,8 +3,11 @@
  * the real autopilot. `JoiningWorld` checks the invariants throughout. At the end the faults stop, and the cluster must converge with
  * every acknowledged write. The operator steps in only if the disks of half the voters are gone.
  */
+
 import type { Member } from "@etcd-ts/server";
 import { baseOptions, formatId, scheduleRecovery } from "@etcd-ts/server/testing";
+import { describeError } from "../bugs.ts";
+import type { ExcuseCounts } from "../excuses.ts";
 import type { JoiningHost } from "./joining-host.ts";
 import { JoiningWorld } from "./joining-world.ts";
 
@@ -12,6 +15,7 @@ import { JoiningWorld } from "./joining-world.ts";
 export interface JoiningVerdict {
   readonly complaints: readonly string[];
   readonly actions: Readonly<Record<string, number>>;
+  readonly excused: ExcuseCounts;
   readonly writes: number;
 }
 
@@ -80,6 +84,13 @@ const faults: Readonly<Record<string, (world: JoiningWorld, host: JoiningHost) =
 export async function simulateJoining(seed: number, prepare?: (world: JoiningWorld) => void): Promise<JoiningVerdict> {
   const world = createWorld(seed);
   prepare?.(world);
+
+  const { complaints, actions, excuses } = world;
+  await runSchedule(world, seed).catch((error) => complaints.push(describeError(error)));
+  return { complaints, actions, excused: excuses.counts, writes: world.acknowledged.length };
+}
+
+async function runSchedule(world: JoiningWorld, seed: number): Promise<void> {
   const { random } = world;
   const startChance = world.pick([1, 5, 40]);
   world.onStep = () => {
@@ -95,7 +106,6 @@ export async function simulateJoining(seed: number, prepare?: (world: JoiningWor
     await world.pass(random.below(world.pick([500, 500, 3_000, 3_000, 12_000, 12_000, 45_000])));
   }
   await converge(world);
-  return { complaints: world.complaints, actions: world.actions, writes: world.acknowledged.length };
 }
 
 function createWorld(seed: number): JoiningWorld {
@@ -165,6 +175,7 @@ function hasLostQuorum(world: JoiningWorld): boolean {
 async function recover(world: JoiningWorld): Promise<void> {
   const survivor = newest(world);
   const host = world.hosts.find(({ member }) => member === survivor)!;
+  world.excuses.count("manual recovery after the loss of half the disks");
   world.note(`RECOVER ${host.name}`);
   if (survivor === undefined || survivor.appliedIndex === 0) {
     for (const each of world.hosts) each.wipe();
