@@ -28,6 +28,12 @@ export interface NamedMutation extends Mutation {
   readonly hosts: number;
 }
 
+/** A mutation, the seed of a schedule that detects it, and the complaint that it must cause. */
+export interface PinnedMutation extends NamedMutation {
+  readonly seed: number;
+  readonly complaint: RegExp;
+}
+
 const rangePath = "/etcdserverpb.KV/Range";
 const putPath = "/etcdserverpb.KV/Put";
 const timeToLivePath = "/etcdserverpb.Lease/LeaseTimeToLive";
@@ -35,15 +41,19 @@ const watchPath = "/etcdserverpb.Watch/Watch";
 const consistentIndex = Uint8Array.from("consistent_index", (letter) => letter.charCodeAt(0));
 
 /** All mutations, which the checks must notice. */
-export const mutations: readonly NamedMutation[] = [
+export const mutations: readonly PinnedMutation[] = [
   {
     name: "the log is never synced",
     hosts: 1,
+    seed: 1,
+    complaint: /ended by itself: WalCorruptionError/,
     ports: (ports) => withFiles(ports, () => ({ datasync: (done) => done(), datasyncNow: () => {} })),
   },
   {
     name: "writes are answered before the log is synced",
     hosts: 1,
+    seed: 19,
+    complaint: /ended by itself: WalCorruptionError/,
     ports: (ports) =>
       withFiles(ports, (file) => ({
         datasync: (done) => {
@@ -56,61 +66,85 @@ export const mutations: readonly NamedMutation[] = [
   {
     name: "new names in directories are never synced",
     hosts: 1,
+    seed: 1,
+    complaint: /ended by itself: WalCorruptionError/,
     ports: (ports) => ({ ...ports, disk: forwarding(ports.disk, { syncDirectory: async () => {} }) }),
   },
   {
     name: "the applied index is saved before the data (13766)",
     hosts: 1,
+    seed: 27,
+    complaint: /acknowledged, but its changes are not there/,
     ports: (ports, store) => withBackend(ports, (backend) => ({ commit: () => commitIndexFirst(backend, store) })),
   },
   {
     name: "the store loses a record now and then",
     hosts: 1,
+    seed: 1,
+    complaint: /hash of revision \d+ is \d+, expected/,
     ports: (ports) => withBackend(ports, (backend) => ({ put: losing(backend) })),
   },
   {
     name: "a compaction removes a live revision",
     hosts: 1,
+    seed: 1,
+    complaint: /hash of revision \d+ is \d+, expected/,
     ports: (ports) => withBackend(ports, (backend) => ({ delete: deletingTwo(backend) })),
   },
   {
     name: "leases run out too early",
     hosts: 1,
+    seed: 1,
+    complaint: /^lease .* but lives until/,
     ports: (ports) => ({ ...ports, clock: hasty(ports.clock, 1.4) }),
   },
   {
     name: "leases never run out",
     hosts: 1,
+    seed: 3,
+    complaint: /outlived its lease/,
     ports: (ports) => ({ ...ports, clock: without(ports.clock, 500) }),
   },
   {
     name: "a read is answered from an earlier one",
     hosts: 1,
+    seed: 1,
+    complaint: /^range .* was told before it was called/,
     tampering: () => ({ response: remembering(new Map()) }),
   },
   {
     name: "delete events are dropped (18089)",
     hosts: 1,
+    seed: 1,
+    complaint: /the observer was told revision \d+ after/,
     tampering: () => ({ message: changingEvents((events) => events.filter(({ type }) => type !== 1)) }),
   },
   {
     name: "an event is told twice after a resume (17247)",
     hosts: 1,
+    seed: 1,
+    complaint: /was told revision \d+ again/,
     tampering: () => ({ message: repeatingFirst() }),
   },
   {
     name: "progress is told ahead of events (15220)",
     hosts: 1,
+    seed: 1,
+    complaint: /missed .* before progress/,
     tampering: () => ({ message: progressFirst }),
   },
   {
     name: "the events of a transaction come apart and out of order",
     hosts: 1,
+    seed: 1,
+    complaint: /the observer was told revision \d+ after/,
     tampering: () => ({ message: changingEvents((events) => [...events].reverse()) }),
   },
   {
     name: "previous versions are missing in events",
     hosts: 1,
+    seed: 1,
+    complaint: /^watch .* was told .* expected/,
     tampering: () => ({
       message: changingEvents((events) => events.map((event) => ({ ...event, prevKv: undefined }))),
     }),
@@ -118,16 +152,22 @@ export const mutations: readonly NamedMutation[] = [
   {
     name: "answers name the revision before",
     hosts: 1,
+    seed: 1,
+    complaint: /^put .* acknowledged, but its changes are not there/,
     tampering: () => ({ response: earlierRevision }),
   },
   {
     name: "remaining times begin anew after a restart",
     hosts: 1,
+    seed: 1,
+    complaint: /^timeToLive .* are left/,
     tampering: () => ({ response: longLife }),
   },
   {
     name: "linearizable reads do not ask for a read index (20418)",
     hosts: 3,
+    seed: 1,
+    complaint: /^range .* was told before it was called/,
     tampering: () => ({
       request: (path, request) => (path === rangePath ? { ...(request as RangeRequest), serializable: true } : request),
     }),
@@ -135,33 +175,77 @@ export const mutations: readonly NamedMutation[] = [
   {
     name: "followers never sync their logs",
     hosts: 3,
+    seed: 2,
+    complaint: /ended by itself: WalCorruptionError/,
     ports: (ports) => withFiles(ports, () => ({ datasync: (done) => done(), datasyncNow: () => {} })),
   },
   {
     name: "a leader answers before an entry is committed",
     hosts: 3,
+    seed: 1,
+    complaint: /entries were lost/,
     ports: (ports) => withNetwork(ports, acknowledgedBySending),
   },
   {
     name: "votes are forgotten",
     hosts: 3,
+    seed: 3,
+    complaint: /members differ in event/,
     ports: (ports) => withNetwork(ports, votingForAll),
   },
   {
     name: "a member forgets what became of users",
     hosts: 3,
+    seed: 1,
+    complaint: /members hold other users and roles/,
     ports: (ports) => withBackend(ports, (backend) => ({ put: losingUsers(backend, ports.random) })),
   },
-  { name: "v2 nodes end by each member's own calendar", hosts: 3, member: endsByOwnCalendar },
-  { name: "times to live of v2 stretch after a restart", hosts: 1, member: endsShifted(2_000) },
-  { name: "times to live of v2 shrink", hosts: 1, member: endsEarly },
-  { name: "a renewal of v2 wakes watchers", hosts: 1, member: renewalsNotify },
-  { name: "a compare of v2 does not look at the index", hosts: 1, member: comparesNoIndex },
-  { name: "an event is missing in the history of v2 after a restart", hosts: 1, member: losesAnEvent },
-  { name: "the index of v2 is not restored", hosts: 1, ports: forgetsLastIndex },
-  { name: "a compare-and-swap of v2 is answered before it is committed", hosts: 3, v2: swapsBeforeCommit },
-  { name: "a quorum read of v2 asks nobody", hosts: 3, v2: readsLocally },
-  { name: "a stream of v2 loses events", hosts: 1, v2: losesOfStreams },
+  {
+    name: "v2 nodes end by each member's own calendar",
+    hosts: 3,
+    seed: 4,
+    complaint: /members differ in event/,
+    member: endsByOwnCalendar,
+  },
+  {
+    name: "times to live of v2 stretch after a restart",
+    hosts: 1,
+    seed: 2,
+    complaint: /is still there .* after its end/,
+    member: endsShifted(2_000),
+  },
+  { name: "times to live of v2 shrink", hosts: 1, seed: 1, complaint: /ended .* before its time/, member: endsEarly },
+  { name: "a renewal of v2 wakes watchers", hosts: 1, seed: 1, complaint: /refresh is false/, member: renewalsNotify },
+  {
+    name: "a compare of v2 does not look at the index",
+    hosts: 1,
+    seed: 1,
+    complaint: /prevIndex.* event \d+ is .* not/,
+    member: comparesNoIndex,
+  },
+  {
+    name: "an event is missing in the history of v2 after a restart",
+    hosts: 1,
+    seed: 1,
+    complaint: /v2: watch .* was told \[/,
+    member: losesAnEvent,
+  },
+  {
+    name: "the index of v2 is not restored",
+    hosts: 1,
+    seed: 1,
+    complaint: /members differ in event/,
+    ports: forgetsLastIndex,
+  },
+  {
+    name: "a compare-and-swap of v2 is answered before it is committed",
+    hosts: 3,
+    seed: 1,
+    complaint: /was told index \d+, as was step/,
+    v2: swapsBeforeCommit,
+  },
+  { name: "a quorum read of v2 asks nobody", hosts: 3, seed: 1, complaint: /quorum.* is the least/, v2: readsLocally },
+  { name: "a stream of v2 loses events", hosts: 1, seed: 1, complaint: /a stream, .* was told/, v2: losesOfStreams },
 ];
 
 /** Not one of them: a member that goes round in circles within one event. */
