@@ -1,0 +1,178 @@
+/**
+ * Every simulated world reports a bug in every phase that its members go through. An `AssertionError` is reported where it is created.
+ * A `TypeError` is not, so it also shows that no excuse or `catch` of the world hides the error on its way up.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checkPinnedSeed } from "@etcd-ts/raft/testing";
+import { AssertionError } from "@etcd-ts/server/testing";
+import { simulateOperator } from "./backup-operator/simulate-operator.ts";
+import { runPlanWithBackup } from "./backup-simulation.ts";
+import { simulateBystanders } from "./bystander-simulation.ts";
+import { createPlan, type PlanOptions } from "./create-plan.ts";
+import { plainPut } from "./forced-start.ts";
+import { simulateJoining } from "./joining/simulate-joining.ts";
+import { runJournalOperator } from "./journal-operator.ts";
+import { type Phase, plantBug, plantedMessage } from "./planted-bug.ts";
+import type { ProcessMutation } from "./process-mutation.ts";
+import { simulateQuotas } from "./quota-simulation.ts";
+import { runPlan } from "./run-plan.ts";
+import type { Plan, Step } from "./step.ts";
+
+interface Run {
+  readonly seed: number;
+  readonly phase: Phase;
+  readonly mutation: ProcessMutation;
+}
+
+interface TestedWorld {
+  readonly name: string;
+  /** The phases that occur in this world. */
+  readonly phases: readonly Phase[];
+  /** The seeds of the phases that seed 1 does not reach. */
+  readonly pins?: Partial<Record<Phase, number>>;
+  complaintsOf(run: Run): Promise<readonly (string | undefined)[]>;
+}
+
+const replacement = { kind: "place", stays: true, asLearner: true } as const;
+const outage = { kind: "crash", how: "kill", downMs: 2_000 } as const;
+
+/** The step that leads a member of the main simulation into each phase. */
+const triggers: Record<Phase, Step["what"] | undefined> = {
+  bootstrap: undefined,
+  joining: replacement,
+  "catch-up": replacement,
+  restart: outage,
+  replay: outage,
+  serving: undefined,
+  request: undefined,
+  "snapshot transfer": replacement,
+  "snapshot install": replacement,
+  "full disk": { kind: "fullDisk", forMs: 1_500 },
+  removal: replacement,
+  shutdown: { kind: "crash", how: "stop", downMs: 0 },
+};
+
+/** Returns a short schedule of writes, with the trigger in the middle. */
+function planWith(trigger: Step["what"] | undefined, options: Omit<PlanOptions, "seconds">): Plan {
+  const plan = createPlan({ seconds: 4, ...options });
+  const steps: Step[] = Array.from({ length: 16 }, (_, number) => ({
+    number,
+    atMs: 2_000 + 50 * number,
+    host: 0,
+    what: { ...plainPut, key: "a", value: `v${number}` },
+  }));
+  if (trigger !== undefined) steps.push({ number: steps.length, atMs: 2_700, host: 1, what: trigger });
+
+  // A snapshot would meet the full disk before the store does.
+  const snapshotCount = trigger?.kind === "fullDisk" ? 1_000 : 5;
+  return { ...plan, bootstrapMembers: plan.hosts, snapshotCount, endsEarly: true, steps };
+}
+
+function planFor(phase: Phase, options: Omit<PlanOptions, "seconds">): Plan {
+  // In a cluster of two, the operator stops a removed member before it learns of its removal.
+  return planWith(triggers[phase], { hosts: phase === "removal" ? 3 : 2, ...options });
+}
+
+async function complaintsOfPlan(plan: Plan, mutation: ProcessMutation): Promise<readonly string[]> {
+  return (await runPlan(plan, { mutation })).complaints;
+}
+
+const allPhases = Object.keys(triggers) as Phase[];
+const basics = ["bootstrap", "restart", "replay", "serving"] as const;
+const joining = ["joining", "catch-up"] as const;
+const snapshots = ["snapshot transfer", "snapshot install"] as const;
+
+const worlds: readonly TestedWorld[] = [
+  {
+    name: "the main simulation",
+    phases: allPhases,
+    complaintsOf: ({ seed, phase, mutation }) => complaintsOfPlan(planFor(phase, { seed }), mutation),
+  },
+  {
+    name: "the main simulation with a flipped bit",
+    phases: ["restart"],
+    complaintsOf: ({ seed, mutation }) =>
+      complaintsOfPlan(planWith({ kind: "damage", asLearner: true }, { seed, hosts: 3 }), mutation),
+  },
+  {
+    name: "the witness simulation",
+    phases: allPhases,
+    pins: { removal: 2 },
+    complaintsOf: ({ seed, phase, mutation }) => complaintsOfPlan(planFor(phase, { seed, witness: true }), mutation),
+  },
+  {
+    name: "the journal simulation",
+    phases: [...basics, ...joining, "request", "snapshot install", "full disk", "shutdown"],
+    pins: { serving: 2, joining: 2, "catch-up": 2, "snapshot install": 2, "full disk": 2 },
+    // Odd seeds would add a long failover.
+    complaintsOf: ({ seed, phase, mutation }) =>
+      complaintsOfPlan(planFor(phase, { seed: 2 * seed, journal: true }), mutation),
+  },
+  {
+    name: "the backup simulation",
+    phases: allPhases,
+    complaintsOf: async ({ seed, phase, mutation }) =>
+      (await runPlanWithBackup(planFor(phase, { seed }), mutation)).complaints,
+  },
+  {
+    name: "the quota simulation",
+    phases: [...basics, ...snapshots, "shutdown"],
+    pins: { "snapshot transfer": 19, "snapshot install": 19, shutdown: 5 },
+    complaintsOf: async ({ seed, mutation }) => (await simulateQuotas(seed, 1, mutation)).complaints,
+  },
+  {
+    name: "the bystander simulation",
+    phases: [...basics, "request", "shutdown"],
+    pins: { shutdown: 2 },
+    complaintsOf: async ({ seed, mutation }) => [
+      await simulateBystanders({ seed, mutation, disturbances: ["restart"] }),
+    ],
+  },
+  {
+    name: "the bystander simulation with a witness",
+    phases: snapshots,
+    pins: { "snapshot transfer": 3, "snapshot install": 3 },
+    complaintsOf: async ({ seed, mutation }) => [
+      await simulateBystanders({ seed, mutation, witness: true, disturbances: ["halfLoss", "halfLoss"] }),
+    ],
+  },
+  {
+    name: "the journal's operator model",
+    phases: [...basics, ...joining, "request", "snapshot install"],
+    complaintsOf: async ({ seed, mutation }) => (await runJournalOperator(seed, mutation)).violations,
+  },
+  {
+    name: "the backup's operator model",
+    phases: [...basics, ...joining, "shutdown"],
+    pins: { shutdown: 6 },
+    complaintsOf: async ({ seed, mutation }) =>
+      (await simulateOperator(seed, { script: ["wait", "restart", "add a replica"], mutation })).complaints,
+  },
+  {
+    name: "the joining model",
+    phases: [...basics, ...joining, ...snapshots, "removal"],
+    pins: { removal: 3 },
+    complaintsOf: async ({ seed, mutation }) =>
+      (await simulateJoining(seed, (world) => Object.assign(world, { mutation }))).complaints,
+  },
+];
+
+for (const world of worlds) {
+  for (const phase of world.phases) {
+    // Only a bug that did not fire makes a pin stale. One that fired without a report fails the test at once.
+    const shows = async (seed: number) => {
+      for (const errorClass of [AssertionError, TypeError]) {
+        const mutation = plantBug(phase, errorClass);
+        const complaints = await world.complaintsOf({ seed, phase, mutation });
+        if (!mutation.hasFired()) return false;
+
+        const isReported = complaints.some((text) => text?.includes(plantedMessage));
+        assert.ok(isReported, `seed ${seed} hides a planted ${errorClass.name}: ${complaints[0]}`);
+      }
+      return true;
+    };
+    test(`${world.name} reports a bug planted in this phase: ${phase}`, (t) =>
+      checkPinnedSeed(t, { seed: world.pins?.[phase] ?? 1, seedsMax: 25, shows }));
+  }
+}

@@ -1,0 +1,137 @@
+/** Throws one error inside a member, in a chosen phase of its life, to show that a simulated world does not excuse or swallow it. */
+import type { Backend, Disk, Logger, Member } from "@etcd-ts/server";
+import { forwarding } from "./forwarding.ts";
+import type { ProcessMutation } from "./process-mutation.ts";
+
+/** The phases of a member's life in which a bug can be planted. */
+export type Phase =
+  | "bootstrap"
+  | "joining"
+  | "catch-up"
+  | "restart"
+  | "replay"
+  | "serving"
+  | "request"
+  | "snapshot transfer"
+  | "snapshot install"
+  | "full disk"
+  | "removal"
+  | "shutdown";
+
+/** The message of the planted error, in the form that V8 gives a `TypeError`. */
+export const plantedMessage = "plantedBug is not a function";
+
+/** A mutation that throws once, in the first member that reaches the phase. */
+export interface PlantedBug extends ProcessMutation {
+  hasFired(): boolean;
+}
+
+/** The file into which a member receives a snapshot. */
+const partialSnapshot = /\/snap\/.*\.\d+\.tmp$/;
+
+type Reach = (phase: Phase, cause?: unknown) => void;
+
+/** Returns the mutation for one run. */
+export function plantBug(wanted: Phase, errorClass: new (message: string, options: ErrorOptions) => Error): PlantedBug {
+  let hasFired = false;
+  const reach: Reach = (phase, cause) => {
+    if (phase !== wanted || hasFired) return;
+    hasFired = true;
+    throw new errorClass(plantedMessage, { cause });
+  };
+
+  const members: Member[] = [];
+  const hasData = () => members.some(({ store }) => store.currentRevision > 1);
+  /** How each process has started. Its logger identifies it. */
+  const starts = new Map<Logger, Phase>();
+
+  return {
+    hasFired: () => hasFired,
+    ports: (ports) => {
+      const log = plantInLog(ports.log, reach);
+      const onStart = (isRestart: boolean) => {
+        const start = isRestart ? "restart" : hasData() ? "joining" : "bootstrap";
+        starts.set(log, start);
+        reach(start);
+      };
+
+      const disk = plantInDisk(ports.disk, { reach, onStart });
+      return { ...ports, log, disk, openBackend: (path: string) => plantInBackend(ports.openBackend(path), reach) };
+    },
+    member: (member) => {
+      plantInMember(member, { reach, hasData, start: starts.get(member.ports.log) });
+      members.push(member);
+    },
+  };
+}
+
+interface Planting {
+  readonly reach: Reach;
+  readonly start: Phase | undefined;
+  /** Returns whether clients have written to the cluster. */
+  hasData(): boolean;
+}
+
+function plantInDisk(disk: Disk, { reach, onStart }: { reach: Reach; onStart(isRestart: boolean): void }): Disk {
+  return forwarding(disk, {
+    open: async (path, mode) => {
+      if (partialSnapshot.test(path)) reach("snapshot transfer");
+      return disk.open(path, mode);
+    },
+    lockDirectory: async (path) => {
+      const files = await Promise.all(["wal", "journal"].map((name) => disk.stat(`${path}/member/${name}`)));
+      onStart(files.some((file) => file !== undefined));
+      return disk.lockDirectory(path);
+    },
+  });
+}
+
+function plantInLog(log: Logger, reach: Reach): Logger {
+  return forwarding(log, {
+    warn: (message, fields) => {
+      if (fields?.["advice"] === "remove the data directory") reach("removal");
+      log.warn(message, fields);
+    },
+  });
+}
+
+function plantInBackend(backend: Backend, reach: Reach): Backend {
+  const commit = backend.commit.bind(backend);
+  backend.commit = () =>
+    commit().catch((error) => {
+      // The cause alone would be excused.
+      if (String(error).includes("ENOSPC")) reach("full disk", error);
+      throw error;
+    });
+  return backend;
+}
+
+function plantInMember(member: Member, { reach, hasData, start }: Planting): void {
+  const { store, state, events } = member;
+
+  events.entriesApplied.subscribe(() => {
+    if (start === "restart") reach("replay");
+    if (start === "joining") reach("catch-up");
+  });
+  runBefore(state.backend, "commit", () => {
+    if (member.serving && hasData()) reach("serving");
+  });
+  runBefore(member, "linearizableRead", () => reach("request"));
+  runBefore(store, "reload", () => reach("snapshot install"));
+  runBefore(state.backend, "close", () => {
+    if (member.stopping) reach("shutdown");
+  });
+}
+
+/** Makes a method of an object call `run` first. */
+function runBefore<Name extends string>(
+  target: Record<NoInfer<Name>, (...args: never[]) => unknown>,
+  name: Name,
+  run: () => void,
+): void {
+  const method = target[name].bind(target);
+  target[name] = (...args) => {
+    run();
+    return method(...args);
+  };
+}
