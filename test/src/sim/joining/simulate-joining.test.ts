@@ -22,7 +22,7 @@ test("the model passes on correct members", async () => {
 });
 
 test("it notices members that bootstrap without the peers that are down", (t) =>
-  isNoticed(t, { seed: 1, complaint: /two clusters/ }, (world) => {
+  isNoticed(t, { seed: 2, complaint: /two clusters/ }, (world) => {
     world.optionsOf = () => {
       const urls = world.hosts.filter(({ url }) => world.network.ends.has(url)).map(({ url }) => url);
       return { ...world.options, join: { urls, bootstrapExpect: 1 } };
@@ -42,7 +42,7 @@ test("it notices a leader that replaces a live member", (t) =>
   }));
 
 test("it notices a write that is acknowledged without being proposed", (t) =>
-  isNoticed(t, { seed: 1, complaint: /has lost the acknowledged write/ }, (world) => {
+  isNoticed(t, { seed: 3, complaint: /has lost the acknowledged write/ }, (world) => {
     const started = world.started.bind(world);
     world.started = (host, member) => {
       started(host, member);
