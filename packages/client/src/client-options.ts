@@ -11,6 +11,7 @@ import {
   checkStrings,
   copyBytes,
   optionsCheck,
+  unusedOptions,
 } from "./arguments/index.ts";
 import type { ClientPorts, ClockJumps } from "./ports/index.ts";
 import type { Identity } from "./rpc/index.ts";
@@ -19,7 +20,7 @@ import type { Identity } from "./rpc/index.ts";
 export interface EtcdClientOptions {
   /** Members: `http://host:2379`, `https://…`, `host:port`, `unix:///path`. With several, the client fails over. */
   readonly endpoints: string | readonly string[];
-  /** TLS settings. If set, endpoints without a scheme use TLS. */
+  /** TLS settings. If set, endpoints without a scheme use TLS. An `http://` endpoint does not, and causes a warning. */
   readonly tls?: TlsOptions;
   /** A user name and password (the client re-authenticates when its token expires), or a fixed token. */
   readonly auth?: Identity;
@@ -36,6 +37,8 @@ export interface EtcdClientOptions {
   readonly keepaliveIntervalMs?: number;
   /** Timeout of a keepalive ping, after which the connection is closed. Default: 5 s; 0 disables it. */
   readonly keepaliveTimeoutMs?: number;
+  /** Called once for each likely mistake, such as an option that has no effect. Default: `process.emitWarning`. */
+  readonly onWarning?: (message: string) => void;
   /** Replaces the clock, the random source or the transport, for example to reach a member in the same process. */
   readonly ports?: Partial<ClientPorts>;
 }
@@ -112,6 +115,10 @@ const checkFields = optionsCheck(
     retryTimeoutMs: checkDuration,
     keepaliveIntervalMs: checkLimit,
     keepaliveTimeoutMs: checkLimit,
+    onWarning: (value, name) => {
+      checkFunction(value, name);
+      return value as (message: string) => void;
+    },
     ports: (value, name) => checkPorts(checkRecord(value, name)),
   },
   { credentials: "use tls", username: "use auth: { username, password }" },
@@ -123,4 +130,17 @@ export function checkClientOptions(options: unknown): ReturnType<typeof checkFie
   const endpoints = typeof given === "string" ? given.split(",") : checkStrings(given, "endpoints");
   if (endpoints.length === 0) throw new RangeError("a client needs an endpoint");
   return { ...checkFields(options), endpoints };
+}
+
+/** Returns a warning for each of a client's options that has no effect. */
+export function unusedClientOptions(options: EtcdClientOptions): string[] {
+  const { tls, auth } = options;
+  const isPairIncomplete = Boolean(tls?.cert) !== Boolean(tls?.key);
+
+  return [
+    ...unusedOptions(options, { call: "EtcdClient", uses: ["endpoints", ...checkFields.names] }),
+    ...unusedOptions(tls, { call: "tls", uses: checkTlsFields.names }),
+    ...unusedOptions(auth, { call: "auth", uses: ["username", "password", "token"] }),
+    ...(isPairIncomplete ? ["tls sends no client certificate: set both cert and key"] : []),
+  ];
 }

@@ -1,14 +1,16 @@
 /** `EtcdClient`, the entry point of the client library. */
 import type { MethodInfo } from "@etcd-ts/proto";
-import { nodePorts } from "./adapters/index.ts";
+import { emitWarning, nodePorts } from "./adapters/index.ts";
 import { Access, Maintenance, Members } from "./admin/index.ts";
-import { checkedMethod } from "./arguments/index.ts";
-import { checkClientOptions, checkIdentity, type EtcdClientOptions } from "./client-options.ts";
+import { checkedMethod, Warnings } from "./arguments/index.ts";
+import { checkClientOptions, checkIdentity, type EtcdClientOptions, unusedClientOptions } from "./client-options.ts";
 import { KeyClient, type SharedParts } from "./key-client.ts";
-import { KeySpace } from "./kv/index.ts";
+import { KeySpace, serializable } from "./kv/index.ts";
 import { LeaseKeeper } from "./lease/index.ts";
-import { Caller, type CallOptions, type Identity, type MessageStream } from "./rpc/index.ts";
+import { Caller, type CallOptions, callUsage, type Identity, type MessageStream } from "./rpc/index.ts";
 import { WatchHub } from "./watch/index.ts";
+
+const rawUsage = callUsage("a raw call");
 
 /** The result of `EtcdClient.close`: a promise that never rejects, and so need not be awaited. */
 export type ClientClosing = Promise<void>;
@@ -82,7 +84,10 @@ export class EtcdClient extends KeyClient {
     request: Partial<Request>,
     options?: CallOptions,
   ): Promise<Response> {
-    return await this.#caller.call(checkedMethod(method), request, options);
+    const { warnings } = this.#caller;
+    warnings.checkUnused(options, rawUsage);
+
+    return serializable(await this.#caller.call(checkedMethod(method, warnings), request, options));
   }
 
   /** Opens any streaming method of etcd. Write requests with `send`, and read responses with `for await`. */
@@ -90,7 +95,10 @@ export class EtcdClient extends KeyClient {
     method: MethodInfo<Request, Response>,
     options?: CallOptions,
   ): MessageStream<Request, Response> {
-    return this.#caller.stream(checkedMethod(method), options);
+    const { warnings } = this.#caller;
+    warnings.checkUnused(options, rawUsage);
+
+    return this.#caller.stream(checkedMethod(method, warnings), options);
   }
 
   /**
@@ -114,7 +122,12 @@ export class EtcdClient extends KeyClient {
 function createCaller(given: EtcdClientOptions): Caller {
   const options = checkClientOptions(given);
   const { endpoints, tls, ports } = options;
+
+  const warnings = new Warnings(options.onWarning ?? emitWarning);
+  warnings.warn(...unusedClientOptions(given));
+
   const settings = {
+    warnings,
     endpoints,
     isSecure: tls !== undefined,
     identity: options.auth,

@@ -19,6 +19,7 @@ export {
 } from "./json/index.ts";
 export type { KeyClient } from "./key-client.ts";
 export {
+  type Appended,
   type Attempt,
   type Bytes,
   type Comparison,
@@ -44,9 +45,16 @@ export {
   type TransactionResult,
 } from "./kv/index.ts";
 export type { Lease, LeaseOptions } from "./lease/index.ts";
-export type { Election, Leadership, Lock, LockOptions, TurnOptions } from "./lock/index.ts";
+export type { Election, Leadership, Lock, LockOptions, ObserveOptions, TurnOptions } from "./lock/index.ts";
 export type { ClientPorts, ClockJumps, Target, Transport } from "./ports/index.ts";
-export type { Mirror, MirrorChange, MirrorOptions, Registration, RegistrationOptions } from "./recipes/index.ts";
+export type {
+  JsonMirrorOptions,
+  Mirror,
+  MirrorChange,
+  MirrorOptions,
+  Registration,
+  RegistrationOptions,
+} from "./recipes/index.ts";
 export {
   type CallOptions,
   type ErrorCode,

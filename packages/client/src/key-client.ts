@@ -78,14 +78,17 @@ export class KeyClient extends KeyValues {
     return turn === undefined ? undefined : new Lock(turn);
   }
 
-  /** Runs code while holding a lock, and releases it afterwards. */
+  /**
+   * Runs code while holding a lock, and releases it afterwards. Once `run` has started, the result or error is always its own:
+   * if the release fails, the client warns and the lock expires with its TTL.
+   */
   async withLock<Result>(name: string, run: (lock: Lock) => Promise<Result>, options?: LockOptions): Promise<Result> {
     checkFunction(run, "run");
     const lock = await this.lock(name, options);
     try {
       return await run(lock);
     } finally {
-      await lock.release();
+      await lock[Symbol.asyncDispose]();
     }
   }
 
@@ -96,6 +99,6 @@ export class KeyClient extends KeyValues {
 
   get #queue(): QueueParts {
     const { caller, leases } = this.#parts;
-    return { caller, leases, values: this, watch: (target, options) => this.watch(target, options) };
+    return { caller, leases, values: this, keys: this.#keys, watch: (target, options) => this.watch(target, options) };
   }
 }

@@ -101,3 +101,33 @@ test("syncEndpoints lets a call finish on an endpoint that it drops", async () =
   await holder.release();
   assert.ok((await waiting).key.length > 0);
 });
+
+test("entries, events, locks and registrations keep their properties when they are spread or cloned", async () => {
+  await using server = await EtcdServer.start();
+  const client = server.client();
+  const registration = await client.register("a", "1");
+  const lock = await client.lock("l");
+  const entry = (await client.get("a"))!;
+  const event = (await client.watch("a", { startRevision: 1 }).next()).value!;
+  const spread = <Value>(value: Value): Value => ({ ...value });
+
+  for (const copy of [spread, structuredClone as typeof spread]) {
+    assert.deepEqual([copy(entry).key, copy(entry).value, copy(entry).lease], ["a", "1", entry.lease]);
+    assert.deepEqual([copy(event).key, copy(event).value, copy(event).revision], ["a", "1", 2]);
+    assert.deepEqual([copy(lock).key, copy(lock).revision, copy(registration).key], [lock.key, lock.revision, "a"]);
+  }
+});
+
+test("administrative and raw results can be converted to JSON", async () => {
+  await using server = await EtcdServer.start();
+  const client = server.client();
+  await client.put("a", "1");
+  const throughJson = (value: unknown) => JSON.parse(JSON.stringify(value));
+  const status = await client.maintenance.status();
+  const id = String(status.leader);
+
+  assert.equal(throughJson(status).leader, id);
+  assert.equal(throughJson(status.header).memberId, id);
+  assert.equal(throughJson(await client.members.list())[0].id, id);
+  assert.equal(throughJson(await client.call(services.KV.Range, { key: Uint8Array.of(97) })).kvs[0].value, btoa("1"));
+});

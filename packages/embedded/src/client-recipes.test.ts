@@ -174,3 +174,23 @@ test("a registration returns after an expiry, a revocation and a deletion, with 
   await assert.rejects(registration.update("late"), { code: "canceled" });
   assert.deepEqual((await other.call(services.Lease.LeaseLeases, {})).leases, []);
 });
+
+test("a mirror with keepsLastValid keeps an entry through invalid values, but not through a deletion", async () => {
+  await using server = await EtcdServer.start();
+  const client = server.client();
+  const errors: Error[] = [];
+  const options = { keepsLastValid: true, onError: (error: Error) => errors.push(error) };
+  const mirror = await client.json(address).mirror({ prefix: "" }, options);
+  const ports: unknown[] = [];
+  mirror.onChange((changes) => ports.push(...changes.map(({ entry }) => entry?.value.port)));
+
+  for (const value of ['{"port":1}', "oops", "{}"]) await client.put("a", value);
+  await mirror.sync();
+  assert.deepEqual([mirror.get("a")?.value.port, mirror.size, errors.length], [1, 1, 2]);
+
+  await client.put("a", '{"port":2}');
+  await client.delete("a");
+  await client.put("a", "oops");
+  await mirror.sync();
+  assert.deepEqual([ports, mirror.size], [[1, 2, undefined], 0]);
+});

@@ -1,1 +1,2 @@
+export { emitWarning } from "./emit-warning.ts";
 export { nodePorts, type TlsOptions } from "./node-ports.ts";

@@ -1,8 +1,9 @@
 /** Authentication and role-based access control (RBAC): users, roles and permissions. */
 import { authpb, services } from "@etcd-ts/proto";
 import { checkRecord, checkString, oneOf } from "../arguments/index.ts";
-import { KeySpace, type KeyTarget } from "../kv/index.ts";
+import { KeySpace, type KeyTarget, serializable } from "../kv/index.ts";
 import type { Caller, CallOptions } from "../rpc/index.ts";
+import { type AdminCall, adminCall } from "./admin-call.ts";
 
 const { Auth } = services;
 const allKeys = new KeySpace("");
@@ -23,30 +24,30 @@ export interface Permission {
 
 /** Manages authentication, users, roles and permissions (etcd's Auth service). */
 export class Access {
-  readonly #caller: Caller;
+  readonly #call: AdminCall;
 
   constructor(caller: Caller) {
-    this.#caller = caller;
+    this.#call = adminCall(caller);
   }
 
   /** Enables authentication for the cluster. Requires a user `root` with the role `root`. */
   async enable(options?: CallOptions): Promise<void> {
-    await this.#caller.call(Auth.AuthEnable, {}, options);
+    await this.#call(Auth.AuthEnable, {}, options);
   }
 
   /** Disables authentication, which gives every client full access. */
   async disable(options?: CallOptions): Promise<void> {
-    await this.#caller.call(Auth.AuthDisable, {}, options);
+    await this.#call(Auth.AuthDisable, {}, options);
   }
 
   /** Returns whether authentication is enabled. */
   async isEnabled(options?: CallOptions): Promise<boolean> {
-    return (await this.#caller.call(Auth.AuthStatus, {}, options)).enabled;
+    return (await this.#call(Auth.AuthStatus, {}, options)).enabled;
   }
 
   /** Lists the names of all users. */
   async users(options?: CallOptions): Promise<readonly string[]> {
-    return (await this.#caller.call(Auth.UserList, {}, options)).users;
+    return (await this.#call(Auth.UserList, {}, options)).users;
   }
 
   /** Adds a user. A user without a password can authenticate only with a client certificate. */
@@ -54,57 +55,57 @@ export class Access {
     const noPassword = checkRecord(options, "options")["password"] === undefined;
     const password = noPassword ? "" : stringOption(options, "password");
     const request = { name: checkString(name, "name"), password, options: { noPassword } };
-    await this.#caller.call(Auth.UserAdd, request, options);
+    await this.#call(Auth.UserAdd, request, options);
   }
 
   /** Deletes a user and invalidates the user's tokens. */
   async deleteUser(name: string, options?: CallOptions): Promise<void> {
-    await this.#caller.call(Auth.UserDelete, { name: checkString(name, "name") }, options);
+    await this.#call(Auth.UserDelete, { name: checkString(name, "name") }, options);
   }
 
   /** Changes the password of a user. */
   async changePassword(name: string, options: { readonly password: string } & CallOptions): Promise<void> {
     const request = { name: checkString(name, "name"), password: stringOption(options, "password") };
-    await this.#caller.call(Auth.UserChangePassword, request, options);
+    await this.#call(Auth.UserChangePassword, request, options);
   }
 
   /** Lists the roles of a user. */
   async rolesOf(user: string, options?: CallOptions): Promise<readonly string[]> {
-    return (await this.#caller.call(Auth.UserGet, { name: checkString(user, "user") }, options)).roles;
+    return (await this.#call(Auth.UserGet, { name: checkString(user, "user") }, options)).roles;
   }
 
   /** Grants a role to a user. */
   async grantRole(user: string, options: { readonly role: string } & CallOptions): Promise<void> {
     const request = { user: checkString(user, "user"), role: stringOption(options, "role") };
-    await this.#caller.call(Auth.UserGrantRole, request, options);
+    await this.#call(Auth.UserGrantRole, request, options);
   }
 
   /** Revokes a role from a user. */
   async revokeRole(user: string, options: { readonly role: string } & CallOptions): Promise<void> {
     const request = { name: checkString(user, "user"), role: stringOption(options, "role") };
-    await this.#caller.call(Auth.UserRevokeRole, request, options);
+    await this.#call(Auth.UserRevokeRole, request, options);
   }
 
   /** Lists the names of all roles. */
   async roles(options?: CallOptions): Promise<readonly string[]> {
-    return (await this.#caller.call(Auth.RoleList, {}, options)).roles;
+    return (await this.#call(Auth.RoleList, {}, options)).roles;
   }
 
   /** Adds a role without any permissions. */
   async addRole(name: string, options?: CallOptions): Promise<void> {
-    await this.#caller.call(Auth.RoleAdd, { name: checkString(name, "name") }, options);
+    await this.#call(Auth.RoleAdd, { name: checkString(name, "name") }, options);
   }
 
   /** Deletes a role and revokes it from all users. */
   async deleteRole(role: string, options?: CallOptions): Promise<void> {
-    await this.#caller.call(Auth.RoleDelete, { role: checkString(role, "role") }, options);
+    await this.#call(Auth.RoleDelete, { role: checkString(role, "role") }, options);
   }
 
   /** Lists the permissions of a role. */
   async permissionsOf(role: string, options?: CallOptions): Promise<readonly Permission[]> {
-    const { perm } = await this.#caller.call(Auth.RoleGet, { role: checkString(role, "role") }, options);
+    const { perm } = await this.#call(Auth.RoleGet, { role: checkString(role, "role") }, options);
     const types = ["read", "write", "readwrite"] as const;
-    return perm.map(({ permType, key, rangeEnd }) => ({ type: types[permType] ?? "read", key, rangeEnd }));
+    return perm.map(({ permType, key, rangeEnd }) => serializable({ type: types[permType] ?? "read", key, rangeEnd }));
   }
 
   /** Grants a role a permission on a key or a range. The client's namespace is not applied to `target`. */
@@ -114,13 +115,13 @@ export class Access {
   ): Promise<void> {
     const permType = permissionTypes[checkPermissionType(stringOption(options, "type"), "type")];
     const perm = authpb.Permission.create({ permType, ...allKeys.intervalOf(options.target) });
-    await this.#caller.call(Auth.RoleGrantPermission, { name: checkString(role, "role"), perm }, options);
+    await this.#call(Auth.RoleGrantPermission, { name: checkString(role, "role"), perm }, options);
   }
 
   /** Revokes the permission that was granted for exactly this key or range. The client's namespace is not applied. */
   async forbid(role: string, options: { readonly target: KeyTarget } & CallOptions): Promise<void> {
     const interval = allKeys.intervalOf(checkRecord(options, "options")["target"] as KeyTarget);
-    await this.#caller.call(Auth.RoleRevokePermission, { role: checkString(role, "role"), ...interval }, options);
+    await this.#call(Auth.RoleRevokePermission, { role: checkString(role, "role"), ...interval }, options);
   }
 }
 

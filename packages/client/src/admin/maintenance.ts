@@ -9,7 +9,8 @@ import {
   services,
 } from "@etcd-ts/proto";
 import { checkCount, checkId, checkRecord, optionsCheck } from "../arguments/index.ts";
-import { type Caller, type CallOptions, EtcdError, isStaleToken } from "../rpc/index.ts";
+import { type Caller, type CallOptions, callUsage, EtcdError, isStaleToken } from "../rpc/index.ts";
+import { type AdminCall, adminCall } from "./admin-call.ts";
 
 const { Maintenance: Methods } = services;
 const checkHashOptions = optionsCheck({ revision: checkCount }, { rev: "use revision" });
@@ -20,18 +21,22 @@ const checkHashOptions = optionsCheck({ revision: checkCount }, { rev: "use revi
  */
 export class Maintenance {
   readonly #caller: Caller;
+  readonly #call: AdminCall;
 
   constructor(caller: Caller) {
     this.#caller = caller;
+    this.#call = adminCall(caller);
   }
 
   /** Returns a member's version, database size, leader and Raft index. */
   status(options?: CallOptions): Promise<StatusResponse> {
-    return this.#caller.call(Methods.Status, {}, options);
+    return this.#call(Methods.Status, {}, options);
   }
 
   /** Streams a snapshot of a member's database in chunks. Concatenated, they are the file that `etcdctl snapshot save` writes. */
   async *snapshot(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
+    this.#caller.warnings.checkUnused(options, callUsage("snapshot"));
+
     let leftBytes: number | undefined;
     for (let isRetry = false; ; isRetry = true) {
       const stream = this.#caller.stream(Methods.Snapshot, options);
@@ -55,19 +60,19 @@ export class Maintenance {
 
   /** Defragments a member's database, which returns free space to the file system. */
   async defragment(options?: CallOptions): Promise<void> {
-    await this.#caller.call(Methods.Defragment, {}, options);
+    await this.#call(Methods.Defragment, {}, options);
   }
 
   /** Lists the active alarms, each with the id of its member. */
   async alarms(options?: CallOptions): Promise<readonly AlarmMember[]> {
-    return (await this.#caller.call(Methods.Alarm, { action: AlarmAction.GET }, options)).alarms;
+    return (await this.#call(Methods.Alarm, { action: AlarmAction.GET }, options)).alarms;
   }
 
   /** Disarms the given alarm, or all active alarms if none is given. */
   async disarm(alarm?: { readonly memberId: bigint; readonly alarm: AlarmType }, options?: CallOptions): Promise<void> {
     for (const { memberId, alarm: type } of alarm === undefined ? await this.alarms(options) : [checkAlarm(alarm)]) {
       const request = { action: AlarmAction.DEACTIVATE, memberId, alarm: type };
-      await this.#caller.call(Methods.Alarm, request, options);
+      await this.#call(Methods.Alarm, request, options);
     }
   }
 
@@ -76,12 +81,12 @@ export class Maintenance {
    * same hash.
    */
   async hashKeys(options: { readonly revision?: number } & CallOptions = {}): Promise<HashKVResponse> {
-    return await this.#caller.call(Methods.HashKV, checkHashOptions(options), options);
+    return await this.#call(Methods.HashKV, checkHashOptions(options), options);
   }
 
   /** Transfers leadership to the member `targetId`. The request must go to the leader: pass its `endpoint`. */
   async moveLeader(targetId: bigint, options?: CallOptions): Promise<void> {
-    await this.#caller.call(Methods.MoveLeader, { targetId: checkId(targetId, "targetId") }, options);
+    await this.#call(Methods.MoveLeader, { targetId: checkId(targetId, "targetId") }, options);
   }
 }
 

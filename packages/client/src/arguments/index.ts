@@ -1,5 +1,5 @@
 export { checkedMethod, checkMessage } from "./message.ts";
-export { optionsCheck } from "./options.ts";
+export { type OptionsCheck, optionsCheck } from "./options.ts";
 export {
   borrowBytes,
   type Check,
@@ -21,3 +21,4 @@ export {
   oneOf,
   wrongType,
 } from "./values.ts";
+export { type Usage, unusedOptions, Warnings } from "./warnings.ts";

@@ -13,24 +13,32 @@ import {
   isBytes,
   wrongType,
 } from "./values.ts";
+import type { Warnings } from "./warnings.ts";
+
+/** A value to check, its name in messages, and where to report its unknown fields. */
+interface Argument {
+  readonly value: unknown;
+  readonly name: string;
+  readonly warnings?: Warnings | undefined;
+}
 
 /** Returns a method that checks each request before it is encoded. */
-export function checkedMethod<Request, Response>(method: MethodInfo<Request, Response>): MethodInfo<Request, Response> {
+export function checkedMethod<Request, Response>(
+  method: MethodInfo<Request, Response>,
+  warnings: Warnings,
+): MethodInfo<Request, Response> {
   const { path, request } = checkRecord(method, "method") as Partial<MethodInfo<Request, Response>>;
   if (typeof path !== "string" || typeof request?.encode !== "function") {
     throw wrongType("method", { wanted: "a method of `services`, such as services.KV.Put", value: method });
   }
   // A codec without fields has nothing to check, and may pass encoded bytes through.
   if (request.fields.length === 0) return method;
-  const create = (init: unknown = {}): Request => checkMessage(request, { value: init, name: "request" });
+  const create = (init: unknown = {}): Request => checkMessage(request, { value: init, name: "request", warnings });
   return { ...method, request: { ...request, create } };
 }
 
 /** Validates a message and returns it with defaults for omitted fields, at any depth. Bytes are not copied. */
-export function checkMessage<Message>(
-  type: MessageType<Message>,
-  { value, name }: { readonly value: unknown; readonly name: string },
-): Message {
+export function checkMessage<Message>(type: MessageType<Message>, { value, name, warnings }: Argument): Message {
   const given = checkRecord(value, name);
   const init: Record<string, unknown> = {};
   for (const field of type.fields) {
@@ -40,17 +48,20 @@ export function checkMessage<Message>(
     }
     const item = given[localName];
     if (item === undefined || item === null) continue;
-    const check = (each: unknown): unknown => checkField(field, { value: each, name: `${name}.${localName}` });
+    const check = (each: unknown): unknown =>
+      checkField(field, { value: each, name: `${name}.${localName}`, warnings });
     if (repeated && !Array.isArray(item)) throw wrongType(`${name}.${localName}`, { wanted: "an array", value: item });
     init[localName] = repeated ? Array.from(item as unknown[], check) : check(item);
   }
+
+  warnings?.checkUnused(given, { call: name, uses: type.fields.map(({ localName }) => localName) });
   return type.create(init as Partial<Message>);
 }
 
-function checkField(field: FieldInfo, { value, name }: { value: unknown; name: string }): unknown {
+function checkField(field: FieldInfo, { value, name, warnings }: Argument): unknown {
   switch (field.type) {
     case "message":
-      return checkMessage(field.message!(), { value, name });
+      return checkMessage(field.message!(), { value, name, warnings });
     case "bytes":
       if (!isBytes(value)) throw wrongType(name, { wanted: "a Uint8Array", value });
       return borrowBytes(value, name);

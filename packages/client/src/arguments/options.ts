@@ -1,5 +1,5 @@
 /**
- * Checks of option objects. Unknown properties are ignored, because one object is often passed to several calls. The exceptions are
+ * Checks of option objects. Unknown properties only cause a warning, because one object is often passed to several calls. The exceptions are
  * names that other etcd clients use: ignoring `ttl` or `prefix` would do something other than the caller meant.
  */
 import { type Check, checkRecord } from "./values.ts";
@@ -9,6 +9,9 @@ type Checks = Readonly<Record<string, Check<unknown>>>;
 /** The type of the options that a table of checks returns. */
 export type Checked<Table extends Checks> = { -readonly [Name in keyof Table]?: ReturnType<Table[Name]> };
 
+/** Returns a checked copy of an options object. `names` lists the options that it knows. */
+export type OptionsCheck<Options> = ((options: unknown) => Options) & { readonly names: readonly string[] };
+
 /**
  * Returns a function that checks an options object and copies its known properties. An option that is undefined or null is absent.
  * `refused` maps the names that must not be given to what to do instead.
@@ -16,10 +19,11 @@ export type Checked<Table extends Checks> = { -readonly [Name in keyof Table]?: 
 export function optionsCheck<Table extends Checks>(
   table: Table,
   refused: Readonly<Record<string, string>> = {},
-): (options: unknown) => Checked<Table> {
+): OptionsCheck<Checked<Table>> {
   const checks = Object.entries(table);
   const hints = Object.entries(refused);
-  return (options) => {
+
+  const checkOptions = (options: unknown): Checked<Table> => {
     const checked: Record<string, unknown> = {};
     if (options === undefined || options === null) return checked as Checked<Table>;
     const given = checkRecord(options, "options");
@@ -32,4 +36,6 @@ export function optionsCheck<Table extends Checks>(
     }
     return checked as Checked<Table>;
   };
+
+  return Object.assign(checkOptions, { names: Object.keys(table) });
 }

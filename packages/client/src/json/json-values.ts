@@ -1,25 +1,27 @@
 /** The key-value API for values that are JSON, typed and optionally validated. */
 import { checkFunction, copyBytes } from "../arguments/index.ts";
-import type {
-  Bytes,
-  Entry,
-  KeyRange,
-  KeyTarget,
-  PutOptions,
-  PutResult,
-  RangeOptions,
-  ReadOptions,
+import {
+  type Bytes,
+  checkPutOptions,
+  type Entry,
+  type KeyRange,
+  type KeyTarget,
+  type PutOptions,
+  type PutResult,
+  type RangeOptions,
+  type ReadOptions,
 } from "../kv/index.ts";
 import {
+  type JsonMirrorOptions,
   Mirror,
-  type MirrorOptions,
   type RecipeParts,
   Registration,
   type RegistrationOptions,
 } from "../recipes/index.ts";
-import type { CallOptions } from "../rpc/index.ts";
+import { type CallOptions, callUsage, checkCallOptions } from "../rpc/index.ts";
 import type { WatchEvent, WatchOptions } from "../watch/index.ts";
 import { type InvalidValueError, JsonEntry, parseValue, stringifyValue } from "./json-entry.ts";
+import { JsonUpdate } from "./json-update.ts";
 import type { StandardSchema } from "./standard-schema.ts";
 
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -70,27 +72,48 @@ export class JsonValues<Input, Output = Input> {
   }
 
   /**
-   * Replaces a value with what `change` makes of it, atomically: `change` runs again if the key was modified meanwhile.
-   * It gets undefined if the key does not exist. The key keeps its lease. Resolves to the value that was stored.
+   * Changes a value atomically: `change` runs again if the key was modified meanwhile. It gets the schema's output, or undefined
+   * if the key does not exist. Fields that it leaves unchanged, and those that the schema does not know, stay as they are stored.
+   * Fields that it changes are stored as it returns them. The key keeps its lease, unless `lease` is given. Resolves to the value
+   * that was stored. Rejects with an InvalidValueError if that is invalid, or if the change would alter other stored data.
    */
   async update(
     key: Bytes,
     change: (current: Output | undefined) => Input | Promise<Input>,
-    options?: CallOptions,
+    options?: Pick<PutOptions, "lease"> & CallOptions,
   ): Promise<Input> {
     checkFunction(change, "change");
     const ownKey = copyBytes(key, "key");
+    const { lease } = checkPutOptions(options);
+    const { warnings } = this.#parts.caller;
+    warnings.checkUnused(options, callUsage("update", ["lease"]));
+
+    const context = { key: utf8.decode(ownKey), schema: this.#schema, warnings };
     return await this.#parts.values.transact(async (attempt) => {
       const json = await attempt.getBytes(ownKey);
-      const value = await change(json && (await parseValue(this.#schema, { key: utf8.decode(ownKey), json })));
-      attempt.put(ownKey, await this.#encode(ownKey, value), { keepsLease: json !== undefined });
-      return value;
-    }, options);
+      if (json === undefined) {
+        const value = await change(undefined);
+        attempt.put(ownKey, await this.#encode(ownKey, value), { lease });
+        return value;
+      }
+
+      const current = await parseValue(this.#schema, { key: context.key, json });
+      const update = new JsonUpdate(context, { json, current });
+      const updated = await update.apply(await change(current));
+
+      await parseValue(this.#schema, { key: context.key, json: updated.json });
+      attempt.put(ownKey, updated.json, { lease, keepsLease: lease === undefined });
+      return updated.value;
+    }, checkCallOptions(options));
   }
 
   /** Watches a key or a range, as `client.watch` does. */
   watch(target: KeyTarget, options: Omit<WatchOptions, "wantsPrevious"> = {}): JsonWatcher<Output> {
     const watcher = this.#parts.watch(target, options);
+    if ((options as WatchOptions | null)?.wantsPrevious === true) {
+      this.#parts.caller.warnings.warn("a JSON watch ignores wantsPrevious: use a mirror, or client.watch");
+    }
+
     return {
       started: () => watcher.started(),
       cancel: () => watcher.cancel(),
@@ -108,8 +131,8 @@ export class JsonValues<Input, Output = Input> {
     };
   }
 
-  /** Loads a range and keeps it up to date, as `client.mirror` does. Keys with invalid values are left out. */
-  mirror(range: KeyRange, options: MirrorOptions = {}): Promise<Mirror<JsonEntry<Output>>> {
+  /** Loads a range and keeps it up to date, as `client.mirror` does. Keys with invalid values are left out, unless `keepsLastValid` is set. */
+  mirror(range: KeyRange, options: JsonMirrorOptions = {}): Promise<Mirror<JsonEntry<Output>>> {
     return Mirror.open(this.#parts, { range, options, decode: (entry) => this.#decode(entry) });
   }
 

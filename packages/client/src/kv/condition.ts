@@ -9,6 +9,7 @@ import {
   copyBytes,
   isRecord,
 } from "../arguments/index.ts";
+import { Entry } from "./entry.ts";
 import type { Bytes, Interval, KeyRange, KeySpace } from "./key-space.ts";
 
 /** A plain value tests for equality; `not`, `above` and `below` test for inequality, greater than and less than. */
@@ -47,6 +48,20 @@ const operators: ReadonlyMap<string, CompareResult> = new Map([
   ["below", CompareResult.LESS],
 ]);
 
+/** A symbol, so that it is copied by spreading but stays out of JSON. */
+const pin = Symbol.for("etcd-ts.pinnedKey");
+
+interface Pinned {
+  readonly [pin]?: { readonly key: string; readonly fullKey: Uint8Array };
+}
+
+/** Returns a condition that refers to its key in `keys`, in whichever namespace it is used. */
+export function pinned(condition: Condition & { readonly key: string }, keys: KeySpace): Condition {
+  const { key } = condition;
+  const origin: Pinned = { [pin]: { key, fullKey: keys.keyOf(key) } };
+  return { ...condition, ...origin };
+}
+
 /**
  * Validates a condition and converts it to `Compare` messages. An unknown property is an error: ignoring it would
  * weaken the condition.
@@ -70,9 +85,16 @@ export function comparesOf(condition: Condition, keys: KeySpace): Compare[] {
   return compares;
 }
 
-function intervalOf({ key, prefix, from, to }: Readonly<Record<string, unknown>>, keys: KeySpace): Interval {
+/** Returns the key of a guard or an entry in the namespace that it came from, unless the caller has replaced the key. */
+function pinnedKeyOf(condition: Readonly<Record<string, unknown>>): Uint8Array | undefined {
+  const origin = (condition as Pinned)[pin];
+  return origin !== undefined && origin.key === condition["key"] ? origin.fullKey : Entry.fullKeyOf(condition);
+}
+
+function intervalOf(condition: Readonly<Record<string, unknown>>, keys: KeySpace): Interval {
+  const { key, prefix, from, to } = condition;
   const isRange = prefix !== undefined || from !== undefined || to !== undefined;
-  if (!isRange) return { key: keys.keyOf(key as Bytes), rangeEnd: new Uint8Array() };
+  if (!isRange) return { key: pinnedKeyOf(condition) ?? keys.keyOf(key as Bytes), rangeEnd: new Uint8Array() };
   return keys.intervalOf({ key, prefix, from, to } as KeyRange);
 }
 

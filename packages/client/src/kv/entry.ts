@@ -1,7 +1,8 @@
 /** The key-value pairs that the client returns. Keys and values are decoded to text only on access. */
 import type { KeyValue } from "@etcd-ts/proto";
-import { Inspectable } from "./inspectable.ts";
+import { Inspectable, ownGetters } from "./inspectable.ts";
 import type { KeySpace } from "./key-space.ts";
+import { base64Of } from "./serializable.ts";
 
 /** A leading byte order mark is part of a key or value. */
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -34,16 +35,27 @@ export class Entry extends Inspectable {
   readonly version: number;
   /** Id of the lease that the key is attached to; 0n for none. */
   readonly lease: bigint;
+  readonly #keys: KeySpace;
 
   /** @internal */
   constructor(stored: KeyValue, keys: KeySpace) {
     super();
+    exposeGetters(this);
     this.keyBytes = detached(keys.ownKeyOf(stored.key));
     this.valueBytes = detached(stored.value);
     this.createRevision = stored.createRevision;
     this.modRevision = stored.modRevision;
     this.version = stored.version;
     this.lease = stored.lease;
+    this.#keys = keys;
+  }
+
+  /**
+   * Returns the key of an entry with its namespace, and undefined for any other object.
+   * @internal
+   */
+  static fullKeyOf(value: object): Uint8Array | undefined {
+    return #keys in value ? value.#keys.keyOf(value.keyBytes) : undefined;
   }
 
   /** The key, decoded as UTF-8 text. */
@@ -77,6 +89,8 @@ export class Entry extends Inspectable {
   }
 }
 
+const exposeGetters = ownGetters(Entry.prototype, ["key", "value"]);
+
 function isUtf8(bytes: Uint8Array): boolean {
   try {
     strictUtf8.decode(bytes);
@@ -84,10 +98,6 @@ function isUtf8(bytes: Uint8Array): boolean {
   } catch {
     return false;
   }
-}
-
-function base64Of(bytes: Uint8Array): string {
-  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }
 
 /** Copies a small view of a large buffer, so that a retained entry does not keep the whole network buffer in memory. */

@@ -1,9 +1,18 @@
-export type { Comparison, Condition } from "./condition.ts";
+export { type Comparison, type Condition, pinned } from "./condition.ts";
 export { Entry, type EntryJson } from "./entry.ts";
-export { Inspectable } from "./inspectable.ts";
-export { type Bytes, checkRange, type Interval, type KeyRange, KeySpace, type KeyTarget } from "./key-space.ts";
+export { Inspectable, ownGetters } from "./inspectable.ts";
+export {
+  type Bytes,
+  checkRange,
+  type Interval,
+  type KeyRange,
+  KeySpace,
+  type KeyTarget,
+  unusedInRange,
+} from "./key-space.ts";
 export { KeyValues, type PageOptions } from "./key-values.ts";
 export {
+  checkPutOptions,
   type DeleteOptions,
   type DeleteResult,
   type Operation,
@@ -16,4 +25,5 @@ export {
   rangeHints,
 } from "./operations.ts";
 export type { Attempt } from "./optimistic.ts";
-export type { Operations, Transaction, TransactionResult } from "./transaction.ts";
+export { deeplySerializable, serializable } from "./serializable.ts";
+export type { Appended, Operations, Transaction, TransactionResult } from "./transaction.ts";

@@ -1,4 +1,4 @@
-/** Makes `console.log` show the properties that a class offers as getters, which it would otherwise leave out. */
+/** Makes `console.log` and spreading include the properties that a class offers as getters, which they would otherwise leave out. */
 
 type Inspect = (value: unknown, options: object) => string;
 
@@ -12,4 +12,19 @@ export abstract class Inspectable {
     // Bundlers rename classes to names such as `Entry2` and `_Entry`.
     return `${this.constructor.name.replace(/^_|\d+$/g, "")} ${inspect(this.toJSON(), options)}`;
   }
+}
+
+/** Returns a function that makes these getters of a class enumerable properties of an instance. They stay lazy. */
+export function ownGetters<Instance extends object>(
+  prototype: Instance,
+  names: readonly (keyof Instance)[],
+): (instance: Instance) => void {
+  const getters = names.map((name) => ({
+    name,
+    descriptor: { ...Object.getOwnPropertyDescriptor(prototype, name), enumerable: true },
+  }));
+
+  return (instance) => {
+    for (const { name, descriptor } of getters) Object.defineProperty(instance, name, descriptor);
+  };
 }

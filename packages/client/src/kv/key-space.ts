@@ -4,7 +4,7 @@
  */
 
 import { prefixEnd } from "@etcd-ts/proto";
-import { borrowBytes, type Check, copyBytes, isBytes, isRecord, wrongType } from "../arguments/index.ts";
+import { borrowBytes, type Check, copyBytes, isBytes, isRecord, unusedOptions, wrongType } from "../arguments/index.ts";
 
 /** A string, which is stored as UTF-8, or raw bytes. */
 export type Bytes = string | Uint8Array;
@@ -84,6 +84,11 @@ export function checkRange(value: unknown, name: string): KeyRange {
   // etcd interprets an empty range end as a single key.
   if (end.length === 0) throw new RangeError("to must not be empty: leave it out for a range without an end");
   return { from: copyBytes(from, "from"), to: end };
+}
+
+/** Returns a warning for each property of a range that selects nothing, such as an option in the wrong argument. */
+export function unusedInRange(target: unknown): string[] {
+  return unusedOptions(target, { call: "a range", uses: ["prefix", "from", "to"] });
 }
 
 function intervalOfPrefix(prefix: Uint8Array): Interval {

@@ -1,14 +1,16 @@
 /** The key-value API of a key space: reads, writes, transactions and compaction. */
 import { CompactionRequest, type RangeRequest, SortOrder, services } from "@etcd-ts/proto";
 import { borrowBytes, checkBoolean, checkCount, checkFunction, optionsCheck } from "../arguments/index.ts";
-import { type Caller, type CallOptions, checkCallOptions, EtcdError } from "../rpc/index.ts";
+import { type Caller, type CallOptions, callUsage, checkCallOptions, EtcdError } from "../rpc/index.ts";
 import type { Condition } from "./condition.ts";
 import type { Entry } from "./entry.ts";
-import type { Bytes, KeyRange, KeySpace, KeyTarget } from "./key-space.ts";
+import { type Bytes, type KeyRange, type KeySpace, type KeyTarget, unusedInRange } from "./key-space.ts";
 import {
+  countRequest,
   type DeleteOptions,
   type DeleteResult,
   deleteRequest,
+  optionNames,
   type Page,
   type PutOptions,
   type PutResult,
@@ -20,7 +22,7 @@ import {
   readPage,
   readPut,
 } from "./operations.ts";
-import { type Attempt, isOutdated, Run } from "./optimistic.ts";
+import { type Attempt, Run } from "./optimistic.ts";
 import { type Operations, Transaction } from "./transaction.ts";
 
 const { KV } = services;
@@ -28,6 +30,18 @@ const pageSizeDefault = 500;
 const transactTimeoutMs = 30_000;
 const checkPageOptions = optionsCheck({ pageSize: checkCount });
 const checkCompactOptions = optionsCheck({ isPhysical: checkBoolean }, { physical: "use isPhysical" });
+
+const usages = {
+  get: callUsage("get", optionNames.read),
+  getAll: callUsage("getAll", optionNames.read),
+  count: callUsage("count", ["revision", "serializable"]),
+  pages: callUsage("pages", ["pageSize", ...optionNames.read.filter((name) => name !== "limit")]),
+  entries: callUsage("entries", ["pageSize", ...optionNames.read]),
+  put: callUsage("put", optionNames.put),
+  delete: callUsage("delete", optionNames.delete),
+  transact: callUsage("transact"),
+  compact: callUsage("compact", checkCompactOptions.names),
+};
 
 /** Options for reading a large range in pages. */
 export interface PageOptions extends ReadOptions, CallOptions {
@@ -49,43 +63,66 @@ export class KeyValues {
 
   /** Reads a key. Resolves to undefined if the key does not exist. */
   async get(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<Entry | undefined> {
+    this.#caller.warnings.checkUnused(options, usages.get);
+
     return (await this.#readKey(key, options)).entry;
   }
 
   /** Reads all keys in a range in a single response. Use `pages` for ranges that may be large. */
   async getAll(range: KeyRange, options: RangeOptions & CallOptions = {}): Promise<Page> {
+    this.#caller.warnings.warn(...unusedInRange(range));
+    this.#caller.warnings.checkUnused(options, usages.getAll);
+
     const response = await this.#caller.call(KV.Range, rangeRequest(this.#keys, range, options), options);
     return readPage(response, this.#keys);
   }
 
   /** Counts the keys in a range. */
   async count(range: KeyRange, options: ReadOptions & CallOptions = {}): Promise<number> {
-    const request = { ...rangeRequest(this.#keys, range, options), countOnly: true };
+    const request = countRequest(this.#keys, range, options);
+    this.#caller.warnings.warn(...unusedInRange(range));
+    this.#caller.warnings.checkUnused(options, usages.count);
+
     return (await this.#caller.call(KV.Range, request, options)).count;
   }
 
   /** Reads a range page by page, in key order. All pages are read at the same revision. */
   pages(range: KeyRange, options: PageOptions = {}): AsyncGenerator<Page, void, undefined> {
-    const { pageSize = pageSizeDefault } = checkPageOptions(options);
-    const request = { ...rangeRequest(this.#keys, range, options), limit: pageSize };
-    if (request.sortOrder !== SortOrder.NONE) throw new TypeError("pages are always in key order: use getAll to sort");
-    return this.#readPages(request, checkCallOptions(options));
+    this.#caller.warnings.warn(...unusedInRange(range));
+    this.#caller.warnings.checkUnused(options, usages.pages);
+
+    return this.#readPages(firstPage(rangeRequest(this.#keys, range, options), options), checkCallOptions(options));
   }
 
-  /** Iterates over the entries of a range, fetching one page at a time. */
-  entries(range: KeyRange, options: PageOptions = {}): AsyncGenerator<Entry, void, undefined> {
-    return entriesOf(this.pages(range, options));
+  /** Iterates over the entries of a range, or over the first `limit` of them, fetching one page at a time. */
+  entries(
+    range: KeyRange,
+    options: PageOptions & { readonly limit?: number | undefined } = {},
+  ): AsyncGenerator<Entry, void, undefined> {
+    this.#caller.warnings.warn(...unusedInRange(range));
+    this.#caller.warnings.checkUnused(options, usages.entries);
+
+    const request = rangeRequest(this.#keys, range, options);
+    const pages = this.#readPages(firstPage(request, options), checkCallOptions(options));
+    return entriesOf(pages, request.limit);
   }
 
   /** Creates a key, or overwrites its value. */
   async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<PutResult> {
-    const response = await this.#caller.call(KV.Put, putRequest(this.#keys, { key, value, options }), options);
+    const request = putRequest(this.#keys, { key, value, options });
+    this.#caller.warnings.checkUnused(options, usages.put);
+
+    const response = await this.#caller.call(KV.Put, request, options);
     return readPut(response, this.#keys);
   }
 
   /** Deletes a key, or all keys in a range. */
   async delete(target: KeyTarget, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult> {
-    const response = await this.#caller.call(KV.DeleteRange, deleteRequest(this.#keys, target, options), options);
+    const request = deleteRequest(this.#keys, target, options);
+    this.#caller.warnings.warn(...unusedInRange(target));
+    this.#caller.warnings.checkUnused(options, usages.delete);
+
+    const response = await this.#caller.call(KV.DeleteRange, request, options);
     return readDelete(response, this.#keys);
   }
 
@@ -107,19 +144,21 @@ export class KeyValues {
   async transact<Result>(run: (attempt: Attempt) => Promise<Result>, given: CallOptions = {}): Promise<Result> {
     checkFunction(run, "run");
     const options = checkCallOptions(given);
+    this.#caller.warnings.checkUnused(given, usages.transact);
+
     const { clock, random } = this.#caller.ports;
     const dueMs = clock.nowMs() + (options.timeoutMs ?? transactTimeoutMs);
     let error: unknown;
     for (let count = 1; clock.nowMs() < dueMs; count++) {
       const left = { ...options, timeoutMs: dueMs - clock.nowMs() };
-      const attempt = new Run((key, read) => this.#readKey(key, { ...left, ...read }));
+      const attempt = new Run((key, read) => this.#readKey(key, { ...left, ...read }), this.#caller.warnings);
       try {
         const result = await run(attempt);
-        const { operations } = attempt;
+        const operations = attempt.finish();
         const transaction = this.if(...(await attempt.conditions())).do(...operations);
         if ((await transaction.commit(left)).succeeded) return result;
       } catch (cause) {
-        if (!isOutdated(cause)) throw cause;
+        if (!attempt.isOutdatedBy(cause)) throw cause;
         error = cause;
       }
       // Back off with jitter, so that conflicting clients do not collide again.
@@ -131,6 +170,8 @@ export class KeyValues {
   /** Discards the key history before `revision`. Reads and watches at earlier revisions then fail with `compacted`. */
   async compact(revision: number, options: { readonly isPhysical?: boolean } & CallOptions = {}): Promise<void> {
     const { isPhysical = false } = checkCompactOptions(options);
+    this.#caller.warnings.checkUnused(options, usages.compact);
+
     const request = CompactionRequest.create({ revision: checkCount(revision, "revision"), physical: isPhysical });
     await this.#caller.call(KV.Compact, request, options);
   }
@@ -157,8 +198,20 @@ export class KeyValues {
   }
 }
 
-async function* entriesOf(pages: AsyncIterable<Page>): AsyncGenerator<Entry, void, undefined> {
-  for await (const page of pages) yield* page.entries;
+function firstPage(request: RangeRequest, options: PageOptions): RangeRequest {
+  if (request.sortOrder !== SortOrder.NONE) throw new TypeError("pages are always in key order: use getAll to sort");
+  return { ...request, limit: checkPageOptions(options).pageSize ?? pageSizeDefault };
+}
+
+/** Yields the entries of the pages; all of them if `limit` is 0. */
+async function* entriesOf(pages: AsyncIterable<Page>, limit: number): AsyncGenerator<Entry, void, undefined> {
+  let count = 0;
+  for await (const page of pages) {
+    for (const entry of page.entries) {
+      yield entry;
+      if (++count === limit) return;
+    }
+  }
 }
 
 function successorOf(key: Uint8Array): Uint8Array {

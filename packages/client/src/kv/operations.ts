@@ -20,12 +20,15 @@ import {
   checkCount,
   checkLease,
   copyBytes,
+  isRecord,
+  type OptionsCheck,
   oneOf,
   optionsCheck,
+  unusedOptions,
   wrongType,
 } from "../arguments/index.ts";
 import { Entry } from "./entry.ts";
-import { type Bytes, checkTarget, type KeyRange, type KeySpace, type KeyTarget } from "./key-space.ts";
+import { type Bytes, checkTarget, type KeyRange, type KeySpace, type KeyTarget, unusedInRange } from "./key-space.ts";
 
 /** Options for reading a key or a range. */
 export interface ReadOptions {
@@ -96,6 +99,11 @@ export interface DeleteResult {
 export interface Operation<Result> {
   request(keys: KeySpace): RequestOp;
   read(response: ResponseOp, keys: KeySpace): Result;
+  /**
+   * Warnings about the arguments, for the client that gets the operation.
+   * @internal
+   */
+  readonly warnings?: readonly string[];
 }
 
 const useRange = "pass { prefix } or { from, to } in place of the key";
@@ -105,7 +113,7 @@ const useLease = "pass { lease }, with a lease from client.lease(ttlSeconds)";
 export const rangeHints = { prefix: useRange, rangeEnd: useRange, to: useRange, prevKv: "use wantsPrevious" } as const;
 
 /** Returns a checked copy of the options of a read. */
-export const checkRangeOptions: (options: unknown) => RangeOptions = optionsCheck(
+export const checkRangeOptions: OptionsCheck<RangeOptions> = optionsCheck(
   {
     revision: checkCount,
     serializable: checkBoolean,
@@ -135,13 +143,38 @@ const checkPutFields = optionsCheck(
   },
 );
 
-function checkPutOptions(options: PutOptions | undefined): ReturnType<typeof checkPutFields> {
+/** Returns a checked copy of the options of a put. */
+export function checkPutOptions(options: PutOptions | undefined): ReturnType<typeof checkPutFields> {
   // Treating null as absent would make a key permanent that was meant to expire.
   if ((options?.lease as unknown) === null) throw wrongType("lease", { wanted: "a lease or its id", value: null });
   return checkPutFields(options);
 }
 
-const checkDeleteOptions = optionsCheck({ wantsPrevious: checkBoolean }, rangeHints);
+const checkDeleteFields = optionsCheck({ wantsPrevious: checkBoolean }, rangeHints);
+const revisionFilters = ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"];
+
+/** The options that have an effect on each kind of operation. */
+export const optionNames = {
+  read: checkRangeOptions.names,
+  put: checkPutFields.names,
+  delete: checkDeleteFields.names,
+};
+
+/** Refuses the options that narrow a read. etcd has none of them for a delete, which would remove more than was asked. */
+function checkDeleteOptions(target: KeyTarget, options: DeleteOptions): DeleteOptions {
+  const narrowing = isRecord(target) ? ["limit", ...revisionFilters] : revisionFilters;
+  const name = firstSet(options, narrowing) ?? firstSet(target, narrowing);
+  if (name !== undefined) {
+    throw new TypeError(`${name} is not an option of delete: read the keys with getAll, and delete those`);
+  }
+
+  return checkDeleteFields(options);
+}
+
+/** Returns the first of these options that is set. As in a read, 0 means that it is not. */
+function firstSet(options: unknown, names: readonly string[]): string | undefined {
+  return isRecord(options) ? names.find((name) => Number(options[name] ?? 0) !== 0) : undefined;
+}
 
 /** Builds transaction operations: `op.put("a", "1")`, `op.get("b")`. Arguments are validated and copied immediately. */
 export const op = {
@@ -151,6 +184,7 @@ export const op = {
     return {
       request: (keys) => RequestOp.create({ requestRange: rangeRequest(keys, ownKey, checked) }),
       read: ({ responseRange }, keys) => readPage(responseRange!, keys).entries[0],
+      warnings: unusedOptions(options, { call: "op.get", uses: optionNames.read }),
     };
   },
 
@@ -160,6 +194,7 @@ export const op = {
     return {
       request: (keys) => RequestOp.create({ requestRange: rangeRequest(keys, ownRange, checked) }),
       read: ({ responseRange }, keys) => readPage(responseRange!, keys),
+      warnings: [...unusedInRange(range), ...unusedOptions(options, { call: "op.getAll", uses: optionNames.read })],
     };
   },
 
@@ -169,15 +204,17 @@ export const op = {
     return {
       request: (keys) => RequestOp.create({ requestPut: putRequest(keys, put) }),
       read: ({ responsePut }, keys) => readPut(responsePut!, keys),
+      warnings: unusedOptions(options, { call: "op.put", uses: optionNames.put }),
     };
   },
 
   /** Deletes a key, or all keys in a range. */
   delete(target: KeyTarget, options: DeleteOptions = {}): Operation<DeleteResult> {
-    const [ownTarget, checked] = [checkTarget(target, "target"), checkDeleteOptions(options)];
+    const [ownTarget, checked] = [checkTarget(target, "target"), checkDeleteOptions(target, options)];
     return {
       request: (keys) => RequestOp.create({ requestDeleteRange: deleteRequest(keys, ownTarget, checked) }),
       read: ({ responseDeleteRange }, keys) => readDelete(responseDeleteRange!, keys),
+      warnings: [...unusedInRange(target), ...unusedOptions(options, { call: "op.delete", uses: optionNames.delete })],
     };
   },
 };
@@ -211,6 +248,14 @@ export function rangeRequest(keys: KeySpace, target: KeyTarget, given: RangeOpti
   });
 }
 
+/** Checks the arguments of a count, and returns its request. Refuses revision filters, because etcd counts before it filters. */
+export function countRequest(keys: KeySpace, range: KeyRange, options: ReadOptions): RangeRequest {
+  const name = firstSet(options, revisionFilters);
+  if (name !== undefined) throw new TypeError(`${name} is not an option of count: count the entries of getAll`);
+
+  return { ...rangeRequest(keys, range, options), countOnly: true };
+}
+
 /** Checks the arguments of a put, and returns its request. The value is borrowed: encode the request at once. */
 export function putRequest(
   keys: KeySpace,
@@ -228,7 +273,7 @@ export function putRequest(
 
 /** Checks the arguments of a delete, and returns its request. */
 export function deleteRequest(keys: KeySpace, target: KeyTarget, options: DeleteOptions): DeleteRangeRequest {
-  const { wantsPrevious = false } = checkDeleteOptions(options);
+  const { wantsPrevious = false } = checkDeleteOptions(target, options);
   return DeleteRangeRequest.create({ ...keys.intervalOf(target), prevKv: wantsPrevious });
 }
 

@@ -2,7 +2,7 @@
  * Optimistic transactions (software transactional memory). The commit compares the modification revision of every key
  * that was read; if one has changed, the function runs again. All reads of one attempt see the same revision.
  */
-import { borrowBytes, copyBytes } from "../arguments/index.ts";
+import { borrowBytes, copyBytes, type Warnings } from "../arguments/index.ts";
 import type { EtcdError } from "../rpc/index.ts";
 import type { Condition } from "./condition.ts";
 import type { Entry } from "./entry.ts";
@@ -34,12 +34,16 @@ const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 /** One attempt of an optimistic transaction, with its read set and write set. */
 export class Run implements Attempt {
   readonly #read: ReadKey;
+  readonly #warnings: Warnings;
   /** The read set, indexed by the string form of each key. */
   readonly #reads = new Map<string, { readonly key: Uint8Array; readonly entry: Promise<Entry | undefined> }>();
   readonly #writes = new Map<string, Write>();
   #first: Promise<{ entry: Entry | undefined; revision: number }> | undefined;
+  readonly #readErrors = new Set<unknown>();
+  #isFinished = false;
 
-  constructor(read: ReadKey) {
+  constructor(read: ReadKey, warnings: Warnings) {
+    this.#warnings = warnings;
     this.#read = read;
   }
 
@@ -64,15 +68,21 @@ export class Run implements Attempt {
 
   put(key: Bytes, value: Bytes, options?: PutOptions): void {
     const operation = op.put(key, value, options);
-    this.#writes.set(nameOf(borrowBytes(key, "key")), { value: copyBytes(value, "value"), operation });
+    this.#write(key, { value: copyBytes(value, "value"), operation });
   }
 
   delete(key: Bytes): void {
-    this.#writes.set(nameOf(borrowBytes(key, "key")), { value: undefined, operation: op.delete(key) });
+    this.#write(key, { value: undefined, operation: op.delete(key) });
   }
 
-  /** The buffered writes, as transaction operations. */
-  get operations(): Operation<unknown>[] {
+  /** Whether an error is from one of this attempt's reads, whose revision was compacted while it ran. */
+  isOutdatedBy(error: unknown): boolean {
+    return this.#readErrors.has(error) && (error as EtcdError).code === "compacted";
+  }
+
+  /** Ends the attempt, and returns its buffered writes as transaction operations. */
+  finish(): Operation<unknown>[] {
+    this.#isFinished = true;
     return [...this.#writes.values()].map(({ operation }) => operation);
   }
 
@@ -82,6 +92,13 @@ export class Run implements Attempt {
     return Promise.all(read.map(async ({ key, entry }) => ({ key, modRevision: (await entry)?.modRevision ?? 0 })));
   }
 
+  #write(key: Bytes, write: Write): void {
+    if (this.#isFinished) {
+      this.#warnings.warn("transact ignores a write after its function has returned: is an await missing?");
+    }
+    this.#writes.set(nameOf(borrowBytes(key, "key")), write);
+  }
+
   /** Reads a key. The first read fixes the revision for all later reads. */
   async #load(key: Uint8Array): Promise<Entry | undefined> {
     if (this.#first === undefined) {
@@ -89,13 +106,13 @@ export class Run implements Attempt {
       return (await this.#first).entry;
     }
     const { revision } = await this.#first;
-    return (await this.#read(key, { revision })).entry;
+    try {
+      return (await this.#read(key, { revision })).entry;
+    } catch (error) {
+      this.#readErrors.add(error);
+      throw error;
+    }
   }
-}
-
-/** Whether an attempt failed because its read revision was compacted while it ran. */
-export function isOutdated(error: unknown): boolean {
-  return (error as EtcdError | undefined)?.code === "compacted";
 }
 
 function nameOf(key: Uint8Array): string {

@@ -4,10 +4,12 @@
  */
 import { type Compare, services, TxnRequest } from "@etcd-ts/proto";
 import { isRecord, wrongType } from "../arguments/index.ts";
-import type { Caller, CallOptions } from "../rpc/index.ts";
+import { type Caller, type CallOptions, callUsage } from "../rpc/index.ts";
 import { type Condition, comparesOf } from "./condition.ts";
 import type { KeySpace } from "./key-space.ts";
 import type { Operation } from "./operations.ts";
+
+const commitUsage = callUsage("commit");
 
 /** A tuple of operations whose results are `Results`, in order. */
 export type Operations<Results extends readonly unknown[]> = {
@@ -22,6 +24,11 @@ export type TransactionResult<Done extends readonly unknown[], Else extends read
   | { readonly succeeded: true; readonly results: Done; readonly revision: number }
   | { readonly succeeded: false; readonly results: Else; readonly revision: number };
 
+/** The results of a branch after more operations have been added to it. */
+export type Appended<Earlier extends readonly unknown[], Added extends readonly unknown[]> = Earlier extends readonly []
+  ? Added
+  : [...Earlier, ...Added];
+
 /** The conditions and branches that a transaction builder has collected. */
 export interface TransactionPlan {
   readonly compares: readonly Compare[];
@@ -34,6 +41,10 @@ export class Transaction<Done extends readonly unknown[] = [], Else extends read
   readonly #caller: Caller;
   readonly #keys: KeySpace;
   readonly #plan: TransactionPlan;
+  /** Whether this builder was committed or extended. */
+  #isUsed = false;
+  /** The builder that was last derived from this one. If it is never used, the caller took this one for mutable. */
+  #derived: Transaction<readonly unknown[], readonly unknown[]> | undefined;
 
   constructor(caller: Caller, { keys, plan }: { readonly keys: KeySpace; readonly plan: TransactionPlan }) {
     this.#caller = caller;
@@ -47,18 +58,25 @@ export class Transaction<Done extends readonly unknown[] = [], Else extends read
     return this.#with({ compares: [...this.#plan.compares, ...added] });
   }
 
-  /** Sets the operations that run if all conditions hold. */
-  do<Results extends readonly unknown[]>(...operations: Operations<Results>): Transaction<Results, Else> {
-    return this.#with({ done: checkOperations(operations) });
+  /** Adds operations that run if all conditions hold. */
+  do<Results extends readonly unknown[]>(
+    ...operations: Operations<Results>
+  ): Transaction<Appended<Done, Results>, Else> {
+    return this.#with({ done: [...this.#plan.done, ...checkOperations(operations)] });
   }
 
-  /** Sets the operations that run if any condition does not hold. */
-  else<Results extends readonly unknown[]>(...operations: Operations<Results>): Transaction<Done, Results> {
-    return this.#with({ otherwise: checkOperations(operations) });
+  /** Adds operations that run if any condition does not hold. */
+  else<Results extends readonly unknown[]>(
+    ...operations: Operations<Results>
+  ): Transaction<Done, Appended<Else, Results>> {
+    return this.#with({ otherwise: [...this.#plan.otherwise, ...checkOperations(operations)] });
   }
 
   /** Sends the transaction, which the cluster applies atomically. */
   async commit(options?: CallOptions): Promise<TransactionResult<Done, Else>> {
+    this.#isUsed = true;
+    this.#warnOfUnused(options);
+
     const { compares, done, otherwise } = this.#plan;
     const keys = this.#keys;
     const request: TxnRequest = TxnRequest.create({
@@ -73,7 +91,22 @@ export class Transaction<Done extends readonly unknown[] = [], Else extends read
   }
 
   #with<D extends readonly unknown[], E extends readonly unknown[]>(part: Partial<TransactionPlan>): Transaction<D, E> {
-    return new Transaction<D, E>(this.#caller, { keys: this.#keys, plan: { ...this.#plan, ...part } });
+    const derived = new Transaction<D, E>(this.#caller, { keys: this.#keys, plan: { ...this.#plan, ...part } });
+    this.#isUsed = true;
+    this.#derived = derived;
+    return derived;
+  }
+
+  #warnOfUnused(options: CallOptions | undefined): void {
+    const { warnings } = this.#caller;
+    warnings.checkUnused(options, commitUsage);
+    for (const operation of [...this.#plan.done, ...this.#plan.otherwise]) warnings.warn(...(operation.warnings ?? []));
+
+    if (this.#derived !== undefined && !this.#derived.#isUsed) {
+      warnings.warn(
+        "commit ignores an and(), do() or else() whose result was not used: each returns a new transaction",
+      );
+    }
   }
 }
 

@@ -14,7 +14,15 @@ import {
   wireErrors,
 } from "@etcd-ts/proto";
 import { checkCount, checkId, optionsCheck } from "../arguments/index.ts";
-import { Backoff, type Caller, type CallOptions, EtcdError, isTransient, type StreamCall } from "../rpc/index.ts";
+import {
+  Backoff,
+  type Caller,
+  type CallOptions,
+  callUsage,
+  EtcdError,
+  isTransient,
+  type StreamCall,
+} from "../rpc/index.ts";
 import { Lease, type LeaseKeeping } from "./lease.ts";
 
 const { LeaseGrant, LeaseRevoke, LeaseKeepAlive, LeaseTimeToLive } = services.Lease;
@@ -25,6 +33,8 @@ const checkIntervalMs = 20;
 const backoffShareMax = 0.05;
 /** After this many refusals in a row, every unacknowledged lease is tried on its own rather than one per stream. */
 const refusalsMax = 3;
+/** Longest time that a finished job waits for the revocation of its lease. */
+const cleanupWaitMs = 5_000;
 
 const checkLeaseOptions = optionsCheck({ id: checkId }, { ID: "use id" });
 
@@ -83,6 +93,8 @@ export class LeaseKeeper implements LeaseKeeping {
 
   /** Grants a lease and keeps it alive. */
   async grant(ttlSeconds: number, options: LeaseOptions = {}): Promise<Lease> {
+    this.#caller.warnings.checkUnused(options, callUsage("lease", checkLeaseOptions.names));
+
     const { clock } = this.#caller.ports;
     // The member cannot have granted it before the attempt that succeeded; earlier attempts may have taken long.
     let grantedMs = clock.nowMs();
@@ -122,6 +134,27 @@ export class LeaseKeeper implements LeaseKeeping {
     } finally {
       this.#revokedOnClose.delete(lease);
     }
+  }
+
+  dispose(lease: Lease): Promise<void> {
+    return this.awaitCleanup(this.revoke(lease));
+  }
+
+  /** Waits a limited time for a revocation, which then continues in the background. A failure is only a warning. */
+  awaitCleanup(revocation: Promise<void>): Promise<void> {
+    const { ports, warnings } = this.#caller;
+    const ended = revocation.catch((error: Error) => {
+      if (this.#caller.isClosed) return;
+      warnings.warn(`failed to revoke a lease, so its lock or keys may remain until its TTL ends: ${error.message}`);
+    });
+
+    return new Promise((resolve) => {
+      const timer = ports.clock.setTimer(cleanupWaitMs, resolve);
+      void ended.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
   }
 
   forget(lease: Lease): void {

@@ -8,6 +8,8 @@ import type { EtcdError } from "../rpc/index.ts";
 export interface LeaseKeeping {
   /** Revokes the lease in the cluster. */
   revoke(lease: Lease): Promise<void>;
+  /** Revokes the lease as a cleanup step, which never rejects. */
+  dispose(lease: Lease): Promise<void>;
   /** Stops renewing the lease without revoking it. */
   forget(lease: Lease): void;
   /** Marks it as lost if its TTL has passed. */
@@ -69,7 +71,8 @@ export class Lease {
     return { id: String(this.id), ttlSeconds: this.ttlSeconds };
   }
 
+  /** Revokes the lease. A failure is only a warning, so that it cannot replace the outcome of the block. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.isHeld ? this.revoke() : Promise.resolve();
+    return this.isHeld ? this.#keeping.dispose(this) : Promise.resolve();
   }
 }

@@ -10,13 +10,20 @@ export class Deadline {
   readonly #clock: WireClock;
   /** Time at which the deadline expires; `Infinity` without a timeout. */
   readonly #dueMs: number;
+  readonly #routing: CallOptions;
+  /** Describes what the wait is for. It becomes the `cause` of a timeout. */
+  obstacle: string | undefined;
 
-  constructor(clock: WireClock, { signal, timeoutMs = Number.POSITIVE_INFINITY }: CallOptions) {
+  constructor(clock: WireClock, { signal, timeoutMs = Number.POSITIVE_INFINITY, ...routing }: CallOptions) {
+    this.#routing = routing;
     this.#clock = clock;
     this.#dueMs = clock.nowMs() + timeoutMs;
     if (signal !== undefined) this.endWith(signal, () => errorOf("contextCanceled", signal.reason));
     if (timeoutMs === Number.POSITIVE_INFINITY) return;
-    const timer = clock.setTimer(timeoutMs, () => this.#controller.abort(errorOf("contextDeadlineExceeded")));
+    const timer = clock.setTimer(timeoutMs, () => {
+      const cause = this.obstacle === undefined ? undefined : new Error(this.obstacle);
+      this.#controller.abort(errorOf("contextDeadlineExceeded", cause));
+    });
     this.#undo.push(() => timer.cancel());
   }
 
@@ -28,8 +35,8 @@ export class Deadline {
   /** Options for calls made during the wait. With a timeout, they are retried until the deadline. */
   get callOptions(): CallOptions {
     const { signal } = this;
-    if (this.#dueMs === Number.POSITIVE_INFINITY) return { signal };
-    return { signal, timeoutMs: Math.max(1, this.#dueMs - this.#clock.nowMs()) };
+    if (this.#dueMs === Number.POSITIVE_INFINITY) return { ...this.#routing, signal };
+    return { ...this.#routing, signal, timeoutMs: Math.max(1, this.#dueMs - this.#clock.nowMs()) };
   }
 
   /** Also cancels the wait, with `reason()`, when the given signal aborts. */

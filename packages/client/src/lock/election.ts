@@ -1,8 +1,9 @@
 /** Leader election: candidates campaign, one at a time is the leader, and any client can observe it. */
-import { optionsCheck } from "../arguments/index.ts";
-import { type Condition, type Entry, Inspectable, op } from "../kv/index.ts";
-import { type CallOptions, checkCallOptions, needsReload } from "../rpc/index.ts";
+import { checkBoolean, optionsCheck } from "../arguments/index.ts";
+import { type Condition, type Entry, Inspectable, op, ownGetters } from "../kv/index.ts";
+import { type CallOptions, callUsage, checkCallOptions, needsReload } from "../rpc/index.ts";
 import { errorOf } from "./deadline.ts";
+import { describeForeign, isForeign } from "./foreign-keys.ts";
 import { checkName, guardOf, type QueueParts, type Turn, type TurnOptions, takeTurn } from "./queue.ts";
 import { retryUnavailable } from "./retry-unavailable.ts";
 
@@ -10,6 +11,15 @@ const checkCampaignOptions = optionsCheck(
   {},
   { excludesEtcd3: 'it is for locks; the election NAME of etcd3 is client.election("election/NAME")' },
 );
+const checkObserveOptions = optionsCheck({ wantsVacancies: checkBoolean });
+
+/** Options for observing the leader of an election. */
+export interface ObserveOptions {
+  /** Ends the loop when aborted. */
+  readonly signal?: AbortSignal;
+  /** Also yields undefined when there is no leader: at the start, or after the last candidate has gone. */
+  readonly wantsVacancies?: boolean;
+}
 
 /** A named leader election. The leader publishes a value, such as its address. */
 export class Election {
@@ -31,6 +41,8 @@ export class Election {
 
   /** Resolves to the leader's entry, which holds its published value, or to undefined if there is no leader. */
   async leader(options: CallOptions = {}): Promise<Entry | undefined> {
+    this.#parts.caller.warnings.checkUnused(options, callUsage("leader"));
+
     return (await this.#first(checkCallOptions(options))).leader;
   }
 
@@ -38,8 +50,26 @@ export class Election {
    * Yields the current leader's entry, then again when the leader or its value changes. Rapid changes may be skipped,
    * but the latest is always yielded. Ends without an error when the signal aborts or the client is closed.
    */
-  async *observe(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<Entry, void, undefined> {
+  observe(options?: {
+    readonly signal?: AbortSignal;
+    readonly wantsVacancies?: false;
+  }): AsyncGenerator<Entry, void, undefined>;
+  /** With `wantsVacancies`, also yields undefined once for each period without a leader. */
+  observe(options: ObserveOptions): AsyncGenerator<Entry | undefined, void, undefined>;
+  async *observe(options: ObserveOptions = {}): AsyncGenerator<Entry | undefined, void, undefined> {
     const { signal } = checkCallOptions(options);
+    const { wantsVacancies = false } = checkObserveOptions(options);
+    this.#parts.caller.warnings.checkUnused(options, { call: "observe", uses: ["signal", "wantsVacancies"] });
+
+    let wasVacant = false;
+    for await (const leader of this.#leaders(signal)) {
+      if (leader !== undefined || (wantsVacancies && !wasVacant)) yield leader;
+      wasVacant = leader === undefined;
+    }
+  }
+
+  /** Yields the leader, or undefined without one, whenever that may have changed. */
+  async *#leaders(signal: AbortSignal | undefined): AsyncGenerator<Entry | undefined, void, undefined> {
     const run = () => this.#first({ signal });
     const isAborted = (): boolean => signal?.aborted === true || this.#parts.caller.isClosed;
     for (let isFirstRead = true; !isAborted(); isFirstRead = false) {
@@ -51,7 +81,7 @@ export class Election {
       if (first === undefined) return;
       const { leader, revision } = first;
       const target = leader === undefined ? this.#range : new Uint8Array(leader.keyBytes);
-      if (leader !== undefined) yield leader;
+      yield leader;
       if (isAborted()) return;
       const watcher = this.#parts.watch(target, {
         startRevision: revision + 1,
@@ -77,7 +107,12 @@ export class Election {
 
   async #first(options: CallOptions): Promise<{ leader: Entry | undefined; revision: number }> {
     const page = await this.#parts.values.getAll(this.#range, { sortBy: "createRevision", limit: 1, ...options });
-    return { leader: page.entries[0], revision: page.revision };
+    const [leader] = page.entries;
+
+    if (leader !== undefined && isForeign(this.name, leader)) {
+      this.#parts.caller.warnings.warn(describeForeign(this.name, leader));
+    }
+    return { leader, revision: page.revision };
   }
 }
 
@@ -89,6 +124,7 @@ export class Leadership extends Inspectable {
   /** @internal */
   constructor(turn: Turn, parts: QueueParts) {
     super();
+    exposeGetters(this);
     this.#turn = turn;
     this.#parts = parts;
   }
@@ -103,7 +139,7 @@ export class Leadership extends Inspectable {
     return this.#turn.revision;
   }
 
-  /** A transaction condition that is true only while this candidate is the leader. */
+  /** A transaction condition that is true only while this candidate is the leader. It is valid in every namespace. */
   get guard(): Condition {
     return guardOf(this.#turn);
   }
@@ -134,6 +170,8 @@ export class Leadership extends Inspectable {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.resign();
+    return this.#turn.lease[Symbol.asyncDispose]();
   }
 }
+
+const exposeGetters = ownGetters(Leadership.prototype, ["key", "revision", "guard"]);

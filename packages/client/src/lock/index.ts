@@ -1,4 +1,4 @@
 export { Deadline, errorOf } from "./deadline.ts";
-export { Election, Leadership } from "./election.ts";
+export { Election, Leadership, type ObserveOptions } from "./election.ts";
 export { Lock } from "./lock.ts";
 export { type LockOptions, type QueueParts, type TurnOptions, takeTurn } from "./queue.ts";

@@ -5,7 +5,7 @@
  * transaction with the lock's `guard`, or send its `revision` as a fencing token to a service that rejects tokens lower
  * than one it has seen.
  */
-import { type Condition, Inspectable } from "../kv/index.ts";
+import { type Condition, Inspectable, ownGetters } from "../kv/index.ts";
 import { guardOf, type Turn } from "./queue.ts";
 
 /** An acquired lock, held until it is released, its lease is lost or the client is closed. */
@@ -15,6 +15,7 @@ export class Lock extends Inspectable {
   /** @internal */
   constructor(turn: Turn) {
     super();
+    exposeGetters(this);
     this.#turn = turn;
   }
 
@@ -28,7 +29,7 @@ export class Lock extends Inspectable {
     return this.#turn.revision;
   }
 
-  /** A transaction condition that is true only while the lock is held. */
+  /** A transaction condition that is true only while the lock is held. It is valid in every namespace. */
   get guard(): Condition {
     return guardOf(this.#turn);
   }
@@ -54,6 +55,8 @@ export class Lock extends Inspectable {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.release();
+    return this.#turn.lease[Symbol.asyncDispose]();
   }
 }
+
+const exposeGetters = ownGetters(Lock.prototype, ["key", "revision", "guard", "isHeld"]);

@@ -7,11 +7,31 @@
  * signal.
  */
 import { borrowBytes, checkBoolean, checkCount, copyBytes, optionsCheck } from "../arguments/index.ts";
-import { type Bytes, type Condition, type KeyTarget, type KeyValues, op } from "../kv/index.ts";
+import {
+  type Bytes,
+  type Condition,
+  type Entry,
+  type KeySpace,
+  type KeyTarget,
+  type KeyValues,
+  type Operation,
+  op,
+  type Page,
+  pinned,
+} from "../kv/index.ts";
 import type { Lease, LeaseKeeper } from "../lease/index.ts";
-import { Backoff, type Caller, type CallOptions, checkCallOptions, needsReload, throwAtCaller } from "../rpc/index.ts";
+import {
+  Backoff,
+  type Caller,
+  type CallOptions,
+  callUsage,
+  checkCallOptions,
+  needsReload,
+  throwAtCaller,
+} from "../rpc/index.ts";
 import type { Watcher, WatchOptions } from "../watch/index.ts";
 import { Deadline, errorOf } from "./deadline.ts";
+import { describeForeign, isForeign, refusePermanent } from "./foreign-keys.ts";
 import { retryUnavailable } from "./retry-unavailable.ts";
 
 const ttlSecondsDefault = 10;
@@ -27,6 +47,7 @@ const checkTurnOptions = optionsCheck(
 export interface QueueParts {
   readonly caller: Caller;
   readonly values: KeyValues;
+  readonly keys: KeySpace;
   readonly leases: LeaseKeeper;
   watch(target: KeyTarget, options: WatchOptions): Watcher;
 }
@@ -47,6 +68,8 @@ export interface LockOptions extends TurnOptions {
 export interface Turn {
   readonly lease: Lease;
   readonly key: string;
+  /** The namespace that `key` is relative to. */
+  readonly keys: KeySpace;
   /** Create revision of the key, greater than that of every earlier turn. */
   readonly revision: number;
 }
@@ -60,6 +83,8 @@ export async function takeTurn(
   const name = checkName(request.name);
   const value = copyBytes(request.value, "value");
   const { ttlSeconds = ttlSecondsDefault, excludesEtcd3 = false } = checkTurnOptions(options);
+  parts.caller.warnings.checkUnused(options, callUsage("a lock or campaign", checkTurnOptions.names));
+
   const deadline = new Deadline(parts.caller.ports.clock, checkCallOptions(options));
   let lease: Lease | undefined;
   try {
@@ -67,14 +92,14 @@ export async function takeTurn(
     deadline.endWith(lease.signal, () => errorOf("mutexSessionExpired"));
     const place = await enter(parts, { lease, name, value, deadline });
     if (!place.isFirst && !waits) {
-      await lease.revoke();
+      await parts.leases.dispose(lease);
       return undefined;
     }
-    const turn = { lease, key: place.key, revision: place.revision };
+    const turn = { lease, key: place.key, keys: parts.keys, revision: place.revision };
     void watchOwnKey(parts, turn);
     if (!place.isFirst) await waitForEarlier(parts, { name, turn, deadline });
     if (excludesEtcd3 && !(await takeEtcd3Lock(parts, { name, lease, waits, deadline }))) {
-      await lease.revoke();
+      await parts.leases.dispose(lease);
       return undefined;
     }
     if (!lease.isHeld) throw errorOf("mutexSessionExpired");
@@ -97,8 +122,8 @@ export function checkName(name: unknown): string {
 }
 
 /** Returns a transaction condition that is true only while the turn lasts. */
-export function guardOf({ key, revision }: Turn): Condition {
-  return { key, createRevision: revision };
+export function guardOf({ key, keys, revision }: Turn): Condition {
+  return pinned({ key, createRevision: revision }, keys);
 }
 
 interface Place {
@@ -113,7 +138,7 @@ async function enter(
   { lease, name, value, deadline }: { lease: Lease; name: string; value: Uint8Array; deadline: Deadline },
 ): Promise<Place> {
   const key = `${name}/${lease.id.toString(16)}`;
-  const first = op.getAll({ prefix: `${name}/` }, { sortBy: "createRevision", limit: 1 });
+  const first = readHolder(name);
   const transaction = values
     .if({ key, exists: false })
     .do(op.put(key, value, { lease }), first)
@@ -124,7 +149,25 @@ async function enter(
   });
   const revision = done.succeeded ? done.revision : done.results[0]?.createRevision;
   if (revision === undefined) throw errorOf("mutexSessionExpired");
-  return { key, revision, isFirst: done.results[1].entries[0]?.createRevision === revision };
+
+  const [holder] = done.results[1].entries;
+  checkHolder(caller, { name, holder, deadline });
+  return { key, revision, isFirst: holder?.createRevision === revision };
+}
+
+function readHolder(name: string): Operation<Page> {
+  return op.getAll({ prefix: `${name}/` }, { sortBy: "createRevision", limit: 1 });
+}
+
+/** Throws if the first key of the queue never expires, and warns if it is another foreign key. */
+function checkHolder(
+  { warnings }: Caller,
+  { name, holder, deadline }: { name: string; holder: Entry | undefined; deadline: Deadline },
+): void {
+  refusePermanent(name, holder);
+
+  deadline.obstacle = holder !== undefined && isForeign(name, holder) ? describeForeign(name, holder) : undefined;
+  if (deadline.obstacle !== undefined) warnings.warn(deadline.obstacle);
 }
 
 /** Resolves when no earlier key is left, in a revision in which our own key still exists. */
@@ -139,7 +182,7 @@ async function waitForEarlier(
     limit: 1,
     maxCreateRevision: turn.revision - 1,
   } as const;
-  const read = values.if(guardOf(turn)).do(op.getAll({ prefix: `${name}/` }, earlier));
+  const read = values.if(guardOf(turn)).do(op.getAll({ prefix: `${name}/` }, earlier), readHolder(name));
   for (;;) {
     const done = await retryUnavailable(caller, {
       run: () => read.commit(deadline.callOptions),
@@ -148,7 +191,13 @@ async function waitForEarlier(
     if (!done.succeeded) throw errorOf("mutexSessionExpired");
     const last = done.results[0].entries[0];
     if (last === undefined) return;
-    await waitForDelete(parts, { key: last.keyBytes, after: done.revision, deadline });
+
+    const [holder = last] = done.results[1].entries;
+    checkHolder(caller, { name, holder, deadline });
+
+    // The holder may still delete a foreign key behind it, so that key is judged only once it is first.
+    const awaited = isForeign(name, last) ? holder : last;
+    await waitForDelete(parts, { key: awaited.keyBytes, after: done.revision, deadline });
   }
 }
 
@@ -172,9 +221,11 @@ async function takeEtcd3Lock(
     // An attempt whose response was lost may have created the key.
     if (done.succeeded || done.results[0]?.lease === lease.id) {
       const revision = done.succeeded ? done.revision : done.results[0]!.createRevision;
-      void watchOwnKey(parts, { lease, key: name, revision });
+      void watchOwnKey(parts, { lease, key: name, keys: parts.keys, revision });
       return true;
     }
+
+    refusePermanent(name, done.results[0]);
     if (!waits) return false;
     await waitForDelete(parts, { key: name, after: done.revision, deadline });
   }

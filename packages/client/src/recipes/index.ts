@@ -1,3 +1,3 @@
-export { Mirror, type MirrorChange, type MirrorOptions } from "./mirror.ts";
+export { type JsonMirrorOptions, Mirror, type MirrorChange, type MirrorOptions } from "./mirror.ts";
 export type { RecipeParts } from "./recipe-parts.ts";
 export { Registration, type RegistrationOptions } from "./registration.ts";

@@ -2,12 +2,20 @@
  * A live local copy of a range: loads it page by page at one revision, follows it with a watch from the next revision,
  * and loads it again if that watch falls behind a compaction, or the cluster was restored.
  */
-import { borrowBytes, checkFunction, checkMilliseconds, checkSignal, optionsCheck } from "../arguments/index.ts";
-import { type Bytes, checkRange, type Entry, Inspectable, type KeyRange } from "../kv/index.ts";
+import {
+  borrowBytes,
+  checkBoolean,
+  checkFunction,
+  checkMilliseconds,
+  checkSignal,
+  optionsCheck,
+} from "../arguments/index.ts";
+import { type Bytes, checkRange, type Entry, Inspectable, type KeyRange, unusedInRange } from "../kv/index.ts";
 import { Deadline, errorOf } from "../lock/index.ts";
 import {
   Backoff,
   type CallOptions,
+  callUsage,
   checkCallOptions,
   EtcdError,
   type HistoryPoint,
@@ -22,7 +30,12 @@ import { checkErrorCallback, lifetimeOf, notify, type RecipeParts } from "./reci
 /** Attempts of the first load, each of which a compaction can interrupt. */
 const loadAttemptsMax = 5;
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
-const checkOptions = optionsCheck({ signal: checkSignal, timeoutMs: checkMilliseconds, onError: checkErrorCallback });
+const checkOptions = optionsCheck({
+  signal: checkSignal,
+  timeoutMs: checkMilliseconds,
+  onError: checkErrorCallback,
+  keepsLastValid: checkBoolean,
+});
 
 /** Options of a mirror: cancellation, timeout and error reporting. */
 export interface MirrorOptions {
@@ -32,6 +45,12 @@ export interface MirrorOptions {
   readonly timeoutMs?: number | undefined;
   /** Called with each invalid value, each failed reload, and the error that ends the mirror. */
   readonly onError?: ((error: Error) => void) | undefined;
+}
+
+/** Options of a mirror of JSON values. */
+export interface JsonMirrorOptions extends MirrorOptions {
+  /** Keeps a key's last valid entry while its stored value is invalid. Default: the key is left out. */
+  readonly keepsLastValid?: boolean | undefined;
 }
 
 /** A change of one key in a mirror. */
@@ -45,12 +64,12 @@ export interface MirrorChange<Item> {
 
 interface MirrorRequest<Item> {
   readonly range: KeyRange;
-  readonly options: MirrorOptions;
+  readonly options: JsonMirrorOptions;
   /** Converts a stored entry. Rejects if its value is invalid. */
   readonly decode: (entry: Entry) => Item | Promise<Item>;
 }
 
-/** One stored key. Its item is undefined if its value is invalid. */
+/** One stored key. If its value is invalid, its item is undefined or the last valid one. */
 interface Slot<Item> {
   readonly key: string;
   readonly stored: Entry;
@@ -84,6 +103,9 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     this.#parts = parts;
     this.#request = { range: checkRange(range, "range"), options: checkOptions(options), decode };
     this.#lifetime = lifetimeOf(parts.caller, this.#request.options.signal);
+
+    parts.caller.warnings.warn(...unusedInRange(range));
+    parts.caller.warnings.checkUnused(options, { call: "mirror", uses: checkOptions.names });
   }
 
   /**
@@ -164,6 +186,8 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
 
   /** Resolves once the mirror contains every change that was committed before this call, such as your own writes. */
   async sync(options: CallOptions = {}): Promise<void> {
+    this.#parts.caller.warnings.checkUnused(options, callUsage("sync"));
+
     const deadline = new Deadline(this.#parts.caller.ports.clock, checkCallOptions(options));
     deadline.endWith(this.signal, () => errorOf("contextCanceled", this.signal.reason));
     try {
@@ -300,15 +324,23 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     }
   }
 
+  #withLastValid(slot: Slot<Item>, before: Slot<Item> | undefined): Slot<Item> {
+    if (slot.item !== undefined || this.#request.options.keepsLastValid !== true) return slot;
+
+    // A reload does not see the deletion of a key that has been created again.
+    return before?.stored.createRevision === slot.stored.createRevision ? { ...slot, item: before.item } : slot;
+  }
+
   #apply(updates: readonly Update<Item>[], revision: number): void {
     const changes: MirrorChange<Item>[] = [];
-    for (const [id, slot] of updates) {
+    for (const [id, update] of updates) {
       const before = this.#slots.get(id);
+      const slot = update && this.#withLastValid(update, before);
       if (slot === undefined) this.#slots.delete(id);
       else this.#slots.set(id, slot);
       const [entry, previous] = [slot?.item, before?.item];
       this.#size += Number(entry !== undefined) - Number(previous !== undefined);
-      if (entry !== undefined || previous !== undefined) changes.push({ key: (slot ?? before)!.key, entry, previous });
+      if (entry !== previous) changes.push({ key: (slot ?? before)!.key, entry, previous });
     }
     this.#revision = revision;
     for (const wake of [...this.#waiters]) wake();

@@ -1,6 +1,6 @@
 /** Service registration: a key on a lease, which is put again whenever the lease is lost or the key is deleted. */
 import { checkCount, checkMilliseconds, checkSignal, copyBytes, optionsCheck } from "../arguments/index.ts";
-import { type Bytes, Inspectable } from "../kv/index.ts";
+import { type Bytes, Inspectable, ownGetters } from "../kv/index.ts";
 import type { Lease } from "../lease/index.ts";
 import { errorOf } from "../lock/index.ts";
 import { Backoff, EtcdError, needsReload } from "../rpc/index.ts";
@@ -57,9 +57,11 @@ export class Registration<Value = Bytes> extends Inspectable {
 
   private constructor(parts: RecipeParts, { key, options, encode }: RegistrationRequest<Value>) {
     super();
+    exposeGetters(this);
     this.#parts = parts;
     this.#key = copyBytes(key, "key");
     this.#options = checkOptions(options);
+    parts.caller.warnings.checkUnused(options, { call: "register", uses: checkOptions.names });
     this.#encode = encode;
     this.#lifetime = lifetimeOf(parts.caller, this.#options.signal);
     this.#lifetime.signal.addEventListener("abort", () => {
@@ -116,7 +118,7 @@ export class Registration<Value = Bytes> extends Inspectable {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
+    return this.#parts.leases.awaitCleanup(this.close());
   }
 
   #enqueue(run: () => Promise<void>): Promise<void> {
@@ -181,3 +183,5 @@ export class Registration<Value = Bytes> extends Inspectable {
     notify(this.#options.onError, signal.aborted ? (signal.reason as Error) : errorOf("keyNotFound"));
   }
 }
+
+const exposeGetters = ownGetters(Registration.prototype, ["key", "isRegistered"]);

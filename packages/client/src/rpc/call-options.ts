@@ -8,7 +8,9 @@ import {
   checkSignal,
   checkString,
   isBytes,
+  type OptionsCheck,
   optionsCheck,
+  type Usage,
 } from "../arguments/index.ts";
 
 /** Options that every call accepts: cancellation, timeout, routing and metadata. */
@@ -35,7 +37,7 @@ const checkMetadata: Check<Record<string, string>> = (value, name) => {
 };
 
 /** Returns a checked copy of the call options in an object, without its other properties. */
-export const checkCallOptions: (options: unknown) => CallOptions = optionsCheck(
+export const checkCallOptions: OptionsCheck<CallOptions> = optionsCheck(
   {
     signal: checkSignal,
     timeoutMs: checkMilliseconds,
@@ -45,3 +47,8 @@ export const checkCallOptions: (options: unknown) => CallOptions = optionsCheck(
   },
   { timeout: "use timeoutMs", deadline: "use timeoutMs" },
 );
+
+/** Returns the usage of a call that accepts its own options and those of every call. */
+export function callUsage(call: string, own: readonly string[] = []): Usage {
+  return { call, uses: [...own, ...checkCallOptions.names] };
+}

@@ -1,7 +1,8 @@
 /** Sends unary and streaming calls to a cluster: selects a member, attaches the auth token, and fails over where that is safe. */
 import { grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
 import type { WireClock } from "@etcd-ts/wire";
-import type { ClientPorts } from "../ports/index.ts";
+import type { Warnings } from "../arguments/index.ts";
+import type { ClientPorts, Target } from "../ports/index.ts";
 import { type CallOptions, checkCallOptions } from "./call-options.ts";
 import type { Connection, ConnectionSettings } from "./connection.ts";
 import { ConnectionPool } from "./connection-pool.ts";
@@ -24,11 +25,13 @@ export interface CallerOptions extends ConnectionSettings {
   readonly identity: Identity | undefined;
   /** How long a call without a deadline is retried while no member is available. */
   readonly retryTimeoutMs: number;
+  readonly warnings: Warnings;
 }
 
 /** Sends calls to one cluster. All components of a client share one caller. */
 export class Caller {
   readonly ports: ClientPorts;
+  readonly warnings: Warnings;
   readonly #options: CallerOptions;
   readonly #context: CallContext;
   readonly #ownsPool: boolean;
@@ -39,9 +42,10 @@ export class Caller {
   /** With `shared`, uses another caller's connection pool, which stays open when this caller is closed. */
   constructor(options: CallerOptions, ports: ClientPorts, shared?: ConnectionPool) {
     this.ports = ports;
+    this.warnings = options.warnings;
     this.#options = options;
     this.#ownsPool = shared === undefined;
-    const targets = options.endpoints.map((endpoint) => parseEndpoint(endpoint, options.isSecure));
+    const targets = options.endpoints.map((endpoint) => this.#targetOf(endpoint));
     const pool = shared ?? new ConnectionPool(targets, { ports, settings: options });
     const authenticate = (name: string, password: string) => this.#authenticate(name, password);
     const credentials = new Credentials(options.identity, { authenticate, pool });
@@ -82,7 +86,7 @@ export class Caller {
   /** Replaces the endpoints. Calls in flight are not affected. */
   set endpoints(endpoints: readonly string[]) {
     if (endpoints.length === 0) throw new RangeError("a client needs an endpoint");
-    this.#context.pool.retarget(endpoints.map((endpoint) => parseEndpoint(endpoint, this.#options.isSecure)));
+    this.#context.pool.retarget(endpoints.map((endpoint) => this.#targetOf(endpoint)));
   }
 
   /** Calls a unary method; rejects with an EtcdError. `onSend` is called before each attempt that reaches a member. */
@@ -171,9 +175,20 @@ export class Caller {
     return this.#closed;
   }
 
+  #targetOf(endpoint: string): Target {
+    const { isSecure } = this.#options;
+    const target = parseEndpoint(endpoint, isSecure);
+
+    if (isSecure && !target.isSecure) {
+      const scheme = target.path === undefined ? "https" : "unixs";
+      this.warnings.warn(`tls is ignored for ${endpoint}, so the connection is not encrypted: use ${scheme}://`);
+    }
+    return target;
+  }
+
   #only({ endpoint }: CallOptions): Connection | undefined {
     if (endpoint === undefined) return undefined;
-    return this.#context.pool.at(parseEndpoint(endpoint, this.#options.isSecure));
+    return this.#context.pool.at(this.#targetOf(endpoint));
   }
 
   /**

@@ -1,5 +1,5 @@
 export { Backoff } from "./backoff.ts";
-export { type CallOptions, checkCallOptions } from "./call-options.ts";
+export { type CallOptions, callUsage, checkCallOptions } from "./call-options.ts";
 export { Caller, type CallerOptions, closedError } from "./caller.ts";
 export type { Identity } from "./credentials.ts";
 export { type ErrorCode, EtcdError, throwAtCaller } from "./etcd-error.ts";

@@ -1,6 +1,6 @@
 /** The event that a watch yields for each change of a key. */
 import { type Event, EventType } from "@etcd-ts/proto";
-import { Entry, type EntryJson, Inspectable, type KeySpace } from "../kv/index.ts";
+import { Entry, type EntryJson, Inspectable, type KeySpace, ownGetters } from "../kv/index.ts";
 
 /** A put or a deletion of one key. The expiry of a lease produces delete events for its keys. */
 export class WatchEvent extends Inspectable {
@@ -13,6 +13,7 @@ export class WatchEvent extends Inspectable {
   /** @internal */
   constructor({ type, kv, prevKv }: Event, keys: KeySpace) {
     super();
+    exposeGetters(this);
     this.type = type === EventType.DELETE ? "delete" : "put";
     this.entry = new Entry(kv!, keys);
     this.previous = prevKv === undefined ? undefined : new Entry(prevKv, keys);
@@ -44,3 +45,5 @@ export class WatchEvent extends Inspectable {
     return { type, entry: entry.toJSON(), ...(previous && { previous: previous.toJSON() }) };
   }
 }
+
+const exposeGetters = ownGetters(WatchEvent.prototype, ["key", "value", "revision", "isCreated"]);

@@ -4,7 +4,7 @@
  */
 import { type Event, FilterType, grpcCodes, WatchCreateRequest } from "@etcd-ts/proto";
 import { checkBoolean, checkCount, checkSignal, oneOf, optionsCheck } from "../arguments/index.ts";
-import { type KeySpace, type KeyTarget, rangeHints } from "../kv/index.ts";
+import { type KeySpace, type KeyTarget, rangeHints, unusedInRange } from "../kv/index.ts";
 import { type Caller, EtcdError, isStaleToken, throwAtCaller } from "../rpc/index.ts";
 import { Subscription } from "./subscription.ts";
 import { WatchEvent } from "./watch-event.ts";
@@ -62,6 +62,9 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
     { keys, target, options }: { keys: KeySpace; target: KeyTarget; options: WatchOptions },
   ) {
     const { startRevision = 0, wantsPrevious = false, only, signal } = checkWatchOptions(options);
+    caller.warnings.warn(...unusedInRange(target));
+    caller.warnings.checkUnused(options, { call: "watch", uses: checkWatchOptions.names });
+
     this.#caller = caller;
     this.#hub = hub;
     this.#keys = keys;

@@ -96,6 +96,8 @@ export async function connectTo(
     // This selects TLS for endpoints without a scheme. The transport has the certificates.
     ...(isSecure && { tls: {} }),
     ...(auth && { auth }),
+    // Go's etcdctl prints nothing for TLS flags with an http:// endpoint, and scripts read stderr.
+    onWarning: () => {},
   };
   try {
     return new EtcdClient(options);

@@ -1,0 +1,50 @@
+/** Reports likely mistakes that do not justify an error, because a program that makes them may still be correct. */
+import { isRecord } from "./values.ts";
+
+/** Number of messages that are remembered, so that they are not repeated. */
+const rememberedMax = 1_000;
+
+/** Describes a call for `unusedOptions`: its name, and the options that have an effect on it. */
+export interface Usage {
+  readonly call: string;
+  readonly uses: readonly string[];
+}
+
+/** Returns a warning for each option that is set, but has no effect on the call. */
+export function unusedOptions(options: unknown, { call, uses }: Usage): string[] {
+  if (!isRecord(options)) return [];
+
+  return Object.keys(options)
+    .filter((name) => !uses.includes(name) && options[name] !== undefined && options[name] !== null)
+    .map((name) => `${call} ignores ${name}: it accepts only ${uses.join(", ")}`);
+}
+
+/** Passes each distinct warning of a client to a listener, once. */
+export class Warnings {
+  readonly #listener: (message: string) => void;
+  readonly #reported = new Set<string>();
+
+  constructor(listener: (message: string) => void) {
+    this.#listener = listener;
+  }
+
+  /** Reports those messages that are new. If the listener throws, that is an unhandled rejection and fails no call. */
+  warn(...messages: readonly string[]): void {
+    for (const message of messages) {
+      if (this.#reported.has(message)) continue;
+      if (this.#reported.size === rememberedMax) this.#reported.clear();
+      this.#reported.add(message);
+
+      try {
+        this.#listener(message);
+      } catch (error) {
+        void Promise.reject(error);
+      }
+    }
+  }
+
+  /** Warns of each option that is set, but has no effect on the call. */
+  checkUnused(options: unknown, usage: Usage): void {
+    for (const message of unusedOptions(options, usage)) this.warn(message);
+  }
+}

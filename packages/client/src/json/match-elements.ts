@@ -1,0 +1,84 @@
+/** Finds out which element of an array became which, after a function has filtered, sorted, extended or edited it. */
+import { isSame, type Snapshot } from "./snapshot.ts";
+
+/** Bounds the search among edited copies, which compares each with each. */
+const comparisonsMax = 4_000_000;
+
+/** Where an element of the new array came from. */
+export interface Match {
+  readonly origin: Snapshot;
+  /** True if the element may equally be a new one that replaces `origin`. */
+  readonly isGuess: boolean;
+}
+
+/** Returns the match of each element of `after`, or undefined for a new one. Returns nothing if there are too many edited copies. */
+export function matchElements(
+  before: readonly Snapshot[],
+  after: readonly Snapshot[],
+): (Match | undefined)[] | undefined {
+  const origins = findUncopied(before, after);
+  const taken = new Set(origins);
+  const candidates = new Set(before.filter((element) => !taken.has(element) && element.kind !== "scalar"));
+  if (candidates.size * origins.filter((origin) => origin === undefined).length > comparisonsMax) return undefined;
+
+  const matches = after.map((element, index) => {
+    const origin = origins[index];
+    if (origin !== undefined) return { origin, isGuess: false };
+    return matchCopy(element, { candidates, inPlace: before[index], isShorter: after.length < before.length });
+  });
+
+  // An element that has certainly become one of the new elements has not become another.
+  const edited = new Set(matches.map((match) => (match?.isGuess === false ? match.origin : undefined)));
+  return matches.map((match) => (match?.isGuess === true && edited.has(match.origin) ? undefined : match));
+}
+
+/** Matches the elements that are the same object, then those that are equal and in place, then those that are equal. */
+function findUncopied(before: readonly Snapshot[], after: readonly Snapshot[]): (Snapshot | undefined)[] {
+  const objects = new Map(before.filter(({ kind }) => kind !== "scalar").map((element) => [element.value, element]));
+  const origins = after.map(({ value }) => objects.get(value));
+
+  const taken = new Set(origins);
+  for (const [index, element] of before.entries()) {
+    if (origins[index] !== undefined || taken.has(element) || !isSame(element, after[index])) continue;
+    origins[index] = element;
+    taken.add(element);
+  }
+
+  // A copy among other edited copies may equal a neighbour by chance, as after adding 1 to each of a row of counters.
+  const moved = new Map<string, Snapshot[]>();
+  for (const element of before.filter((one) => !taken.has(one)).reverse()) {
+    const equals = moved.get(element.fingerprint) ?? [];
+    equals.push(element);
+    moved.set(element.fingerprint, equals);
+  }
+  const all = after.map((element, index) => origins[index] ?? moved.get(element.fingerprint)?.pop());
+  const mayBeChance = after.length === before.length && all.includes(undefined);
+  return all.map((origin, index) => (mayBeChance && origin?.kind !== "scalar" ? origins[index] : origin));
+}
+
+/** A copy counts as an edit of the element whose place it has, if it keeps one of its fields and resembles no other more. */
+function matchCopy(
+  element: Snapshot,
+  { candidates, inPlace, isShorter }: { candidates: Set<Snapshot>; inPlace: Snapshot | undefined; isShorter: boolean },
+): Match | undefined {
+  let rival: Snapshot | undefined;
+  let rivalCount = 0;
+  for (const candidate of candidates) {
+    const count = candidate === inPlace ? 0 : countEqualFields(element, candidate);
+    if (count <= rivalCount) continue;
+    rival = candidate;
+    rivalCount = count;
+  }
+
+  if (inPlace === undefined || !candidates.has(inPlace)) return rival && { origin: rival, isGuess: true };
+
+  const count = countEqualFields(element, inPlace);
+  const isEdit = count > rivalCount || (count > 0 && count === rivalCount && !isShorter);
+  return isEdit ? { origin: inPlace, isGuess: false } : { origin: rival ?? inPlace, isGuess: true };
+}
+
+function countEqualFields(one: Snapshot, other: Snapshot): number {
+  let count = 0;
+  for (const [name, field] of one.children) count += Number(isSame(field, other.children.get(name)));
+  return count;
+}

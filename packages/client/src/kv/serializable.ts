@@ -1,0 +1,38 @@
+/** Lets `JSON.stringify` write etcd's protobuf messages, whose 64-bit ids it would otherwise refuse. */
+import { isBytes, isRecord } from "../arguments/index.ts";
+
+const hiddenToJson: PropertyDescriptor = {
+  configurable: true,
+  writable: true,
+  value(this: object): object {
+    return fieldsAsJson(this);
+  },
+};
+
+/** Gives a message a `toJSON` that writes ids in decimal and bytes in Base64, and returns it. Its fields stay as they are. */
+export function serializable<Message>(message: Message): Message {
+  if (isRecord(message) && !("toJSON" in message)) Reflect.defineProperty(message, "toJSON", hiddenToJson);
+  return message;
+}
+
+/** Makes a message and every message within it serializable, and returns it. */
+export function deeplySerializable<Message>(message: Message): Message {
+  if (isRecord(message) || Array.isArray(message)) Object.values(message).forEach(deeplySerializable);
+  return serializable(message);
+}
+
+/** Returns bytes in the standard Base64 encoding. */
+export function base64Of(bytes: Uint8Array): string {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+}
+
+function fieldsAsJson(message: object): object {
+  return Object.fromEntries(Object.entries(message).map(([name, field]) => [name, asJson(field)]));
+}
+
+function asJson(value: unknown): unknown {
+  if (typeof value === "bigint") return String(value);
+  if (isBytes(value)) return base64Of(value);
+  if (Array.isArray(value)) return value.map(asJson);
+  return isRecord(value) ? fieldsAsJson(value) : value;
+}

@@ -1,0 +1,26 @@
+/**
+ * Explains a wait behind a key that is no waiter's. Every etcd client counts all keys below `NAME/` as the queue, so skipping
+ * such a key would make this client disagree with the others on who is first.
+ */
+import { grpcCodes } from "@etcd-ts/proto";
+import type { Entry } from "../kv/index.ts";
+import { EtcdError } from "../rpc/index.ts";
+
+/** Whether a key is not named after its lease, in hexadecimal or, as npm's `etcd3` does it, in decimal. */
+export function isForeign(name: string, { key, lease }: Entry): boolean {
+  return lease === 0n || (key !== `${name}/${lease.toString(16)}` && key !== `${name}/${lease}`);
+}
+
+/** Returns the explanation for a foreign key at the front of a queue. */
+export function describeForeign(name: string, { key }: Entry): string {
+  return (
+    `the lock or election ${JSON.stringify(name)} is blocked by the key ${JSON.stringify(key)}, ` +
+    "which is not one of its own: choose a name that no other keys start with"
+  );
+}
+
+/** Throws `failedPrecondition` if the key that holds a lock has no lease, and so would block it for ever. */
+export function refusePermanent(name: string, holder: Entry | undefined): void {
+  if (holder?.lease !== 0n) return;
+  throw new EtcdError({ grpc: grpcCodes.failedPrecondition, text: describeForeign(name, holder) });
+}
