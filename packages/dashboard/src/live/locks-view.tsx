@@ -15,7 +15,11 @@ type Owners = ReadonlyMap<string, Owner>;
 
 const columnsOf = (owners: Owners): readonly Column<LockReport>[] => [
   { name: "Lock or election", isWide: true, show: ({ name }) => <KeyText bytes={atob(name)} /> },
-  { name: "Held by", isWide: true, show: ({ holder }) => <Holder one={holder} owners={owners} /> },
+  {
+    name: "Held by",
+    isWide: true,
+    show: ({ holder }) => (holder.isForeign ? <Blocker one={holder} /> : <Holder one={holder} owners={owners} />),
+  },
   { name: "Revision", isFigure: true, show: ({ holder }) => formatCount(holder.createRevision) },
   { name: "Waiting", isWide: true, show: ({ waiting }) => <Waiting waiting={waiting} owners={owners} /> },
 ];
@@ -47,6 +51,17 @@ function Holder({ one: { key, lease, value }, owners }: { readonly one: LockKey;
           value: <ValueExcerpt name={atob(key)} value={atob(value)} />
         </div>
       )}
+    </>
+  );
+}
+
+function Blocker({ one: { key } }: { readonly one: LockKey }) {
+  return (
+    <>
+      nobody: blocked by the key{" "}
+      <a href={`#${placeOfKey(atob(key))}`}>
+        <KeyText bytes={atob(key)} />
+      </a>
     </>
   );
 }

@@ -239,11 +239,12 @@ function invalid(message: string): HttpResponse {
 }
 
 function lockReport({ name, queue }: Lock, excerptOf: (key: Uint8Array) => string | null): LockReport {
-  const shown = ({ key, lease, createRevision }: QueuedKey) => ({
+  const shown = ({ key, lease, createRevision, isForeign }: QueuedKey) => ({
     key: bytesToBase64(key),
     lease: formatId(BigInt.asUintN(64, lease)),
     createRevision,
     value: excerptOf(key),
+    ...(isForeign && { isForeign }),
   });
   const [holder, ...waiting] = queue.map(shown);
   return { name: bytesToBase64(name), holder: holder!, waiting };

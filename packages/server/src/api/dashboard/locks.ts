@@ -1,13 +1,20 @@
 /**
  * Locks and elections, found by the form of their keys: a client that holds one or waits for it has a key of the lock's name, a slash and the
  * own lease in hexadecimal. The key that was made first has the lock. That is how all clients of etcd do it.
+ *
+ * Clients wait for every earlier key below the name, whatever its form. So a foreign key, such as data, can block a lock.
  */
 
+import { prefixEnd } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
-import { keyBytes } from "../../lib/key-string.ts";
+import { keyBytes, keyString } from "../../lib/key-string.ts";
 
 /** Keys on leases that are looked at; a cluster with more shows some of its locks. */
 const keysMax = 50_000;
+
+/** Keys that are looked at in search of foreign ones: below one name, and in all. */
+const searchedPerLockMax = 5_000;
+const searchedMax = 20_000;
 
 /** The number of locks that are shown. */
 export const locksMax = 200;
@@ -17,6 +24,7 @@ export interface QueuedKey {
   readonly key: Uint8Array;
   readonly lease: bigint;
   readonly createRevision: number;
+  readonly isForeign?: true;
 }
 
 /** A lock by its name, with its queue: the holder is first. */
@@ -26,7 +34,41 @@ export interface Lock {
 }
 
 /** Returns the locks that are held now, those that most wait for first. */
-export function locksOf({ lessor, store }: FullMember): Lock[] {
+export function locksOf(member: FullMember): Lock[] {
+  let budget = searchedMax;
+
+  return queuesOf(member).map((lock) => {
+    const start = keyBytes(`${keyString(lock.name)}/`);
+    const count = member.store.countKeys({ start, end: prefixEnd(start) });
+    if (count === lock.queue.length) return lock;
+
+    const searchedCount = Math.min(count, searchedPerLockMax, budget);
+    budget -= searchedCount;
+    return withForeignHolder(member, { lock, start, searchedCount });
+  });
+}
+
+/** Puts the oldest key below the lock's name at the front of its queue, if that is a foreign key. */
+function withForeignHolder(
+  { lessor, store }: FullMember,
+  { lock, start, searchedCount }: { lock: Lock; start: Uint8Array; searchedCount: number },
+): Lock {
+  const interval = { start, end: prefixEnd(start) };
+  let holder = lock.queue[0]!;
+
+  for (let index = 0; index < searchedCount; index++) {
+    const key = store.keyAt(interval, index);
+    if (key === undefined) break;
+
+    const createRevision = store.newest(key)?.createRevision;
+    if (createRevision === undefined || createRevision >= holder.createRevision) continue;
+    holder = { key, lease: lessor.leaseOf(key) ?? 0n, createRevision, isForeign: true };
+  }
+
+  return holder.isForeign === true ? { ...lock, queue: [holder, ...lock.queue] } : lock;
+}
+
+function queuesOf({ lessor, store }: FullMember): Lock[] {
   const queues = new Map<string, QueuedKey[]>();
   let looked = 0;
   for (const [text, lease] of lessor.attached()) {

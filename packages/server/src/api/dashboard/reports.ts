@@ -199,6 +199,8 @@ export interface LockKey {
   readonly createRevision: number;
   /** The start of the key's value: in an election, what the candidate proclaims. `null` if the key is gone. */
   readonly value: string | null;
+  /** Set for a key that blocks the lock without being one of its own, such as data below its name. */
+  readonly isForeign?: true;
 }
 
 /** A lock or an election, in `api/locks`. */

@@ -66,6 +66,21 @@ test("locks are shown with their queues", async (t) => {
   );
 });
 
+test("a data key that is older than every waiter is shown as blocking the lock", async (t) => {
+  const { ask } = await serve(t);
+  await ask("/dashboard/api/v3/lease/grant", { ID: 7, TTL: 60 });
+  await put(ask, "jobs/old");
+  await ask("/dashboard/api/v3/kv/put?encoding=utf8", { key: "jobs/7", lease: 7 });
+  await put(ask, "jobs/new");
+
+  const [blocked] = (await ask("/dashboard/api/locks")).json;
+  assert.deepEqual([atob(blocked.holder.key), blocked.holder.isForeign, blocked.waiting.length], ["jobs/old", true, 1]);
+
+  await ask("/dashboard/api/v3/kv/deleterange?encoding=utf8", { key: "jobs/old" });
+  const [held] = (await ask("/dashboard/api/locks")).json;
+  assert.deepEqual([atob(held.holder.key), held.holder.isForeign, held.waiting], ["jobs/7", undefined, []]);
+});
+
 test("a search continues where its previous step ended", async (t) => {
   const { ask } = await serve(t);
   const keys = Array.from({ length: 250 }, (_, at) => btoa(`a/${1000 + at}/Web`));
