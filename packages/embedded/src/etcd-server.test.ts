@@ -139,3 +139,31 @@ test("advance expires leases on a cluster, without a change of leader", async ()
   }
   assert.equal(await termOf(), term);
 });
+
+test("the flag data-dir keeps the data on disk, as dataDir does", async (t) => {
+  const dataDir = await mkdtemp(join(tmpdir(), "etcd-embedded-"));
+  t.after(() => rm(dataDir, { recursive: true }));
+
+  await using first = await EtcdServer.start({ flags: { "data-dir": dataDir } });
+  await first.client().put("a", "1");
+  await first.stop();
+
+  await using second = await EtcdServer.start({ dataDir });
+  assert.equal(await valueAt(second.client(), "a"), "1");
+});
+
+test("options and flags without effect cause warnings", async () => {
+  const warnings: string[] = [];
+  const onWarning = (message: string) => warnings.push(message.replace(/:.*/, ""));
+  const options = { datadir: "x", flags: { name: "a", "wal-dir": "x" }, onWarning };
+
+  await using server = await EtcdServer.start(options);
+  server.client({ endpoints: "other.embedded" } as never);
+
+  assert.deepEqual(warnings, [
+    "EtcdServer ignores datadir",
+    "EtcdServer ignores the flag wal-dir",
+    "client() ignores endpoints",
+  ]);
+  await assert.rejects(EtcdServer.start("data" as never), TypeError);
+});

@@ -3,6 +3,8 @@
  * handlers, logs only through the `log` option, and shares no state with other servers in the process.
  */
 import type { EtcdClient } from "@etcd-ts/client";
+import { checkOptions } from "./check-options.ts";
+import type { ClusterMember } from "./cluster-member.ts";
 import { embeddedCluster } from "./cluster-options.ts";
 import { MemberGroup } from "./member-group.ts";
 import { memberOptionsOf } from "./member-options.ts";
@@ -21,17 +23,29 @@ export class EtcdServer implements AsyncDisposable {
 
   /** Starts a single-member server. Resolves when it is ready to serve requests. */
   static async start(options: EtcdServerOptions = {}): Promise<EtcdServer> {
-    return new EtcdServer(await MemberGroup.start([memberOptionsOf(options)]));
+    const checked = checkOptions(options, { isCluster: false });
+    return new EtcdServer(await MemberGroup.start([memberOptionsOf(checked)]));
   }
 
   /** Starts a cluster of `size` members (1 to 9) that communicate in memory. Each gets its own subdirectory of `dataDir`. */
   static async startCluster(size: number, options: EtcdServerOptions = {}): Promise<EtcdServer> {
-    return new EtcdServer(await MemberGroup.start(embeddedCluster(size, options).map(memberOptionsOf)));
+    const checked = checkOptions(options, { isCluster: true });
+    return new EtcdServer(await MemberGroup.start(embeddedCluster(size, checked).map(memberOptionsOf)));
   }
 
   /** Client URLs for other processes, such as `http://127.0.0.1:41873`. Empty unless the `listen` option is set. */
   get urls(): string[] {
     return this.#members.urls;
+  }
+
+  /** The members, each of which a test can stop, restart and isolate. */
+  get members(): readonly ClusterMember[] {
+    return this.#members.handles;
+  }
+
+  /** The member that leads a quorum; undefined during an election or without a quorum. */
+  get leader(): ClusterMember | undefined {
+    return this.#members.leader;
   }
 
   /** Returns a client that connects in memory, without a socket. Stopping the server closes it. */

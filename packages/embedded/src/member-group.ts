@@ -1,18 +1,18 @@
 /** The members of one in-process cluster, together with their in-memory clients. Stopping the group stops all of them. */
 import { type ClientPorts, type ClockJumps, EtcdClient, type Target } from "@etcd-ts/client";
 import type { EmbeddedMember, EmbeddedOptions, EmbeddedWorld } from "@etcd-ts/server";
+import { ClusterFaults } from "./cluster-faults.ts";
+import type { ClusterMember } from "./cluster-member.ts";
+import { RestartableMember } from "./restartable-member.ts";
 import type { LocalClientOptions } from "./server-options.ts";
-
-/** A running member and the options that it, and any clone of it, is started with. */
-interface Started {
-  readonly options: EmbeddedOptions;
-  readonly running: EmbeddedMember;
-}
 
 /** Starts, clones and stops the members of an embedded cluster, and creates their clients. */
 export class MemberGroup {
+  /** The public handles of the members, in member order. */
+  readonly handles: readonly ClusterMember[];
   readonly #world: EmbeddedWorld;
-  readonly #members: readonly Started[];
+  readonly #faults: ClusterFaults;
+  readonly #members: readonly RestartableMember[];
   readonly #clients = new Set<EtcdClient>();
   readonly #jumpListeners = new Set<(byMs: number) => Promise<void>>();
   readonly #clockJumps: ClockJumps = {
@@ -22,9 +22,11 @@ export class MemberGroup {
     },
   };
 
-  private constructor(world: EmbeddedWorld, members: readonly Started[]) {
+  private constructor(world: EmbeddedWorld, members: readonly RestartableMember[]) {
     this.#world = world;
     this.#members = members;
+    this.#faults = new ClusterFaults(world, members);
+    this.handles = members.map((member) => this.#handleOf(member));
   }
 
   /** Starts all members concurrently. If one fails to start, stops the others and rejects. */
@@ -32,37 +34,52 @@ export class MemberGroup {
     // Imported lazily, so that programs which only use the client do not load the server.
     const { EmbeddedWorld, startEmbedded } = await import("@etcd-ts/server");
     const world = new EmbeddedWorld();
-    const outcomes = await Promise.allSettled(all.map((options) => startEmbedded(world, options)));
-    const running = outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : []));
-    const failed = outcomes.find((outcome) => outcome.status === "rejected");
-    if (failed !== undefined) {
-      await Promise.all(running.map((member) => member.stop()));
+    const members = all.map((options) => new RestartableMember(options, (each) => startEmbedded(world, each)));
+
+    try {
+      await Promise.all(members.map((member) => member.start()));
+    } catch (error) {
+      await Promise.all(members.map((member) => member.stop()));
       world.clock.end();
-      throw failed.reason;
+      throw error;
     }
-    return new MemberGroup(
-      world,
-      running.map((member, at) => ({ options: all[at]!, running: member })),
-    );
+    return new MemberGroup(world, members);
+  }
+
+  /** The handle of the member that leads a quorum, if there is one. */
+  get leader(): ClusterMember | undefined {
+    const { leader } = this.#faults;
+    return leader && this.handles[this.#members.indexOf(leader)];
   }
 
   /** The client URLs that the members listen on, in member order. */
   get urls(): string[] {
-    return this.#members.flatMap(({ running }) => running.urls);
+    return this.#members.flatMap(({ latest }) => latest.urls);
   }
 
   /** Returns a client that connects in memory. Stopping the group closes it. */
-  client(options: LocalClientOptions = {}): EtcdClient {
-    const endpoints = this.#members.flatMap(({ running }) => running.member.options.advertiseClientUrls.slice(0, 1));
+  client(options: LocalClientOptions = {}, members = this.#members): EtcdClient {
+    const onWarning = options?.onWarning ?? members[0]?.options.warn;
+    for (const name of ["endpoints", "tls", "ports"]) {
+      if (Reflect.get(Object(options), name) !== undefined)
+        onWarning?.(`client() ignores ${name}: it connects in memory`);
+    }
+
+    const endpoints = members.flatMap(({ latest }) => latest.member.options.advertiseClientUrls.slice(0, 1));
     const transport: ClientPorts["transport"] = { connect: async (target) => this.#memberAt(target).connect() };
-    const client = new EtcdClient({ ...options, endpoints, ports: { transport, clockJumps: this.#clockJumps } });
+    const client = new EtcdClient({
+      ...options,
+      ...(onWarning && { onWarning }),
+      endpoints,
+      ports: { transport, clockJumps: this.#clockJumps },
+    });
     this.#clients.add(client);
     return client;
   }
 
   /** Starts an independent group with a copy of the current data. Members that listen get free ports. */
   async clone(): Promise<MemberGroup> {
-    const copies = this.#members.map(({ options, running }) => ({ ...options, data: running.copyData() }));
+    const copies = this.#members.map((member) => ({ ...member.options, data: member.copyData() }));
     if (copies.some(({ data }) => data === undefined))
       throw new Error("only servers whose data is in memory can be cloned: start this one without dataDir");
     return MemberGroup.start(
@@ -74,27 +91,47 @@ export class MemberGroup {
   async advance(byMs: number): Promise<void> {
     await this.#world.leap(
       byMs,
-      this.#members.map(({ running }) => running.member),
+      this.#members.map(({ latest }) => latest.member),
     );
     await Promise.all([...this.#jumpListeners].map((listener) => listener(byMs)));
   }
 
   /** Closes all clients, stops the members, and cancels their timers. */
   async stop(): Promise<void> {
+    this.#faults.close();
+
     const closing = [...this.#clients].map((client) => client.close());
     this.#clients.clear();
     await Promise.all(closing);
-    await Promise.all(this.#members.map(({ running }) => running.stop()));
+    await Promise.all(this.#members.map((member) => member.stop()));
     this.#world.clock.end();
+  }
+
+  #handleOf(member: RestartableMember): ClusterMember {
+    const faults = this.#faults;
+
+    return {
+      name: member.latest.member.options.name,
+      urls: member.latest.urls,
+      get isRunning() {
+        return member.isRunning;
+      },
+      client: (clientOptions) => this.client(clientOptions, [member]),
+      stop: () => faults.stop(member),
+      restart: () => faults.restart(member),
+      isolate: () => faults.setIsolated(member, true),
+      reconnect: () => faults.setIsolated(member, false),
+    };
   }
 
   /** Finds a member by any of its listen or advertised client URLs. */
   #memberAt({ url }: Target): EmbeddedMember {
     const found = this.#members.find(
-      ({ running }) => running.urls.includes(url) || running.member.options.advertiseClientUrls.includes(url),
+      ({ latest }) => latest.urls.includes(url) || latest.member.options.advertiseClientUrls.includes(url),
     );
     if (found === undefined) throw new Error(`no member of this process is at ${url}`);
-    return found.running;
+    if (!found.isRunning) throw new Error(`the member at ${url} is stopped`);
+    return found.latest;
   }
 }
 

@@ -3,8 +3,15 @@ import type { EmbeddedOptions } from "@etcd-ts/server";
 import type { EtcdServerOptions, LogEntry } from "./server-options.ts";
 
 /** Returns the member options for the given server options. */
-export function memberOptionsOf({ dataDir, listen, flags, log, onFailure }: EtcdServerOptions): EmbeddedOptions {
-  return { dataDir, flags, listen: addressOf(listen), log: log && loggerOf(log), onFatal: onFailure };
+export function memberOptionsOf({
+  dataDir,
+  listen,
+  flags,
+  log,
+  onFailure,
+  onWarning,
+}: EtcdServerOptions): EmbeddedOptions {
+  return { dataDir, flags, listen: addressOf(listen), log: log && loggerOf(log), onFatal: onFailure, warn: onWarning };
 }
 
 function addressOf(listen: EtcdServerOptions["listen"]): string | undefined {

@@ -11,7 +11,7 @@ export interface LogEntry {
 
 /** Options of an embedded server. By default it starts empty, stores its data in memory, and opens no port. */
 export interface EtcdServerOptions {
-  /** Data directory, created if it does not exist. Default: the data is stored in memory. */
+  /** Data directory, created if it does not exist. The start fails if another server still uses it after 10 s. Default: the data is stored in memory. */
   readonly dataDir?: string;
   /** Listens for clients on TCP: `true` for a free port on 127.0.0.1, a port number on 127.0.0.1, or `host:port`. */
   readonly listen?: boolean | number | string;
@@ -21,6 +21,8 @@ export interface EtcdServerOptions {
   readonly log?: (entry: LogEntry) => void;
   /** Called on a fatal error, such as a full disk. The server serves no more requests afterwards. */
   readonly onFailure?: (error: Error) => void;
+  /** Called for an option without effect or a busy `dataDir`, and by the clients from `client()`. Default: `process.emitWarning`. */
+  readonly onWarning?: (message: string) => void;
 }
 
 /** Options of a client that connects to an embedded server in memory. */

@@ -29,3 +29,7 @@ test("the tests of the second example pass", (t) => {
   assert.match(report, /\b(pass) 2\b/);
   assert.match(report, /\bfail 0\b/);
 });
+
+test("the failover example reads at the old leader what was written without it", (t) => {
+  assert.equal(runExample(2, freshDirectory(t)), "hello\n");
+});

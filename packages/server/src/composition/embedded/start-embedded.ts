@@ -8,7 +8,6 @@ import {
   LeapingClock,
   MemoryNetwork,
   NodeClock,
-  NodeDisk,
   NodeRandom,
   PromMetrics,
   parseYaml,
@@ -25,6 +24,7 @@ import { type LogFields, type Logger, type PeerNetwork, silentLogger } from "../
 import type { AdjustableLogger } from "../client/ops-options.ts";
 import type { PeerSide } from "../peer/peer-server.ts";
 import { type RunningServer, startServer } from "../process/start-server.ts";
+import { LockTimeoutDisk } from "./lock-timeout-disk.ts";
 
 /** Polling interval while waiting for leases that expired in a `leap` to be revoked through the Raft log. */
 const lookEveryMs = 1;
@@ -71,6 +71,14 @@ export interface EmbeddedOptions {
   readonly dataDir?: string | undefined;
   /** Initial in-memory data. It is copied, not modified. */
   readonly data?: MemoryData | undefined;
+  /** The `urls` of this member before a restart. It listens on their ports in place of free ones. */
+  readonly earlierUrls?: readonly string[] | undefined;
+  /** Cancels a start that waits for a quorum. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called when the in-memory store is opened, with a function that copies the data even if the start fails. */
+  readonly onOpen?: ((copyData: EmbeddedMember["copyData"]) => void) | undefined;
+  /** Called when the start has to wait for the data directory. */
+  readonly warn?: ((message: string) => void) | undefined;
   readonly log?: Logger | undefined;
   /** Called on a fatal error, after which the member no longer serves requests. */
   readonly onFatal?: ((error: Error) => void) | undefined;
@@ -99,27 +107,32 @@ const segmentSizeBytes = 250_000;
  * unavailable.
  */
 export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptions): Promise<EmbeddedMember> {
-  const { dataDir, data, log = silentLogger } = options;
+  const { dataDir, data, warn, log = silentLogger } = options;
   const { clock, random } = world;
   const config = configOf(options);
+  const cancelled = rejectOnAbort(options.signal);
   const isRead =
     config.listenClientUrls.length + config.listenClientHttpUrls.length + config.listenMetricsUrls.length > 0;
   const metrics = isRead ? new PromMetrics({ process: false }) : unreadMetrics;
+
   let store: RamBackend | undefined;
   const disk = data?.disk.copy() ?? new RamDisk();
+  const copyData = () => store && { disk: disk.copy(), store: store.durable.copy() };
   const inMemory = {
     openBackend: () => {
       store = new RamBackend(data?.store);
+      options.onOpen?.(copyData);
       return store;
     },
     walTuning: { segmentSizeBytes },
   };
+
   const server: RunningServer = await startServer({
-    config,
+    config: onEarlierPorts(config, options.earlierUrls),
     ports: {
       clock,
       random,
-      disk: dataDir === undefined ? disk : new NodeDisk({ syncs: !config.unsafeNoFsync }),
+      disk: dataDir === undefined ? disk : new LockTimeoutDisk(dataDir, { clock, warn, syncs: !config.unsafeNoFsync }),
       log,
       metrics,
     },
@@ -127,6 +140,7 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
     metrics,
     place: {
       peers: peersIn(world),
+      cancelled,
       connectionClock: world.connectionClock,
       ...(dataDir === undefined ? inMemory : {}),
     },
@@ -134,9 +148,16 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
     onFatal: (error) => options.onFatal?.(error),
     onRemoved: () => void server.stop(0),
   });
+
   const urls = server.clientAddresses.map((address, at) => `${config.listenClientUrls[at]!.scheme}://${address}`);
   // Clients use the URLs in the member list, and an ephemeral port is known only now.
-  if (config.listenClientUrls.some(({ port }) => Number(port) === 0)) await server.member.published(urls);
+  if (config.listenClientUrls.some(({ port }) => Number(port) === 0)) {
+    await Promise.race([server.member.published(urls), cancelled]).catch(async (error: unknown) => {
+      await server.stop(0);
+      throw error;
+    });
+  }
+
   return {
     member: server.member,
     urls,
@@ -145,7 +166,7 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
       server.accept(far);
       return near;
     },
-    copyData: () => store && { disk: disk.copy(), store: store.durable.copy() },
+    copyData,
     stop: () => server.stop(stopGraceMs),
   };
 }
@@ -153,6 +174,24 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
 /** Returns the advertised URLs of an embedded member. Their host names are never resolved through DNS. */
 export function embeddedUrls(name: string): { readonly peer: string; readonly client: string } {
   return { peer: `http://${name}.embedded:2380`, client: `http://${name}.embedded:2379` };
+}
+
+function rejectOnAbort(signal: AbortSignal | undefined): Promise<never> {
+  signal?.throwIfAborted();
+
+  const aborted = new Promise<never>((_resolve, reject) => {
+    signal?.addEventListener("abort", () => reject(signal.reason));
+  });
+  aborted.catch(() => {});
+  return aborted;
+}
+
+function onEarlierPorts(config: ServerConfig, earlierUrls: readonly string[] = []): ServerConfig {
+  const listenClientUrls = config.listenClientUrls.map((url, index) => {
+    const port = /:(\d+)$/.exec(earlierUrls[index] ?? "")?.[1];
+    return port === undefined ? url : { ...url, port };
+  });
+  return { ...config, listenClientUrls };
 }
 
 function configOf({ flags = {}, listen, dataDir = dirInMemory }: EmbeddedOptions): ServerConfig {

@@ -61,6 +61,8 @@ export interface ServerPlace {
   readonly walTuning?: MemberOptions["walTuning"];
   /** The clock for client connections, which may differ from the member's. */
   readonly connectionClock: Clock;
+  /** Rejects to cancel a start that waits for a quorum. */
+  readonly cancelled?: Promise<never>;
 }
 
 /** A server that serves clients until it is stopped. */
@@ -139,7 +141,8 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
     const { reportedVersion: serverVersion, features } = config;
     const versions = { serverVersion, runtimeVersion: parts.runtime, features };
     declareVersionMetrics(metrics, { ...versions, memberId: member.memberId });
-    await Promise.race([member.published(), removal.asError(member), listeners.openWhenIsolated()]);
+    const cancellations = parts.place?.cancelled === undefined ? [] : [parts.place.cancelled];
+    await Promise.race([member.published(), removal.asError(member), listeners.openWhenIsolated(), ...cancellations]);
     await recordLegacyMachine(member, { config, ...ports });
     const release = options.version;
     peers.showPages(

@@ -1,0 +1,88 @@
+/** One embedded member across its restarts, which keep its data and its ports. */
+import type { EmbeddedMember, EmbeddedOptions } from "@etcd-ts/server";
+
+type Start = (options: EmbeddedOptions) => Promise<EmbeddedMember>;
+
+/** Starts and stops one member. The steps run in the order of the calls, and a stop cancels a start that waits for a quorum. */
+export class RestartableMember {
+  /** The options of the first start, and of any clone. */
+  readonly options: EmbeddedOptions;
+  readonly #start: Start;
+  #latest: EmbeddedMember | undefined;
+  #isUp = false;
+  /** Copies the in-memory data of the last start. Even one that failed may have voted and acknowledged entries. */
+  #copyData: EmbeddedMember["copyData"] | undefined;
+  /** Cancels the start that is under way, if there is one. */
+  #starting: AbortController | undefined;
+  #queue: Promise<unknown> = Promise.resolve();
+
+  constructor(options: EmbeddedOptions, start: Start) {
+    this.options = options;
+    this.#start = start;
+  }
+
+  /** The current run of the member, or the last one if it is stopped. */
+  get latest(): EmbeddedMember {
+    if (this.#latest === undefined) throw new Error("the member has never started");
+    return this.#latest;
+  }
+
+  /** Whether the member accepts clients, with or without a leader. */
+  get isRunning(): boolean {
+    return this.#isUp && !this.latest.member.lifetime.isOver;
+  }
+
+  /** Whether a start is under way. */
+  get isStarting(): boolean {
+    return this.#starting !== undefined;
+  }
+
+  /** Returns a copy of the member's data; undefined if it uses a data directory. */
+  copyData(): EmbeddedOptions["data"] {
+    return this.#copyData?.();
+  }
+
+  /** Starts a member for which `stop` has been called, or a new one. Resolves when it serves clients, or the start is cancelled. */
+  start(): Promise<void> {
+    const starting = new AbortController();
+    const { signal } = starting;
+    this.#starting = starting;
+
+    return this.#enqueue(async () => {
+      try {
+        this.#latest = await this.#start({
+          ...this.options,
+          data: this.copyData() ?? this.options.data,
+          earlierUrls: this.#latest?.urls,
+          signal,
+          onOpen: (copyData) => {
+            this.#copyData = copyData;
+          },
+        });
+        this.#isUp = true;
+      } catch (error) {
+        if (!signal.aborted) throw error;
+      } finally {
+        if (this.#starting === starting) this.#starting = undefined;
+      }
+    });
+  }
+
+  /** Stops the member, if it runs or starts. */
+  stop(): Promise<void> {
+    this.#starting?.abort();
+    this.#starting = undefined;
+
+    return this.#enqueue(async () => {
+      if (!this.#isUp) return;
+      this.#isUp = false;
+      await this.latest.stop();
+    });
+  }
+
+  #enqueue(step: () => Promise<void>): Promise<void> {
+    const done = this.#queue.then(step);
+    this.#queue = done.catch(() => {});
+    return done;
+  }
+}
