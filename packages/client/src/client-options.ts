@@ -37,7 +37,10 @@ export interface EtcdClientOptions {
   readonly keepaliveIntervalMs?: number;
   /** Timeout of a keepalive ping, after which the connection is closed. Default: 5 s; 0 disables it. */
   readonly keepaliveTimeoutMs?: number;
-  /** Called once for each likely mistake, such as an option that has no effect. Default: `process.emitWarning`. */
+  /**
+   * Called once for each likely mistake, such as an option that has no effect, and for a failed release of a lock. By default,
+   * only the mistakes are reported, with `process.emitWarning`.
+   */
   readonly onWarning?: (message: string) => void;
   /** Replaces the clock, the random source or the transport, for example to reach a member in the same process. */
   readonly ports?: Partial<ClientPorts>;

@@ -123,7 +123,7 @@ function createCaller(given: EtcdClientOptions): Caller {
   const options = checkClientOptions(given);
   const { endpoints, tls, ports } = options;
 
-  const warnings = new Warnings(options.onWarning ?? emitWarning);
+  const warnings = new Warnings(options.onWarning ?? emitWarning, { wantsNotices: options.onWarning !== undefined });
   warnings.warn(...unusedClientOptions(given));
 
   const settings = {

@@ -80,7 +80,7 @@ export class KeyClient extends KeyValues {
 
   /**
    * Runs code while holding a lock, and releases it afterwards. Once `run` has started, the result or error is always its own:
-   * if the release fails, the client warns and the lock expires with its TTL.
+   * if the release fails, the client calls `onWarning` and the lock expires with its TTL.
    */
   async withLock<Result>(name: string, run: (lock: Lock) => Promise<Result>, options?: LockOptions): Promise<Result> {
     checkFunction(run, "run");

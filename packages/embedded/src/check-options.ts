@@ -4,7 +4,7 @@ import type { EtcdServerOptions } from "./server-options.ts";
 
 const optionNames = ["dataDir", "listen", "flags", "log", "onFailure", "onWarning"];
 
-/** Returns the options with their defaults, and warns of those without effect. Throws a TypeError unless they are an object. */
+/** Returns the options in their canonical form, and warns of those without effect. Throws a TypeError unless they are an object. */
 export function checkOptions(given: EtcdServerOptions, { isCluster }: { isCluster: boolean }): EtcdServerOptions {
   if (typeof given !== "object" || given === null) {
     throw new TypeError(`options must be an object such as { dataDir }, not ${String(given)}`);
@@ -13,7 +13,7 @@ export function checkOptions(given: EtcdServerOptions, { isCluster }: { isCluste
   // The flag alone would name a directory of the in-memory disk, whose data ends with the process.
   const { "data-dir": dataDir = given.dataDir, ...flags } = given.flags ?? {};
   const onWarning = given.onWarning ?? emitWarning;
-  const options = { ...given, flags, onWarning, ...(dataDir ? { dataDir: String(dataDir) } : {}) };
+  const options = { ...given, flags, ...(dataDir ? { dataDir: String(dataDir) } : {}) };
 
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined || optionNames.includes(name)) continue;

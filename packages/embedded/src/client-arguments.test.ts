@@ -134,3 +134,14 @@ test("transact runs again if its own revision is compacted, and passes on any ot
     { code: "compacted" },
   );
 });
+
+test("a failed release is no mistake, and causes no process warning", async (t) => {
+  const { mock } = t.mock.method(process, "emitWarning", () => {});
+  await using server = await EtcdServer.start({ flags: { "bcrypt-cost": 4 } });
+  const client = server.client();
+  await client.access.addUser("root", { password: "secret" });
+  await client.access.grantRole("root", { role: "root" });
+
+  await client.withLock("a", () => client.access.enable());
+  assert.equal(mock.callCount(), 0);
+});

@@ -1,6 +1,7 @@
 /** The members of one in-process cluster, together with their in-memory clients. Stopping the group stops all of them. */
 import { type ClientPorts, type ClockJumps, EtcdClient, type Target } from "@etcd-ts/client";
 import type { EmbeddedMember, EmbeddedOptions, EmbeddedWorld } from "@etcd-ts/server";
+import { emitWarning } from "./adapters/index.ts";
 import { ClusterFaults } from "./cluster-faults.ts";
 import type { ClusterMember } from "./cluster-member.ts";
 import { RestartableMember } from "./restartable-member.ts";
@@ -60,9 +61,9 @@ export class MemberGroup {
   /** Returns a client that connects in memory. Stopping the group closes it. */
   client(options: LocalClientOptions = {}, members = this.#members): EtcdClient {
     const onWarning = options?.onWarning ?? members[0]?.options.warn;
+    const warn = onWarning ?? emitWarning;
     for (const name of ["endpoints", "tls", "ports"]) {
-      if (Reflect.get(Object(options), name) !== undefined)
-        onWarning?.(`client() ignores ${name}: it connects in memory`);
+      if (Reflect.get(Object(options), name) !== undefined) warn(`client() ignores ${name}: it connects in memory`);
     }
 
     const endpoints = members.flatMap(({ latest }) => latest.member.options.advertiseClientUrls.slice(0, 1));

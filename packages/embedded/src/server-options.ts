@@ -21,7 +21,7 @@ export interface EtcdServerOptions {
   readonly log?: (entry: LogEntry) => void;
   /** Called on a fatal error, such as a full disk. The server serves no more requests afterwards. */
   readonly onFailure?: (error: Error) => void;
-  /** Called for an option without effect or a busy `dataDir`, and by the clients from `client()`. Default: `process.emitWarning`. */
+  /** As the client's `onWarning`, for the server and the clients from `client()`. Also called during a wait for `dataDir`. */
   readonly onWarning?: (message: string) => void;
 }
 

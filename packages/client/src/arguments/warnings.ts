@@ -22,10 +22,17 @@ export function unusedOptions(options: unknown, { call, uses }: Usage): string[]
 /** Passes each distinct warning of a client to a listener, once. */
 export class Warnings {
   readonly #listener: (message: string) => void;
+  readonly #wantsNotices: boolean;
   readonly #reported = new Set<string>();
 
-  constructor(listener: (message: string) => void) {
+  constructor(listener: (message: string) => void, { wantsNotices }: { readonly wantsNotices: boolean }) {
     this.#listener = listener;
+    this.#wantsNotices = wantsNotices;
+  }
+
+  /** Reports something that needs no action, or that an error will explain. Only a program's own listener gets it. */
+  notice(message: string): void {
+    if (this.#wantsNotices) this.warn(message);
   }
 
   /** Reports those messages that are new. If the listener throws, that is an unhandled rejection and fails no call. */

@@ -140,12 +140,12 @@ export class LeaseKeeper implements LeaseKeeping {
     return this.awaitCleanup(this.revoke(lease));
   }
 
-  /** Waits a limited time for a revocation, which then continues in the background. A failure is only a warning. */
+  /** Waits a limited time for a revocation, which then continues in the background. A failure is only a notice. */
   awaitCleanup(revocation: Promise<void>): Promise<void> {
     const { ports, warnings } = this.#caller;
     const ended = revocation.catch((error: Error) => {
       if (this.#caller.isClosed) return;
-      warnings.warn(`failed to revoke a lease, so its lock or keys may remain until its TTL ends: ${error.message}`);
+      warnings.notice(`failed to revoke a lease, so its lock or keys may remain until its TTL ends: ${error.message}`);
     });
 
     return new Promise((resolve) => {

@@ -71,7 +71,7 @@ export class Lease {
     return { id: String(this.id), ttlSeconds: this.ttlSeconds };
   }
 
-  /** Revokes the lease. A failure is only a warning, so that it cannot replace the outcome of the block. */
+  /** Revokes the lease. A failure goes only to `onWarning`, so that it cannot replace the outcome of the block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.isHeld ? this.#keeping.dispose(this) : Promise.resolve();
   }

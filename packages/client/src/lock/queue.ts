@@ -151,8 +151,9 @@ async function enter(
   if (revision === undefined) throw errorOf("mutexSessionExpired");
 
   const [holder] = done.results[1].entries;
-  checkHolder(caller, { name, holder, deadline });
-  return { key, revision, isFirst: holder?.createRevision === revision };
+  const isFirst = holder?.createRevision === revision;
+  if (!isFirst) checkHolder(caller, { name, holder, deadline });
+  return { key, revision, isFirst };
 }
 
 function readHolder(name: string): Operation<Page> {
@@ -167,7 +168,10 @@ function checkHolder(
   refusePermanent(name, holder);
 
   deadline.obstacle = holder !== undefined && isForeign(name, holder) ? describeForeign(name, holder) : undefined;
-  if (deadline.obstacle !== undefined) warnings.warn(deadline.obstacle);
+  if (deadline.obstacle === undefined) return;
+
+  if (deadline.callOptions.timeoutMs !== undefined) warnings.notice(deadline.obstacle);
+  else warnings.warn(deadline.obstacle);
 }
 
 /** Resolves when no earlier key is left, in a revision in which our own key still exists. */

@@ -141,8 +141,12 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
     const { reportedVersion: serverVersion, features } = config;
     const versions = { serverVersion, runtimeVersion: parts.runtime, features };
     declareVersionMetrics(metrics, { ...versions, memberId: member.memberId });
-    const cancellations = parts.place?.cancelled === undefined ? [] : [parts.place.cancelled];
-    await Promise.race([member.published(), removal.asError(member), listeners.openWhenIsolated(), ...cancellations]);
+    await Promise.race([
+      member.published(),
+      removal.asError(member),
+      listeners.openWhenIsolated(),
+      cancellationOf(parts),
+    ]);
     await recordLegacyMachine(member, { config, ...ports });
     const release = options.version;
     peers.showPages(
@@ -165,6 +169,11 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   for (const [i, address] of clients.addresses.entries()) logServing(log, config.listenClientUrls[i]!, address);
   log.info("ready to serve client requests", { "client-urls": clients.addresses });
   return { member, clientAddresses: clients.addresses, accept: (stream) => clients.accept(stream), stop };
+}
+
+/** Rejects when an embedded member's start is cancelled; stays pending otherwise. */
+function cancellationOf({ place }: ServerParts): Promise<never> {
+  return place?.cancelled ?? new Promise(() => {});
 }
 
 /** Derives the member's options from the configuration, including the version it reports to peers. */
