@@ -141,12 +141,7 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
     const { reportedVersion: serverVersion, features } = config;
     const versions = { serverVersion, runtimeVersion: parts.runtime, features };
     declareVersionMetrics(metrics, { ...versions, memberId: member.memberId });
-    await Promise.race([
-      member.published(),
-      removal.asError(member),
-      listeners.openWhenIsolated(),
-      cancellationOf(parts),
-    ]);
+    await Promise.race([publish(member, parts), removal.asError(member), listeners.openWhenIsolated()]);
     await recordLegacyMachine(member, { config, ...ports });
     const release = options.version;
     peers.showPages(
@@ -171,9 +166,10 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   return { member, clientAddresses: clients.addresses, accept: (stream) => clients.accept(stream), stop };
 }
 
-/** Rejects when an embedded member's start is cancelled; stays pending otherwise. */
-function cancellationOf({ place }: ServerParts): Promise<never> {
-  return place?.cancelled ?? new Promise(() => {});
+/** Publishes the member's attributes, which needs a quorum. Rejects if an embedded member's start is cancelled first. */
+function publish(member: FullMember, { place }: ServerParts): Promise<void> {
+  const published = member.published();
+  return place?.cancelled === undefined ? published : Promise.race([published, place.cancelled]);
 }
 
 /** Derives the member's options from the configuration, including the version it reports to peers. */
