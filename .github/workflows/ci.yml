@@ -9,9 +9,25 @@ permissions:
   contents: read
 
 jobs:
-  ci:
+  stages:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+      - id: list
+        run: echo "names=$(.ci/run --list | jq -cnR '[inputs]')" >> "$GITHUB_OUTPUT"
+
+  stage:
+    name: ${{ matrix.stage }}
+    needs: stages
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: ${{ fromJSON(needs.stages.outputs.names) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
     # .ci/run installs Debian's packages, and needs network namespaces and mounts.
     container:
       image: node:20.19-bookworm
@@ -23,4 +39,12 @@ jobs:
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      - run: .ci/run "$STAGE"
+        env:
+          STAGE: ${{ matrix.stage }}
+          ETCD_TS_ARTIFACTS: /tmp/artifacts
+      - if: failure() || cancelled()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.stage }}
+          path: /tmp/artifacts

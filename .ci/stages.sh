@@ -1,0 +1,141 @@
+# shellcheck shell=bash disable=SC2034
+# The stages of .ci/run: their order, their tools and their steps. The long suites run a sample.
+
+# Phases run one after the other. Each is the number of stages that may run at once, and then its stages, longest first.
+phases=(
+  "1 test"
+  # These need CPU time and have no real-time deadline. No other stage shares the machine with them.
+  "2 simulation lint faults traces"
+  # These run several processes or checks at once by themselves.
+  "1 integration node-lts upgrade"
+  # These mostly wait, with generous timeouts.
+  "2 clients journal deploy conformance backup dashboard installed"
+  # These check latencies and lease renewals, so each has the machine to itself.
+  "1 chaos witness self-management crash abuse"
+)
+
+# The tools of each stage, as .ci/tools.sh names them.
+declare -A needs=(
+  [abuse]="node-lts"
+  [backup]="curl etcd etcdctl kube-apiserver openssl rclone"
+  [chaos]="etcd etcdctl ip pgbouncer postgresql"
+  [clients]="curl etcd etcdctl openssl patroni postgresql python3-etcd python3-etcd3"
+  [conformance]="curl ip openssl"
+  [dashboard]="chromium openssl"
+  [deploy]="curl docker-compose helm ip kube-apiserver openssl postgresql promtool rclone systemd-analyze"
+  [faults]="strace"
+  [integration]="curl etcd etcdctl logrotate nghttp openssl python3-grpc strace"
+  [journal]="curl etcd etcdctl kube-apiserver openssl pgbouncer postgresql"
+  [node-lts]="curl etcdctl node-lts openssl"
+  [self-management]="openssl"
+  [simulation]="cc spin"
+  [upgrade]="node-lts openssl postgresql"
+  [witness]="etcd ip kube-apiserver minio openssl rclone"
+)
+
+suite() { npm run --silent suite -- "$@"; }
+tests() { node scripts/test.mjs "$@"; }
+on_lts() { PATH="${ETCD_TS_NODE_LTS%/*}:$PATH" "$@"; }
+with_threads() { ETCD_IO_THREADS=2 on_lts "$@"; }
+
+stage_test() {
+  step npm test --silent
+}
+
+stage_simulation() {
+  step tests --kind simulation
+  step suite sim --seed 1 --seeds 12
+  step suite sim --operator --seeds 40
+  step suite sim --joining --seeds 60
+  step suite sim --witness-model --quick
+}
+
+stage_lint() {
+  step npm run --silent lint
+  step npm run --silent api -- --check
+}
+
+stage_faults() {
+  step suite faults --every 11
+}
+
+# The Raft traces derive from the test files of etcd's Raft library, so they are not in this repository.
+stage_traces() {
+  local traces="${ETCD_TS_SHARED:-../shared}/conformance/raft"
+  if [ -d "$traces" ]; then
+    step suite traces "$traces"
+  else
+    did_not_run "there are no Raft traces in $traces"
+  fi
+}
+
+stage_integration() {
+  step tests --kind integration
+}
+
+# The other stages use the machine's Node. This one runs the tests that depend most on the runtime on the active LTS.
+stage_node_lts() {
+  step on_lts tests wire/src/adapters/ process/tls. process/client-tls. process/start-stop. lmdb/lmdb-backend. \
+    test/src/cluster/cluster.
+  step with_threads tests adapters/threads/ process/io-threads. process/client-tls. process/start-stop.
+}
+
+stage_upgrade() {
+  step suite upgrade --build-only
+  step suite upgrade --sample
+}
+
+stage_clients() {
+  step suite clients
+}
+
+stage_journal() {
+  step suite journal checks
+  step suite journal grpc http --sample
+}
+
+stage_deploy() {
+  step suite deploy --sample
+}
+
+stage_conformance() {
+  step suite conformance
+  step suite seeds
+}
+
+stage_backup() {
+  step suite backup --points 15
+}
+
+stage_dashboard() {
+  step suite dashboard
+}
+
+stage_installed() {
+  step suite installed
+}
+
+# Uses network namespaces, which root and most kernels allow. Without them, the suite says that it simulates the network.
+stage_chaos() {
+  step suite chaos --seed 1 --only "the leader,restart"
+  step suite chaos --seed 1 --maintenance
+  step suite chaos --seed 1 --beside "etcd --enable-v2"
+  step suite journal chaos --sample --seed 1
+}
+
+stage_witness() {
+  step suite witness --sample
+}
+
+stage_self_management() {
+  step suite self-management --sample
+}
+
+stage_crash() {
+  step suite crash --seed 1 --cycles 8
+}
+
+stage_abuse() {
+  step suite abuse --seed 1 --seconds 8
+  step with_threads suite abuse --seed 2 --seconds 4
+}

@@ -1,0 +1,90 @@
+/** `.ci/run` with made-up stages. Scripts stand in for npm, apt and the service manager, and only record their calls. */
+import assert from "node:assert/strict";
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, type TestContext, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { runProgram } from "../harness/index.ts";
+import { freshDirectory } from "../process/index.ts";
+
+const ciFolder = fileURLToPath(new URL("../../../.ci", import.meta.url));
+
+const stages = `
+phases=("2 bad good" "1 aborted optional served")
+declare -A needs=([served]="etcd pgbouncer postgresql")
+is_installed() { [ "$1" = postgresql ]; }
+as_root() { "$@"; }
+stage_bad() { step false; step echo "later step"; }
+stage_good() { step true; }
+stage_aborted() { exit 0; }
+stage_optional() { did_not_run "no input"; }
+stage_served() { step true; }
+`;
+
+const standIns = {
+  npm: "true",
+  "apt-get": 'echo "apt-get $*"',
+  service: 'echo "service $*"; [ "$*" != "pgbouncer status" ]',
+};
+
+async function runCi(t: TestContext, args: readonly string[]) {
+  const dir = freshDirectory(t);
+  cpSync(ciFolder, join(dir, ".ci"), { recursive: true });
+  writeFileSync(join(dir, ".ci/stages.sh"), stages);
+
+  mkdirSync(join(dir, "bin"));
+  for (const [name, script] of Object.entries(standIns))
+    writeFileSync(join(dir, "bin", name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+
+  const artifacts = join(dir, "artifacts");
+  const env = { HOME: dir, PATH: `${dir}/bin:${process.env["PATH"]}`, ETCD_TS_ARTIFACTS: artifacts };
+  return { artifacts, ...(await runProgram("bash", [join(dir, ".ci/run"), ...args], { env })) };
+}
+
+describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () => {
+  test("a failed step fails the run, stops no other step or stage, and keeps the output", async (t) => {
+    const { code, stdout, artifacts } = await runCi(t, ["bad", "good"]);
+
+    assert.equal(code, 1);
+    assert.match(stdout, /^bad +\d+ s {2}FAILED\ngood +\d+ s {2}passed$/m);
+
+    const [folder = ""] = readdirSync(artifacts);
+    assert.match(readFileSync(join(artifacts, folder, "bad.log"), "utf8"), /^later step$/m);
+  });
+
+  test("a stage that ends early fails the run", async (t) => {
+    const { code, stdout } = await runCi(t, ["aborted"]);
+
+    assert.equal(code, 1);
+    assert.match(stdout, /FAILED in aborted: it ended early/);
+  });
+
+  test("an optional stage says that it did not run, and a successful run keeps nothing", async (t) => {
+    const { code, stdout, artifacts } = await runCi(t, ["optional"]);
+
+    assert.equal(code, 0);
+    assert.match(stdout, /^optional +\d+ s {2}DID NOT RUN: no input$/m);
+    assert.deepEqual(readdirSync(artifacts), []);
+  });
+
+  test("without arguments every stage runs, and an unknown stage is refused", async (t) => {
+    assert.match((await runCi(t, [])).stdout, /^bad .*\ngood .*\noptional .*\nserved .*\ntotal /m);
+    assert.equal((await runCi(t, ["god"])).code, 2);
+  });
+
+  test("it stops only a service that it has installed and that was not running before", async (t) => {
+    const { stdout } = await runCi(t, ["served"]);
+
+    assert.match(stdout, /^apt-get install .* etcd-server pgbouncer$/m);
+    assert.deepEqual(stdout.match(/^service .* stop$/gm), ["service pgbouncer stop"]);
+  });
+
+  test("every stage of the project is in exactly one phase", async () => {
+    const script = readFileSync(join(ciFolder, "stages.sh"), "utf8");
+    const defined = Array.from(script.matchAll(/^stage_(\w+)\(\)/gm), ([, name = ""]) => name.replaceAll("_", "-"));
+
+    const { stdout } = await runProgram("bash", [join(ciFolder, "run"), "--list"]);
+
+    assert.deepEqual(stdout.trim().split("\n").sort(), defined.sort());
+  });
+});
