@@ -1,4 +1,4 @@
-// `npm run check`: `npm run lint`, then every test (tidy rules among them).
+// `npm run check`: `npm run lint`, then `npm test`, which includes the tidy rules.
 import { join } from "node:path";
 import { root, run } from "./setup.mjs";
 

@@ -1,55 +1,73 @@
-// `npm test [-- NAME…]`: install, compile, run every test file (or those whose path holds one of the names).
-// `npm run test:unit [-- NAME…]` runs only those that need no processes or ports: see unit-tests.mjs.
-// In continuous integration (CI=true) a skipped test is a failure: everything that tests need is installed there.
-// A file that is still not through after a quarter of an hour is ended, and has failed.
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { availableParallelism, tmpdir } from "node:os";
-import { join, relative } from "node:path";
-import { build, install, root, run, seeded, testFiles, testFolders } from "./setup.mjs";
-import { inSharedProcesses, isUnitTest } from "./unit-tests.mjs";
+// Installs, compiles and runs test files.
+//
+//   npm test                        the unit and smoke tests
+//   npm run test:all                every file
+//   npm test -- NAME…               the files of any kind whose path contains one of the names
+//   npm test -- --kind KIND         the files of one kind of test-kinds.mjs; can be repeated
+//   npm test -- --verbose           also prints the title of every test
+//   npm test -- --list              prints the selected files instead of running them
+import { availableParallelism } from "node:os";
+import { relative } from "node:path";
+import { parseArgs } from "node:util";
+import { build, install, root, run, seeded, sourceOf, testFiles, testFolders } from "./setup.mjs";
+import { allKinds, kindOf, quickKinds } from "./test-kinds.mjs";
+import { groupUnitTests } from "./unit-groups.mjs";
 
+const timeoutMs = 15 * 60_000;
+
+function refuse(message) {
+  console.error(message);
+  process.exit(2);
+}
+
+function parseCommandLine() {
+  const flag = { type: "boolean" };
+  const options = { all: flag, verbose: flag, list: flag, kind: { type: "string", multiple: true } };
+  try {
+    return parseArgs({ options, allowPositionals: true });
+  } catch (error) {
+    return refuse(`${error.message}\nusage: npm test -- [--all] [--kind KIND] [--verbose] [--list] [NAME…]`);
+  }
+}
+
+/** Returns the files of the given kinds that match a name. Every name must match, so that a renamed file cannot drop out of CI. */
+function selectFiles(kinds, names) {
+  const unknownKind = kinds.find((kind) => !allKinds.includes(kind));
+  if (unknownKind !== undefined) refuse(`unknown kind "${unknownKind}": use one of ${allKinds.join(", ")}`);
+
+  const candidates = testFiles(testFolders()).filter((file) => kinds.includes(kindOf(file)));
+  if (candidates.length === 0) refuse(`there is no test file of kind ${kinds.join(", ")}`);
+  if (names.length === 0) return candidates;
+
+  const matches = (file, name) => [file, sourceOf(file)].some((path) => relative(root, path).includes(name));
+  const unmatched = names.filter((name) => !candidates.some((file) => matches(file, name)));
+  if (unmatched.length > 0) refuse(`no test file matches ${unmatched.join(" ")}`);
+
+  return candidates.filter((file) => names.some((name) => matches(file, name)));
+}
+
+function runFiles(files, { verbose }) {
+  const unitTests = files.filter((file) => kindOf(file) === "unit");
+  const otherTests = files.filter((file) => !unitTests.includes(file));
+  const reporters = [...(verbose ? ["spec"] : []), new URL("test-reporter.mjs", import.meta.url).href];
+
+  console.log(`running ${files.length} test ${files.length === 1 ? "file" : "files"} on Node ${process.version}`);
+  run(process.execPath, [
+    ...seeded,
+    "--test",
+    `--test-timeout=${timeoutMs}`,
+    // Node's default leaves one core unused: with two, the files would run one by one.
+    `--test-concurrency=${availableParallelism()}`,
+    ...reporters.flatMap((reporter) => [`--test-reporter=${reporter}`, "--test-reporter-destination=stdout"]),
+    ...groupUnitTests(unitTests),
+    ...otherTests,
+  ]);
+}
+
+const { values, positionals: names } = parseCommandLine();
 install();
 build();
-const isUnitOnly = process.argv[2] === "--unit";
-const wanted = process.argv.slice(isUnitOnly ? 3 : 2);
-const preloads = isUnitOnly ? [...seeded, "--import", new URL("unit-guard.mjs", import.meta.url).href] : seeded;
-// Files that take minutes begin first: at the end they would run alone.
-const longFirst = ["test/dist/sim/", "test/dist/", ""];
-const rankOf = (file) => longFirst.findIndex((folder) => file.includes(folder));
-const selected = testFiles(testFolders())
-  .filter((file) => wanted.length === 0 || wanted.some((name) => relative(root, file).includes(name)))
-  .filter((file) => !isUnitOnly || isUnitTest(file))
-  .sort((a, b) => rankOf(a) - rankOf(b));
-if (selected.length === 0) {
-  console.error(`no test file matches ${wanted.join(" ")}`);
-  process.exit(1);
-}
-const files = [...selected.filter((file) => !isUnitTest(file)), ...inSharedProcesses(selected.filter(isUnitTest))];
-const fileLimitMs = 15 * 60_000;
-// By default one processor is left out: with two, the files would run one by one.
-const limits = [`--test-timeout=${fileLimitMs}`, `--test-concurrency=${availableParallelism()}`];
-const toScreen = [...limits, "--test-reporter=spec", "--test-reporter-destination=stdout"];
-if (process.env.CI === "true") runWithoutSkips();
-else run(process.execPath, [...preloads, "--test", ...toScreen, ...files]);
 
-function runWithoutSkips() {
-  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-tests-"));
-  const record = join(folder, "tests.tap");
-  run(process.execPath, [
-    ...preloads,
-    "--test",
-    ...toScreen,
-    "--test-reporter=tap",
-    `--test-reporter-destination=${record}`,
-    ...files,
-  ]);
-  const skipped = readFileSync(record, "utf8")
-    .split("\n")
-    .filter((line) => /^\s*(not )?ok \d+ .*# (SKIP|TODO)/.test(line));
-  rmSync(folder, { recursive: true, force: true });
-  if (skipped.length === 0) return;
-  console.error(
-    `${skipped.length} tests were skipped, which continuous integration does not allow:\n${skipped.join("\n")}`,
-  );
-  process.exit(1);
-}
+const files = selectFiles(values.kind ?? (values.all || names.length > 0 ? allKinds : quickKinds), names);
+if (values.list) for (const file of files) console.log(`${kindOf(file)}\t${relative(root, sourceOf(file))}`);
+else runFiles(files, values);

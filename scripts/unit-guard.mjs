@@ -1,4 +1,4 @@
-// Loaded before each file of `npm run test:unit`: starting a process or using a port throws, and fails the file even if the error is caught.
+// Loaded before unit tests: starting a process or using a port throws, and fails the file even if the error is caught.
 import childProcess from "node:child_process";
 import dgram from "node:dgram";
 import { syncBuiltinESMExports } from "node:module";
@@ -25,8 +25,5 @@ function forbid(owner, name) {
   };
 }
 
-// Node sets the variable in the process of a test file. The test runner itself must start processes.
-if (process.env.NODE_TEST_CONTEXT !== undefined) {
-  for (const [owner, names] of forbidden) for (const name of names) forbid(owner, name);
-  syncBuiltinESMExports();
-}
+for (const [owner, names] of forbidden) for (const name of names) forbid(owner, name);
+syncBuiltinESMExports();

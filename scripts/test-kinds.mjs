@@ -1,0 +1,37 @@
+// Sorts test files into kinds. Every file has exactly one, so running each kind once runs each file once.
+import { readFileSync } from "node:fs";
+import { relative, sep } from "node:path";
+import { root, sourceOf } from "./setup.mjs";
+
+/** The kinds that `npm test` runs. They need only Node. */
+export const quickKinds = ["unit", "smoke"];
+
+/** The kinds that `npm run test:all` runs. */
+export const allKinds = [...quickKinds, "simulation", "integration"];
+
+/** Tests that run many seeds of a simulation. They need CPU time, and have no real-time deadline. */
+const simulationPath = /^(test\/dist\/sim\/(?!model\/)|packages\/raft\/dist\/testing\/simulation\/)/;
+
+/** Folders that hold only unit tests, although they are outside `packages/` or import an adapter. */
+const unitPath = /^(test\/dist\/(tidy|sim\/model)|packages\/server\/dist\/(api|config|journal|adapters\/memory))\//;
+
+/** Imports that give access to processes or the network: Node's modules, and the adapters other than those in memory. */
+const systemImport =
+  /^(node:(child_process|cluster|dgram|https?|http2|net|tls)|@etcd-ts\/\w+\/node|.*\/adapters\/(?!memory\/).*)$/;
+
+/**
+ * Returns the kind of a compiled test file. A test in a package is a unit test unless it tests or imports an adapter.
+ * One that reaches a socket only through the code under test opts out with the comment `// Not a unit test: REASON`.
+ */
+export function kindOf(file) {
+  const path = relative(root, file).replaceAll(sep, "/");
+  if (/[/-]smoke\.test\.js$/.test(path)) return "smoke";
+  if (simulationPath.test(path)) return "simulation";
+
+  if (/^\/\/ Not a unit test: /m.test(readFileSync(sourceOf(file), "utf8"))) return "integration";
+  if (unitPath.test(path)) return "unit";
+  if (!path.startsWith("packages/") || path.includes("/adapters/")) return "integration";
+
+  const imports = [...readFileSync(file, "utf8").matchAll(/^import [^;]*?"([^"]+)";/gm)];
+  return imports.some(([, specifier]) => systemImport.test(specifier)) ? "integration" : "unit";
+}

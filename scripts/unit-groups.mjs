@@ -1,0 +1,32 @@
+// Lets unit test files share processes, because loading the server's modules takes longer than most unit tests.
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { pathToFileURL } from "node:url";
+
+const filesPerProcess = 24;
+const guard = new URL("unit-guard.mjs", import.meta.url);
+
+/**
+ * Returns temporary files to run in place of the given ones. Each imports the guard against processes and ports, and then
+ * several test files. A file with top-level hooks keeps its own process, because they would apply to the other files' tests too.
+ */
+export function groupUnitTests(files) {
+  const alone = files.filter((file) => /^(before|after)(Each)?\(/m.test(readFileSync(file, "utf8")));
+  const shared = files.filter((file) => !alone.includes(file));
+
+  const groups = [];
+  for (let at = 0; at < shared.length; at += filesPerProcess) groups.push(shared.slice(at, at + filesPerProcess));
+  groups.push(...alone.map((file) => [file]));
+
+  const folder = mkdtempSync(join(tmpdir(), "etcd-ts-unit-"));
+  process.once("exit", () => rmSync(folder, { recursive: true }));
+
+  return groups.map((group, index) => {
+    // Node runs files in alphabetical order, and reports a crashed process under this name.
+    const path = join(folder, `${String(index).padStart(3, "0")}-from-${basename(group[0], ".js")}.mjs`);
+    const modules = [guard, ...group.map((file) => pathToFileURL(file))];
+    writeFileSync(path, modules.map((url) => `import ${JSON.stringify(url)};\n`).join(""));
+    return path;
+  });
+}
