@@ -18,10 +18,8 @@ import {
   type Survival,
 } from "../../testing/index.ts";
 import type { MemberOptions } from "../member-options.ts";
+import { drainMicrotasks } from "./adapters/drain-microtasks.ts";
 import { baseOptions } from "./fake-host.ts";
-
-/** Microtask turns to run per time step: the longest promise chain between two fake events. */
-const hopsMax = 100;
 
 /** One host of the cluster. */
 export interface ClusterHost {
@@ -185,7 +183,7 @@ export class FakeCluster {
   async pass(byMs: number): Promise<void> {
     this.clock.runTurn();
     this.clock.advance(byMs);
-    for (let hop = 0; hop < hopsMax; hop++) await undefined;
+    await drainMicrotasks();
   }
 }
 

@@ -27,11 +27,9 @@ import {
 } from "../../testing/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import type { RequestDone } from "../requests/proposer.ts";
+import { drainMicrotasks } from "./adapters/drain-microtasks.ts";
 
 export { baseOptions };
-
-/** Microtask turns to run per time step: the longest promise chain between two fake events. */
-const hopsMax = 100;
 
 /** A fake host whose disk persists across member restarts. */
 export class FakeHost {
@@ -93,7 +91,7 @@ export class FakeHost {
   async pass(byMs: number): Promise<void> {
     this.clock.runTurn();
     this.clock.advance(byMs);
-    for (let hop = 0; hop < hopsMax; hop++) await undefined;
+    await drainMicrotasks();
   }
 
   /** Starts a callback-style operation and advances time until it completes. */
