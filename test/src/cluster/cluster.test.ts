@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { after, before, test } from "node:test";
-import { type ClusterMember, eventually, isInstalled, ProcessCluster } from "../harness/index.ts";
+import { type ClusterMember, eventually, ProcessCluster, skipWithout } from "../harness/index.ts";
 
-const hasEtcdctl = isInstalled("etcdctl", "version");
 let cluster: ProcessCluster;
 
 before(async () => {
@@ -77,7 +76,7 @@ test("a rolling restart under load loses no acknowledged write", async () => {
 });
 
 test("etcdctl 3.4 grows and shrinks the cluster", {
-  skip: hasEtcdctl ? false : "etcdctl is not installed",
+  skip: skipWithout("etcdctl"),
 }, async () => {
   const endpoints = cluster.endpoints;
   const etcdctl = (...args: string[]) => {

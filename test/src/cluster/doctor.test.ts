@@ -8,7 +8,14 @@ import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import type { Diagnosis } from "@etcd-ts/server";
-import { type ClusterMember, eventually, makeSmallDisk, ProcessCluster, ServerProcess } from "../harness/index.ts";
+import {
+  type ClusterMember,
+  eventually,
+  makeSmallDisk,
+  ProcessCluster,
+  ServerProcess,
+  skipWithout,
+} from "../harness/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
 import { workingTree } from "../upgrade/index.ts";
 
@@ -112,7 +119,9 @@ test("a healthy cluster has no findings, also under load; a misconfigured member
   await expectFindings(at, [/critical: The backup fails on m1/]);
 });
 
-test("it finds a slow disk, a lagging member, a stuck learner, a dead member and quorum loss", async (t) => {
+test("it finds a slow disk, a lagging member, a stuck learner, a dead member and quorum loss", {
+  skip: skipWithout("strace"),
+}, async (t) => {
   const { m1, m2, m3, at } = await startCluster(t);
   let restore = await slowDisk(m3, 60);
   try {
@@ -163,7 +172,9 @@ test("it finds a full disk, a full store and its alarm, and its commands clear t
   await expectFindings(at, [/n1 has \d+ MiB of free disk space/]);
 });
 
-test("it finds certificates that expire or cannot be loaded, and shows details only to root", async (t) => {
+test("it finds certificates that expire or cannot be loaded, and shows details only to root", {
+  skip: skipWithout("openssl"),
+}, async (t) => {
   await makeCa(dir, "ca");
   await makeCert(dir, "peer", "ca", { days: 1 });
   const file = (name: string) => join(dir, `${name}.pem`);
@@ -196,7 +207,9 @@ test("it finds certificates that expire or cannot be loaded, and shows details o
   assert.match(await (await dashboard("root", "r")).text(), /cannot be loaded/);
 });
 
-test("with Go etcd it reports what it can, and says what it could not check", async (t) => {
+test("with Go etcd it reports what it can, and says what it could not check", {
+  skip: skipWithout("etcd"),
+}, async (t) => {
   const cluster = new ProcessCluster({ binary: "etcd" });
   t.after(() => cluster.stop());
   const [go1, go2, ours] = [await cluster.plan("go1"), await cluster.plan("go2"), await cluster.plan("ours")];

@@ -1,16 +1,15 @@
 /** Members of the real etcd 3.4 are taken over one by one: each is killed, and ours goes on with its data directory. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { eventually, isInstalled, ProcessCluster } from "../harness/index.ts";
+import { eventually, ProcessCluster, skipWithout } from "../harness/index.ts";
 
-const hasEtcd = isInstalled("etcd");
 const cluster = new ProcessCluster({ flags: ["--enable-v2"] });
 after(() => cluster.stop());
 
 const bytes = (text: string) => Buffer.from(text);
 
 test("a cluster of etcd 3.4 becomes one of ours, member by member, with all that it holds", {
-  skip: hasEtcd ? false : "etcd is not installed",
+  skip: skipWithout("etcd"),
 }, async () => {
   for (const name of ["m1", "m2", "m3"]) await cluster.plan(name);
   const { members } = cluster;

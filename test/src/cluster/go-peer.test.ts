@@ -3,16 +3,15 @@
  */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { type ClusterMember, eventually, isInstalled, ProcessCluster } from "../harness/index.ts";
+import { type ClusterMember, eventually, ProcessCluster, skipWithout } from "../harness/index.ts";
 
-const hasEtcd = isInstalled("etcd");
-const options = { skip: hasEtcd ? false : "etcd is not installed" };
+const options = { skip: skipWithout("etcd") };
 const go = { binary: "etcd" };
 const ours = { flags: ["--log-level", "warn"] };
 const cluster = new ProcessCluster();
 
 before(async () => {
-  if (!hasEtcd) return;
+  if (options.skip) return;
   for (const name of ["go1", "go2", "ts1"]) await cluster.plan(name);
   await Promise.all(cluster.members.map((member) => cluster.run(member, "new", startOf(member))));
 });

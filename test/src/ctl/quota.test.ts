@@ -5,7 +5,15 @@ import { test } from "node:test";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import { PutRequest, RangeRequest, RequestOp, WatchCreateRequest, type WatchRequest } from "@etcd-ts/proto";
-import { bin, type ClusterMember, eventually, ProcessCluster, runProgram, ServerProcess } from "../harness/index.ts";
+import {
+  bin,
+  type ClusterMember,
+  eventually,
+  ProcessCluster,
+  runProgram,
+  ServerProcess,
+  skipWithout,
+} from "../harness/index.ts";
 import { freshDirectory } from "../process/index.ts";
 
 const etcdutl = (...args: string[]) => runProgram(process.execPath, [bin("etcdutl"), ...args]);
@@ -18,7 +26,9 @@ async function etcdctl(endpoint: string, line: string): Promise<string> {
   return new TextDecoder().decode(stdout) + stderr;
 }
 
-test("top sums all members; Go etcd is kept out while a quota exists, catches up afterwards, and prevents new ones", async (t) => {
+test("top sums all members; Go etcd is kept out while a quota exists, catches up afterwards, and prevents new ones", {
+  skip: skipWithout("etcd"),
+}, async (t) => {
   const cluster = new ProcessCluster();
   t.after(() => cluster.stop());
   for (const name of ["m1", "m2"]) await cluster.plan(name);

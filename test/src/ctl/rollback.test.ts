@@ -4,10 +4,9 @@ import { after, before, describe, test } from "node:test";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import { WatchCreateRequest } from "@etcd-ts/proto";
-import { bin, eventually, isInstalled, ServerProcess } from "../harness/index.ts";
+import { bin, eventually, ServerProcess, skipWithout } from "../harness/index.ts";
 import { freshDirectory } from "../process/index.ts";
 
-const hasEtcd = isInstalled("etcd");
 const ownBinary = bin("etcd");
 const requestBytesMax = 20_000;
 const flags = ["--max-txn-ops", "10", "--max-request-bytes", String(requestBytesMax)];
@@ -39,7 +38,7 @@ async function startServer(binary: string, more: readonly string[] = []) {
 }
 
 for (const binary of [ownBinary, "etcd"]) {
-  const skip = binary === "etcd" && !hasEtcd ? "etcd is not installed" : false;
+  const skip = skipWithout(binary);
   describe(`rollback against ${binary === "etcd" ? "Go's etcd" : "this server"}`, { skip }, () => {
     let etcd: Awaited<ReturnType<typeof startServer>>;
     before(async () => {

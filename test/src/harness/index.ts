@@ -44,5 +44,5 @@ export { type ServerOptions, ServerProcess } from "./server-process.ts";
 export { makeSmallDisk, type SmallDisk } from "./small-disk.ts";
 export type { Check, CheckContext, OptionValues, Resources, Suite, SuiteContext } from "./suite.ts";
 export { readTlsFiles, type TlsFiles, tlsFilesIn } from "./tls-files.ts";
-export { kubeApiServer, procFileSystem, type Tool } from "./tools.ts";
+export { kubeApiServer, procFileSystem, skipWithout, type Tool } from "./tools.ts";
 export { usedBytesBelow } from "./used-bytes.ts";

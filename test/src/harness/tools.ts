@@ -35,3 +35,9 @@ function isExecutableFile(path: string): boolean {
     return false;
   }
 }
+
+/** Returns the `skip` option of a test that needs the tools: the reason if one is missing, and otherwise false. CI fails on a skip. */
+export function skipWithout(...tools: readonly Tool[]): string | false {
+  const missing = missingTools(tools);
+  return missing.length > 0 && `needs ${missing.join(", ")}`;
+}

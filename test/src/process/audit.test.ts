@@ -9,7 +9,7 @@ import { gunzipSync } from "node:zlib";
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
 import { RangeRequest, WatchCreateRequest } from "@etcd-ts/proto";
-import { bin, type ClusterMember, eventually, ProcessCluster, ServerProcess } from "../harness/index.ts";
+import { bin, type ClusterMember, eventually, ProcessCluster, ServerProcess, skipWithout } from "../harness/index.ts";
 import { startProxy } from "../proxy/index.ts";
 import { freshDirectory } from "./etcd-process.ts";
 import { runPage } from "./run-page.ts";
@@ -195,7 +195,7 @@ test("every acknowledged write has exactly one line, while leaders are killed an
 
 const logrotate = "/usr/sbin/logrotate";
 const withLogrotate = {
-  skip: existsSync(logrotate) || process.env["CI"] === "true" ? false : "logrotate is not installed",
+  skip: skipWithout(logrotate),
 };
 for (const recipe of ["create", "nocreate", "copytruncate"])
   test(`logrotate with compress and ${recipe} loses no line, and its files are searched`, withLogrotate, async (t) => {

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { EtcdClient, type TlsOptions } from "@etcd-ts/client";
-import { endAll, runProgram } from "../harness/index.ts";
+import { endAll, runProgram, skipWithout } from "../harness/index.ts";
 import { startProxy } from "../proxy/index.ts";
 import { EtcdProcess } from "./etcd-process.ts";
 import { makeCa, makeCert } from "./make-certificates.ts";
@@ -13,11 +13,13 @@ const dir = mkdtempSync(join(tmpdir(), "etcd-client-tls-"));
 const pem = (name: string): string => join(dir, `${name}.pem`);
 /** Flags of member and proxy for their clients, who must show a certificate. */
 const served = `--cert-file ${pem("member")} --key-file ${pem("member-key")} --trusted-ca-file ${pem("ca")}`.split(" ");
-let etcd: EtcdProcess;
+let etcd: EtcdProcess | undefined;
 let url: string;
 let tls: TlsOptions;
 
 before(async () => {
+  if (skipWithout("openssl")) return;
+
   await makeCa(dir, "ca");
   await makeCa(dir, "other-ca");
   for (const name of ["member", "client"]) await makeCert(dir, name, "ca");
@@ -30,12 +32,14 @@ before(async () => {
 });
 
 after(async () => {
-  await etcd.stop();
+  await etcd?.stop();
   endAll();
   rmSync(dir, { recursive: true });
 });
 
-test("the TypeScript client speaks TLS, and trusts nobody without reason", async () => {
+test("the TypeScript client speaks TLS, and trusts nobody without reason", {
+  skip: skipWithout("openssl"),
+}, async () => {
   using client = new EtcdClient({ endpoints: url.replace("https://", ""), tls });
   await client.put("client", "1");
   assert.equal((await client.get("client"))?.value, "1");
@@ -50,7 +54,9 @@ test("the TypeScript client speaks TLS, and trusts nobody without reason", async
   }
 });
 
-test("the proxy speaks TLS on both sides, and has no name that members take for a user's", async () => {
+test("the proxy speaks TLS on both sides, and has no name that members take for a user's", {
+  skip: skipWithout("openssl", "etcdctl"),
+}, async () => {
   const towardsMember = (name: string): string[] =>
     `--endpoints ${url} --cacert ${pem("ca")} --cert ${pem(name)} --key ${pem(`${name}-key`)}`.split(" ");
   await assert.rejects(startProxy([...towardsMember("client"), ...served]), /non empty Common Name \(client\)/);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
-import { EtcdClient, endAll, runProgram } from "../harness/index.ts";
+import { EtcdClient, endAll, runProgram, skipWithout } from "../harness/index.ts";
 import { freshDirectory, startMember } from "./etcd-process.ts";
 
 after(endAll);
@@ -28,7 +28,9 @@ function familiesOf(text: string): Set<string> {
   return new Set([...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map(([, name, type]) => `${name} ${type}`));
 }
 
-test("every metric of etcd 3.4.23 that one member can feed is exported, with its type", async (t) => {
+test("every metric of etcd 3.4.23 that one member can feed is exported, with its type", {
+  skip: skipWithout("curl"),
+}, async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t), ["--compat", "3.4"]);
   const client = new EtcdClient(endpoint);
   await client.call("KV.Put", { key: Buffer.from("a"), value: Buffer.from("v") }).finally(() => client.close());
@@ -38,7 +40,9 @@ test("every metric of etcd 3.4.23 that one member can feed is exported, with its
   await etcd.stop();
 });
 
-test("requests count by the client's API version; --metrics extensive adds the time of calls", async (t) => {
+test("requests count by the client's API version; --metrics extensive adds the time of calls", {
+  skip: skipWithout("curl", "etcdctl"),
+}, async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t), ["--metrics", "extensive"]);
   const put = await runProgram("etcdctl", ["--endpoints", endpoint, "put", "a", "b"]);
   assert.equal(put.stdout, "OK\n", put.stderr);
@@ -48,7 +52,9 @@ test("requests count by the client's API version; --metrics extensive adds the t
   await etcd.stop();
 });
 
-test("--listen-metrics-urls serves metrics and health and nothing else", async (t) => {
+test("--listen-metrics-urls serves metrics and health and nothing else", {
+  skip: skipWithout("curl"),
+}, async (t) => {
   const path = `${freshDirectory(t)}/metrics.sock`;
   const { etcd } = await startMember(freshDirectory(t), ["--listen-metrics-urls", `unix://${path}`]);
   for (const version of ["--http1.1", "--http2-prior-knowledge"]) {

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { Program, ServerProcess } from "../harness/index.ts";
+import { Program, ServerProcess, skipWithout } from "../harness/index.ts";
 import { freshDirectory } from "./etcd-process.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
@@ -44,7 +44,9 @@ async function serve(
 }
 
 for (const page of ["README.md", "docs/space.md", "docs/monitoring.md", "docs/upgrade.md", "docs/backup.md"]) {
-  test(`the commands of ${page} work as written`, async (t) => {
+  test(`the commands of ${page} work as written`, {
+    skip: skipWithout("curl"),
+  }, async (t) => {
     const run = await serve(t);
     assert.equal(await run("etcdctl put something here").done, 0);
     const blocks = blocksOf(page);
@@ -58,7 +60,9 @@ for (const page of ["README.md", "docs/space.md", "docs/monitoring.md", "docs/up
   });
 }
 
-test("the watches of the README show what was put", async (t) => {
+test("the watches of the README show what was put", {
+  skip: skipWithout("curl"),
+}, async (t) => {
   const run = await serve(t);
   const lines = blocksOf("README.md").flat();
   const [watch = "", longPoll = ""] = lines.filter((line) => waits.test(line));

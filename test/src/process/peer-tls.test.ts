@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { endAll, freePorts } from "../harness/index.ts";
+import { endAll, freePorts, skipWithout } from "../harness/index.ts";
 import { EtcdProcess, freshDirectory } from "./etcd-process.ts";
 import { makeCa, makeCert } from "./make-certificates.ts";
 
@@ -32,7 +32,9 @@ async function found(t: { after(run: () => void): void }, flags: readonly string
   );
 }
 
-test("a member with the certificate of another machine is refused, and told of once", async (t) => {
+test("a member with the certificate of another machine is refused, and told of once", {
+  skip: skipWithout("openssl"),
+}, async (t) => {
   const [first, second] = await found(t, []);
   const line = await first!.logged("rejected connection on peer endpoint");
   assert.match(String(line["error"]), /x509: certificate is valid for 192\.0\.2\.7, not 127\.0\.0\.1/);
@@ -43,7 +45,9 @@ test("a member with the certificate of another machine is refused, and told of o
   for (const etcd of [first!, second!]) await etcd.stop();
 });
 
-test("--peer-skip-client-san-verification takes a certificate from everywhere", async (t) => {
+test("--peer-skip-client-san-verification takes a certificate from everywhere", {
+  skip: skipWithout("openssl"),
+}, async (t) => {
   const members = await found(t, ["--peer-skip-client-san-verification"]);
   for (const etcd of members) await etcd.serving();
   for (const etcd of members) await etcd.stop();

@@ -1,13 +1,15 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { EtcdClient, endAll, runProgram } from "../harness/index.ts";
+import { EtcdClient, endAll, runProgram, skipWithout } from "../harness/index.ts";
 import { freshDirectory, startMember } from "./etcd-process.ts";
 
 after(endAll);
 
 const noSpace = { code: 8, details: "etcdserver: mvcc: database space exceeded" };
 
-test("the quota raises NOSPACE: writes are refused, reads and the way out are not, and disarming ends it", async (t) => {
+test("the quota raises NOSPACE: writes are refused, reads and the way out are not, and disarming ends it", {
+  skip: skipWithout("curl", "etcdctl"),
+}, async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t), ["--quota-backend-bytes", `${4 * 1024 * 1024}`]);
   const client = new EtcdClient(endpoint);
   t.after(() => client.close());

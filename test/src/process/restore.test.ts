@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
-import { bin, freePorts, isInstalled, ServerProcess } from "../harness/index.ts";
+import { bin, freePorts, ServerProcess, skipWithout } from "../harness/index.ts";
 import { freshDirectory } from "./etcd-process.ts";
 
 const servers: ServerProcess[] = [];
@@ -58,7 +58,7 @@ test("three members restored from one snapshot hold what it held, and go on toge
 });
 
 test("an exported store is a member of etcd 3.4, and then ours again", {
-  skip: isInstalled("etcd") ? false : "etcd is not installed",
+  skip: skipWithout("etcd"),
 }, async (t) => {
   const place = { ports: [...(await freePorts(2))] as [number, number], dataDir: join(freshDirectory(t), "m") };
   // Several snapshots, behind which the log of etcd cannot begin without the database.

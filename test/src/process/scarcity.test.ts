@@ -17,6 +17,7 @@ import {
   makeSmallDisk,
   type Place,
   ProcessCluster,
+  skipWithout,
   snapshotsSentBy,
 } from "../harness/index.ts";
 import { EtcdProcess, freshDirectory, startMember } from "./etcd-process.ts";
@@ -91,7 +92,9 @@ const limitTo = (pid: number, count: number) => execFileSync("prlimit", [`--pid=
 const logged = ({ process }: ClusterMember, pattern: RegExp) =>
   eventually(`a log line with ${pattern}`, async () => pattern.test(process!.output) || undefined);
 
-test("connections leaked on every listener leave room for files, peers and probes", async (t) => {
+test("connections leaked on every listener leave room for files, peers and probes", {
+  skip: skipWithout("prlimit"),
+}, async (t) => {
   const flags = [...frequentSnapshots, "--election-timeout=5000"];
   const cluster = new ProcessCluster({ flags, place: () => loopback({ via: limited }) });
   t.after(() => cluster.stop());
@@ -130,7 +133,9 @@ test("connections leaked on every listener leave room for files, peers and probe
   await cluster.agreeOnKeys();
 });
 
-test("without any free descriptor a member serves, and everything works again afterwards", async (t) => {
+test("without any free descriptor a member serves, and everything works again afterwards", {
+  skip: skipWithout("prlimit"),
+}, async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t), [...frequentSnapshots, "--enable-pprof"]);
   const client = new EtcdClient(endpoint);
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
@@ -210,7 +215,9 @@ test("hundreds of concurrent hashes do not use up the read transactions of the s
 });
 
 for (const command of ["gateway", "grpc-proxy"])
-  test(`etcd ${command} outlives leaked connections, and keeps its endpoints`, async (t) => {
+  test(`etcd ${command} outlives leaked connections, and keeps its endpoints`, {
+    skip: skipWithout("prlimit"),
+  }, async (t) => {
     const { etcd, endpoint } = await startMember(freshDirectory(t));
     const [port = 0] = await freePorts(1);
     const flags = [command, "start", `--endpoints=${endpoint}`, `--listen-addr=127.0.0.1:${port}`];

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { EtcdClient, endAll, freePorts, NameServer } from "../harness/index.ts";
+import { EtcdClient, endAll, freePorts, NameServer, skipWithout } from "../harness/index.ts";
 import { EtcdProcess, freshDirectory } from "./etcd-process.ts";
 import { makeCa, makeCert } from "./make-certificates.ts";
 
@@ -56,7 +56,9 @@ test("founders find each other by SRV records", async (t) => {
   for (const bootstrapMember of bootstrapMembers) await bootstrapMember.stop();
 });
 
-test("founders find each other over TLS by SRV records with a suffix", async (t) => {
+test("founders find each other over TLS by SRV records with a suffix", {
+  skip: skipWithout("openssl"),
+}, async (t) => {
   const dir = freshDirectory(t);
   await makeCa(dir, "ca");
   await makeCert(dir, "member", "ca", { names: "DNS:localhost" });

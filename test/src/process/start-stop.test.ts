@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { EtcdClient, endAll, runProgram } from "../harness/index.ts";
+import { EtcdClient, endAll, runProgram, skipWithout } from "../harness/index.ts";
 import { anyPortUrl, EtcdProcess, freshDirectory, memberFlags, memberFlagsAt, startMember } from "./etcd-process.ts";
 
 after(endAll);
@@ -36,9 +36,11 @@ test("a fresh start logs JSON lines with etcd's field names and founds the clust
   assert.deepEqual(await etcd.stop(), { code: 0, signal: null });
 });
 
-test("the process is called etcd, so pgrep and checks of the host find it", async (t) => {
+test("the process is called etcd, so pgrep and checks of the host find it", {
+  skip: !existsSync("/proc") && "needs /proc",
+}, async (t) => {
   const { etcd } = await startMember(freshDirectory(t));
-  const name = existsSync("/proc") ? readFileSync(`/proc/${etcd.pid}/comm`, "utf8") : "etcd\n";
+  const name = readFileSync(`/proc/${etcd.pid}/comm`, "utf8");
   assert.equal(name, "etcd\n");
   await etcd.stop();
 });
@@ -107,7 +109,9 @@ test("a port in use is refused with its address", async (t) => {
 /** Permissions count for root too once it gives up its way around them. Another user might not be allowed to read this clone. */
 const asRoot = ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"];
 
-test("a data directory without permission is refused with its path", async (t) => {
+test("a data directory without permission is refused with its path", {
+  skip: process.getuid?.() === 0 && skipWithout("setpriv"),
+}, async (t) => {
   const parent = join(freshDirectory(t), "locked");
   mkdirSync(parent, { mode: 0o500 });
   const via = process.getuid?.() === 0 ? asRoot : [];
@@ -117,7 +121,9 @@ test("a data directory without permission is refused with its path", async (t) =
   assert.match(String(error?.["error"]), /locked.*(EACCES|permission denied)/);
 });
 
-test("a unix socket serves gRPC", async (t) => {
+test("a unix socket serves gRPC", {
+  skip: skipWithout("curl"),
+}, async (t) => {
   const path = join(freshDirectory(t), "etcd.sock");
   const url = `unix://${path}`;
   const etcd = new EtcdProcess(memberFlagsAt(freshDirectory(t), url));

@@ -3,12 +3,14 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { DatagramReceiver } from "@etcd-ts/server/testing";
-import { endAll, runProgram } from "../harness/index.ts";
+import { endAll, runProgram, skipWithout } from "../harness/index.ts";
 import { EtcdProcess, freshDirectory, memberFlags, startMember } from "./etcd-process.ts";
 
 after(endAll);
 
-test("--listen-client-http-urls takes HTTP away from the other client addresses", async (t) => {
+test("--listen-client-http-urls takes HTTP away from the other client addresses", {
+  skip: skipWithout("curl"),
+}, async (t) => {
   const dir = freshDirectory(t);
   const [grpc, http] = [join(dir, "grpc.sock"), join(dir, "http.sock")];
   const urls = [`--listen-client-urls=unix://${grpc}`, `--listen-client-http-urls=unix://${http}`];
@@ -20,7 +22,9 @@ test("--listen-client-http-urls takes HTTP away from the other client addresses"
   await etcd.stop();
 });
 
-test("a second process on a data directory waits for the first, says so, and goes on with its data", async (t) => {
+test("a second process on a data directory waits for the first, says so, and goes on with its data", {
+  skip: skipWithout("curl"),
+}, async (t) => {
   const dataDir = freshDirectory(t);
   const first = await startMember(dataDir);
   const put = await runProgram("curl", ["-sS", `http://${first.endpoint}/v2/keys/a`, "-XPUT", "-dvalue=b"]);

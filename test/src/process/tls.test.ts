@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { endAll, type Finished, runProgram } from "../harness/index.ts";
+import { endAll, type Finished, runProgram, skipWithout } from "../harness/index.ts";
 import { EtcdProcess, freshDirectory } from "./etcd-process.ts";
 import { makeCa, makeCert, revokeCert } from "./make-certificates.ts";
 
@@ -17,7 +17,9 @@ function tlsMember(dataDir: string, flags: readonly string[]): EtcdProcess {
 const etcdctl = (endpoint: string, args: readonly string[]): Promise<Finished> =>
   runProgram("etcdctl", ["--endpoints", `https://${endpoint}`, "--dial-timeout", "3s", ...args]);
 
-test("mutual TLS serves clients of its CA, over gRPC and HTTP/1.1, and refuses all others", async (t) => {
+test("mutual TLS serves clients of its CA, over gRPC and HTTP/1.1, and refuses all others", {
+  skip: skipWithout("openssl", "curl", "etcdctl"),
+}, async (t) => {
   const dir = freshDirectory(t);
   await makeCa(dir, "ca");
   await makeCa(dir, "stranger");
@@ -53,7 +55,9 @@ test("mutual TLS serves clients of its CA, over gRPC and HTTP/1.1, and refuses a
   await etcd.stop();
 });
 
-test("a certificate that has ended and one that was revoked are refused, and the log says which of the two it was", async (t) => {
+test("a certificate that has ended and one that was revoked are refused, and the log says which of the two it was", {
+  skip: skipWithout("openssl", "curl"),
+}, async (t) => {
   const dir = freshDirectory(t);
   await makeCa(dir, "ca");
   for (const name of ["server", "client", "stolen"]) await makeCert(dir, name, "ca");
@@ -86,7 +90,9 @@ test("a certificate that has ended and one that was revoked are refused, and the
   await etcd.stop();
 });
 
-test("a member whose own certificate has ended says so when it starts", async (t) => {
+test("a member whose own certificate has ended says so when it starts", {
+  skip: skipWithout("openssl"),
+}, async (t) => {
   const dir = freshDirectory(t);
   await makeCa(dir, "ca");
   await makeCert(dir, "server", "ca", { days: -1 });
@@ -97,7 +103,9 @@ test("a member whose own certificate has ended says so when it starts", async (t
   await etcd.stop();
 });
 
-test("--auto-tls encrypts with a certificate of its own", async (t) => {
+test("--auto-tls encrypts with a certificate of its own", {
+  skip: skipWithout("etcdctl"),
+}, async (t) => {
   const etcd = tlsMember(freshDirectory(t), ["--auto-tls"]);
   const endpoint = await etcd.serving();
   const trusting = ["--insecure-transport=false", "--insecure-skip-tls-verify"];

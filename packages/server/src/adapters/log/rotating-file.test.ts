@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import {
   chmodSync,
   closeSync,
+  existsSync,
   mkdtempSync,
   openSync,
   readdirSync,
@@ -130,7 +131,7 @@ test("a rotation that cannot open the new file is reported and undone, and the n
   assert.equal(readFileSync(path, "utf8"), "abcdef\n");
 });
 
-test("a log on a full disk is rotated without hanging", () => {
+test("a log on a full disk is rotated without hanging", { skip: !existsSync("/dev/full") && "needs /dev/full" }, () => {
   const path = join(dir, "etcd.log");
   symlinkSync("/dev/full", path);
   const logger = new PinoLogger({ level: "info", format: "json", outputs: [path], rotation: plain });
