@@ -21,7 +21,8 @@ export class ClearPasswords {
 
   constructor(parts: ClearPasswordsParts) {
     this.#parts = parts;
-    parts.backend.beforeCommit(() => this.#pending.size === 0);
+    // Returning false would make the commit poll for as long as the hash takes.
+    parts.backend.beforeCommit(() => this.settled()?.then(() => {}) ?? true);
   }
 
   /** Hashes a user's password; returns what stands in its place until then, and fits no password. */
