@@ -7,6 +7,12 @@ import { pathToFileURL } from "node:url";
 const filesPerProcess = 24;
 const guard = new URL("unit-guard.mjs", import.meta.url);
 
+/** Tests on fakes never return to the event loop, so without this hook a process would report nothing until it ends or hangs. */
+const reportBetweenTests = `
+import { beforeEach } from "node:test";
+import { setImmediate } from "node:timers/promises";
+beforeEach(() => setImmediate());`;
+
 /**
  * Returns temporary files to run in place of the given ones. Each imports the guard against processes and ports, and then
  * several test files. A file with top-level hooks keeps its own process, because they would apply to the other files' tests too.
@@ -21,11 +27,13 @@ export function groupUnitTests(files) {
 
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-unit-"));
   process.once("exit", () => rmSync(folder, { recursive: true }));
+  const hook = join(folder, "hook.mjs");
+  writeFileSync(hook, reportBetweenTests);
 
   return groups.map((group, index) => {
     // Node runs files in alphabetical order, and reports a crashed process under this name.
     const path = join(folder, `${String(index).padStart(3, "0")}-from-${basename(group[0], ".js")}.mjs`);
-    const modules = [guard, ...group.map((file) => pathToFileURL(file))];
+    const modules = [guard, pathToFileURL(hook), ...group.map((file) => pathToFileURL(file))];
     writeFileSync(path, modules.map((url) => `import ${JSON.stringify(url)};\n`).join(""));
     return path;
   });
