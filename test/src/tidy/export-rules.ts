@@ -15,10 +15,10 @@ export interface ExportedSymbol {
   readonly documented: boolean;
 }
 
-/** Refuses default exports: they have no name to search for. */
+/** Refuses default exports: they have no name to search for. Only a test reporter has one, because Node requires it. */
 export const defaultExportRule: Rule = (source) =>
   source.tree.statements
-    .filter(isDefaultExport)
+    .filter((statement) => isDefaultExport(statement) && source.path !== "scripts/test-reporter.mjs")
     .map((statement) =>
       findingAt(source, statement.getStart(source.tree), { rule: "default export", message: "export it by name" }),
     );
