@@ -34,7 +34,7 @@ export function encoded<Request>(codec: RequestCodec<Request>, fields: Partial<R
 /** A cluster, and the connection to its first member that the load uses. */
 export interface LargeStore {
   readonly cluster: ProcessCluster;
-  /** Replaced by `startAgain`. */
+  /** The current connection, which `startAgain` replaces. */
   client: LoadClient;
 }
 

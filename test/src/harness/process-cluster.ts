@@ -65,7 +65,7 @@ export interface ClusterMember {
   readonly clientUrl: string;
   readonly dataDir: string;
   readonly client: EtcdClient;
-  /** Changes with `usePeerTls`. */
+  /** The advertised peer URL, which `usePeerTls` changes to https. */
   peerUrl: string;
   /** The latest process, which may have exited; undefined before the first start. */
   process: ServerProcess | undefined;

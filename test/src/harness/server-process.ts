@@ -27,7 +27,7 @@ export interface ServerTls {
 export interface ServerOptions extends ServerTls {
   /** Program to run, found by path or on PATH. */
   readonly binary: string;
-  /** Member name; default: n1. */
+  /** The name of the member; default: n1. */
   readonly name?: string;
   /** Data directory to open; default: a fresh one, removed by `stop`. */
   readonly dataDir?: string;
