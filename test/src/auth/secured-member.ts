@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "../harness/index.ts";
-import { EtcdProcess, makeCa, makeCert } from "../process/index.ts";
+import { EtcdProcess, freePorts } from "../harness/index.ts";
+import { makeCa, makeCert } from "../process/index.ts";
 import { basic, type Credential, httpCall } from "./http-call.ts";
 
 /** Every dialect that a client listener can have. */

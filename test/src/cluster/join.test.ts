@@ -3,9 +3,8 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-
-import { bin, endAll, freePorts, runProgram } from "../harness/index.ts";
-import { EtcdProcess, freshDirectory } from "../process/index.ts";
+import { bin, EtcdProcess, endAll, freePorts, runProgram } from "../harness/index.ts";
+import { freshDirectory } from "../process/index.ts";
 
 after(endAll);
 

@@ -3,6 +3,7 @@ export { createArtifactsFolder } from "./artifacts.ts";
 export { Bystander, type BystanderOptions, type BystanderReport, describeBystander } from "./bystander.ts";
 export { enableAuth } from "./enable-auth.ts";
 export { EtcdClient, type Message, type Stream } from "./etcd-client.ts";
+export { EtcdProcess, type LogLine } from "./etcd-process.ts";
 export { eventually } from "./eventually.ts";
 export { freePorts } from "./free-ports.ts";
 export { type JournalServerOptions, journalServerOptions, startJournalServer } from "./journal-server.ts";

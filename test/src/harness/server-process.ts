@@ -9,8 +9,9 @@ import { request as requestSecurely } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { EtcdProcess } from "./etcd-process.ts";
 import { freePorts } from "./free-ports.ts";
-import { type Exit, Program } from "./program.ts";
+import type { Exit } from "./program.ts";
 import { mutualTlsFlags, readTlsFiles, type TlsClientOptions, type TlsFiles } from "./tls-files.ts";
 
 /** Which listeners of a server use TLS; default: none. */
@@ -57,7 +58,7 @@ interface Address {
 type PlacedOptions = ServerOptions & Address & { readonly dataDir: string };
 
 /** A server that was started; see `ServerProcess.start`. */
-export class ServerProcess extends Program {
+export class ServerProcess extends EtcdProcess {
   /** Host and port for clients. */
   readonly endpoint: string;
   readonly ports: readonly [number, number];
@@ -71,7 +72,7 @@ export class ServerProcess extends Program {
   private constructor(options: PlacedOptions, ownsDirectory: boolean) {
     const { via = [], binary, env } = options;
     const flags = flagsOf(options);
-    super([...via, binary, ...flags], { env: { ...process.env, ...env }, outputLengthMax: 512 * 1024 });
+    super(flags, { binary, via, env: { ...process.env, ...env }, outputLengthMax: 512 * 1024 });
 
     this.endpoint = `${options.host}:${options.ports[0]}`;
     this.ports = options.ports;
@@ -120,10 +121,8 @@ export class ServerProcess extends Program {
   }
 
   /** Shuts the server down gracefully, or kills it after 10 s. Removes the data directory unless the caller chose it. */
-  async stop(): Promise<Exit> {
-    const force = setTimeout(() => this.child.kill("SIGKILL"), 10_000);
-    const exit = await this.kill("SIGTERM");
-    clearTimeout(force);
+  override async stop(): Promise<Exit> {
+    const exit = await super.stop();
 
     if (this.#ownsDirectory) rmSync(this.dataDir, { recursive: true, force: true });
     return exit;

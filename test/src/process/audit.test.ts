@@ -11,8 +11,8 @@ import { runInProcess } from "@etcd-ts/ctl/testing";
 import { RangeRequest, WatchCreateRequest } from "@etcd-ts/proto";
 import { bin, type ClusterMember, eventually, ProcessCluster, ServerProcess, skipWithout } from "../harness/index.ts";
 import { startProxy } from "../proxy/index.ts";
-import { freshDirectory } from "./etcd-process.ts";
 import { runPage } from "./run-page.ts";
+import { freshDirectory } from "./start-member.ts";
 
 const binary = bin("etcd");
 

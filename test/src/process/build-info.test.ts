@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { runProgram, ServerProcess } from "../harness/index.ts";
-import { freshDirectory } from "./etcd-process.ts";
+import { freshDirectory } from "./start-member.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const binary = join(root, "bin/etcd");

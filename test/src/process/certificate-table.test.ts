@@ -15,7 +15,7 @@ import { runInProcess } from "@etcd-ts/ctl/testing";
 import { bin, runProgram, ServerProcess } from "../harness/index.ts";
 import { startProxy } from "../proxy/index.ts";
 import { type CertificateCase, makeCertificateTable } from "./certificate-table.ts";
-import { freshDirectory } from "./etcd-process.ts";
+import { freshDirectory } from "./start-member.ts";
 
 const dir = freshDirectory({ after });
 const table = makeCertificateTable(dir);

@@ -4,9 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { EtcdClient, type TlsOptions } from "@etcd-ts/client";
-import { endAll, runProgram, skipWithout } from "../harness/index.ts";
+import { EtcdProcess, endAll, runProgram, skipWithout } from "../harness/index.ts";
 import { startProxy } from "../proxy/index.ts";
-import { EtcdProcess } from "./etcd-process.ts";
 import { makeCa, makeCert } from "./make-certificates.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "etcd-client-tls-"));

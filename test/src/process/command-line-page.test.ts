@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bin, ServerProcess } from "../harness/index.ts";
-import { freshDirectory } from "./etcd-process.ts";
 import { runPage } from "./run-page.ts";
+import { freshDirectory } from "./start-member.ts";
 
 for (const name of ["command-line.md", "quotas.md"]) {
   test(`the commands of ${name} print what it shows`, async (t) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { endAll } from "../harness/index.ts";
-import { EtcdProcess, freshDirectory } from "./etcd-process.ts";
+import { EtcdProcess, endAll } from "../harness/index.ts";
+import { freshDirectory } from "./start-member.ts";
 
 after(endAll);
 

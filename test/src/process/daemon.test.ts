@@ -5,8 +5,8 @@ import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } f
 import { connect } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { bin, binFolder, Program, runProgram } from "../harness/index.ts";
-import { EtcdProcess, freshDirectory, memberFlags, startMember } from "./etcd-process.ts";
+import { bin, binFolder, EtcdProcess, Program, runProgram } from "../harness/index.ts";
+import { freshDirectory, memberFlags, startMember } from "./start-member.ts";
 
 const root = join(binFolder, "..");
 

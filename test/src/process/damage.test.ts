@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { closeSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { EtcdClient, endAll } from "../harness/index.ts";
-import { EtcdProcess, freshDirectory, memberFlags, startMember } from "./etcd-process.ts";
+import { EtcdClient, EtcdProcess, endAll } from "../harness/index.ts";
+import { freshDirectory, memberFlags, startMember } from "./start-member.ts";
 
 after(endAll);
 

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { freshDirectory } from "./etcd-process.ts";
+import { freshDirectory } from "./start-member.ts";
 
 const page = readFileSync(new URL("../../../docs/embedding.md", import.meta.url), "utf8");
 const installed = new URL("../../../dist/index.js", import.meta.url).href;

@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
 import { bin, ServerProcess } from "../harness/index.ts";
-import { freshDirectory } from "./etcd-process.ts";
+import { freshDirectory } from "./start-member.ts";
 
 const etcdctl = bin("etcdctl");
 const binary = bin("etcd");

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { EtcdClient, endAll, makeSmallDisk } from "../harness/index.ts";
-import { startMember } from "./etcd-process.ts";
+import { startMember } from "./start-member.ts";
 
 after(endAll);
 

@@ -5,7 +5,7 @@ import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { PutRequest, PutResponse, services } from "@etcd-ts/proto";
 import { endAll } from "../harness/index.ts";
-import { freshDirectory, startMember } from "./etcd-process.ts";
+import { freshDirectory, startMember } from "./start-member.ts";
 
 after(endAll);
 

@@ -1,3 +1,3 @@
-export { EtcdProcess, freshDirectory } from "./etcd-process.ts";
 export { makeCa, makeCert } from "./make-certificates.ts";
 export { runPage } from "./run-page.ts";
+export { freshDirectory } from "./start-member.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { EtcdClient, endAll, type Message } from "../harness/index.ts";
-import { EtcdProcess, freshDirectory, memberFlags, startMember } from "./etcd-process.ts";
+import { EtcdClient, EtcdProcess, endAll, type Message } from "../harness/index.ts";
+import { freshDirectory, memberFlags, startMember } from "./start-member.ts";
 
 after(endAll);
 

@@ -3,8 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { endAll, freePorts } from "../harness/index.ts";
-import { EtcdProcess } from "./etcd-process.ts";
+import { EtcdProcess, endAll, freePorts } from "../harness/index.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "etcd-join-"));
 after(() => {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { bin, eventually, freePorts, ServerProcess } from "../harness/index.ts";
-import { freshDirectory } from "./etcd-process.ts";
+import { freshDirectory } from "./start-member.ts";
 
 test("without a quorum, a restarted member serves reads and snapshots to its users, and nothing else", async (t) => {
   const folder = freshDirectory(t);

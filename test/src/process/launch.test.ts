@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { freshDirectory } from "./etcd-process.ts";
+import { freshDirectory } from "./start-member.ts";
 
 test("V8 knows every flag that a server sets, and a start writes nothing into the installation", (t) => {
   const folder = freshDirectory(t);

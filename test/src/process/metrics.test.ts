@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { EtcdClient, endAll, runProgram, skipWithout } from "../harness/index.ts";
-import { freshDirectory, startMember } from "./etcd-process.ts";
+import { freshDirectory, startMember } from "./start-member.ts";
 
 after(endAll);
 

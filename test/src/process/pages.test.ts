@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { Program, ServerProcess, skipWithout } from "../harness/index.ts";
-import { freshDirectory } from "./etcd-process.ts";
+import { freshDirectory } from "./start-member.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 /** Blocks that a page's reader can run on a member that serves, without a name or a file of their own. */

@@ -6,7 +6,7 @@ import { services } from "@etcd-ts/proto";
 import { Client, credentials } from "@grpc/grpc-js";
 import { loadSync, type ServiceDefinition } from "@grpc/proto-loader";
 import { endAll } from "../harness/index.ts";
-import { freshDirectory, startMember } from "./etcd-process.ts";
+import { freshDirectory, startMember } from "./start-member.ts";
 
 after(endAll);
 

@@ -11,8 +11,8 @@ import { test } from "node:test";
 import type { TLSSocket } from "node:tls";
 import { freePorts } from "../harness/index.ts";
 import { startProxy } from "../proxy/index.ts";
-import { freshDirectory } from "./etcd-process.ts";
 import { makeCa, makeCert } from "./make-certificates.ts";
+import { freshDirectory } from "./start-member.ts";
 
 test("a proxy serves metrics over HTTP/2, and reloads its client certificate unless that names a user", async (t) => {
   const dir = freshDirectory(t);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { EtcdClient, endAll, runProgram, skipWithout } from "../harness/index.ts";
-import { freshDirectory, startMember } from "./etcd-process.ts";
+import { freshDirectory, startMember } from "./start-member.ts";
 
 after(endAll);
 

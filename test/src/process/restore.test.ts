@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
 import { bin, freePorts, ServerProcess, skipWithout } from "../harness/index.ts";
-import { freshDirectory } from "./etcd-process.ts";
+import { freshDirectory } from "./start-member.ts";
 
 const servers: ServerProcess[] = [];
 after(() => Promise.all(servers.map((server) => server.stop())));

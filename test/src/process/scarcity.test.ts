@@ -11,6 +11,7 @@ import { after, type TestContext, test } from "node:test";
 import {
   type ClusterMember,
   EtcdClient,
+  EtcdProcess,
   endAll,
   eventually,
   freePorts,
@@ -20,7 +21,7 @@ import {
   skipWithout,
   snapshotsSentBy,
 } from "../harness/index.ts";
-import { EtcdProcess, freshDirectory, startMember } from "./etcd-process.ts";
+import { freshDirectory, startMember } from "./start-member.ts";
 
 after(endAll);
 

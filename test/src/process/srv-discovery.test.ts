@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { EtcdClient, endAll, freePorts, NameServer, skipWithout } from "../harness/index.ts";
-import { EtcdProcess, freshDirectory } from "./etcd-process.ts";
+import { EtcdClient, EtcdProcess, endAll, freePorts, NameServer, skipWithout } from "../harness/index.ts";
 import { makeCa, makeCert } from "./make-certificates.ts";
+import { freshDirectory } from "./start-member.ts";
 
 after(endAll);
 

@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { EtcdClient, endAll, runProgram, skipWithout } from "../harness/index.ts";
-import { anyPortUrl, EtcdProcess, freshDirectory, memberFlags, memberFlagsAt, startMember } from "./etcd-process.ts";
+import { EtcdClient, EtcdProcess, endAll, runProgram, skipWithout } from "../harness/index.ts";
+import { anyPortUrl, freshDirectory, memberFlags, memberFlagsAt, startMember } from "./start-member.ts";
 
 after(endAll);
 

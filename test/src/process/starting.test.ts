@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { DatagramReceiver } from "@etcd-ts/server/testing";
-import { endAll, runProgram, skipWithout } from "../harness/index.ts";
-import { EtcdProcess, freshDirectory, memberFlags, startMember } from "./etcd-process.ts";
+import { EtcdProcess, endAll, runProgram, skipWithout } from "../harness/index.ts";
+import { freshDirectory, memberFlags, startMember } from "./start-member.ts";
 
 after(endAll);
 

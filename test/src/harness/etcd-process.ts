@@ -1,0 +1,55 @@
+/** The launcher of every server process. It passes a command line unchanged; `ServerProcess` generates one for it. */
+import { bin, type Exit, Program } from "./program.ts";
+
+/** One line of the log. */
+export type LogLine = Readonly<Record<string, unknown>>;
+
+/** How to start a server, besides its flags. */
+export interface LaunchOptions {
+  /** Program to run, found by path or on PATH. Default: this project's server, on the Node of this process. */
+  readonly binary?: string;
+  /** Environment variables. Only PATH and `ETCD_IO_THREADS`, which CI sets for some tests, are inherited. */
+  readonly env?: Readonly<NodeJS.ProcessEnv>;
+  /** Command that runs the program, such as one that enters a network namespace and then becomes the program. */
+  readonly via?: readonly string[];
+  readonly cwd?: string;
+  /** Limits the collected output to its last characters. Default: no limit. */
+  readonly outputLengthMax?: number;
+}
+
+const shutdownTimeoutMs = 10_000;
+
+/** A running member, proxy or gateway. It is killed when this process exits. */
+export class EtcdProcess extends Program {
+  constructor(flags: readonly string[], { binary, env, via = [], ...options }: LaunchOptions = {}) {
+    const program = binary === undefined ? [process.execPath, bin("etcd")] : [binary];
+    const { PATH, ETCD_IO_THREADS } = process.env;
+
+    super([...via, ...program, ...flags], { ...options, env: { PATH, ETCD_IO_THREADS, ...env } });
+  }
+
+  /** The complete lines of the log so far. A line that is not JSON appears as `{ text }`. */
+  get log(): LogLine[] {
+    const lines = this.stderr.split("\n").slice(0, -1);
+    return lines.map((text) => (text.startsWith("{") ? (JSON.parse(text) as LogLine) : { text }));
+  }
+
+  /** Waits for a line with this message. Rejects with the log if the process exits first, or after a minute. */
+  logged(message: string): Promise<LogLine> {
+    return this.until(message, () => this.log.find(({ msg }) => msg === message));
+  }
+
+  /** Resolves to the host and port for clients, once the log says that they are served. */
+  async serving(): Promise<string> {
+    const line = await this.logged("ready to serve client requests");
+    return (line["client-urls"] as string[])[0] as string;
+  }
+
+  /** Shuts the server down gracefully, or kills it after 10 s. */
+  async stop(): Promise<Exit> {
+    const force = setTimeout(() => this.child.kill("SIGKILL"), shutdownTimeoutMs);
+    const exit = await this.kill("SIGTERM");
+    clearTimeout(force);
+    return exit;
+  }
+}

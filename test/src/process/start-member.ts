@@ -1,0 +1,49 @@
+/** Command lines and directories for tests that start one member on ports that the system chooses. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { EtcdProcess } from "../harness/index.ts";
+
+/** A URL on any free port. */
+export const anyPortUrl = "http://127.0.0.1:0";
+
+/** Flags for a member in a directory, on any free ports. */
+export function memberFlags(dataDir: string, more: readonly string[] = []): string[] {
+  return [...memberFlagsAt(dataDir, anyPortUrl), ...more];
+}
+
+/** Flags for a member that serves clients at a given URL. */
+export function memberFlagsAt(dataDir: string, clientUrl: string): string[] {
+  const client = ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl];
+  return ["--data-dir", dataDir, ...client, "--listen-peer-urls", anyPortUrl];
+}
+
+/** Starts a member and waits until it serves. */
+export async function startMember(
+  dataDir: string,
+  more: readonly string[] = [],
+  env: Readonly<Record<string, string>> = {},
+): Promise<{ etcd: EtcdProcess; endpoint: string }> {
+  const etcd = new EtcdProcess(memberFlags(dataDir, more), { env });
+  return { etcd, endpoint: await etcd.serving() };
+}
+
+/** Collects what a test has to undo. */
+interface Undo {
+  after(run: () => unknown): void;
+}
+
+/** A directory that is removed after the test. */
+export function freshDirectory(test: Undo): string {
+  const path = mkdtempSync(join(tmpdir(), "etcd-process-"));
+  const remove = () => rmSync(path, { recursive: true, force: true });
+  test.after(() => {
+    // A server that a later hook stops may still write here, and an error would skip that hook.
+    try {
+      remove();
+    } catch {
+      process.once("exit", remove);
+    }
+  });
+  return path;
+}
