@@ -16,7 +16,7 @@ phases=(
 
 # The tools of each stage, as .ci/tools.sh names them.
 declare -A needs=(
-  [abuse]="node-lts"
+  [abuse]="etcd node-lts"
   [backup]="curl etcd etcdctl kube-apiserver openssl rclone"
   [chaos]="etcd etcdctl ip pgbouncer postgresql"
   [clients]="curl etcd etcdctl openssl patroni postgresql python3-etcd python3-etcd3"
@@ -76,7 +76,7 @@ stage_integration() {
 # The other stages use the machine's Node. This one runs the tests that depend most on the runtime on the active LTS.
 stage_node_lts() {
   step on_lts tests wire/src/adapters/ process/tls. process/client-tls. process/start-stop. lmdb/lmdb-backend. \
-    test/src/cluster/cluster.
+    test/src/cluster/cluster. process/daemon. process/certificate-table. process/proxy-tls.
   step with_threads tests adapters/threads/ process/io-threads. process/client-tls. process/start-stop.
 }
 
