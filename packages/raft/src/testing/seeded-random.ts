@@ -33,7 +33,7 @@ export class SeededRandom {
     }
   }
 
-  /** Returns 64 random bits. */
+  /** Returns a random unsigned integer of 64 bits. */
   uint64(): bigint {
     const high = this.#next();
     return (BigInt(high) << 32n) | BigInt(this.#next());
@@ -60,7 +60,7 @@ export class SeededRandom {
     return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item);
   }
 
-  /** Returns `length` random bytes. */
+  /** Returns a new array of `length` random bytes. */
   bytes(length: number): Uint8Array {
     return Uint8Array.from({ length }, () => this.below(256));
   }

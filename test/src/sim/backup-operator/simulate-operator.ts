@@ -20,9 +20,9 @@ export interface OperatorVerdict {
 
 /** Changes that a test makes to a seed's run. */
 export interface OperatorOptions {
-  /** Replaces the seeded actions. */
+  /** The actions to run in place of the seeded ones. */
   readonly script?: readonly string[];
-  /** Replaces the empty archive. */
+  /** The archive to use in place of an empty one. */
   readonly archive?: MemoryArchive;
   readonly mutation?: ProcessMutation;
 }
