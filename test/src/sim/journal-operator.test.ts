@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkPinnedSeed } from "@etcd-ts/raft/testing";
+import type { Member } from "@etcd-ts/server";
 import type { JournalOrigin } from "@etcd-ts/server/testing";
 import { runJournalOperator } from "./journal-operator.ts";
 import type { JournalMutation } from "./journal-operator-server.ts";
@@ -104,6 +105,16 @@ test("an original may exit if it starts together with its copy, and that is coun
     return "exit of an original that started together with its copy" in excused;
   };
   await checkPinnedSeed(t, { seed: 1653, seedsMax: 2_000, shows });
+});
+
+test("a server that is ahead of a trimmed journal exits before the checkpoint replaces its store", async (t) => {
+  const shows = async (seed: number) => {
+    const members: Member[] = [];
+    const { violations } = await runJournalOperator(seed, { member: (member) => void members.push(member) });
+    assert.deepEqual(violations, [], `seed ${seed}`);
+    return members.some(({ failure }) => /checkpoint ends at revision/.test(String(failure)));
+  };
+  await checkPinnedSeed(t, { seed: 382, seedsMax: 2_000, shows });
 });
 
 for (const mutation of mutations) {

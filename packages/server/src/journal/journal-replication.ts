@@ -27,6 +27,7 @@ import type { LiveMembership } from "./live-membership.ts";
 import { LiveServers } from "./live-servers.ts";
 import { Mailbox } from "./mailbox.ts";
 import { readPosition } from "./position-record.ts";
+import { requireRevision } from "./require-revision.ts";
 
 const startPollMs = 5;
 
@@ -209,7 +210,8 @@ async function loadCheckpoint(parts: JournalParts): Promise<void> {
   ports.log.info("loading checkpoint", { index, bytes: sizeBytes, "applied-index": applier.appliedIndex });
   counters.snapshotApplying.inc();
   try {
-    await state.backend.replace(decodeContent(readChunks(database, checkpoint)), () => {
+    const content = decodeContent(readChunks(database, checkpoint));
+    await state.backend.replace(requireRevision(content, state.store.currentRevision), () => {
       reloadState(state);
       applier.startAt(index, emptyConfState());
     });

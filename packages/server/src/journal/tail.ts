@@ -51,7 +51,7 @@ export interface TailParts {
 }
 
 /** The journal does not contain the history that this server has applied. */
-class HistoryLostError extends Error {}
+export class HistoryLostError extends Error {}
 
 /** Delivers the journal's batches after a position. Nothing is read until `poll` or `readHead` is called. */
 export class Tail {
