@@ -6,12 +6,10 @@ phases=(
   "1 test"
   # These need CPU time and have no real-time deadline. No other stage shares the machine with them.
   "2 simulation lint faults traces"
-  # These run several processes or checks at once by themselves.
-  "1 integration node-lts upgrade"
-  # These mostly wait, with generous timeouts.
-  "2 clients journal deploy conformance backup dashboard installed"
-  # These check latencies and lease renewals, so each has the machine to itself.
-  "1 chaos witness self-management crash abuse"
+  # These have only generous timeouts.
+  "2 deploy installed"
+  # These have real-time deadlines, so each has the machine to itself.
+  "1 integration node-lts conformance upgrade clients journal backup dashboard chaos witness self-management crash abuse"
 )
 
 # The tools of each stage, as .ci/tools.sh names them.
