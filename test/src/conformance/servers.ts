@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { bin, freePorts, Program, ServerProcess } from "../harness/index.ts";
+import { bin, EtcdProcess, freePorts, ServerProcess } from "../harness/index.ts";
 import { Exchange } from "./exchange.ts";
 import type { GrpcScenario } from "./grpc/scenario.ts";
 import { storeIndex } from "./http/play.ts";
@@ -18,7 +18,7 @@ export interface Launch {
 
 /** A running server. Disposal stops it and removes its data. */
 export interface Started extends AsyncDisposable {
-  readonly program: Program;
+  readonly program: EtcdProcess;
 }
 
 const startTimeoutMs = 60_000;
@@ -58,8 +58,12 @@ export async function startHttpServer(
   };
   const dataDir = mkdtempSync(join(tmpdir(), "etcd-conformance-"));
 
-  const command = binary === undefined ? [bin("etcd"), "--compat", dialect] : [binary];
-  const program = new Program([...command, ...recordedFlags(target, dataDir), ...flags], { outputLengthMax: 16_384 });
+  const compat = binary === undefined ? ["--compat", dialect] : [];
+  const program = new EtcdProcess([...compat, ...recordedFlags(target, dataDir), ...flags], {
+    binary: binary ?? bin("etcd"),
+    env: process.env,
+    outputLengthMax: 16_384,
+  });
   const stop = async (): Promise<void> => {
     await program.kill();
     rmSync(dataDir, { recursive: true, force: true });
@@ -72,7 +76,7 @@ export async function startHttpServer(
   }
 
   await stop();
-  throw new Error(`${command.join(" ")} did not start: ${program.output}`);
+  throw new Error(`${binary ?? "etcd"} did not start: ${program.output}`);
 }
 
 /** Returns the flags that a scenario needs. Its `args` are words, which may be quoted. */
