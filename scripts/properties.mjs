@@ -1,4 +1,4 @@
-// `npm run properties [-- [--minutes N] [--seed N] [NAME…]]`: the tests that draw their input (of those whose path holds one of the names), with a
+// `npm run suite -- properties [--minutes N] [--seed N] [NAME…]`: the tests that draw their input (of those whose path holds one of the names), with a
 // new seed each round, until one fails or the time is over, ten minutes by default. With a seed, one round of that.
 import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
@@ -35,7 +35,7 @@ do {
   });
   if (status !== 0) {
     console.error(
-      `${stdout}\nseed ${seed} failed; again with: npm run properties -- --seed ${seed} ${wanted.join(" ")}`,
+      `${stdout}\nseed ${seed} failed; again with: npm run suite -- properties --seed ${seed} ${wanted.join(" ")}`,
     );
     process.exit(1);
   }

@@ -21,7 +21,7 @@ function failure(env: Record<string, string>): string {
 test("a property fails with the same input each time, and says how to see it again", () => {
   const first = failure({});
   assert.match(first, /Counterexample: \[\d+\]/);
-  assert.match(first, /npm run properties -- --seed 1 /);
+  assert.match(first, /npm run suite -- properties --seed 1 /);
   assert.equal(failure({}), first);
-  assert.match(failure({ ETCD_TS_SEED: "77" }), /npm run properties -- --seed 77 /);
+  assert.match(failure({ ETCD_TS_SEED: "77" }), /npm run suite -- properties --seed 77 /);
 });

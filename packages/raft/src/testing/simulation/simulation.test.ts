@@ -7,7 +7,7 @@ import { type Mutation, Simulation } from "./index.ts";
 
 const actions = 300;
 const schedulesPerTest = 1000;
-/** Seed of the first schedule; `npm run properties` sets others. */
+/** Seed of the first schedule; `npm run suite -- properties` sets others. */
 const start = fc.readConfigureGlobal()?.seed ?? 1;
 
 /** Runs one schedule; an error names the seed, which is all it takes to see it again. */

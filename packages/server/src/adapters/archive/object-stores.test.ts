@@ -1,4 +1,4 @@
-/** The folder store, the sealing of objects and key files. `npm run backup` runs the contract against a real S3 server too. */
+/** The folder store, the sealing of objects and key files. `npm run suite -- backup` runs the contract against a real S3 server too. */
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** The S3 client against a mock server and a mock proxy on loopback. `npm run backup` runs it against a real S3 server. */
+/** The S3 client against a mock server and a mock proxy on loopback. `npm run suite -- backup` runs it against a real S3 server. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

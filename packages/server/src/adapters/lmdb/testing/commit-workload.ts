@@ -1,5 +1,5 @@
 /**
- * A program for `npm run faults`: `commit-workload.js DIR [check]`. It prints the content of the store that each step is about to make
+ * A program for `npm run suite -- faults`: `commit-workload.js DIR [check]`. It prints the content of the store that each step is about to make
  * ("begin") and whether the step worked, and stops at the first failed commit as a member does. With `check` it prints the content that it
  * finds, and commits once.
  */
