@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { openArchive } from "@etcd-ts/server/node";
 import { objectStoreContract } from "@etcd-ts/server/testing";
 import { type CheckContext, defineSuite, kubeApiServer, SeededRandom } from "../harness/index.ts";
-import { simulateBackup } from "../sim/index.ts";
+import { Excuses, simulateBackup } from "../sim/index.ts";
 import { openFolder, openS3, useTestCredentials } from "./destinations.ts";
 import { runDisaster } from "./disaster.ts";
 import { runFailover } from "./failover.ts";
@@ -64,14 +64,16 @@ async function runS3({ dir }: CheckContext, { seed, points }: { seed: number; po
 }
 
 async function runSchedules(firstSeed: number, count: number): Promise<string> {
+  const excuses = new Excuses();
   const totals = { restored: 0, unrestorable: 0 };
   const failed: string[] = [];
   for (let seed = firstSeed; seed < firstSeed + count; seed++) {
-    const { complaints, restored, unrestorable } = await simulateBackup(seed, 20);
+    const { complaints, restored, unrestorable, excused } = await simulateBackup(seed, 20);
     if (complaints.length > 0) failed.push(`seed ${seed}: ${complaints[0]!.slice(0, 600)}`);
+    excuses.add(excused);
     totals.restored += restored;
     totals.unrestorable += unrestorable;
   }
   assert.ok(failed.length === 0, failed.join("\n"));
-  return `${count} schedules; ${totals.restored} revisions equal the model, ${totals.unrestorable} were pruned or not in the timeline`;
+  return `${count} schedules; ${totals.restored} revisions equal the model, ${totals.unrestorable} were pruned or not in the timeline; ${excuses.summary()}`;
 }

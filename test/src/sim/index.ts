@@ -1,6 +1,7 @@
 export { simulateBackup } from "./backup-simulation.ts";
 export { spanOf } from "./build-request.ts";
 export { createPlan } from "./create-plan.ts";
+export { Excuses } from "./excuses.ts";
 export type { AnyCall, History, WatchLog } from "./history.ts";
 export type { Answer } from "./local-calls.ts";
 export { show } from "./model/answers.ts";
