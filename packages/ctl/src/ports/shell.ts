@@ -80,8 +80,11 @@ export interface Shell {
   readArchive<Result>(reading: ArchiveReading, use: (read: ReadPage) => Promise<Result>): Promise<Result>;
   /** Fetches a page over HTTP; rejects when there is no response, with Go's words for why. */
   fetchPage(question: PageRequest): Promise<PageResponse>;
-  /** Returns the transport of a client, which reloads changed certificate files. Throws if one of them is unusable. */
-  openTransport(tls: PageTls): Transport;
+  /**
+   * Returns the transport of a client, which reloads changed certificate files. Throws if one of them is unusable.
+   * Without this method, a client reads the files once, through `readFile`.
+   */
+  openTransport?(tls: PageTls): Transport;
 }
 
 /** A request for a page. */

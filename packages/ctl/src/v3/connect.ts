@@ -1,7 +1,7 @@
 /**
  * Creates a client from the endpoint, TLS and authentication flags.
  */
-import { EtcdClient, type Transport } from "@etcd-ts/client";
+import { EtcdClient, type TlsOptions, type Transport } from "@etcd-ts/client";
 import type { FlagValues } from "../cli/index.ts";
 import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
@@ -87,14 +87,17 @@ export async function connectTo(
   }
   const { cert, cacert, serverName, isInsecure, insecureSkipVerify, auth } = cluster;
   const isSecure = cert !== "" || cacert !== "" || serverName !== "" || insecureSkipVerify || !isInsecure;
+  const transport = openTransport(cluster, shell);
+  // A transport has the certificates itself. Empty options then only select TLS for endpoints without a scheme.
+  const tls = transport === undefined ? await readTlsOptions(cluster, shell) : {};
+
   const options = {
     endpoints: cluster.endpoints,
     connectTimeoutMs: patience.dialTimeoutMs,
     keepaliveIntervalMs: patience.keepaliveIntervalMs,
     keepaliveTimeoutMs: patience.keepaliveTimeoutMs,
-    ports: { transport: openTransport(cluster, shell) },
-    // This selects TLS for endpoints without a scheme. The transport has the certificates.
-    ...(isSecure && { tls: {} }),
+    ...(transport && { ports: { transport } }),
+    ...(isSecure && { tls }),
     ...(auth && { auth }),
     // Go's etcdctl prints nothing for TLS flags with an http:// endpoint, and scripts read stderr.
     onWarning: () => {},
@@ -108,9 +111,27 @@ export async function connectTo(
   }
 }
 
-function openTransport(cluster: Cluster, shell: Shell): Transport {
+function openTransport(cluster: Cluster, shell: Shell): Transport | undefined {
   try {
-    return shell.openTransport(cluster);
+    return shell.openTransport?.(cluster);
+  } catch (error) {
+    throw new ExitError(exitCodes.badArgs, fileErrorText(error as Error));
+  }
+}
+
+async function readTlsOptions(cluster: Cluster, shell: Shell): Promise<TlsOptions> {
+  const { cert, key, cacert, serverName, insecureSkipVerify } = cluster;
+  if ((cert === "") !== (key === "")) {
+    throw new ExitError(exitCodes.badArgs, `KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`);
+  }
+
+  try {
+    return {
+      ...(cert !== "" && { cert: await shell.readFile(cert), key: await shell.readFile(key) }),
+      ...(cacert !== "" && { ca: await shell.readFile(cacert) }),
+      ...(serverName !== "" && { serverName }),
+      insecureSkipVerify,
+    };
   } catch (error) {
     throw new ExitError(exitCodes.badArgs, fileErrorText(error as Error));
   }
