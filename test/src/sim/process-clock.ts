@@ -12,6 +12,7 @@ export class ProcessClock implements Clock {
   #wallOffsetMs = 0;
   #dead = false;
   #isPaused = false;
+  #resumeCount = 0;
   /** End of the blocking call that the process is in, if any. */
   #blockedUntilMs: number | undefined;
   /** Calls that came due while the process was paused or blocked. */
@@ -25,6 +26,11 @@ export class ProcessClock implements Clock {
 
   get dead(): boolean {
     return this.#dead;
+  }
+
+  /** How often the process has resumed after a pause. */
+  get resumeCount(): number {
+    return this.#resumeCount;
   }
 
   nowMs(): number {
@@ -85,6 +91,7 @@ export class ProcessClock implements Clock {
 
   resume(): void {
     this.#isPaused = false;
+    this.#resumeCount++;
     this.#runHeld();
   }
 

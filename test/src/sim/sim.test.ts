@@ -45,3 +45,8 @@ test("a lone member that restarts before it has acknowledged an addition lists t
     assert.deepEqual(complaints, [], `a crash at ${atMs} ms`);
   }
 });
+
+test("a leader that was paused when a v2 key was due to expire may append forwarded writes before the expiry", async () => {
+  const { complaints } = await runPlan(createPlan({ seed: 859, seconds: 30 }));
+  assert.deepEqual(complaints, []);
+});

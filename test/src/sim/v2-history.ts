@@ -85,6 +85,8 @@ export interface V2Sample {
   readonly index: number;
   readonly term: number;
   readonly leads: boolean;
+  /** How often its process has resumed after a pause. */
+  readonly resumeCount: number;
   /** How far its calendar is ahead of the world's. */
   readonly offsetMs: number;
 }

@@ -138,6 +138,7 @@ export class V2Simulation {
         index,
         term: member.term,
         leads: member.isLeader,
+        resumeCount: life.clock.resumeCount,
         offsetMs,
       });
       if (index - this.#dumpedIndex >= dumpEveryIndexes && index > highest) highest = index;

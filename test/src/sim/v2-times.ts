@@ -107,8 +107,9 @@ export class V2Times {
   }
 
   #collectReigns(): void {
-    for (const { host, life, term, offsetMs, ms } of this.#leaders()) {
-      const key = `${host}/${life}/${term}/${offsetMs}`;
+    for (const { host, life, term, resumeCount, offsetMs, ms } of this.#leaders()) {
+      // A paused leader cannot propose an expiry, and on resuming may append forwarded writes first. So its deadline starts again.
+      const key = `${host}/${life}/${term}/${resumeCount}/${offsetMs}`;
       const last = this.#reigns.at(-1);
       if (last?.key === key) last.toMs = ms;
       else this.#reigns.push({ key, host, offsetMs, fromMs: ms, toMs: ms, calls: [] });
