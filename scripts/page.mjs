@@ -15,7 +15,8 @@ export const madePage = join(made, "index.html");
 /** Makes the page anew when one of its sources was changed since. */
 export function buildPage() {
   const madeMs = statSync(madePage, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const sources = filesBelow(join(source, "src")).filter((path) => !path.endsWith(".test.ts"));
+  const folders = [join(source, "src"), join(root, "packages/data/src")];
+  const sources = folders.flatMap(filesBelow).filter((path) => !path.endsWith(".test.ts"));
   const all = [
     ...sources,
     join(source, "index.html"),

@@ -21,11 +21,12 @@ const packageArrows: Readonly<Record<string, readonly string[]>> = {
   wire: [],
   proto: [],
   bbolt: [],
+  data: [],
   server: ["raft", "wire", "proto", "bbolt"],
   client: ["wire", "proto"],
   proxy: ["client", "wire", "proto", "server"],
   embedded: ["server", "client"],
-  ctl: ["client", "wire", "proto", "bbolt", "server"],
+  ctl: ["client", "wire", "proto", "bbolt", "data", "server"],
   // Their types only: the page runs in browsers.
   dashboard: ["server", "client"],
 };
