@@ -1,5 +1,7 @@
 // The node:test reporter of `npm test`. It prints progress, failures, diagnostics, skipped tests and a summary.
 // With CI=true, a skipped test fails the run, because CI installs everything that tests need.
+import { existsSync, readFileSync } from "node:fs";
+import { SourceMap } from "node:module";
 import { basename, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { inspect } from "node:util";
@@ -13,6 +15,19 @@ const slowFilesMax = 5;
 function pathOf({ file = "" }) {
   const path = file.startsWith("file:") ? fileURLToPath(file) : file;
   return path.startsWith(root) && path.endsWith(".js") ? relative(root, sourceOf(path)) : basename(path);
+}
+
+/** Rewrites stack frames to point to the TypeScript sources. `--enable-source-maps` would slow down every passing test too. */
+function withSourceLocations(text) {
+  return text.replace(/(file:\/\/\/[^\s():]+\.js):(\d+):(\d+)/g, (frame, url, line, column) => {
+    const mapUrl = new URL(`${url}.map`);
+    if (!existsSync(mapUrl)) return frame;
+
+    const map = new SourceMap(JSON.parse(readFileSync(mapUrl, "utf8")));
+    const { originalSource, originalLine, originalColumn } = map.findEntry(line - 1, column - 1);
+    if (originalSource === undefined) return frame;
+    return `${fileURLToPath(new URL(originalSource, mapUrl))}:${originalLine + 1}:${originalColumn + 1}`;
+  });
 }
 
 function seconds(durationMs) {
@@ -51,7 +66,7 @@ class Results {
 
     // Node wraps what a test throws. For a crashed process, the wrapper itself has the exit code and the signal.
     const cause = typeof error.cause === "object" ? error.cause : error;
-    return `\nFAILED ${title}\n${inspect(cause, { depth: 4 }).replace(/^/gm, "  ")}\n\n`;
+    return `\nFAILED ${title}\n${withSourceLocations(inspect(cause, { depth: 4 })).replace(/^/gm, "  ")}\n\n`;
   }
 
   summary() {

@@ -6,13 +6,16 @@
 //   npm test -- --kind KIND         the files of one kind of test-kinds.mjs; can be repeated
 //   npm test -- --verbose           also prints the title of every test
 //   npm test -- --list              prints the selected files instead of running them
+import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { relative } from "node:path";
+import { relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { build, install, root, run, seeded, sourceOf, testFiles, testFolders } from "./setup.mjs";
 import { allKinds, kindOf, quickKinds } from "./test-kinds.mjs";
 import { groupUnitTests } from "./unit-groups.mjs";
 
+const usage = `usage: npm test -- [--all] [--kind ${allKinds.join("|")}] [--verbose] [--list] [NAME…]
+See test/README.md.`;
 const timeoutMs = 15 * 60_000;
 
 function refuse(message) {
@@ -22,11 +25,17 @@ function refuse(message) {
 
 function parseCommandLine() {
   const flag = { type: "boolean" };
-  const options = { all: flag, verbose: flag, list: flag, kind: { type: "string", multiple: true } };
+  const options = {
+    help: { ...flag, short: "h" },
+    all: flag,
+    verbose: flag,
+    list: flag,
+    kind: { type: "string", multiple: true },
+  };
   try {
     return parseArgs({ options, allowPositionals: true });
   } catch (error) {
-    return refuse(`${error.message}\nusage: npm test -- [--all] [--kind KIND] [--verbose] [--list] [NAME…]`);
+    return refuse(`${error.message}\n${usage}`);
   }
 }
 
@@ -41,7 +50,7 @@ function selectFiles(kinds, names) {
 
   const matches = (file, name) => [file, sourceOf(file)].some((path) => relative(root, path).includes(name));
   const unmatched = names.filter((name) => !candidates.some((file) => matches(file, name)));
-  if (unmatched.length > 0) refuse(`no test file matches ${unmatched.join(" ")}`);
+  if (unmatched.length > 0) refuse(`no test file of kind ${kinds.join(", ")} matches ${unmatched.join(" ")}`);
 
   return candidates.filter((file) => names.some((name) => matches(file, name)));
 }
@@ -64,7 +73,19 @@ function runFiles(files, { verbose }) {
   ]);
 }
 
-const { values, positionals: names } = parseCommandLine();
+/** Turns a path such as ./x.test.ts into one from the root. npm sets INIT_CWD to the folder in which it was called. */
+function nameOf(argument) {
+  const path = resolve(process.env.INIT_CWD ?? ".", argument);
+  return /^\.{0,2}\//.test(argument) && existsSync(path) ? relative(root, path) : argument;
+}
+
+const { values, positionals } = parseCommandLine();
+const names = positionals.map(nameOf);
+if (values.help) {
+  console.log(usage);
+  process.exit(0);
+}
+
 install();
 build();
 

@@ -1,14 +1,21 @@
 // `npm run suite -- traces DIR`: replays every trace file below a folder on the Raft core; lists what differs, exits 1 if any does.
 // Sets the project up first when needed. Without a folder it replays the project's own traces.
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { build, install, root } from "./setup.mjs";
+
+const folder = resolve(process.argv[2] ?? join(root, "packages/raft/testdata"));
+if (!existsSync(folder)) {
+  const isHelp = process.argv[2] === "--help";
+  if (!isHelp) console.error(`${folder} does not exist`);
+  console.log("usage: npm run suite -- traces [FOLDER]");
+  process.exit(isHelp ? 0 : 2);
+}
 
 install();
 build("packages/raft");
 const { diffOf, replayTrace } = await import("../packages/raft/dist/testing/trace/index.js");
 
-const folder = resolve(process.argv[2] ?? join(root, "packages/raft/testdata"));
 let passed = 0;
 let failed = 0;
 for (const path of traceFiles(folder)) {

@@ -141,7 +141,7 @@ async function report(
     }
   }
 
-  const total = `${counts.steps} steps in ${counts.scenarios} scenarios`;
+  const total = `${counts.steps} steps in ${counts.scenarios} ${counts.scenarios === 1 ? "scenario" : "scenarios"}`;
   if (counts.steps === 0) throw new Error("the scenarios have no recorded response");
   if (counts.failed > 0) throw new Error(`${counts.failed} of ${total} differ from their recordings`);
   return counts.expected === 0 ? total : `${total}, of which ${counts.expected} differ as expected`;

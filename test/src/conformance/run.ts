@@ -11,6 +11,7 @@ const replay = defineSuite({
   name: "conformance",
   options: { exec: "", strict: false, "skip-tags": skippedTags.join() },
   allowPositionals: true,
+  usage: `[show|record] [${setNames.join("|")}]…`,
   // Replaying is mostly waiting, but on two cores more jobs delay responses beyond the tolerance for TTLs.
   concurrency: 4,
   checks({ options, positionals }) {

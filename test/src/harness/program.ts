@@ -60,9 +60,15 @@ export class Program {
   readonly #listeners = new Set<() => void>();
 
   constructor([program = "", ...args]: readonly string[], options: ProgramOptions = {}) {
-    const { input, keepsInputOpen, encoding = "utf8" } = options;
+    const { input, keepsInputOpen, timeout, encoding = "utf8" } = options;
     this.#options = { killSignal: "SIGKILL", ...options };
-    this.child = spawn(program, args, { ...this.#options, stdio: [input === undefined ? "ignore" : "pipe"] });
+    this.child = spawn(program, args, {
+      ...this.#options,
+      timeout: 0,
+      stdio: [input === undefined ? "ignore" : "pipe"],
+    });
+    // The timer of `spawn` would keep this process alive after a failed start.
+    const timer = timeout ? setTimeout(() => void this.kill(), timeout) : undefined;
     running.add(this);
     for (const name of ["stdout", "stderr"] as const)
       this.child[name]?.setEncoding(encoding).on("data", (text: string) => this.#collect(name, text));
@@ -71,6 +77,7 @@ export class Program {
     this.child.stdin?.on("error", () => {})[keepsInputOpen ? "write" : "end"](input);
     this.exited = new Promise((resolve) => {
       this.child.once("close", (code, signal) => {
+        clearTimeout(timer);
         running.delete(this);
         resolve({ code, signal });
         for (const listener of this.#listeners) listener();

@@ -149,7 +149,7 @@ test("evidence that a check saves is kept with the logs", async (t) => {
 test("a wrong command line runs nothing and exits with code 2", async (t) => {
   const { code, output, dir } = await run(t, `return [{ name: "a", run() {} }];`, { args: ["--only", "b"] });
 
-  assert.equal(output, 'demo: --only "b" matches none of:\n  a\n');
+  assert.equal(output, 'demo: --only "b" matches none of the names that --list prints\n');
   assert.equal(code, 2);
   assert.deepEqual(readdirSync(dir), []);
 });

@@ -12,7 +12,7 @@ import { Artifacts } from "./artifacts.ts";
 import { endAll } from "./program.ts";
 import { ResourceScope } from "./resource-scope.ts";
 import type { OptionDefaults, Resources, Suite, SuiteContext } from "./suite.ts";
-import { planSuite, type Selected, type SuitePlan } from "./suite-plan.ts";
+import { planSuite, type Selected, type SuitePlan, usageOf } from "./suite-plan.ts";
 import { missingTools } from "./tools.ts";
 
 const defaultTimeoutMs = 10 * 60_000;
@@ -32,6 +32,11 @@ export async function runSuite<Defaults extends OptionDefaults>(
   suite: Suite<Defaults>,
   args: readonly string[],
 ): Promise<number> {
+  if (args.includes("--help")) {
+    console.log(usageOf(suite));
+    return 0;
+  }
+
   let run: SuiteRun | undefined;
   const fixture: SuiteContext["fixture"] = (open) => {
     let opened: ReturnType<typeof open> | undefined;

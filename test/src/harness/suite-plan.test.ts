@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Check } from "./suite.ts";
-import { planSuite } from "./suite-plan.ts";
+import { planSuite, usageOf } from "./suite-plan.ts";
 
 const run = () => {};
 const fixture = () => assert.fail("planning opens no fixture");
@@ -48,6 +48,11 @@ test("options have the type of their defaults", async () => {
 
   const expected = { seed: 7, exec: "etcd", all: true };
   assert.deepEqual(seen, { options: expected, positionals: ["22"], isSample: false, fixture });
+});
+
+test("the help lists the shared options and the suite's own, with their defaults", () => {
+  const usage = usageOf({ name: "demo", usage: "[SET]", options, checks: () => [] });
+  assert.match(usage, /demo \[SET\] \[OPTIONS\]\n {2}--only TEXT\n.*--seed N \(default: 1\)/s);
 });
 
 const mistakes: readonly [string[], RegExp][] = [

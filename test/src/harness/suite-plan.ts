@@ -21,7 +21,7 @@ export async function planSuite<Defaults extends OptionDefaults>(
   suite: Suite<Defaults>,
   { args, fixture }: { args: readonly string[]; fixture: SuiteContext["fixture"] },
 ): Promise<SuitePlan> {
-  const defaults = { only: "", sample: false, list: false, jobs: suite.concurrency ?? 1, ...suite.options };
+  const defaults = defaultsOf(suite);
   const { values, positionals } = parseCommandLine(args, defaults);
   const { only, sample, list, jobs } = { ...defaults, ...values };
   if (positionals.length > 0 && !suite.allowPositionals) throw new Error(`unexpected argument "${positionals[0]}"`);
@@ -35,6 +35,21 @@ export async function planSuite<Defaults extends OptionDefaults>(
   const selected = only === "" ? selectDefault(checks, sample) : selectNamed(checks, only);
   if (selected.length === 0) throw new Error("these options select no check");
   return { selected, concurrency: jobs, isListing: list };
+}
+
+/** Returns the text of `--help`: the suite's command line, and its options with their defaults. */
+export function usageOf<Defaults extends OptionDefaults>(suite: Suite<Defaults>): string {
+  const options = Object.entries(defaultsOf(suite)).map(([name, preset]) => {
+    if (typeof preset === "boolean") return `  --${name}`;
+    return `  --${name} ${typeof preset === "number" ? "N" : "TEXT"}${preset === "" ? "" : ` (default: ${preset})`}`;
+  });
+
+  const synopsis = ["npm run suite --", suite.name, suite.usage, "[OPTIONS]"].filter(Boolean).join(" ");
+  return [`usage: ${synopsis}`, ...options, "See test/README.md."].join("\n");
+}
+
+function defaultsOf<Defaults extends OptionDefaults>(suite: Suite<Defaults>) {
+  return { only: "", sample: false, list: false, jobs: suite.concurrency ?? 1, ...suite.options };
 }
 
 /** Returns the options that the command line sets, each with the type of its default. */
@@ -83,7 +98,7 @@ function selectNamed(checks: readonly Check[], only: string): Selected[] {
 
     const matches = (name: string) => word !== "" && name.includes(word);
     const names = checks.flatMap(({ name, parts = [] }) => [name, ...parts]);
-    if (!names.some(matches)) throw new Error(`--only "${word}" matches none of:\n  ${names.join("\n  ")}`);
+    if (!names.some(matches)) throw new Error(`--only "${word}" matches none of the names that --list prints`);
     for (const check of checks) {
       if (matches(check.name)) wholeChecks.add(check);
       for (const part of check.parts?.filter(matches) ?? []) partNames.add(part);

@@ -27,6 +27,8 @@ export interface Suite<Defaults extends OptionDefaults = OptionDefaults> {
   readonly options?: Defaults;
   /** Whether arguments that are not options are accepted. Default: they are an error. */
   readonly allowPositionals?: boolean;
+  /** The arguments that are not options, as `--help` shows them. */
+  readonly usage?: string;
   /** How many checks run at the same time, unless `--jobs` says otherwise. Default: 1. */
   readonly concurrency?: number;
   /** Returns all checks, in the order in which they start. It must start nothing: use `fixture`. Throws on a wrong command line. */

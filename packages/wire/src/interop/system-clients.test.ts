@@ -18,9 +18,14 @@ interface Outcome {
   readonly stderr: string;
 }
 
-function run(command: string, args: readonly string[], input = Buffer.alloc(0)): Promise<Outcome | undefined> {
-  return new Promise((resolve) => {
-    const child = spawn(command, args, { timeout: 30_000 });
+interface Missing {
+  readonly missing: string;
+}
+
+function run(command: string, args: readonly string[], input = Buffer.alloc(0)): Promise<Outcome | Missing> {
+  return new Promise((resolve, reject) => {
+    // The option `timeout` would keep this process alive after a failed start.
+    const child = spawn(command, args, { signal: AbortSignal.timeout(30_000) });
     let [stdout, stderr] = ["", ""];
     child.stdout.setEncoding("latin1").on("data", (chunk: string) => {
       stdout += chunk;
@@ -28,7 +33,10 @@ function run(command: string, args: readonly string[], input = Buffer.alloc(0)):
     child.stderr.setEncoding("latin1").on("data", (chunk: string) => {
       stderr += chunk;
     });
-    child.on("error", () => resolve(undefined));
+    child.on("error", (error: NodeJS.ErrnoException) => {
+      if (error.code === "ENOENT") resolve({ missing: command });
+      else reject(error);
+    });
     child.on("close", (code) => resolve({ code, stdout, stderr }));
     child.stdin.on("error", () => {});
     child.stdin.end(input);
@@ -38,12 +46,12 @@ function run(command: string, args: readonly string[], input = Buffer.alloc(0)):
 /** Runs a check with a program's outcome, or skips the test if the program is missing. */
 async function using(
   t: TestContext,
-  program: Promise<Outcome | undefined>,
+  program: Promise<Outcome | Missing>,
   check: (outcome: Outcome) => void,
 ): Promise<void> {
   const outcome = await program;
-  if (outcome !== undefined) check(outcome);
-  else t.skip("the program is not installed");
+  if ("missing" in outcome) t.skip(`${outcome.missing} is not installed`);
+  else check(outcome);
 }
 
 const message = Buffer.from([0, 0, 0, 0, 2, 0x68, 0x69]);
@@ -166,7 +174,9 @@ describe("clients of other makes", () => {
   it("gRPC's C core calls in every way", async (t) => {
     const grpcio = await run("/usr/bin/python3", ["-c", "import grpc"]);
     const outcome =
-      grpcio?.code === 0 ? run("/usr/bin/python3", ["-c", python, listener.address]) : Promise.resolve(undefined);
+      "code" in grpcio && grpcio.code === 0
+        ? run("/usr/bin/python3", ["-c", python, listener.address])
+        : Promise.resolve({ missing: "python3-grpcio" });
     await using(t, outcome, ({ stdout, stderr }) => {
       assert.equal(stdout.trim(), "all well", stderr);
     });
