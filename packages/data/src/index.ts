@@ -1,2 +1,4 @@
 /** Data formats that etcdctl and the dashboard share. This code also runs in browsers. */
-export {};
+export * from "./changes/index.ts";
+export * from "./formats/index.ts";
+export * from "./keys/index.ts";

@@ -1,0 +1,62 @@
+/** Decides what an import does with each key. No key loses its lease unless the policy is `permanent`. */
+import type { KeyFile } from "../formats/index.ts";
+import { hasPrefix } from "../keys/index.ts";
+import { differs, type KeyChange } from "./pair-keys.ts";
+
+/**
+ * The treatments of a key that has a lease in the file or in the cluster. `skip` leaves it alone. `ttl` writes it with the
+ * lease that it has in the cluster, or else with a new lease of the file's TTL. `permanent` writes it without a lease.
+ */
+export const leasePolicies = ["skip", "ttl", "permanent"] as const;
+
+/** The choices that the user has made for an import. */
+export interface ImportPolicy {
+  /** Whether keys that the file lacks are deleted. */
+  readonly prunes: boolean;
+  readonly leased: (typeof leasePolicies)[number];
+}
+
+/** The decision for one key. `ignore` is for a key that only the cluster has. */
+export type ImportStep =
+  | { readonly kind: "unchanged" | "ignore" }
+  | { readonly kind: "skip"; readonly reason: string }
+  | {
+      readonly kind: "write";
+      readonly change: KeyChange;
+      /** If set, the target's lease is the file's, and must be replaced with a new lease of this TTL. */
+      readonly grantTtl?: number;
+    };
+
+/** Plans one key, whose `current` state is the cluster's and whose `target` is the file's. */
+export function planImport(pair: KeyChange, { prunes, leased }: ImportPolicy): ImportStep {
+  const { current, target } = pair;
+  const liveLease = current?.lease ?? 0n;
+  if (target === undefined && !prunes) return { kind: "ignore" };
+  if (leased === "permanent") return writeWithLease(pair, 0n);
+  if (!differs(pair)) return { kind: "unchanged" };
+
+  if (liveLease !== 0n) {
+    if (leased === "skip") return { kind: "skip", reason: "it has a lease in the cluster" };
+    return writeWithLease(pair, liveLease);
+  }
+  if (target === undefined || target.lease === 0n) return { kind: "write", change: pair };
+
+  if (leased === "skip") return { kind: "skip", reason: "it has a lease in the file" };
+  if (target.ttl === undefined) return { kind: "skip", reason: "the file lacks the TTL of its lease" };
+  if (target.ttl === 0) return { kind: "skip", reason: "its lease had expired" };
+  return { kind: "write", change: pair, grantTtl: target.ttl };
+}
+
+/** Returns why a key of `prefix` may be absent from a file although it existed, which makes pruning unsafe. */
+export function pruneProblem(file: KeyFile, prefix: Uint8Array): string | undefined {
+  if (file.isPartial === true) return 'the file has only some of the keys that "get" found';
+
+  const exported = file.header?.prefix;
+  if (exported === undefined || hasPrefix(prefix, exported)) return undefined;
+  return "the file is an export of a narrower or different prefix";
+}
+
+function writeWithLease(pair: KeyChange, lease: bigint): ImportStep {
+  const change = { ...pair, target: pair.target && { ...pair.target, lease } };
+  return differs(change) ? { kind: "write", change } : { kind: "unchanged" };
+}

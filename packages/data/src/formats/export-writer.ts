@@ -1,0 +1,54 @@
+/**
+ * Writes the export format: JSON Lines with a header, one line for each key in key order, and a trailer that proves that the
+ * file is complete. It has no timestamps, so the line of a key changes only when the key does.
+ */
+import { encodeBase64, type KeyRecord, readableText, type SortedRecords } from "../keys/index.ts";
+
+/** The version of the format, which the header states. */
+export const exportVersion = 1;
+
+const pieceLength = 32 * 1024;
+
+/** An export holds every key that had this prefix at this revision. */
+export interface ExportHeader {
+  /** Undefined if the keys are a selection, such as those of a YAML map. */
+  readonly prefix: Uint8Array | undefined;
+  /** 0 if the keys came from a source without revisions. */
+  readonly revision: number;
+}
+
+/** Yields the text of an export in pieces of whole lines. If reading `records` fails, no trailer is written. */
+export async function* writeExport({ prefix, revision }: ExportHeader, records: SortedRecords): AsyncGenerator<string> {
+  const scope = prefix === undefined ? "" : `${bytesMember("prefix", prefix)},`;
+  let piece = `{"etcd_export":${exportVersion},${scope}"revision":${revision}}\n`;
+  let count = 0;
+
+  for await (const record of records) {
+    piece += `${recordJson(record)}\n`;
+    count++;
+    if (piece.length < pieceLength) continue;
+    yield piece;
+    piece = "";
+  }
+
+  yield `${piece}{"etcd_export_end":true,"keys":${count}}\n`;
+}
+
+/** Returns the JSON object of one key, as an export has it. */
+export function recordJson({ key, value, createRevision, modRevision, version, lease, ttl }: KeyRecord): string {
+  let members = `${bytesMember("key", key)},${bytesMember("value", value)}`;
+  if (modRevision > 0) {
+    members += `,"create_revision":${createRevision},"mod_revision":${modRevision},"version":${version}`;
+  }
+
+  // The ID is in hexadecimal, as `etcdctl lease` takes it. As a number, jq would round it.
+  if (lease !== 0n) members += `,"lease":"${lease.toString(16)}"`;
+  if (lease !== 0n && ttl !== undefined) members += `,"ttl":${ttl}`;
+  return `{${members}}`;
+}
+
+/** Returns a member of a JSON object: `"NAME":"text"`, or `"NAME_base64":"…"` for bytes that are not readable text. */
+export function bytesMember(name: string, bytes: Uint8Array): string {
+  const text = readableText(bytes);
+  return text === undefined ? `"${name}_base64":"${encodeBase64(bytes)}"` : `"${name}":${JSON.stringify(text)}`;
+}

@@ -1,0 +1,65 @@
+/** The result of every format's reader, and the checks of fields that the formats share. All throw `KeyFileError`. */
+import { decodeBase64, encodeText, type KeyRecord } from "../keys/index.ts";
+import type { ExportHeader } from "./export-writer.ts";
+import { KeyFileError } from "./key-file-error.ts";
+
+/** A key, and the line on which the file defines it. */
+export interface FileEntry extends KeyRecord {
+  readonly line: number;
+}
+
+/** The facts about a file other than its keys. */
+export interface FileFacts {
+  /** Set for an export that has its first and last line. */
+  readonly header?: ExportHeader | undefined;
+  /** Whether an export has another number of keys than it was written with. */
+  readonly isEdited?: boolean;
+  /** Whether the file says that it holds only some of the keys that were requested. */
+  readonly isPartial?: boolean;
+  /** Sentences to show to the user. */
+  readonly warnings: readonly string[];
+}
+
+/** A whole file in memory, in the file's own order. */
+export interface FileContent extends FileFacts {
+  readonly entries: FileEntry[];
+}
+
+/** The name of a field as messages show it, and its line. */
+export interface FieldPlace {
+  readonly name: string;
+  readonly line: number;
+}
+
+/** Returns the entry of a permanent key without revisions. */
+export function plainEntry({ key, value, line }: Pick<FileEntry, "key" | "value" | "line">): FileEntry {
+  return { key, value, createRevision: 0, modRevision: 0, version: 0, lease: 0n, line };
+}
+
+/** Returns the UTF-8 of a field that must be a string. */
+export function textField(value: unknown, place: FieldPlace): Uint8Array {
+  const text = stringField(value, place);
+  if (/\p{Surrogate}/u.test(text)) {
+    throw new KeyFileError(place.line, `${place.name} has an unpaired surrogate, which UTF-8 cannot encode`);
+  }
+  return encodeText(text);
+}
+
+/** Returns the bytes of a field that must be Base64. */
+export function base64Field(value: unknown, place: FieldPlace): Uint8Array {
+  const bytes = decodeBase64(stringField(value, place));
+  if (bytes === undefined) throw new KeyFileError(place.line, `${place.name} is not valid Base64`);
+  return bytes;
+}
+
+/** Returns a field that must be a whole number, quoted or not; 0 if it is absent. */
+export function countField(value: unknown, { name, line }: FieldPlace): number {
+  const count = typeof value === "string" && /^\d+$/.test(value) ? Number(value) : (value ?? 0);
+  if (typeof count === "number" && Number.isSafeInteger(count) && count >= 0) return count;
+  throw new KeyFileError(line, `${name} must be a whole number, 0 or higher`);
+}
+
+function stringField(value: unknown, { name, line }: FieldPlace): string {
+  if (typeof value === "string") return value;
+  throw new KeyFileError(line, value === undefined ? `${name} is missing` : `${name} must be a string in quotes`);
+}

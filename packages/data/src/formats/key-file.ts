@@ -1,0 +1,159 @@
+/**
+ * Opens a file of keys in any of the import formats, and validates all of it. A sorted export is streamed each time its keys
+ * are read, so its size is unlimited. Every other file is sorted in memory.
+ */
+import { compareBytes, hasPrefix, type KeyRecord, type SortedRecords } from "../keys/index.ts";
+import { ExportReader } from "./export-reader.ts";
+import type { FileContent, FileEntry, FileFacts } from "./file-entry.ts";
+import { readJsonFormat } from "./json-formats.ts";
+import { KeyFileError, quoted } from "./key-file-error.ts";
+import { parseJson } from "./parse-json.ts";
+import { type Chunks, readLines, textLengthMax } from "./read-lines.ts";
+import { readYamlMap } from "./yaml-map.ts";
+
+/** The formats: an export, a flat JSON or YAML map, `etcdctl get -w json` and `consul kv export`. */
+export const keyFileFormats = ["export", "json", "yaml", "get", "consul"] as const;
+
+/** The name of one of the `keyFileFormats`. */
+export type KeyFileFormat = (typeof keyFileFormats)[number];
+
+/** A file that is valid from start to end. */
+export interface KeyFile extends FileFacts {
+  readonly keyCount: number;
+  /** The key that needs the largest request. */
+  readonly largest: FileEntry | undefined;
+  records(): SortedRecords;
+}
+
+/** Hints for recognizing the format of a file. */
+export interface KeyFileOptions {
+  /** Default: recognized from the content. */
+  readonly format?: KeyFileFormat | undefined;
+  /** The file's name, whose extension tells YAML in braces from JSON. */
+  readonly name?: string | undefined;
+}
+
+/** Validates a file. `open` must return the same bytes each time. Rejects with `KeyFileError` at the first fault. */
+export async function openKeyFile(open: () => Chunks, options: KeyFileOptions = {}): Promise<KeyFile> {
+  const isLineByLine = (options.format ?? "export") === "export" && (await beginsWithExportLine(open()));
+  if (!isLineByLine) return sortedInMemory(await readDocument(open(), options));
+
+  const reader = new ExportReader();
+  const survey = new Survey();
+  for await (const entry of exportEntries(open(), reader)) survey.add(entry);
+
+  const facts = reader.finish();
+  const records = () => exportEntries(open(), new ExportReader());
+  if (survey.firstUnsorted === undefined) return survey.describe(facts, records);
+
+  if (survey.totalBytes > 4 * textLengthMax) {
+    throw new KeyFileError(
+      survey.firstUnsorted.line,
+      "the key is out of order, and an export above 1 GiB must be sorted",
+    );
+  }
+  const entries: FileEntry[] = [];
+  for await (const entry of records()) entries.push(entry);
+  return sortedInMemory({ ...facts, entries });
+}
+
+/** Returns whether the first line is a header or a key with its revision, as `writeExport` and `jq -c` write them. */
+async function beginsWithExportLine(chunks: Chunks): Promise<boolean> {
+  for await (const lines of readLines(chunks)) {
+    const first = lines.find((line) => line.trim() !== "")?.trim();
+    if (first === undefined) continue;
+
+    const isKey = first.startsWith('{"key') && first.includes(',"mod_revision":');
+    return first.endsWith("}") && (isKey || /^\{\s*"etcd_export"/.test(first));
+  }
+  return false;
+}
+
+async function* exportEntries(chunks: Chunks, reader: ExportReader): AsyncGenerator<FileEntry> {
+  let line = 0;
+  for await (const lines of readLines(chunks)) {
+    for (const text of lines) {
+      line++;
+      if (text.trim() === "") continue;
+      const entry = reader.read(parseLine(text, line), line);
+      if (entry !== undefined) yield entry;
+    }
+  }
+  reader.finish();
+}
+
+function parseLine(text: string, line: number): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    // The slower parser names the cause, without quoting a value that may be secret.
+    parseJson(text, line);
+    throw new KeyFileError(line, "invalid JSON: expected one object, without a trailing comma or leading zeros");
+  }
+}
+
+async function readDocument(chunks: Chunks, { format, name = "" }: KeyFileOptions): Promise<FileContent> {
+  const lines: string[] = [];
+  let length = 0;
+  for await (const group of readLines(chunks)) {
+    for (const line of group) {
+      lines.push(line);
+      length += line.length + 1;
+    }
+    if (length > textLengthMax) throw new KeyFileError(lines.length, "only an export may be larger than 256 MiB");
+  }
+
+  const text = lines.join("\n");
+  if (text.trim() === "") throw new KeyFileError(1, "the file is empty");
+
+  const looksLikeJson = /\.jsonl?$/i.test(name) || (/^\s*[[{]/.test(text) && !/\.ya?ml$/i.test(name));
+  if (format === "yaml" || (format === undefined && !looksLikeJson)) return readYamlMap(text);
+  return readJsonFormat(text, format);
+}
+
+function sortedInMemory({ entries, ...facts }: FileContent): KeyFile {
+  entries.sort((left, right) => compareBytes(left.key, right.key));
+
+  const survey = new Survey();
+  for (const entry of entries) survey.add(entry);
+  return survey.describe(facts, () => entries);
+}
+
+const sizeOf = ({ key, value }: KeyRecord): number => key.length + value.length;
+
+/** Measures the entries of a file, and rejects empty keys and adjacent duplicates. */
+class Survey {
+  firstUnsorted: FileEntry | undefined;
+  totalBytes = 0;
+  #keyCount = 0;
+  #first: FileEntry | undefined;
+  #last: FileEntry | undefined;
+  #largest: FileEntry | undefined;
+
+  add(entry: FileEntry): void {
+    if (entry.key.length === 0) throw new KeyFileError(entry.line, "the key is empty, which etcd does not allow");
+
+    const order = this.#last === undefined ? -1 : compareBytes(this.#last.key, entry.key);
+    if (order > 0) this.firstUnsorted ??= entry;
+    if (order === 0) {
+      const key = quoted(new TextDecoder().decode(entry.key));
+      throw new KeyFileError(entry.line, `${key} is already defined on line ${this.#last?.line}`);
+    }
+
+    this.#keyCount++;
+    this.totalBytes += sizeOf(entry);
+    this.#first ??= entry;
+    this.#last = entry;
+    if (this.#largest === undefined || sizeOf(entry) > sizeOf(this.#largest)) this.#largest = entry;
+  }
+
+  /** Describes a file whose entries were added in key order. */
+  describe(facts: FileFacts, records: () => SortedRecords): KeyFile {
+    // If keys were renamed or added outside the prefix, the header no longer describes the file.
+    const prefix = facts.header?.prefix;
+    const hasStrayKeys = prefix && [this.#first, this.#last].some((entry) => entry && !hasPrefix(entry.key, prefix));
+    const header = hasStrayKeys ? { prefix: undefined, revision: 0 } : facts.header;
+
+    return { ...facts, header, keyCount: this.#keyCount, largest: this.#largest, records };
+  }
+}

@@ -1,0 +1,60 @@
+/** Decodes a stream of bytes into lines: UTF-8, or the UTF-16 that Windows PowerShell writes, with any line ending. */
+import { KeyFileError } from "./key-file-error.ts";
+
+/** The bytes of a file, in pieces of any size. */
+export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+/** The limit for a line, and for a file that is read into memory. */
+export const textLengthMax = 256 * 1024 * 1024;
+
+const lineEnd = /\r\n|\n|\r/;
+
+/** Yields the lines in groups, without their endings. The last is the text after the last ending, and may be empty. */
+export async function* readLines(chunks: Chunks): AsyncGenerator<string[]> {
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
+  let line = 1;
+  let rest = "";
+  let followsReturn = false;
+
+  for await (const chunk of chunks) {
+    if (chunk.length === 0) continue;
+    decoder ??= new TextDecoder(encodingOf(chunk), { fatal: true });
+
+    let text: string;
+    try {
+      text = decoder.decode(chunk, { stream: true });
+    } catch {
+      const reason = `the text is not valid ${decoder.encoding.toUpperCase()}; save the file as UTF-8`;
+      throw new KeyFileError(line + linesBeforeFault(chunk, decoder.encoding), reason);
+    }
+    if (text === "") continue;
+
+    const lines = (followsReturn && text.startsWith("\n") ? text.slice(1) : text).split(lineEnd);
+    followsReturn = text.endsWith("\r");
+    lines[0] = rest + lines[0];
+    rest = lines.pop()!;
+    line += lines.length;
+    if (rest.length > textLengthMax) throw new KeyFileError(line, "the line is longer than 256 MiB");
+    yield lines;
+  }
+
+  try {
+    decoder?.decode();
+  } catch {
+    throw new KeyFileError(line, "the file is cut off in the middle of a character, or is not UTF-8");
+  }
+  yield [rest];
+}
+
+/** The first byte of a UTF-16 byte order mark never occurs in UTF-8. */
+function encodingOf([first, second]: Uint8Array): string {
+  if (first === 0x1f && second === 0x8b) throw new KeyFileError(1, "the file is compressed; unpack it with gunzip");
+  if (first === 0xff || (first !== 0 && second === 0)) return "utf-16le";
+  return first === 0xfe ? "utf-16be" : "utf-8";
+}
+
+function linesBeforeFault(chunk: Uint8Array, encoding: string): number {
+  // A chunk may begin with the rest of a valid character.
+  const text = new TextDecoder(encoding).decode(chunk).replace(/^\ufffd{1,3}/, "");
+  return text.slice(0, Math.max(0, text.indexOf("\ufffd"))).split(lineEnd).length - 1;
+}

@@ -1,0 +1,55 @@
+/** Converts between bytes and their two spellings in a file: UTF-8 text and Base64. */
+
+const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const encoder = new TextEncoder();
+const controlCharacter = /[^\P{Cc}\t\n\r]/u;
+const callArgumentsMax = 8_192;
+const slabBytes = 64 * 1024;
+
+let slab = new Uint8Array(0);
+
+/** Returns the bytes as text, or undefined if they are not UTF-8 or have control characters other than tabs and line ends. */
+export function readableText(bytes: Uint8Array): string | undefined {
+  // Most binary values are recognized here, without the cost of an exception.
+  if (bytes.includes(0)) return undefined;
+
+  try {
+    const text = strictDecoder.decode(bytes);
+    return controlCharacter.test(text) ? undefined : text;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the UTF-8 of a text. Short results share a buffer, because allocating one costs more than encoding. */
+export function encodeText(text: string): Uint8Array {
+  const bytesMax = 3 * text.length;
+  if (bytesMax > slabBytes / 8) return encoder.encode(text);
+
+  if (bytesMax > slab.length) slab = new Uint8Array(slabBytes);
+  const { written } = encoder.encodeInto(text, slab);
+  const bytes = slab.subarray(0, written);
+  slab = slab.subarray(written);
+  return bytes;
+}
+
+/** Returns standard Base64, with padding. */
+export function encodeBase64(bytes: Uint8Array): string {
+  let binary = "";
+  for (let at = 0; at < bytes.length; at += callArgumentsMax) {
+    binary += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + callArgumentsMax));
+  }
+  return btoa(binary);
+}
+
+/** Decodes standard Base64, with optional padding and white space. Returns undefined for any other text. */
+export function decodeBase64(text: string): Uint8Array | undefined {
+  try {
+    const binary = atob(text);
+    const bytes = new Uint8Array(binary.length);
+    for (let i = 0; i < bytes.length; i++) bytes[i] = binary.charCodeAt(i);
+    return bytes;
+  } catch {
+    return undefined;
+  }
+}

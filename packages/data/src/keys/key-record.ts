@@ -1,0 +1,30 @@
+/** A key as every source provides it, and the order of keys. */
+
+/** etcd's `KeyValue`, with the TTL of its lease. Revisions and the version are 0 if the source has none. */
+export interface KeyRecord {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  /** 0 for a permanent key. */
+  readonly lease: bigint;
+  /** The seconds for which the lease was granted: 0 if it has expired, undefined if that is unknown. */
+  readonly ttl?: number | undefined;
+}
+
+/** Records in ascending order of their keys, each key once. */
+export type SortedRecords = AsyncIterable<KeyRecord> | Iterable<KeyRecord>;
+
+/** Orders keys as the server does. */
+export function compareBytes(left: Uint8Array, right: Uint8Array): number {
+  const length = Math.min(left.length, right.length);
+  for (let i = 0; i < length; i++) if (left[i] !== right[i]) return left[i]! - right[i]!;
+  return left.length - right.length;
+}
+
+/** Returns whether a key begins with a prefix. Every key has the empty prefix. */
+export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
+  for (let i = 0; i < prefix.length; i++) if (key[i] !== prefix[i]) return false;
+  return true;
+}
