@@ -26,6 +26,7 @@ import {
   logConfiguration,
   olderMetricNames,
   RemovedError,
+  RestartError,
   type RunningServer,
   StatefulSetPod,
   startGateway,
@@ -127,34 +128,53 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
     clock.setTimer(2 * failGraceMs, () => process.exit(1));
     void stop({ graceMs: failGraceMs, exitCode: 1 });
   };
-  // A removed member that is started again and again would only be removed again and again.
-  const onRemoved = shutDown;
+  const serve = async (): Promise<void> => {
+    const start = isLegacy(config.compat) ? startLegacyMachine : startServer;
+    const callbacks = { onFatal, onRemoved: shutDown, onRestart: () => void restart().catch(failStart) };
+    try {
+      server = await start({
+        config,
+        ports: { ...ports, metrics },
+        log,
+        metrics,
+        runtime: process.version,
+        ...callbacks,
+      });
+    } catch (error) {
+      if (error instanceof RestartError) return restart();
+      throw error;
+    }
+    if (server.member !== undefined) void pod?.watch(server.member);
+    clock.setTimer(settledMs, () => metrics.observeProcess());
+  };
+  const restart = async () => {
+    await server?.stop(failGraceMs);
+    server = undefined;
+    metrics = openMetrics(config);
+    await serve();
+  };
+  const failStart = (error: unknown) => exitAfterFailedStart(log, error);
+
   try {
     retainInstallation();
     if (pod !== undefined) config = await pod.prepare(shutDown);
-    const start = isLegacy(config.compat) ? startLegacyMachine : startServer;
-    const attempt = () =>
-      start({ config, ports: { ...ports, metrics }, log, metrics, runtime: process.version, onFatal, onRemoved });
-    server = await attempt().catch((error) => {
-      if (!(error instanceof RemovedError) || config.join === undefined) throw error;
-      // With --join, a second start sets the data aside and joins again, if a peer confirms the removal.
-      metrics = openMetrics(config);
-      return attempt();
-    });
+    await serve();
   } catch (error) {
-    if (error instanceof RemovedError) process.exit(0);
-    log.error("failed to start etcd", { error: reasonOf(error) });
-    process.exit(1);
+    failStart(error);
   }
-  if (server.member !== undefined) void pod?.watch(server.member);
   tell("READY=1");
   watchDescriptors({ clock, log });
   if (ports.memory !== undefined) releaseMemoryWhenIdle({ clock, memory: ports.memory });
-  clock.setTimer(settledMs, () => {
-    metrics.observeProcess();
-    // `bin/launch.cjs` tunes V8 for a long-running process on this event.
-    (process as EventEmitter).emit("settled");
-  });
+  // `bin/launch.cjs` tunes V8 for a long-running process on this event.
+  clock.setTimer(settledMs, () => (process as EventEmitter).emit("settled"));
+}
+
+/** Exits with 1, or with 0 for a removed member, which a supervisor should not start again. */
+function exitAfterFailedStart(log: PinoLogger, error: unknown): never {
+  if (error instanceof RemovedError) process.exit(0);
+
+  log.error("failed to start etcd", { error: reasonOf(error) });
+  process.exit(1);
 }
 
 /** Opens or reads the files that a member first needs long after its start, so that an upgrade may remove them while it runs. */

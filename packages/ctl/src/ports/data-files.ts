@@ -57,6 +57,8 @@ export interface Exported {
 
 /** Reads database files, and makes and tidies data directories. */
 export interface DataFiles {
+  /** Ends the quarantine of a data directory, and returns its cause and the data that only this directory has. */
+  rejoin?(dataDir: string, options: { readonly keepsData: boolean }): Promise<{ reason: string; loses: string }>;
   open(path: string): Promise<DataFile>;
   /** Returns the SHA-256 of a file's first bytes. */
   sha256(file: DataFile, sizeBytes: number): Promise<Uint8Array>;

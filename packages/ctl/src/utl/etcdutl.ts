@@ -14,6 +14,7 @@ import type { Archives, DataFiles, Shell } from "../ports/index.ts";
 import { formats } from "../print/index.ts";
 import { rebuildCommand } from "./rebuild-command.ts";
 import { recoverQuorumCommand } from "./recover-quorum-command.ts";
+import { rejoinCommand } from "./rejoin-command.ts";
 import {
   backupCommand,
   defragCommand,
@@ -50,6 +51,7 @@ const rootCommand: Command<UtlSession> = {
     exportCommand,
     rebuildCommand,
     recoverQuorumCommand,
+    rejoinCommand,
     {
       use: "version",
       short: "Prints the version of etcdutl",

@@ -11,5 +11,11 @@ export { startLegacyMachine } from "./process/legacy-machine.ts";
 export { olderMetricNames } from "./process/older-metric-names.ts";
 export { logConfiguration, type ProcessFacts } from "./process/server-log.ts";
 export { startGateway } from "./process/start-gateway.ts";
-export { RemovedError, type RunningServer, type ServerParts, startServer } from "./process/start-server.ts";
+export {
+  RemovedError,
+  RestartError,
+  type RunningServer,
+  type ServerParts,
+  startServer,
+} from "./process/start-server.ts";
 export { StatefulSetPod } from "./process/statefulset-pod.ts";

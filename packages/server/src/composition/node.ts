@@ -34,6 +34,7 @@ export {
   type RestoredMember,
   rebuildDirectory,
   recoverDirectory,
+  rejoinDirectory,
   restoreDirectory,
   restoreToJournal,
 } from "./offline/index.ts";

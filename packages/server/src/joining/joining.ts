@@ -2,6 +2,7 @@
  * Starts a Raft member, with `--join` and a scheduled quorum recovery if there are any, and serves the peer routes of joining from
  * before its start until it stops. A member without `--join` only responds to requests.
  */
+import { assert } from "../lib/assert.ts";
 import { waitMs } from "../lib/wait.ts";
 import {
   catchUp,
@@ -16,7 +17,7 @@ import {
   whenFree,
 } from "../member/index.ts";
 import { formatId, parseId } from "../membership/index.ts";
-import type { PeerClient, PeerIdentity, PeerNetwork, PeerRequest, PeerResponse } from "../ports/index.ts";
+import type { PeerClient, PeerGuard, PeerIdentity, PeerNetwork, PeerRequest, PeerResponse } from "../ports/index.ts";
 import { FirstStart, type JoinConfig, pauseMsAfter } from "./first-start.ts";
 import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
 import { isCopyOf, watchMembership } from "./membership-watch.ts";
@@ -36,8 +37,10 @@ import {
   statusOf,
   surveyPeers,
 } from "./protocol.ts";
+import { awaitDecision, endQuarantine, type Quarantine, QuarantineError, writeQuarantine } from "./quarantine.ts";
 import { endRecovery, isRecoveryScheduled } from "./quorum-recovery.ts";
 import { Registrar } from "./registrar.ts";
+import { Waiting } from "./waiting.ts";
 
 /** The settings of a member, with those of joining. */
 export interface JoiningOptions extends MemberOptions {
@@ -66,6 +69,10 @@ class ObsoleteDataError extends Error {
 
 /** The joining of one server. Route peer requests to `respond`, then call `start` and `run` once each. */
 export class Joining<Ports extends MemberPorts, Started extends Member> {
+  readonly waiting: Waiting;
+  /** Whether the server must start again, with a new `Joining`, after `onRemoved` has stopped it. Otherwise it exits with 0. */
+  wantsRestart = false;
+  readonly #guards: PeerGuard[] = [];
   readonly #ports: Ports;
   readonly #start: StartMember<Ports, Started>;
   readonly #options: JoiningOptions;
@@ -76,9 +83,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   #intent: JoinIntent | undefined;
   #network: PeerNetwork | undefined;
   #running: { readonly member: Member; readonly registrar: Registrar } | undefined;
+  #callbacks: MemberCallbacks | undefined;
   #isRecovering = false;
 
   constructor(start: StartMember<Ports, Started>, { ports, options }: { ports: Ports; options: JoiningOptions }) {
+    this.waiting = new Waiting(ports.log);
     this.#start = start;
     this.#ports = ports;
     this.#options = options;
@@ -96,19 +105,15 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   /** Starts the member, like `startMember`. With `--join` and no data, it waits until it has a place in a cluster. */
   async start(callbacks: MemberCallbacks): Promise<Started> {
-    const { disk, log, clock } = this.#ports;
+    this.#callbacks = callbacks;
+    const { disk } = this.#ports;
     const options = this.#options;
     // Report an unusable token file now, and not at the first join.
     await this.#auth.token();
     if (options.join !== undefined) await finishSettingAside(disk, options);
     await this.#checkRecovery();
-    const member = await this.#startOrCancelRecovery(callbacks).catch(async (error) => {
-      if (!(error instanceof ObsoleteDataError)) throw error;
-      const path = await setAside(disk, options, `${error.memberId}-${Math.floor(clock.wallMs())}`);
-      log.warn("set the old data aside, to join as a new member", { reason: error.message, path });
-      this.#earlyActions.push({ action: "set-data-aside", reason: `${error.message}; its data is in ${path}` });
-      return this.#startMember(callbacks);
-    });
+    const member = await this.#startWhenAllowed(callbacks).finally(() => this.waiting.clear());
+    if (member.options.forceNewCluster === true) await endQuarantine(disk, options.dataDir);
     await this.#finishRecovery().catch((error) => member.stop().then(() => Promise.reject(error)));
     return member;
   }
@@ -126,6 +131,58 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const { join } = this.#options;
     if (join !== undefined)
       void watchMembership(member, { urls: join.urls, client, network: this.#network!, onRemoved });
+  }
+
+  /** Stops the running member, so that the server starts it again and repeats the checks of a start. With a quarantine, it then waits. */
+  restart(quarantine?: Quarantine): void {
+    if (this.wantsRestart) return;
+    this.wantsRestart = true;
+
+    const callbacks = this.#callbacks;
+    assert(callbacks !== undefined, "only a member that was started restarts");
+    const stored = quarantine && writeQuarantine(this.#ports.disk, this.#options.dataDir, quarantine);
+    Promise.resolve(stored).then(
+      () => callbacks.onRemoved(),
+      (error: Error) => callbacks.onFatal(error),
+    );
+  }
+
+  /** Tries to start until the data is usable. Each further attempt follows an operator's decision, or has an empty directory. */
+  async #startWhenAllowed(callbacks: MemberCallbacks): Promise<Started> {
+    const { disk } = this.#ports;
+    const { dataDir, forceNewCluster } = this.#options;
+
+    // Forcing a new cluster is an operator's decision too.
+    if (forceNewCluster !== true && !this.#isRecovering) await this.#leaveQuarantine();
+
+    for (;;) {
+      try {
+        return await this.#startOrCancelRecovery(callbacks);
+      } catch (error) {
+        if (error instanceof ObsoleteDataError) await this.#setAside(error.memberId, error.message);
+        else if (error instanceof QuarantineError) await writeQuarantine(disk, dataDir, error.quarantine);
+        else throw error;
+      }
+      await this.#leaveQuarantine();
+    }
+  }
+
+  /** Waits for the operator's decision if the data is quarantined, and carries it out. */
+  async #leaveQuarantine(): Promise<void> {
+    const { dataDir, join } = this.#options;
+    const decided = await awaitDecision(this.#ports, { dataDir, canJoin: join !== undefined, waiting: this.waiting });
+    if (decided === undefined) return;
+
+    if (decided.decision === "rejoin") await this.#setAside("quarantined", "etcdutl rejoin was run on its data");
+    else await endQuarantine(this.#ports.disk, dataDir);
+  }
+
+  async #setAside(label: string, reason: string): Promise<void> {
+    const { disk, log, clock } = this.#ports;
+    const path = await setAside(disk, this.#options, `${label}-${Math.floor(clock.wallMs())}`);
+
+    log.warn("set the old data aside, to join as a new member", { reason, path });
+    this.#earlyActions.push({ action: "set-data-aside", reason: `${reason}; its data is in ${path}` });
   }
 
   /** Cancels a recovery that can never succeed, because its request would fail every later start. */
@@ -146,11 +203,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       forceNewCluster: forceNewCluster === true || this.#isRecovering,
       wantsPromotion: join !== undefined,
     };
-    if (join === undefined) return this.#start(this.#ports, options, callbacks);
     const openNetwork = (self: PeerIdentity) => {
-      this.#network = this.#ports.openNetwork(self);
+      this.#network = this.#ports.openNetwork({ ...self, guards: this.#guards });
       return this.#network;
     };
+    if (join === undefined) return this.#start({ ...this.#ports, openNetwork }, options, callbacks);
     const planner = { create: () => this.#create(join), opened: this.#opened.bind(this) };
     // No Go member takes part in such a bootstrap, so the check of their initial data is not needed.
     const joining = { ...options, initialClusterState: "existing" } as const;
@@ -260,7 +317,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const member = this.#running?.member;
     // The ID is not known before the WAL is open, and no peer needs it.
     if (this.#isRecovering) return statusOf({ state: "recovering", self: { id: "1", name, peerUrls } });
-    if (member === undefined) return this.#firstStart?.status;
+    const waiting = this.waiting.report;
+    const empty = this.#firstStart?.status;
+    if (empty !== undefined) return { ...empty, waiting };
+    if (waiting !== undefined) return statusOf({ state: "waiting", self: { id: "1", name, peerUrls }, waiting });
+    if (member === undefined) return undefined;
     const placement = this.#intent?.placement;
     return memberStatus(member, { body, initialMembers: placement?.isBootstrap ? placement.members : [] });
   }

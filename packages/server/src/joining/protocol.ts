@@ -4,6 +4,7 @@
  */
 import { formatId, parseId, parseUrls, type ReadonlyMember } from "../membership/index.ts";
 import type { PeerClient, PeerResponse } from "../ports/index.ts";
+import { decodeWaitingReport, type WaitingReport } from "./waiting.ts";
 
 /** The paths of the two requests. */
 export const joinPaths = { status: "/cluster/status", join: "/cluster/join" } as const;
@@ -23,13 +24,15 @@ export interface Placement {
   readonly isBootstrap: boolean;
 }
 
-const states = ["empty", "removed", "recovering", "member"] as const;
+const states = ["empty", "removed", "recovering", "waiting", "member"] as const;
 
 /** The response to a status request. Fields that do not apply to the state are empty. */
 export interface PeerStatus {
   /** `removed`: waits like `empty`, but has old data. `recovering`: is about to force a new cluster, or has just done so. */
   readonly state: (typeof states)[number];
   readonly self: Participant | undefined;
+  /** Set while it waits for an operator. If it has data, its state is then `waiting`. */
+  readonly waiting: WaitingReport | undefined;
   readonly bootstrapExpect: number;
   /** The sorted IDs of its listed peers and itself, if all of them were empty when it last asked. */
   readonly emptyIds: readonly string[];
@@ -107,6 +110,7 @@ function decodeStatus(fields: Record<string, unknown>): PeerStatus | undefined {
   return {
     state,
     self: decodeParticipant(fields["self"]),
+    waiting: decodeWaitingReport(fields["waiting"]),
     bootstrapExpect: Number(fields["bootstrapExpect"] ?? 0),
     emptyIds: textsOf(fields["emptyIds"]),
     clusterId: decodeId(fields["clusterId"]) ?? "",

@@ -4,7 +4,7 @@
  */
 import { extensionKinds } from "../features/index.ts";
 import { compareMinor } from "../lib/compare-minor.ts";
-import { formatId } from "../membership/index.ts";
+import { formatId, parseId } from "../membership/index.ts";
 import {
   type LinkHeaders,
   type LinkResponse,
@@ -36,20 +36,42 @@ export const refusals = {
 /** The headers of a request to another member. */
 export function requestHeaders(self: PeerIdentity): Record<string, string> {
   return {
-    "X-Server-From": formatId(self.memberId),
     "X-Server-Version": self.version,
     [releaseHeader]: self.version,
     ...ownExtensions,
     "X-Min-Cluster-Version": minClusterVersion,
     "X-Etcd-Cluster-ID": formatId(self.clusterId),
     "X-PeerURLs": self.advertisePeerUrls.join(","),
+    ...senderHeaders(self),
   };
 }
 
 /** The headers of every response. */
 export function responseHeaders(self: PeerIdentity): Record<string, string> {
   const version = { "X-Server-Version": self.version, [releaseHeader]: self.version };
-  return { "X-Etcd-Cluster-ID": formatId(self.clusterId), ...version, ...ownExtensions };
+  return { "X-Etcd-Cluster-ID": formatId(self.clusterId), ...version, ...ownExtensions, ...senderHeaders(self) };
+}
+
+function senderHeaders(self: PeerIdentity): Record<string, string> {
+  const headers = { "X-Server-From": formatId(self.memberId) };
+  for (const guard of self.guards ?? []) Object.assign(headers, guard.headers());
+  return headers;
+}
+
+/** Returns the first refusal of this member's guards. `dialedId` stands in for a responder that does not name itself. */
+export function guardRefusal(
+  headers: LinkHeaders,
+  self: PeerIdentity,
+  { dialedId }: { dialedId?: bigint } = {},
+): string | undefined {
+  const peerId = parseId(headers["x-server-from"] ?? "") ?? dialedId;
+  if (peerId === undefined || headers["x-etcd-cluster-id"] !== formatId(self.clusterId)) return undefined;
+
+  for (const guard of self.guards ?? []) {
+    const refusal = guard.refusal(peerId, headers);
+    if (refusal !== undefined) return refusal;
+  }
+  return undefined;
 }
 
 /** Reads from the headers of a request or a response what a member runs; undefined when it does not say. */
@@ -67,7 +89,7 @@ export function incompatibility(headers: LinkHeaders, self: PeerIdentity): strin
   const remoteMinimum = headers["x-min-cluster-version"] ?? oldestVersion;
   if (compareMinor(remoteVersion, minClusterVersion) < 0) return refusals.version;
   if (compareMinor(remoteMinimum, self.version) > 0) return refusals.version;
-  return headers["x-etcd-cluster-id"] === formatId(self.clusterId) ? undefined : refusals.clusterId;
+  return headers["x-etcd-cluster-id"] === formatId(self.clusterId) ? guardRefusal(headers, self) : refusals.clusterId;
 }
 
 /** A response in plain text, with the line end that Go adds. */

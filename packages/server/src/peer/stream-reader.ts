@@ -13,7 +13,7 @@ import type {
   PeerIdentity,
   Timer,
 } from "../ports/index.ts";
-import { requestHeaders, textOf } from "./peer-headers.ts";
+import { guardRefusal, requestHeaders, textOf } from "./peer-headers.ts";
 import type { StreamDecoder } from "./stream-codec.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
@@ -96,19 +96,27 @@ export class StreamReader {
     const decoder = createDecoder();
     const path = `/raft/stream/${kind}/${formatId(self.memberId)}`;
     const headers = { ...requestHeaders(self), "X-Raft-To": formatId(remote) };
+    let distrust: string | undefined;
     this.#stream = connector.openStream(
       url,
       { path, headers, silenceMs: streamSilenceMs },
       {
         onOpen: (headers) => {
+          distrust = guardRefusal(headers, self, { dialedId: remote });
+          if (distrust !== undefined) return this.#stream?.close();
+
           this.#open = true;
           this.#pauseMs = pauseMsMin;
           this.#events.onOpen(headers);
         },
-        onData: (chunk) => this.#read(decoder, chunk),
+        onData: (chunk) => {
+          if (distrust === undefined) this.#read(decoder, chunk);
+        },
         onEnd: ({ refusal, error, nobodyListens }) => {
           if (refusal !== undefined || !this.#open) urls.failed(url);
-          this.#ended(refusal, error);
+          distrust ??= refusal && guardRefusal(refusal.headers, self, { dialedId: remote });
+          if (distrust === undefined) this.#ended(refusal, error);
+          else this.#ended(undefined, new Error(distrust));
           if (nobodyListens === true && !this.#stopped) this.#events.onNobody();
         },
       },

@@ -54,6 +54,7 @@ export type {
 export { silenceReason } from "./peer-link.ts";
 export type {
   PeerClient,
+  PeerGuard,
   PeerIdentity,
   PeerNetwork,
   PeerReceiver,

@@ -65,6 +65,18 @@ export interface PeerIdentity {
   readonly version: string;
   /** The addresses where others reach it. */
   readonly advertisePeerUrls: readonly string[];
+  readonly guards?: readonly PeerGuard[];
+}
+
+/** Adds a part of a member's identity to its peer traffic, and checks that of its peers. Go etcd and earlier releases send none. */
+export interface PeerGuard {
+  /** Returns the headers for every request and response, with lowercase names. */
+  headers(): Readonly<Record<string, string>>;
+  /**
+   * Returns why this member must not exchange Raft traffic with a process of its cluster, or undefined if it may. `headers` are those
+   * of an incoming request, or of any response to a stream request. A refused peer's "removed member" is ignored.
+   */
+  refusal(peerId: bigint, headers: PeerResponse["headers"]): string | undefined;
 }
 
 /**

@@ -18,7 +18,7 @@ export {
 export { detachFromCluster } from "../backup/index.ts";
 export { type FlagRow, flagRows } from "../config/index.ts";
 export { extensionKinds, startJournalMember } from "../features/index.ts";
-export { Joining, type JoiningOptions, scheduleRecovery } from "../joining/index.ts";
+export { Joining, type JoiningOptions, requestRejoin, scheduleRecovery, waitingPage } from "../joining/index.ts";
 export { type JournalDatabase, JournalError, type JournalOrigin, JournalUnavailableError } from "../journal/index.ts";
 export { type JournalLink, journalDatabaseContract, MemoryJournal } from "../journal/testing/index.ts";
 export { AssertionError } from "../lib/assert.ts";

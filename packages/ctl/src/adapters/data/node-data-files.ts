@@ -11,6 +11,7 @@ import {
   exportDirectory,
   rebuildDirectory,
   recoverDirectory,
+  rejoinDirectory,
   restoreDirectory,
   restoreToJournal,
 } from "@etcd-ts/server/node";
@@ -53,6 +54,7 @@ export const nodeDataFiles: DataFiles = {
   rebuild: rebuildDirectory,
 
   recoverQuorum: recoverDirectory,
+  rejoin: rejoinDirectory,
 
   exportStore: (from, timeoutMs) => exportDirectory(from, timeoutMs),
 

@@ -3,4 +3,5 @@ export { backUpDirectory, defragmentDirectory, type RestoredMember, restoreDirec
 export { exportDirectory } from "./export-directory.ts";
 export { rebuildDirectory } from "./rebuild-directory.ts";
 export { recoverDirectory } from "./recover-directory.ts";
+export { rejoinDirectory } from "./rejoin-directory.ts";
 export { restoreToJournal } from "./restore-to-journal.ts";

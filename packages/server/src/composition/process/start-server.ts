@@ -25,6 +25,7 @@ import type { Clock, Passwords } from "../../ports/index.ts";
 import { ClientServer } from "../client/client-server.ts";
 import { type AdjustableLogger, createOpsOptions, type ReadableMetrics } from "../client/ops-options.ts";
 import { openTokenSigner } from "../client/token-signer.ts";
+import { listenWhileWaiting } from "../client/waiting-listeners.ts";
 import { discoveryPorts } from "../peer/discovery-ports.ts";
 import { createPeerPages } from "../peer/peer-pages.ts";
 import { PeerServer, type PeerSide } from "../peer/peer-server.ts";
@@ -51,6 +52,8 @@ export interface ServerParts {
   onFatal(error: Error): void;
   /** Called when the member is removed from its cluster. The caller must stop the server. */
   onRemoved(): void;
+  /** Called when the caller must stop the server and start it again. Default: `onRemoved`. */
+  onRestart?(): void;
 }
 
 /** Overrides for a member that is embedded in another program. */
@@ -88,6 +91,11 @@ export class RemovedError extends Error {
   }
 }
 
+/** The member was stopped while it started, and the server must be started again. */
+export class RestartError extends Error {
+  override readonly name = "RestartError";
+}
+
 /**
  * Every v2 request carries a password and anyone can send one, so v2 checks have their own queue and cannot delay v3
  * logins.
@@ -103,7 +111,9 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
     parts.place?.peers ?? (config.journal === undefined ? await PeerServer.open({ config, ...ports }) : noPeers);
   const passwords = new PasswordChecks(new BcryptPasswords({ cost: config.bcryptCost }));
   const options = { ...memberOptions(config), walTuning: parts.place?.walTuning ?? {} };
-  const removal = new Removal(() => parts.onRemoved());
+  const removal: Removal = new Removal(() =>
+    joining?.wantsRestart && parts.onRestart ? parts.onRestart() : parts.onRemoved(),
+  );
   const onRemoved = () => removal.happened();
   const { member, joining } = await startMemberBehind(peers, { ...parts, passwords, options, onRemoved });
   audit?.observe(member);
@@ -159,7 +169,7 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   } catch (error) {
     await listeners.giveUp();
     await stop(0);
-    throw error;
+    throw joining?.wantsRestart ? new RestartError("the member must be started again", { cause: error }) : error;
   }
   for (const [i, address] of clients.addresses.entries()) logServing(log, config.listenClientUrls[i]!, address);
   log.info("ready to serve client requests", { "client-urls": clients.addresses });
@@ -205,6 +215,7 @@ async function startMemberBehind(
     if (config.journal !== undefined)
       return { member: await startOnJournal(config.journal, { ports: all, options, onFatal }) };
     const joining = new Joining<FullMemberPorts, FullMember>(startMember, { ports: all, options });
+    listenWhileWaiting(joining.waiting, { config, ...ports });
     if (peers instanceof PeerServer) peers.serveEarly((request) => joining.respond(request));
     return { member: await joining.start({ onFatal, onRemoved }), joining };
   } catch (error) {
@@ -229,6 +240,7 @@ class Removal {
   }
 
   happened(): void {
+    if (this.#hasHappened) return;
     this.#hasHappened = true;
     if (this.#isStarting) this.#failStart();
     else this.#onRemoved();

@@ -1,0 +1,32 @@
+/** `etcdutl rejoin`: the operator's decision about a quarantined data directory. */
+import type { Command } from "../cli/index.ts";
+import { ExitError, exitCodes } from "../ports/index.ts";
+import type { UtlSession } from "./utl-session.ts";
+
+/** Describes `etcdutl rejoin` and runs it. */
+export const rejoinCommand: Command<UtlSession> = {
+  use: "rejoin --data-dir {dir} [--keep-data]",
+  short: "Makes a quarantined member set its data aside and join as a new member",
+  long: `Run it on the host of a member that logs "waiting for an operator". The server may keep running. No file is deleted.`,
+  flags: [
+    { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
+    {
+      name: "keep-data",
+      kind: "bool",
+      preset: "false",
+      usage: "Start on this data instead. Unless it is the member's newest copy, acknowledged writes can be lost",
+    },
+  ],
+  async run({ flags, files, shell }) {
+    if (files.rejoin === undefined) throw new ExitError(exitCodes.error, "this program does not support rejoin");
+
+    const keepsData = flags.isOn("keep-data");
+    const { reason, loses } = await files.rejoin(flags.text("data-dir"), { keepsData }).catch((error: Error) => {
+      throw new ExitError(exitCodes.error, error.message);
+    });
+
+    const next = keepsData ? "starts on this data" : "moves its data to a folder removed-* and joins as a new member";
+    shell.out(`Quarantined because ${reason}.\nThe member ${next}. Start it if it is stopped.\n`);
+    if (!keepsData && loses !== "") shell.out(`The cluster does not get: ${loses}.\n`);
+  },
+};
