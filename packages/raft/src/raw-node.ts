@@ -12,6 +12,7 @@ import {
 } from "./conf-change/index.ts";
 import { type CheckedConfig, checkConfig, type RaftConfig } from "./config.ts";
 import {
+  announceDeparture,
   applyConfChange,
   becomeFollower,
   createRaft,
@@ -224,6 +225,14 @@ export class RawNode {
   /** Takes the stored payload after the step of a Ready's `witnessRequest` (the same object), or undefined after a failure or timeout. */
   reportWitness(request: WitnessRequest, payload: Uint8Array | undefined): void {
     takeWitnessResponse(this.#raft, request, payload && decodeWitnessRecord(payload));
+  }
+
+  /**
+   * Notifies a leader that a follower is about to stop, so that it holds the witness beforehand if it will need to. Returns true once
+   * the follower has nothing to wait for. The announcement expires after an election timeout, so repeat it.
+   */
+  announceDeparture(id: bigint): boolean {
+    return announceDeparture(this.#raft, id);
   }
 
   /** How this node uses the witness; `none` unless it leads. */

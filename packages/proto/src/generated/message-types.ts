@@ -223,4 +223,5 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   witnesspb.WitnessRemoveRequest,
   witnesspb.WitnessRemoveResponse,
   witnesspb.WitnessReport,
+  witnesspb.WitnessPeerRequest,
 ];

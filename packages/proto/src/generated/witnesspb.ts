@@ -237,6 +237,9 @@ export interface WitnessReport {
   isDegraded: boolean;
   isReleased: boolean;
   problem: string;
+  isStopped: boolean;
+  holder: string;
+  isUnconfirmed: boolean;
 }
 
 export function createWitnessReport(init: Partial<WitnessReport> = {}): WitnessReport {
@@ -246,6 +249,9 @@ export function createWitnessReport(init: Partial<WitnessReport> = {}): WitnessR
     isDegraded: init.isDegraded ?? false,
     isReleased: init.isReleased ?? false,
     problem: init.problem ?? "",
+    isStopped: init.isStopped ?? false,
+    holder: init.holder ?? "",
+    isUnconfirmed: init.isUnconfirmed ?? false,
   };
 }
 
@@ -256,11 +262,17 @@ export function sizeWitnessReport(message: WitnessReport): number {
   { const v = message.isDegraded; if (v) { size += 1 + 1; } }
   { const v = message.isReleased; if (v) { size += 1 + 1; } }
   { const v = message.problem; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.isStopped; if (v) { size += 1 + 1; } }
+  { const v = message.holder; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.isUnconfirmed; if (v) { size += 1 + 1; } }
   return size;
 }
 
 export function writeWitnessReport(message: WitnessReport, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.isUnconfirmed; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 64; } }
+  { const v = message.holder; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 58; } }
+  { const v = message.isStopped; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 48; } }
   { const v = message.problem; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 42; } }
   { const v = message.isReleased; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 32; } }
   { const v = message.isDegraded; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 24; } }
@@ -275,6 +287,9 @@ export function readWitnessReport(r: Reader, end: number, base?: WitnessReport):
   let isDegraded: boolean = base === undefined ? false : base.isDegraded;
   let isReleased: boolean = base === undefined ? false : base.isReleased;
   let problem: string = base === undefined ? "" : base.problem;
+  let isStopped: boolean = base === undefined ? false : base.isStopped;
+  let holder: string = base === undefined ? "" : base.holder;
+  let isUnconfirmed: boolean = base === undefined ? false : base.isUnconfirmed;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -283,10 +298,13 @@ export function readWitnessReport(r: Reader, end: number, base?: WitnessReport):
       case 24: isDegraded = readBool(r, end); break;
       case 32: isReleased = readBool(r, end); break;
       case 42: problem = readString(r, end); break;
+      case 48: isStopped = readBool(r, end); break;
+      case 58: holder = readString(r, end); break;
+      case 64: isUnconfirmed = readBool(r, end); break;
       default: skipField(r, tag, { end, type: WitnessReport });
     }
   }
-  return { id, isCounted, isDegraded, isReleased, problem, };
+  return { id, isCounted, isDegraded, isReleased, problem, isStopped, holder, isUnconfirmed, };
 }
 
 /** Codec of witnesspb.WitnessReport. */
@@ -296,4 +314,54 @@ export const WitnessReport: Codec<WitnessReport> = defineMessage<WitnessReport>(
   { number: 3, protoName: "is_degraded", localName: "isDegraded", goName: "IsDegraded", type: "bool", repeated: false, packed: false, presence: "implicit" },
   { number: 4, protoName: "is_released", localName: "isReleased", goName: "IsReleased", type: "bool", repeated: false, packed: false, presence: "implicit" },
   { number: 5, protoName: "problem", localName: "problem", goName: "Problem", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 6, protoName: "is_stopped", localName: "isStopped", goName: "IsStopped", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 7, protoName: "holder", localName: "holder", goName: "Holder", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 8, protoName: "is_unconfirmed", localName: "isUnconfirmed", goName: "IsUnconfirmed", type: "bool", repeated: false, packed: false, presence: "implicit" },
 ], { create: createWitnessReport, size: sizeWitnessReport, write: writeWitnessReport, read: readWitnessReport });
+
+/** Message witnesspb.WitnessPeerRequest. */
+export interface WitnessPeerRequest {
+  witnessId: string;
+  memberId: string;
+}
+
+export function createWitnessPeerRequest(init: Partial<WitnessPeerRequest> = {}): WitnessPeerRequest {
+  return {
+    witnessId: init.witnessId ?? "",
+    memberId: init.memberId ?? "",
+  };
+}
+
+export function sizeWitnessPeerRequest(message: WitnessPeerRequest): number {
+  let size = 0;
+  { const v = message.witnessId; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.memberId; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  return size;
+}
+
+export function writeWitnessPeerRequest(message: WitnessPeerRequest, bytes: Uint8Array, end: number): number {
+  let p = end;
+  { const v = message.memberId; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; } }
+  { const v = message.witnessId; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
+  return p;
+}
+
+export function readWitnessPeerRequest(r: Reader, end: number): WitnessPeerRequest {
+  let witnessId: string = "";
+  let memberId: string = "";
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 10: witnessId = readString(r, end); break;
+      case 18: memberId = readString(r, end); break;
+      default: skipField(r, tag, { end, type: WitnessPeerRequest });
+    }
+  }
+  return { witnessId, memberId, };
+}
+
+/** Codec of witnesspb.WitnessPeerRequest. */
+export const WitnessPeerRequest: Codec<WitnessPeerRequest> = defineMessage<WitnessPeerRequest>("witnesspb.WitnessPeerRequest", [
+  { number: 1, protoName: "witness_id", localName: "witnessId", goName: "WitnessId", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 2, protoName: "member_id", localName: "memberId", goName: "MemberId", type: "string", repeated: false, packed: false, presence: "implicit" },
+], { create: createWitnessPeerRequest, size: sizeWitnessPeerRequest, write: writeWitnessPeerRequest, read: readWitnessPeerRequest });

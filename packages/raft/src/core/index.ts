@@ -12,4 +12,5 @@ export { step } from "./step.ts";
 export type { StepOutcome } from "./step-outcome.ts";
 export { tick } from "./tick.ts";
 export { setWitness, takeWitnessResponse } from "./witness.ts";
+export { announceDeparture } from "./witness-policy.ts";
 export type { WitnessRole } from "./witness-state.ts";

@@ -1,7 +1,7 @@
 // When a leader needs the witness, judged by its followers' responses. These rules use ticks and affect liveness only.
 
 import { committedIndex } from "../quorum/index.ts";
-import { type Entry, EntryType } from "../types.ts";
+import { type Entry, EntryType, Role } from "../types.ts";
 import { type Acknowledged, halfAgreedOn, votersAfter } from "./half-quorum.ts";
 import type { Raft } from "./raft.ts";
 import type { WitnessState } from "./witness-state.ts";
@@ -13,6 +13,11 @@ const holdTimeouts = 2;
 export function observeFollowers(raft: Raft, witness: WitnessState): void {
   const { tracker, config } = raft;
   for (const progress of tracker.all) if (progress.id !== raft.id) progress.silentTicks++;
+  for (const [id, ticksLeft] of witness.departing) {
+    if (ticksLeft > 1) witness.departing.set(id, ticksLeft - 1);
+    else witness.departing.delete(id);
+  }
+
   if (tracker.committedIndex() < witness.lagIndex) witness.lagTicks++;
   else {
     witness.lagIndex = tracker.progress(raft.id)?.match ?? 0;
@@ -22,6 +27,21 @@ export function observeFollowers(raft: Raft, witness: WitnessState): void {
   // A follower whose disk hangs still responds to heartbeats, so a lagging majority counts like a silent one.
   const isStalled = witness.lagTicks >= config.electionTick || !isMajority(raft, heardWithin(config.electionTick));
   witness.stalledTicks = isStalled && witness.role !== "holding" ? witness.stalledTicks + 1 : 0;
+}
+
+/** Implements `RawNode.announceDeparture`, which documents the result. */
+export function announceDeparture(raft: Raft, id: bigint): boolean {
+  const { witness, tracker, config } = raft;
+  if (raft.role !== Role.leader) return false;
+  if (witness === undefined || !tracker.confState.voters.includes(id)) return true;
+
+  witness.departing.set(id, config.electionTick);
+  return !needsHoldForDeparture(raft, witness);
+}
+
+/** Returns whether commits would pause once the departing voters have stopped. */
+export function needsHoldForDeparture(raft: Raft, witness: WitnessState): boolean {
+  return witness.departing.size > 0 && witness.role !== "holding" && !isMajority(raft, heardRecently(raft));
 }
 
 /** Returns whether a half could commit now. Otherwise holding the witness would only keep the other half from using it. */
@@ -52,8 +72,10 @@ function isMajority({ tracker }: Raft, says: Acknowledged): boolean {
   return committedIndex(tracker.voters().map(says)) === 1;
 }
 
-function heardRecently({ config }: Raft): Acknowledged {
-  return heardWithin(Math.ceil(config.electionTick / 2));
+/** A departing voter counts as silent already. */
+function heardRecently({ config, witness }: Raft): Acknowledged {
+  const isHeard = heardWithin(Math.ceil(config.electionTick / 2));
+  return (progress) => (witness?.departing.has(progress.id) ? 0 : isHeard(progress));
 }
 
 function heardWithin(ticks: number): Acknowledged {

@@ -31,6 +31,8 @@ export class WitnessState {
   healthyTicks = 0;
   /** Consecutive ticks in which the leader needed the witness and did not hold it. */
   stalledTicks = 0;
+  /** The voters that have announced their shutdown, with the ticks until each announcement expires. */
+  readonly departing = new Map<bigint, number>();
 
   constructor(epoch: number) {
     this.epoch = epoch;
@@ -41,6 +43,7 @@ export class WitnessState {
     this.role = "none";
     this.awaited = this.unsent = undefined;
     this.isPreVoteGranted = false;
+    this.departing.clear();
     this.waitTicks = this.lagIndex = this.lagTicks = this.healthyTicks = this.stalledTicks = 0;
   }
 }

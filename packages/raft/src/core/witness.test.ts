@@ -50,6 +50,38 @@ function writes(group: Group): string[] {
   return group.witnessRequests.filter(({ type }) => type !== "preVote").map(({ type, from }) => `${type} ${from}`);
 }
 
+test("a leader holds the witness before an announced departure, and commits without a pause", () => {
+  const group = witnessed(2);
+  assert.equal(group.node(1).announceDeparture(2n), false);
+
+  for (let tick = 0; tick < 50; tick++) {
+    group.tickAll(1);
+    assert.equal(group.node(1).announceDeparture(2n), true);
+  }
+  group.cut(2);
+
+  assert.ok(commits(group, 1) && reads(group, 1));
+  assert.deepEqual(writes(group), ["release 1", "hold 1"]);
+});
+
+test("an announced departure expires if the follower stays", () => {
+  const group = witnessed(2);
+  group.node(1).announceDeparture(2n);
+  group.tickAll(25);
+  assert.deepEqual(writes(group), ["release 1", "hold 1", "release 1"]);
+});
+
+test("of four voters, only the second departure needs the witness", () => {
+  const group = witnessed(4);
+  assert.equal(group.node(1).announceDeparture(4n), true);
+  group.tickAll(1);
+  assert.equal(group.node(1).witnessRole, "released");
+
+  assert.equal(group.node(1).announceDeparture(3n), false);
+  group.tickAll(1);
+  assert.equal(group.node(1).witnessRole, "holding");
+});
+
 test("a failure and the recovery cost one write each, and requests cost none", () => {
   const group = witnessed(2);
   group.cut(2);

@@ -13,7 +13,7 @@ import type { Raft } from "./raft.ts";
 import { releasePendingReads, respondToConfirmedReads } from "./reads.ts";
 import { broadcastAppend, maybeCommit } from "./replication.ts";
 import { becomeFollower, becomeLeader } from "./roles.ts";
-import { isHalfHealthy, observeFollowers } from "./witness-policy.ts";
+import { isHalfHealthy, needsHoldForDeparture, observeFollowers } from "./witness-policy.ts";
 import { WitnessState } from "./witness-state.ts";
 
 /** Healthy ticks before a release. Their heartbeats carry the commit index, which a follower needs to know that the epoch has begun. */
@@ -111,7 +111,7 @@ function tickLeader(raft: Raft, witness: WitnessState): void {
   if (witness.role === "holding" && witness.healthyTicks >= config.electionTick) witness.role = "recovering";
   // Others' votes can elect a node whose own term and log are not durable yet.
   if (witness.waitTicks > 0 || !log.matchesTerm(tracker.progress(raft.id)?.match ?? 0, raft.term)) return;
-  if (witness.stalledTicks > 0) {
+  if (witness.stalledTicks > 0 || needsHoldForDeparture(raft, witness)) {
     if (witness.awaited?.type === "hold" || !isHalfHealthy(raft, witness)) return;
     witness.role = "recovering";
     request(raft, witness, "hold");

@@ -29,6 +29,8 @@ export interface Service {
   tick?(): void;
   /** Handles a peer's request, or returns undefined if the path is not this service's. */
   servePeer?(request: PeerRequest): Promise<PeerResponse> | undefined;
+  /** Awaited before a graceful shutdown, after the leadership transfer and while the member still serves. May be called again. Must not reject. */
+  handOver?(): Promise<void>;
   /** Called when the shutdown begins, after a leader has transferred its leadership. Entries may still be applied. */
   stop?(): void;
   /** Called after the last entry is applied, and awaited before the store is closed. Must not reject. */
@@ -121,7 +123,9 @@ export class Member extends MemberCore {
 
   /** Transfers leadership if this member is the leader. Call it before disconnecting clients, so that they find a leader elsewhere. */
   async handOver(): Promise<void> {
-    if (this.failure === undefined) await this.cluster.leadership.transferToSuccessor();
+    if (this.failure !== undefined) return;
+    await this.cluster.leadership.transferToSuccessor();
+    for (const service of this.#services) if (service.handOver !== undefined) await service.handOver();
   }
 
   /** Shuts down gracefully: transfers leadership, rejects new requests, commits staged writes and closes the files. */

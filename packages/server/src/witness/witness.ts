@@ -71,13 +71,13 @@ export class Witness implements Service {
       return witnesspb.WitnessReport.create({ problem: this.#bootstrap?.problem ?? "" });
     const { role, epoch } = link;
     const isHeld = monitor.record?.isHeld === true && monitor.record.epoch === epoch;
-    return {
+    return witnesspb.WitnessReport.create({
       id: formatId(monitor.setting.id),
       isCounted: epoch !== 0,
       isDegraded: role === "holding" || (isHeld && (role === "recovering" || this.#member.leaderId === 0n)),
       isReleased: role === "released",
       problem: monitor.problem,
-    };
+    });
   }
 
   /** Checks the witness now, and resolves with this member's view. */

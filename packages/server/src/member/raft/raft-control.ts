@@ -40,6 +40,8 @@ export interface RaftControl {
   onWitnessRequest(listener: (request: WitnessRequest) => void): void;
   /** Reports the witness's stored payload after a request, or undefined after a failure. */
   reportWitness(request: WitnessRequest, payload: Uint8Array | undefined): void;
+  /** Notifies the leader of a follower's shutdown: see `RawNode.announceDeparture`. */
+  announceDeparture(id: bigint): boolean;
   /** How this member uses the witness; `none` unless it leads. */
   readonly witnessRole: WitnessRole;
   /** Returns the full Raft status, with the membership and each follower's progress. */

@@ -143,6 +143,10 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
     this.#driver.run((node) => node.reportWitness(request, payload));
   }
 
+  announceDeparture(id: bigint): boolean {
+    return this.#node.announceDeparture(id);
+  }
+
   get witnessRole(): WitnessRole {
     return this.#node.witnessRole;
   }

@@ -42,6 +42,7 @@ export class WitnessLink {
   readonly #parts: WitnessLinkParts;
   readonly #timeouts = new Set<Timer>();
   #update: UpdateWitness | undefined;
+  #timeoutMsMin = 0;
   #isResuming = false;
   #isFailing = false;
   #loggedRole: WitnessRole = "none";
@@ -71,9 +72,15 @@ export class WitnessLink {
     return this.#parts.raft.witnessRole;
   }
 
-  /** Provides the record's I/O. Until then every request to the witness fails. */
-  connect(update: UpdateWitness): void {
+  /** Provides the record's I/O, and the time that it may take even with a short election timeout. Until then every request fails. */
+  connect(update: UpdateWitness, { timeoutMsMin = 0 } = {}): void {
     this.#update = update;
+    this.#timeoutMsMin = timeoutMsMin;
+  }
+
+  /** On the leader, prepares for a follower's shutdown: see `RawNode.announceDeparture`. */
+  announceDeparture(id: bigint): boolean {
+    return this.#parts.raft.announceDeparture(id);
   }
 
   /**
@@ -123,7 +130,8 @@ export class WitnessLink {
       this.#logOutcome(request, outcome);
       raft.reportWitness(request, outcome instanceof Error ? undefined : outcome);
     };
-    const timeout = clock.setTimer(requestTimeouts * electionMs, () => finish(new Error("the request timed out")));
+    const timeoutMs = Math.max(requestTimeouts * electionMs, this.#timeoutMsMin);
+    const timeout = clock.setTimer(timeoutMs, () => finish(new Error("the request timed out")));
     this.#timeouts.add(timeout);
     const update = this.#update ?? (() => Promise.reject(new Error("this member has no client for the witness")));
     update(witness, (payload) => stepWitness(payload, request)).then(finish, (error) =>
