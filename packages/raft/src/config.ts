@@ -54,6 +54,8 @@ export interface RaftConfig {
   checkQuorum?: boolean | undefined;
   /** Hold a pre-vote before raising the term, so that a node that was cut off does not disturb the others (thesis, 9.6). */
   preVote?: boolean | undefined;
+  /** Put the index after the last entry into the `index` of a granted vote, which shows a voter that has lost its log. */
+  reportsLogWithVotes?: boolean | undefined;
   readOnlyOption?: ReadOnlyOption | undefined;
   /**
    * A follower includes its term in a read that it forwards. That proves to the leader what a heartbeat response would, so with three voters a
@@ -89,6 +91,7 @@ export interface CheckedConfig {
   readonly maxInflightBytes: number;
   readonly checkQuorum: boolean;
   readonly preVote: boolean;
+  readonly reportsLogWithVotes: boolean;
   readonly readOnlyOption: ReadOnlyOption;
   readonly forwardsTermWithReads: boolean;
   readonly disableProposalForwarding: boolean;
@@ -118,6 +121,7 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
     maxInflightBytes: config.maxInflightBytes || Number.POSITIVE_INFINITY,
     checkQuorum: config.checkQuorum ?? false,
     preVote: config.preVote ?? false,
+    reportsLogWithVotes: config.reportsLogWithVotes ?? false,
     readOnlyOption: config.readOnlyOption ?? ReadOnlyOption.safe,
     forwardsTermWithReads: config.forwardsTermWithReads ?? config.tellsTermWithReads ?? false,
     disableProposalForwarding: config.disableProposalForwarding ?? false,

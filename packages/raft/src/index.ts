@@ -46,4 +46,12 @@ export {
   type SnapshotMetadata,
   type SoftState,
 } from "./types.ts";
-export { decodeWitnessRecord, stepWitness, type WitnessRecord, type WitnessRequest } from "./witness-record.ts";
+export {
+  decodeWitnessRecord,
+  fenceWitness,
+  isFenced,
+  mayLackCommits,
+  stepWitness,
+  type WitnessRecord,
+  type WitnessRequest,
+} from "./witness-record.ts";

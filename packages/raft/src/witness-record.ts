@@ -33,6 +33,8 @@ export interface WitnessRequest {
 
 const version = 1;
 const recordBytes = 34;
+/** No log reaches this index, so every release refuses all requests to a record of this epoch. */
+const fencedEpoch = Number.MAX_SAFE_INTEGER;
 
 /** Returns the record in a payload, or undefined if the payload is corrupt or has an unknown version. */
 export function decodeWitnessRecord(payload: Uint8Array): WitnessRecord | undefined {
@@ -50,14 +52,39 @@ export function stepWitness(payload: Uint8Array, request: WitnessRequest): Uint8
   const record = decodeWitnessRecord(payload);
   if (record === undefined) throw new Error("the witness record is corrupt, or a later release wrote it");
   if (request.type === "preVote" || !permits(record, request)) return undefined;
+  return encode({ ...request, writer: request.from, isHeld: request.type !== "release" });
+}
+
+/** The node that a forced recovery continues from, and the epoch at the end of its log. */
+export type Survivor = Pick<WitnessRequest, "from" | "epoch">;
+
+/** Returns whether a forced recovery has retired the record. Its writer is then the survivor. */
+export function isFenced(record: WitnessRecord): boolean {
+  return record.epoch === fencedEpoch;
+}
+
+/** Returns whether the record allows for commits that a majority of the survivor's voters lack, and the survivor too. */
+export function mayLackCommits(record: WitnessRecord, { from, epoch }: Survivor): boolean {
+  if (isFenced(record)) return record.writer !== from || record.isHeld;
+  if (record.epoch !== epoch) return record.epoch > epoch;
+  return record.isHeld && record.writer !== from;
+}
+
+/** Returns the payload that refuses every later request. It preserves `mayLackCommits`, so a recovery can be repeated. */
+export function fenceWitness(record: WitnessRecord, survivor: Survivor): Uint8Array {
+  const isHeld = mayLackCommits(record, survivor);
+  return encode({ ...record, epoch: fencedEpoch, sequence: record.sequence + 1, writer: survivor.from, isHeld });
+}
+
+function encode(record: WitnessRecord): Uint8Array {
   const next = new Uint8Array(recordBytes);
   const view = new DataView(next.buffer);
   next[0] = version;
-  next[1] = request.type === "release" ? 0 : 1;
-  view.setBigUint64(2, BigInt(request.epoch));
-  view.setBigUint64(10, BigInt(request.term));
-  view.setBigUint64(18, BigInt(request.sequence));
-  view.setBigUint64(26, request.from);
+  next[1] = Number(record.isHeld);
+  view.setBigUint64(2, BigInt(record.epoch));
+  view.setBigUint64(10, BigInt(record.term));
+  view.setBigUint64(18, BigInt(record.sequence));
+  view.setBigUint64(26, record.writer);
   return next;
 }
 

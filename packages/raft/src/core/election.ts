@@ -99,6 +99,7 @@ export function takeVoteRequest(raft: Raft, request: Message): void {
   const answer = newMessage(pre ? MessageType.preVoteResp : MessageType.voteResp, request.from);
   answer.term = granted ? request.term : raft.term;
   answer.reject = !granted;
+  if (granted && raft.config.reportsLogWithVotes) answer.index = raft.log.lastIndex() + 1;
   send(raft, answer);
   if (granted && !pre) {
     raft.electionElapsed = 0;

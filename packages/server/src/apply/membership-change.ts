@@ -16,14 +16,16 @@ import {
 import { assert } from "../lib/assert.ts";
 import {
   decodeConfigChangeContext,
+  decodeGenerationChange,
   decodeWitnessChange,
+  type Generation,
   type MembershipChange,
   type WitnessChange,
 } from "../membership/index.ts";
 
 /**
  * A decoded change, for the Raft core and for the membership. `change` is undefined for a ConfChangeV2, which only ends a joint
- * configuration, and for a change of the witness.
+ * configuration, and for a change of the witness or the generation.
  */
 export interface CommittedChange {
   readonly raft: ConfChangeV2;
@@ -32,6 +34,8 @@ export interface CommittedChange {
   readonly change: MembershipChange | undefined;
   /** A change of the witness, and the index of its entry. */
   readonly witness?: { readonly change: WitnessChange; readonly index: number };
+  /** The generation that the entry begins. */
+  readonly generation?: Generation;
   /** Whether this is a bootstrap entry of a cluster that stores no members in the v2 tree, as before etcd 2.0. */
   readonly legacy: boolean;
 }
@@ -46,6 +50,8 @@ export function decodeCommittedChange(entry: Entry): CommittedChange {
   const change = decodeConfChange(entry.data);
   assert(change !== undefined, () => `entry ${entry.index} is no membership change`);
   const common = { raft: asConfChangeV2(change), id: change.id };
+  const generation = decodeGenerationChange(change);
+  if (generation !== undefined) return { ...common, change: undefined, generation, legacy: false };
   const witness = isWitnessChange(change) ? decodeWitnessChange(change.context) : undefined;
   if (witness === undefined) return { ...common, ...meaningOf(change) };
   return { ...common, change: undefined, witness: { change: witness, index: entry.index }, legacy: false };

@@ -232,7 +232,8 @@ export class StateMachine {
   }
 
   /** Validates and applies a membership change. The outcome is the new member list, or the error for the proposer. */
-  applyChange({ change, witness, legacy }: CommittedChange): Outcome {
+  applyChange({ change, witness, generation, legacy }: CommittedChange): Outcome {
+    if (generation !== undefined) this.#state.membership.applyGeneration(generation);
     if (witness !== undefined) this.#state.membership.applyWitness(witness.change, witness.index);
     if (change === undefined) return { error: undefined, response: undefined };
     const { membership, log } = this.#state;

@@ -1,4 +1,12 @@
 export type { LeaseTimeToLive } from "../lease/index.ts";
+export {
+  entriesAfter,
+  generationsOf,
+  hasWritesBeyond,
+  judgeRemoval,
+  type OwnHistory,
+  type RemovalVerdict,
+} from "./cluster/judge-removal.ts";
 export { LeaseCalls } from "./cluster/lease-calls.ts";
 export { MemberCluster, type PeerConnection } from "./cluster/member-cluster.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
@@ -11,7 +19,7 @@ export { Member } from "./member.ts";
 export type { MemberStart } from "./member-core.ts";
 export { MemberCore } from "./member-core.ts";
 export type { AutomaticAction, MemberEvents } from "./member-events.ts";
-export type { AutopilotSettings, LocalPorts, MemberOptions, MemberPorts } from "./member-options.ts";
+export type { AutopilotSettings, LocalPorts, MemberOptions, MemberPorts, RecoveryTerms } from "./member-options.ts";
 export { memberPaths, requestTimeoutMs } from "./member-options.ts";
 export type { MemoryBudgets } from "./memory-budgets.ts";
 export { memoryBudgets } from "./memory-budgets.ts";

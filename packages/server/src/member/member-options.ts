@@ -4,6 +4,7 @@
  */
 
 import type { Extension } from "../apply/index.ts";
+import type { Generation } from "../membership/index.ts";
 import type {
   Backend,
   Clock,
@@ -60,6 +61,12 @@ export interface AutopilotSettings {
   readonly slowDiskMs: number;
 }
 
+/** The generation that a forced start begins, and how much of the log it takes over. */
+export interface RecoveryTerms extends Pick<Generation, "id" | "loss"> {
+  /** Whether to keep the entries that are not known to be committed, whatever the number of voters. */
+  readonly keepsWholeLog: boolean;
+}
+
 /** The settings of a member. Names and defaults follow etcd's flags. */
 export interface MemberOptions {
   readonly name: string;
@@ -79,6 +86,8 @@ export interface MemberOptions {
   readonly initialElectionTickAdvance?: boolean;
   /** Whether to remove all other members at startup: see force-new-cluster.ts. */
   readonly forceNewCluster?: boolean;
+  /** How `forceNewCluster` proceeds, if a check before the start has decided that. */
+  readonly recovery?: RecoveryTerms | undefined;
   readonly strictReconfigCheck: boolean;
   /** Leadership moves to the healthy voter with the highest priority; 0 leads only if no other can. Default: 1. */
   readonly leaderPriority?: number;

@@ -1,3 +1,14 @@
+export {
+  compareLineage,
+  decodeGenerationChange,
+  formatGeneration,
+  formatLineage,
+  type Generation,
+  generationConfChange,
+  generationName,
+  parseGeneration,
+  parseLineage,
+} from "./generation.ts";
 export { compareIds, computeClusterId, computeMemberId, formatId, parseId } from "./ids.ts";
 export type { BootstrappedCluster, InitialCluster, LocalMember } from "./initial-cluster.ts";
 export {

@@ -6,6 +6,7 @@
 import type { EtcdErrorCode } from "@etcd-ts/proto";
 import { assert } from "../lib/assert.ts";
 import { type Backend, type Bucket, buckets } from "../ports/index.ts";
+import { formatGeneration, type Generation, parseGeneration } from "./generation.ts";
 import { compareIds, formatId, parseId } from "./ids.ts";
 import { decodeMember, encodeMember, type ReadonlyMember } from "./member-json.ts";
 import {
@@ -87,6 +88,7 @@ export class Membership {
   #downgrade: DowngradeInfo = { targetVersion: "", enabled: false };
   #witness: StoredWitness | undefined;
   #hadWitness = false;
+  #generations: readonly Generation[] = [];
 
   /** Loads what the backend holds; throws `MembershipCorruptionError` when it cannot be read. */
   constructor({ backend, maxLearners }: { backend: MembershipBackend; maxLearners: number }) {
@@ -101,6 +103,9 @@ export class Membership {
     const removed = this.#entries(buckets.membersRemoved);
     for (const { id } of removed) this.#removed.add(id);
     this.#witness = this.#readWitness();
+    this.#generations = removed
+      .flatMap(({ value }) => parseGeneration(decodeText(value)) ?? [])
+      .sort((left, right) => left.index - right.index);
     this.#hadWitness =
       this.#witness !== undefined || removed.some(({ value }) => decodeText(value) === removedWitnessMark);
     const members = this.#entries(buckets.members).map(({ id, key, value }) => {
@@ -152,6 +157,21 @@ export class Membership {
   /** Whether a witness is set, or ever was. */
   get hadWitness(): boolean {
     return this.#hadWitness;
+  }
+
+  /** The generations that forced recoveries have begun, oldest first. */
+  get generations(): readonly Generation[] {
+    return this.#generations;
+  }
+
+  /** Applies the entry that begins a generation. A repeated one does nothing. */
+  applyGeneration(generation: Generation): void {
+    if (this.#removed.has(generation.id)) return;
+
+    this.#removed.add(generation.id);
+    this.#generations = [...this.#generations, generation];
+    const key = encodeText(formatId(generation.id));
+    this.#backend.put(buckets.membersRemoved, key, encodeText(formatGeneration(generation)));
   }
 
   /** Why the change must be skipped; `undefined` when it holds. Every member checks before applying. */

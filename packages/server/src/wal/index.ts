@@ -1,5 +1,6 @@
 export { readCommittedEntries, type WantedEntries } from "./committed-entries.ts";
 export { updateCrc32c } from "./crc32c.ts";
+export { inspectWal } from "./inspect-wal.ts";
 export type { SnapshotPoint } from "./log-collector.ts";
 export type { LogWriter, WalBatch } from "./log-writer.ts";
 export { SnapshotFiles } from "./snapshot-files.ts";

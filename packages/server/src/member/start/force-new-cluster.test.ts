@@ -11,6 +11,7 @@ import {
   MemoryStorage,
   noBytes,
 } from "@etcd-ts/raft";
+import { decodeCommittedChange } from "../../apply/index.ts";
 import { encodeMember, type ReadonlyMember } from "../../membership/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import type { WalBatch } from "../../wal/index.ts";
@@ -40,7 +41,7 @@ function memberIdsOf(member: Member): bigint[] {
   return member.membership.members.map(({ id }) => id);
 }
 
-test("a member whose peers are gone becomes a cluster of one, with its data, ids and acknowledged writes only", async () => {
+test("a member whose peers are gone becomes a cluster of one, with its data, its IDs and the whole log of a pair", async () => {
   const host = new FakeHost();
   const { memberId, clusterId } = await strand(host);
   host.disk = host.disk.killProcess();
@@ -52,11 +53,12 @@ test("a member whose peers are gone becomes a cluster of one, with its data, ids
   assert.deepEqual([forced.memberId, forced.clusterId], [memberId, clusterId]);
   assert.deepEqual(memberIdsOf(forced), [memberId]);
   await host.done((done) => forced.linearizableRead(done));
-  assert.equal(countOf(forced), 2);
+  assert.equal(countOf(forced), 3);
   await put(host, forced, "d");
   await forced.stop();
   const again = await host.start();
-  assert.deepEqual([memberIdsOf(again), countOf(again)], [[memberId], 3]);
+  assert.deepEqual([memberIdsOf(again), countOf(again)], [[memberId], 4]);
+  assert.equal(again.membership.generations.length, 1);
   await again.stop();
 });
 
@@ -77,10 +79,10 @@ test("a power cut at any write of a forced start loses nothing, whether it is fo
     trial.disk = trial.disk.cutPower();
     const unforced = await trial.begin();
     await trial.pass(100);
-    assert.ok(countOf(unforced) === 2, `after a cut before operation ${operation}`);
+    assert.ok(countOf(unforced) >= 2, `after a cut before operation ${operation}`);
     trial.disk = trial.disk.killProcess();
     const forced = await trial.start({ forceNewCluster: true });
-    assert.deepEqual([memberIdsOf(forced), countOf(forced)], [[memberId], 2]);
+    assert.deepEqual([memberIdsOf(forced), countOf(forced)], [[memberId], 3]);
     await forced.stop();
   }
   assert.ok(cuts >= 2, `${cuts} cuts`);
@@ -134,14 +136,17 @@ function found(entries: readonly Pick<Entry, "type" | "data">[], facts: { commit
   } as unknown as ForcedStart["storage"]["wal"];
   const storage = { identity: { memberId: 1n, clusterId: 9n }, raftLog, wal };
   const { appliedIndex = 0 } = facts;
-  const start: ForcedStart = { storage, members: [], appliedIndex, peerUrls: ["http://a:1"], log: silentLogger };
+  const terms = { id: 7n, loss: "unknown", keepsWholeLog: false } as const;
+  const start: ForcedStart = { storage, terms, members: [], appliedIndex, peerUrls: ["http://a:1"], log: silentLogger };
   return { start, raftLog, written };
 }
 
+/** Returns the changes that follow the new generation, which must begin at index `from`. */
 function changesIn({ raftLog }: { raftLog: MemoryStorage }, from: number): string[] {
   const entries = raftLog.entries(from, raftLog.lastIndex() + 1, Number.POSITIVE_INFINITY);
   assert.ok(typeof entries !== "string");
-  return entries.map(({ data }) => Buffer.from(data).toString("hex"));
+  assert.equal(decodeCommittedChange(entries[0]!).generation?.index, from - 1);
+  return entries.slice(1).map(({ data }) => Buffer.from(data).toString("hex"));
 }
 
 const bootstrap = [1n, 2n, 3n].map((id) => change(ConfChangeType.addNode, id));
@@ -156,7 +161,7 @@ test("the log is continued behind the last entry known to be committed, in one s
   assert.deepEqual(changesIn(log, 5), [removal(2n), removal(3n)]);
   assert.deepEqual(
     log.written.map(({ hardState, entries, mustSync }) => [hardState, entries.map(({ index }) => index), mustSync]),
-    [[{ term: 3, vote: 0n, commit: 6 }, [5, 6], true]],
+    [[{ term: 3, vote: 0n, commit: 7 }, [5, 6, 7], true]],
   );
 });
 
@@ -203,4 +208,16 @@ test("a member that was removed is refused and nothing is written", async () => 
     message: "--force-new-cluster: member 1 does not belong to the cluster in its data directory",
   });
   assert.deepEqual([log.written, log.raftLog.lastIndex()], [[], 4]);
+});
+
+test("one of two voters keeps the entries beyond its commit index", async () => {
+  const log = found([...bootstrap.slice(0, 2), write, write], { commit: 2 });
+  await forceNewCluster(log.start);
+  assert.deepEqual(changesIn(log, 5), [removal(2n)]);
+});
+
+test("a recovery that keeps the whole log stops before the uncommitted removal of the survivor", async () => {
+  const log = found([...bootstrap, write, change(ConfChangeType.removeNode, 1n)], { commit: 3 });
+  await forceNewCluster({ ...log.start, terms: { ...log.start.terms, keepsWholeLog: true } });
+  assert.deepEqual(changesIn(log, 5), [removal(2n), removal(3n)]);
 });

@@ -4,9 +4,9 @@
  * member ID and cluster ID are preserved; a witness is removed. A log that does not contain this member is a backup to which `etcdctl` gave a new
  * identity. The member is then added first, without peer URLs, because another member may still have those URLs.
  *
- * As in etcd, entries not known to be committed are discarded. Entries in the store or covered by a snapshot are known to be
- * committed, even if the WAL's commit index lags behind them. While this member is the only voter, all entries count as
- * committed.
+ * The first change begins a new generation (ADR 0033). A write is acknowledged before the commit index is durable, so entries beyond
+ * that index are kept wherever commits may have depended on this member: with at most two voters, or with a witness. Otherwise they
+ * are discarded, as in etcd, unless the terms of the recovery keep them.
  *
  * Crash safety: the only write is one fsynced append. A torn write leaves an uncommitted tail, and the next attempt starts over.
  * A complete write leaves a single-member cluster, and the next attempt has nothing to do.
@@ -22,21 +22,26 @@ import {
   noBytes,
 } from "@etcd-ts/raft";
 import { decodeCommittedChange } from "../../apply/index.ts";
+import { assert } from "../../lib/assert.ts";
 import { ended } from "../../lib/ended.ts";
 import {
   compareIds,
   encodeConfigChangeContext,
   encodeMember,
   formatId,
+  generationConfChange,
   type ReadonlyMember,
   witnessConfChange,
 } from "../../membership/index.ts";
 import type { Logger } from "../../ports/index.ts";
+import { entriesAfter } from "../cluster/judge-removal.ts";
+import type { RecoveryTerms } from "../member-options.ts";
 import type { MemberStorage } from "./open-storage.ts";
 
 /** The stored state to convert into a single-member cluster. */
 export interface ForcedStart {
   readonly storage: Pick<MemberStorage, "identity" | "raftLog" | "wal">;
+  readonly terms: RecoveryTerms;
   /** The members recorded in the store. */
   readonly members: readonly ReadonlyMember[];
   /** Whether the store records a witness. */
@@ -62,8 +67,12 @@ export async function forceNewCluster(start: ForcedStart): Promise<void> {
       "number-of-discarded-entries": lost,
     });
   }
+
+  const changes = [...witnessRemoval(known), ...changesTo(start, known)];
+  if (changes.length > 0 && !known.hasBegun) changes.unshift(newGeneration(start, known));
+
   const { term, vote } = raftLog.initialState().hardState;
-  const entries = [...witnessRemoval(known), ...changesTo(start, known)].map((change, i): Entry => {
+  const entries = changes.map((change, i): Entry => {
     return { term, index: known.commit + 1 + i, type: EntryType.confChange, data: encodeConfChange(change) };
   });
   const hardState: HardState = { term, vote, commit: known.commit + entries.length };
@@ -79,39 +88,62 @@ export async function forceNewCluster(start: ForcedStart): Promise<void> {
 
 type Standing = "voter" | "learner" | "removed";
 
-/** The last index known to be committed, and the membership at that index. */
+/** The last index that is kept, and the membership at that index. */
 interface CommittedGroup {
   readonly commit: number;
   readonly standings: ReadonlyMap<bigint, Standing>;
   /** Whether a witness may be set at that index. */
   readonly hasWitness: boolean;
+  /** Whether an interrupted attempt has already appended the new generation. */
+  readonly hasBegun: boolean;
 }
 
-function committedGroup({ storage, appliedIndex, hasWitness = false }: ForcedStart): CommittedGroup {
+/** Returns the last index known to be committed. The store and the snapshot may be ahead of the WAL's commit index. */
+function knownCommit({ storage: { raftLog }, appliedIndex }: ForcedStart): number {
+  return Math.max(raftLog.initialState().hardState.commit, appliedIndex, raftLog.firstIndex() - 1);
+}
+
+function committedGroup(start: ForcedStart): CommittedGroup {
+  const { storage, appliedIndex, terms } = start;
   const { raftLog, identity } = storage;
-  const { hardState, confState } = raftLog.initialState();
+  const { confState } = raftLog.initialState();
   if (confState.votersOutgoing.length > 0) {
     throw new Error("--force-new-cluster: the log begins in the middle of a membership change of several members");
   }
   const standings = new Map<bigint, Standing>();
   for (const id of confState.voters) standings.set(id, "voter");
   for (const id of confState.learners) standings.set(id, "learner");
-  const firstIndex = raftLog.firstIndex();
-  const known = Math.max(hardState.commit, appliedIndex, firstIndex - 1);
-  let commit = firstIndex - 1;
-  if (raftLog.lastIndex() < firstIndex) return { commit, standings, hasWitness };
-  const entries = raftLog.entries(firstIndex, raftLog.lastIndex() + 1, Number.POSITIVE_INFINITY);
-  if (typeof entries === "string") throw new Error(`--force-new-cluster: the log cannot be read: ${entries}`);
-  let witnessed = hasWitness;
-  for (const entry of entries) {
-    if (entry.index > known && !isAlone(standings, identity.memberId)) break;
-    commit = entry.index;
-    if (entry.type === EntryType.normal) continue;
-    const { raft, witness } = decodeCommittedChange(entry);
-    follow(standings, raft);
-    if (witness !== undefined && entry.index > appliedIndex) witnessed = witness.change.type !== "remove";
+
+  const known = knownCommit(start);
+  const group = { commit: raftLog.firstIndex() - 1, standings, hasWitness: start.hasWitness ?? false, hasBegun: false };
+  for (const entry of entriesAfter(raftLog, 0)) {
+    const change = entry.type === EntryType.normal ? undefined : decodeCommittedChange(entry);
+    if (entry.index > known) {
+      const isKept = terms.keepsWholeLog || group.hasWitness || isInEveryMajority(standings, identity.memberId);
+      const removesSelf = change?.change?.type === "remove" && change.change.id === identity.memberId;
+      if (!isKept || removesSelf) break;
+    }
+
+    group.commit = entry.index;
+    if (change === undefined) continue;
+    follow(standings, change.raft);
+    if (change.generation?.id === terms.id) group.hasBegun = true;
+    if (change.witness !== undefined && entry.index > appliedIndex)
+      group.hasWitness = change.witness.change.type !== "remove";
   }
-  return { commit, standings, hasWitness: witnessed };
+
+  assert(group.commit >= Math.min(known, raftLog.lastIndex()), "a forced start keeps every committed entry");
+  return group;
+}
+
+function newGeneration(start: ForcedStart, { commit: index }: CommittedGroup): ConfChange {
+  const { raftLog } = start.storage;
+  const { id, loss } = start.terms;
+  const term = raftLog.term(index);
+  assert(typeof term === "number", "the branch point is in the log");
+  assert(loss !== "none" || index === raftLog.lastIndex(), "a recovery without loss keeps the whole log");
+
+  return generationConfChange({ id, index, term, commit: Math.min(knownCommit(start), index), loss });
 }
 
 function follow(standings: Map<bigint, Standing>, { changes }: ConfChangeV2): void {
@@ -122,10 +154,9 @@ function follow(standings: Map<bigint, Standing>, { changes }: ConfChangeV2): vo
   }
 }
 
-/** Returns whether this member is the only voter. */
-function isAlone(standings: ReadonlyMap<bigint, Standing>, self: bigint): boolean {
-  const voters = [...standings].filter(([, standing]) => standing === "voter");
-  return voters.length === 1 && voters[0]![0] === self;
+function isInEveryMajority(standings: ReadonlyMap<bigint, Standing>, self: bigint): boolean {
+  const voters = [...standings.values()].filter((standing) => standing === "voter");
+  return voters.length <= 2 && standings.get(self) === "voter";
 }
 
 /** The members that are left behind may still use the witness, so the new cluster must not. */

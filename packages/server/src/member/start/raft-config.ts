@@ -36,6 +36,7 @@ export function raftConfigOf({ ports, options, storage }: RaftConfigParts): Raft
     maxUncommittedEntriesSize: uncommittedBytesMax,
     checkQuorum: true,
     preVote: options.preVote,
+    reportsLogWithVotes: true,
     forwardsTermWithReads: true,
   };
 }

@@ -37,6 +37,8 @@ export interface MemberCallbacks {
   onRemoved(): void;
   /** If set, it replaces `--initial-cluster` and discovery. */
   readonly planner?: StartPlanner;
+  /** Called once the WAL is open, before the planner. The log stays current while the member runs. */
+  onLogOpened?(storage: Pick<MemberStorage, "identity" | "raftLog">): void;
 }
 
 /** Finds a member's cluster. Both methods run under the lock of the data directory; a rejection fails the start. */
@@ -67,6 +69,7 @@ export async function startRaftMember<Created extends Member>(
   try {
     // A restore may have begun while this process waited for the lock.
     await refuseIncomplete(ports.disk, options.dataDir);
+    events.onLogOpened?.(storage);
     if (planner !== undefined) plan = await planner.opened(storage.identity, storage.fresh);
     else if (storage.fresh) plan ??= await resumeStart(ports, options, storage);
     else if (ports.discovery?.kind === "join") ports.log.warn(ignoredDiscovery, { "data-dir": options.dataDir });
@@ -180,5 +183,6 @@ async function force(storage: MemberStorage, { ports, options, state }: Forcing)
   const { appliedIndex } = state.store;
   const { advertisePeerUrls: peerUrls } = options;
   const { members, witness } = state.membership;
-  await forceNewCluster({ storage, members, hasWitness: witness !== undefined, appliedIndex, peerUrls, log });
+  const terms = options.recovery ?? { id: ports.random.uint64() | 1n, loss: "unknown", keepsWholeLog: false };
+  await forceNewCluster({ storage, terms, members, hasWitness: witness !== undefined, appliedIndex, peerUrls, log });
 }

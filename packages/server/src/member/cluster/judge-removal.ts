@@ -1,0 +1,106 @@
+/**
+ * Decides what a member does when a peer reports that it was removed (ADR 0033).
+ *
+ * Invariant: a member leaves for another generation only if that one descends from its own, and either has all of the member's client
+ * writes or was begun by an operator who accepted their loss.
+ */
+import { ExtensionRequest } from "@etcd-ts/proto";
+import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
+import { decodeCommittedChange, readLogRequest } from "../../apply/index.ts";
+import { assert } from "../../lib/assert.ts";
+import { compareLineage, type Generation, generationName, parseLineage } from "../../membership/index.ts";
+import { namespaces } from "../../v2/index.ts";
+
+/** A member's log, and the state that it has applied. */
+export interface OwnHistory {
+  readonly raftLog: MemoryStorage;
+  readonly appliedIndex: number;
+  readonly membership: { readonly generations: readonly Generation[] };
+}
+
+/** `leave`: the member is removed. `ignore`: the peer is outdated. `wait`: an operator must choose between two histories. */
+export type RemovalVerdict =
+  | { readonly action: "leave" | "ignore" }
+  | { readonly action: "wait"; readonly reason: string };
+
+/** Requests that members propose for themselves, or that change no data. */
+const housekeeping: ReadonlySet<string | undefined> = new Set([
+  "range",
+  "compaction",
+  "alarm",
+  "leaseCheckpoint",
+  "authenticate",
+  "authStatus",
+  "authUserGet",
+  "authUserList",
+  "authRoleGet",
+  "authRoleList",
+  "clusterVersionSet",
+  "clusterMemberAttrSet",
+  "downgradeInfoSet",
+]);
+
+/** Returns the verdict on a report from a peer with this lineage. A peer that sends none is believed. */
+export function judgeRemoval(own: OwnHistory, peerLineage: string | undefined): RemovalVerdict {
+  const theirs = parseLineage(peerLineage);
+  if (theirs === undefined) return { action: "leave" };
+
+  const ours = generationsOf(own);
+  const relation = compareLineage(theirs, ours);
+  if (relation === "same") return { action: "leave" };
+  if (relation === "earlier") return { action: "ignore" };
+
+  const missed = theirs.filter(({ id }) => !ours.some((one) => one.id === id));
+  const [first] = missed;
+  assert(first !== undefined, "a later or rival lineage has a generation that this member lacks");
+  const recovery = `a quorum recovery began generation ${generationName([first])} at index ${first.index}`;
+  if (relation === "rival")
+    return { action: "wait", reason: `${recovery}, and another began this member's, ${generationName(ours)}` };
+
+  if (first.loss === "accepted" || !hasWritesBeyond(own, first)) return { action: "leave" };
+  return { action: "wait", reason: `${recovery}, and this member has client writes that it lacks` };
+}
+
+/** Returns the generations of a member, including those in its log that it has not applied yet. */
+export function generationsOf({ raftLog, appliedIndex, membership }: OwnHistory): Generation[] {
+  const changes = entriesAfter(raftLog, appliedIndex).filter(({ type }) => type !== EntryType.normal);
+  return [...membership.generations, ...changes.flatMap((entry) => decodeCommittedChange(entry).generation ?? [])];
+}
+
+/** Returns the entries that the log still has after an index. */
+export function entriesAfter(raftLog: MemoryStorage, index: number): readonly Entry[] {
+  const first = Math.max(index + 1, raftLog.firstIndex());
+  if (first > raftLog.lastIndex()) return [];
+
+  const entries = raftLog.entries(first, raftLog.lastIndex() + 1, Number.POSITIVE_INFINITY);
+  assert(typeof entries !== "string", "a log has the entries between its first and last index");
+  return entries;
+}
+
+/** Returns whether a log has a client write that a generation lacks, or is compacted too far to rule that out. */
+export function hasWritesBeyond(
+  { raftLog, appliedIndex }: Omit<OwnHistory, "membership">,
+  branch: Omit<Generation, "id">,
+): boolean {
+  // Logs that have an entry of the same term agree up to the earlier of the two entries. Otherwise only commits are certain.
+  const overlap = Math.min(branch.index, raftLog.lastIndex());
+  const shared = raftLog.term(overlap) === branch.term ? overlap : branch.commit;
+  if (raftLog.firstIndex() > shared + 1 || appliedIndex > Math.max(shared, raftLog.lastIndex())) return true;
+
+  // A write is acknowledged before the commit index is durable. So any entry may be committed, unless that needed the survivor.
+  const commit = Math.max(raftLog.initialState().hardState.commit, appliedIndex);
+  const last = branch.loss === "none" ? commit : raftLog.lastIndex();
+  return entriesAfter(raftLog, shared).some((entry) => entry.index <= last && isClientWrite(entry));
+}
+
+function isClientWrite({ type, data }: Entry): boolean {
+  if (type !== EntryType.normal || data.length === 0) return false;
+
+  const found = readLogRequest(data);
+  if ("request" in found) {
+    const { method, path } = found.request;
+    return method !== "QGET" && method !== "SYNC" && !path.startsWith(namespaces.members);
+  }
+  if (found.field === "extension") return !ExtensionRequest.decode(found.raw).kind.startsWith("autopilot");
+  return !housekeeping.has(found.field);
+}

@@ -1,0 +1,92 @@
+/**
+ * The generations of a cluster (ADR 0033). A cluster begins without one, and each forced recovery adds one to its lineage.
+ *
+ * The log entry is an update of member 0, which Go etcd and earlier releases reject without effect. The record is in bucket
+ * `members_removed` under the generation's ID, so they take it for a removed member, and every restore discards it.
+ */
+import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
+import { formatId, parseId } from "./ids.ts";
+
+/**
+ * What is known about the writes that a recovery leaves behind. `none`: the survivor was part of every commit quorum.
+ * `accepted`: the operator has agreed to lose them. `unknown`: neither.
+ */
+export type GenerationLoss = "none" | "unknown" | "accepted";
+
+/** The history that one forced recovery began. */
+export interface Generation {
+  readonly id: bigint;
+  /** The index and term of the last entry that it took over: its branch point. */
+  readonly index: number;
+  readonly term: number;
+  /** The last of those entries that the survivor knew to be committed. */
+  readonly commit: number;
+  readonly loss: GenerationLoss;
+}
+
+const pattern = /^([0-9a-f]{1,16})\.(\d{1,15})\.(\d{1,15})\.(\d{1,15})\.(none|unknown|accepted)$/;
+const contextPattern = /^\{"generation":"([^"]*)"\}$/;
+/** The lineage of a cluster that was never recovered. */
+const initial = "initial";
+/** The newest generations that peers exchange, so that a header stays small. */
+const exchangedMax = 32;
+
+/** Returns the text of a generation, as it is stored and sent. */
+export function formatGeneration({ id, index, term, commit, loss }: Generation): string {
+  return [formatId(id), index, term, commit, loss].join(".");
+}
+
+/** Returns the generation in a text, or undefined if it is anything else. */
+export function parseGeneration(text: string): Generation | undefined {
+  const [, id, index, term, commit, loss] = pattern.exec(text) ?? [];
+  if (id === undefined) return undefined;
+
+  const branch = { index: Number(index), term: Number(term), commit: Number(commit) };
+  return { id: parseId(id)!, ...branch, loss: loss as GenerationLoss };
+}
+
+/** Returns the text by which a member reports its generations to peers. */
+export function formatLineage(generations: readonly Generation[]): string {
+  return generations.slice(-exchangedMax).map(formatGeneration).join(",") || initial;
+}
+
+/** Returns a peer's generations, oldest first; undefined if it sent none that this release can read. */
+export function parseLineage(text: string | undefined): readonly Generation[] | undefined {
+  if (text === initial) return [];
+
+  const generations = text?.split(",", exchangedMax).map(parseGeneration);
+  return generations?.every((one) => one !== undefined) ? generations : undefined;
+}
+
+/** Returns the name of the newest generation of a lineage, as operators see it. */
+export function generationName(generations: readonly Generation[]): string {
+  const current = generations.at(-1);
+  return current === undefined ? initial : formatId(current.id);
+}
+
+/** Returns how a peer's generation relates to the own one. Neither of two `rival` generations descends from the other. */
+export function compareLineage(
+  peer: readonly Generation[],
+  own: readonly Generation[],
+): "same" | "earlier" | "later" | "rival" {
+  if (peer.at(-1)?.id === own.at(-1)?.id) return "same";
+  if (descendsFrom(own, peer)) return "earlier";
+  return descendsFrom(peer, own) ? "later" : "rival";
+}
+
+function descendsFrom(lineage: readonly Generation[], ancestor: readonly Generation[]): boolean {
+  const last = ancestor.at(-1);
+  return last === undefined || lineage.some(({ id }) => id === last.id);
+}
+
+/** Returns the membership change that begins a generation. */
+export function generationConfChange(generation: Generation): ConfChange {
+  const context = new TextEncoder().encode(JSON.stringify({ generation: formatGeneration(generation) }));
+  return { id: 0n, type: ConfChangeType.updateNode, nodeId: 0n, context };
+}
+
+/** Returns the generation that a membership change begins, or undefined for any other change. */
+export function decodeGenerationChange({ type, nodeId, context }: ConfChange): Generation | undefined {
+  if (type !== ConfChangeType.updateNode || nodeId !== 0n) return undefined;
+  return parseGeneration(contextPattern.exec(new TextDecoder().decode(context))?.[1] ?? "");
+}
